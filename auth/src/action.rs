@@ -1,9 +1,9 @@
-//! What a grant allows, in Pulsar's words.
+//! Pulsar's authorization actions.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// One thing that a role may be allowed to do in a namespace or on a topic.
+/// An action that a role can be granted on a namespace or topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Action {
@@ -15,7 +15,7 @@ pub enum Action {
     Packages,
 }
 
-/// A text that names no action.
+/// An unrecognized action name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("unknown action '{0}': use produce, consume, functions, sources, sinks or packages")]
 pub struct UnknownAction(pub String);

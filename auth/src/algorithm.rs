@@ -1,6 +1,6 @@
-//! The signature algorithms of tokens (RFC 7518): those of `jsonwebtoken`, and ES512, which that library lacks.
+//! JWT signature algorithms (RFC 7518): those of `jsonwebtoken`, plus ES512, which that library lacks.
 //!
-//! **Not here**  Which algorithms a key may verify (`key`, `jwks`).
+//! **Out of scope**  Which algorithms a key may verify (`key`, `jwks`).
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

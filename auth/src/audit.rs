@@ -1,16 +1,16 @@
-//! What the audit log says about one deed.
+//! Audit log events.
 //!
-//! **What**  [`AuditEvent`] holds who asked for what, from where, and how it ended; [`AuditEvent::line`] writes it as one
-//! line of JSON.
+//! [`AuditEvent`] records the caller, the operation, the peer address and the result; [`AuditEvent::line`] formats it as one line
+//! of JSON.
 //!
 //! **Invariants**
-//! - A1  an event is one line in every viewer, whatever the texts in it hold: what controls a terminal, ends a line or turns
-//!   the direction of writing is escaped.
-//! - A2  no text of an event is longer than `TEXT_CHARS_MAX`.
-//! - A3  no event holds a credential: of what was sent only the name is taken that it claims, never a password, a signature
-//!   or a text that has not the shape of credentials.
+//! - A1  an event is one line in every viewer, whatever its strings contain: terminal controls, line separators and bidirectional
+//!   overrides are escaped.
+//! - A2  no string of an event is longer than `TEXT_CHARS_MAX`.
+//! - A3  no event contains a credential: only the claimed name is extracted, never a password, a signature or text that is not
+//!   shaped like credentials.
 //!
-//! **Not here**  Where lines go, how many there may be, and the time (`server`).
+//! **Out of scope**  The log destination, rate limiting and timestamps (`server`).
 
 mod claims;
 #[cfg(test)]
@@ -20,51 +20,51 @@ use crate::{AuthMethod, Principal};
 use serde::Serialize;
 use std::fmt::Write;
 
-/// Longest text of an event; names have at most 256 bytes, reasons name two or three of them.
+/// Maximum length of a string in an event; names have at most 256 bytes, and a reason contains two or three.
 const TEXT_CHARS_MAX: usize = 1024;
 
-/// What kind of deed an event is about.
+/// The category of an audit event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AuditKind {
-    /// Somebody said who they are, and was not believed.
+    /// Authentication failed.
     Login,
-    /// Somebody asked for what they may not do.
+    /// Authorization was denied.
     Right,
-    /// Somebody changed something through the admin API, or tried to.
+    /// A change through the admin API, successful or attempted.
     Change,
 }
 
-/// How a deed ended.
+/// The outcome of an audited operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AuditResult {
     Allowed,
-    /// By who asked: credentials or rights were missing.
+    /// Rejected for missing credentials or permissions.
     Refused,
-    /// By what was asked: it was permitted and did not work.
+    /// Permitted, but the operation failed.
     Failed,
 }
 
-/// Who asked.
+/// The caller of an audited operation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct AuditCaller {
-    /// The proven role; behind a proxy that of the proxy.
+    /// The authenticated role; behind a proxy, the proxy's role.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
-    /// The name that credentials claimed which were not believed.
+    /// The name claimed by rejected credentials.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub claimed: Option<String>,
-    /// How the role was, or was to be, proven.
+    /// The authentication method used or attempted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub method: Option<&'static str>,
-    /// For whom a proxy asked.
+    /// The original principal of a proxied request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub original: Option<String>,
 }
 
 impl AuditCaller {
-    /// Somebody with a proven role, or nobody.
+    /// An authenticated caller, or an empty one for `None`.
     pub fn of(principal: Option<&Principal>) -> Self {
         match principal {
             Some(own) => Self { role: Some(own.role.clone()), method: Some(own.method.as_str()), ..Self::default() },
@@ -72,26 +72,26 @@ impl AuditCaller {
         }
     }
 
-    /// The same, on behalf of somebody else.
+    /// Sets the original principal.
     #[must_use]
     pub fn on_behalf_of(self, original: Option<&str>) -> Self {
         Self { original: original.map(str::to_owned), ..self }
     }
 
-    /// Somebody whose credentials on a connection were refused (A3).
+    /// A caller whose connection credentials were rejected (A3).
     pub fn claiming(method: &str, data: &[u8], tls_common_name: Option<&str>) -> Self {
         let (method, claimed) = claims::of_connection(method, data, tls_common_name);
         Self { method, claimed, ..Self::default() }
     }
 
-    /// Somebody whose `Authorization` header or certificate was refused (A3).
+    /// A caller whose `Authorization` header or certificate was rejected (A3).
     pub fn claiming_http(authorization: Option<&str>, tls_common_name: Option<&str>) -> Self {
         let (method, claimed) = claims::of_request(authorization, tls_common_name);
         Self { method, claimed, ..Self::default() }
     }
 }
 
-/// One deed.
+/// One audit log record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AuditEvent {
     #[serde(rename = "event")]
@@ -99,15 +99,15 @@ pub struct AuditEvent {
     pub result: AuditResult,
     #[serde(flatten)]
     pub caller: AuditCaller,
-    /// `ip:port` of whoever is at the other end of the connection.
+    /// `ip:port` of the remote end of the connection.
     pub peer: String,
-    /// What was asked for, by the name that the table of rights gives it.
+    /// The operation, as named in the permission table.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub operation: String,
-    /// What it was asked of.
+    /// The resource that the operation targeted.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub object: String,
-    /// Method and route of an HTTP request; values that routes carry are left out.
+    /// Method and route of an HTTP request, without path parameter values.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub request: String,
     /// The protocol's error code or the HTTP status.
@@ -126,7 +126,7 @@ struct Line<'a> {
 }
 
 impl AuditEvent {
-    /// Credentials were refused, by the rule that `why` names.
+    /// A failed authentication; `reason` names the violated rule.
     pub fn login_failed(peer: &str, caller: AuditCaller, reason: &str) -> Self {
         Self {
             kind: AuditKind::Login,
@@ -141,7 +141,7 @@ impl AuditEvent {
         }
     }
 
-    /// A right was missing; `code` is what the asker was answered.
+    /// A denied authorization; `code` is the error code sent to the client.
     pub fn denied(
         peer: &str,
         caller: AuditCaller,
@@ -162,15 +162,15 @@ impl AuditEvent {
         }
     }
 
-    /// The event as one line of JSON with its end (A1). `repeated`: so many like it are told by this line alone.
+    /// The event as one newline-terminated JSON line (A1). `repeated` is the number of similar events it stands for.
     pub fn line(&self, time: &str, repeated: Option<u64>) -> String {
         let event = &self.truncated();
         let json = serde_json::to_string(&Line { time, event, repeated }).unwrap_or_default();
         let mut line = String::with_capacity(json.len() + 1);
         for c in json.chars() {
-            // Outside of texts JSON is plain ASCII, so whatever is escaped here stands in a text.
+            // JSON is plain ASCII outside strings, so anything escaped here is inside a string.
             if needs_escape(c) {
-                // Writing to a String cannot fail; every hazard is below U+10000.
+                // Writing to a String cannot fail; every escaped character is below U+10000.
                 let _ = write!(line, "\\u{:04x}", u32::from(c));
             } else {
                 line.push(c);
@@ -180,7 +180,7 @@ impl AuditEvent {
         line
     }
 
-    /// The same with every text cut (A2).
+    /// A copy with every string truncated (A2).
     fn truncated(&self) -> Self {
         let truncate = |text: &str| text.chars().take(TEXT_CHARS_MAX).collect::<String>();
         let truncate_opt = |text: &Option<String>| text.as_deref().map(truncate);
@@ -204,13 +204,13 @@ impl AuditEvent {
     }
 }
 
-/// Whether a character does something to a viewer beside being shown (A1). C0 controls are escaped by JSON itself.
+/// Whether a character can alter how a viewer renders the line (A1). JSON itself escapes C0 controls.
 fn needs_escape(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{061c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}')
 }
 
-/// The method's name where it is one of those that exist: free text of a client is not repeated.
+/// The method name if it is a known one: free text from a client is never logged.
 fn known_method(name: &str) -> Option<&'static str> {
     [AuthMethod::Token, AuthMethod::Basic, AuthMethod::Tls].map(AuthMethod::as_str).into_iter().find(|own| *own == name)
 }

@@ -1,67 +1,66 @@
-//! Turns the credentials of a connection or a request into a principal, by Pulsar's rules.
+//! Authentication of connections and HTTP requests, following Pulsar's rules.
 //!
-//! **What**  The methods `token`, `basic` and `tls` as far as they are configured. A method that
-//! is not offered, or none at all, becomes the anonymous role when one is configured, and is refused otherwise. Wrong
-//! credentials of an offered method are always refused.
+//! Supports the methods `token`, `basic` and `tls` where configured. A missing or disabled method maps to the anonymous role if
+//! one is configured, and is rejected otherwise. Wrong credentials for an enabled method are always rejected.
 //!
-//! A token is judged by the configured keys first, then by the issuers of OpenID Connect.
+//! A token is verified against the configured keys first, then against the OpenID Connect issuers.
 //!
-//! **Not here**  What a principal may do; TLS itself: the certificate's common name comes from whoever verified it.
+//! **Out of scope**  Authorization; TLS itself: the caller passes the common name of a verified certificate.
 
 use crate::{AuthError, AuthMethod, BasicUsers, FetchedKeys, OpenIdVerifier, Principal, TokenVerifier};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-/// The role of everybody while authentication is off.
+/// The role of every client while authentication is off.
 const ANONYMOUS_ROLE: &str = "anonymous";
 
-/// Whether verified client certificates are a way to log in.
+/// Whether verified client certificates are accepted as credentials.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TlsAuth {
     Enabled,
     Disabled,
 }
 
-/// The offered ways to log in.
+/// The enabled authentication providers.
 #[derive(Debug)]
 pub struct Providers {
     pub token: Option<TokenVerifier>,
-    /// Also tokens, but of issuers that publish their keys.
+    /// Verifies tokens of issuers that publish their keys.
     pub open_id: Option<OpenIdVerifier>,
     pub basic: Option<BasicUsers>,
     pub tls: TlsAuth,
-    /// The role of those who use none of the offered ways.
+    /// The role of clients that use none of the enabled methods.
     pub anonymous_role: Option<String>,
 }
 
-/// Decides who somebody is.
+/// Authenticates clients.
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "a broker has one, which stays where it is")]
 pub enum Authenticator {
-    /// Authentication is off: everybody is let in.
+    /// Authentication is off: every client is accepted.
     Off,
     On(Providers),
 }
 
 impl Authenticator {
-    /// Whether credentials are asked for.
+    /// Whether credentials are required.
     pub fn is_enabled(&self) -> bool {
         matches!(self, Self::On(_))
     }
 
-    /// Takes what came of fetching an issuer's keys, asked for or not: those who wait for [`AuthError::KeysWanted`] may then
-    /// ask again.
+    /// Stores the result of fetching an issuer's keys, requested or not. Attempts that got [`AuthError::KeysWanted`] can then be
+    /// retried.
     pub fn set_keys(&mut self, issuer: &str, fetched: FetchedKeys, wall_ms: u64) {
         if let Self::On(Providers { open_id: Some(verifier), .. }) = self {
             verifier.set_keys(issuer, fetched, wall_ms);
         }
     }
 
-    /// Judges the credentials of a connection. `method` is the wire's name, empty or `none` when the client gave none;
-    /// `tls_cn` is the common name of a client certificate that TLS has verified, `peer` the `ip:port` that they came from.
+    /// Authenticates a connection. `method` is the name on the wire, empty or `none` if the client sent none; `tls_cn` is the
+    /// common name of a verified client certificate, `peer` the client's `ip:port`.
     ///
     /// # Errors
-    /// [`AuthError::KeysWanted`] when an issuer must be asked first; else [`AuthError`] with the broken rule.
+    /// [`AuthError::KeysWanted`] if an issuer's keys must be fetched first; else [`AuthError`] with the violated rule.
     pub fn authenticate(
         &self,
         method: &str,
@@ -85,10 +84,10 @@ impl Authenticator {
         }
     }
 
-    /// Judges the credentials of an HTTP request: its `Authorization` header, else its client certificate.
+    /// Authenticates an HTTP request by its `Authorization` header, or else its client certificate.
     ///
     /// # Errors
-    /// [`AuthError`] with the broken rule: answer 401, or 503 when its class is Retry.
+    /// [`AuthError`] with the violated rule: respond with 401, or 503 if its class is Retry.
     pub fn authenticate_http(
         &self,
         authorization: Option<&str>,
@@ -109,13 +108,13 @@ impl Authenticator {
             let data = STANDARD.decode(credentials).map_err(|_| AuthError::BasicMalformed)?;
             return self.authenticate("basic", &data, tls_cn, peer, wall_ms);
         }
-        // The scheme is not repeated: a header without one may be a bare token.
+        // Do not echo the scheme: a header without one may be a bare token.
         self.authenticate("of that header", b"", tls_cn, peer, wall_ms)
     }
 }
 
 impl Providers {
-    /// Whether anybody can log in at all.
+    /// Whether any client can authenticate at all.
     pub fn has_any_method(&self) -> bool {
         self.accepts_tokens() || self.basic.is_some() || self.tls == TlsAuth::Enabled || self.anonymous_role.is_some()
     }
@@ -131,7 +130,7 @@ impl Providers {
             (Some(refused), None) => refused,
             (None, None) => Err(AuthError::NoCredentials),
             (by_keys, Some(issuers)) => match (issuers.verify(token, wall_ms), by_keys) {
-                // A token of nobody's is one for the configured keys: what they say helps more.
+                // A token from no allowed issuer was meant for the configured keys, so their error is more useful.
                 (Err(AuthError::IssuerRefused { .. }), Some(refused)) => refused,
                 (result, _) => result,
             },

@@ -1,19 +1,18 @@
-//! Users and passwords from an htpasswd file.
+//! Basic authentication against an htpasswd file.
 //!
-//! **What**  Lines `user:hash` with MD5-crypt or SHA-crypt hashes, the kinds that Pulsar's basic provider reads and that
-//! are not broken outright. The user name is the role.
+//! Lines are `user:hash` with MD5-crypt or SHA-crypt hashes: the kinds that Pulsar's basic provider reads and that are not
+//! outright broken. The user name is the role.
 //!
 //! **Invariants**
-//! - B1  an unknown user costs as much time as a wrong password and gets the same answer.
-//! - B2  the work for one attempt is bounded: passwords, salts and rounds have limits.
-//! - B3  a password that was right costs one fast hash from then on; the work for all others together is bounded.
+//! - B1  an unknown user takes as long as a wrong password and gets the same error.
+//! - B2  the work per attempt is bounded: passwords, salts and rounds have limits.
+//! - B3  a verified password costs one fast hash from then on; the total work for all other attempts is bounded.
 //!
-//! What was learnt of passwords changes behind a shared reference, in cells: requests over HTTP only read the broker, and
-//! nothing that they can see changes. A lock would guard against other threads, which never see an authenticator: the one that
-//! owns the broker has it to itself, and the compiler holds it to that. The memory belongs to the users as they were read, and
-//! goes when they are read anew.
+//! The password cache and work budget use interior mutability, because HTTP requests hold only a shared reference to the broker.
+//! No lock is needed: only the broker's thread uses an authenticator, which the compiler enforces. The cache is dropped when the
+//! users are reloaded.
 //!
-//! **Not here**  Reading the file; classic DES hashes, plain SHA-1 and plain text, which are refused by name.
+//! **Out of scope**  Reading the file; classic DES hashes, plain SHA-1 and plain text, which are rejected explicitly.
 
 use crate::crypt::{MD5_ROUNDS, md5_crypt, sha256_crypt, sha512_crypt};
 use crate::hash_budget::HashBudget;
@@ -26,10 +25,10 @@ use subtle::ConstantTimeEq;
 
 /// Longest accepted password, in bytes.
 const PASSWORD_BYTES_MAX: usize = 256;
-/// Every so many bytes of a password make each round longer by about as much as a round with a short one takes.
+/// Each this many password bytes add about the cost of one short-password round to every round.
 const ROUND_BYTES: usize = 32;
 const SHA_ROUNDS_DEFAULT: u32 = 5000;
-/// Most rounds that a line may ask for; about 50 ms of work.
+/// Maximum rounds that a line may specify; about 50 ms of work.
 const SHA_ROUNDS_MAX: u32 = 100_000;
 const MD5_SALT_BYTES_MAX: usize = 8;
 const SHA_SALT_BYTES_MAX: usize = 16;
@@ -93,7 +92,7 @@ impl BasicUsers {
         self.verify_with(data, peer, wall_ms, PasswordHash::matches)
     }
 
-    /// The same, where `matches` does the slow work.
+    /// Like `verify`, with the slow hash comparison injected as `matches`.
     fn verify_with(
         &self,
         data: &[u8],
@@ -107,7 +106,7 @@ impl BasicUsers {
             return Err(AuthError::WrongPassword); // B2
         }
         let known = self.users.get(user);
-        // B1: for an unknown user somebody's hash is worked through all the same.
+        // B1: for an unknown user, hash against another user's line anyway.
         let Some(line) = known.or_else(|| self.users.values().next()) else { return Err(AuthError::WrongPassword) };
         let digest = PasswordDigest::new(&line.salt, &line.hash, password.as_bytes());
         if !self.cache.borrow().contains(user, &digest) {
@@ -218,7 +217,7 @@ mod tests {
         BasicUsers::parse(&format!("alice:{}\nbob:{bob}", VECTORS[6].1)).unwrap()
     }
 
-    /// Logs in, and counts the rounds that were worked through for it.
+    /// Authenticates, and counts the hash rounds spent.
     fn log_in(users: &BasicUsers, data: &str, wall_ms: u64, rounds: &mut u64) -> Result<Principal, AuthError> {
         let (_, password) = data.split_once(':').unwrap();
         users.verify_with(data.as_bytes(), PEER, wall_ms, |line, given| {
@@ -247,7 +246,7 @@ mod tests {
         let users = two_users(VECTORS[4].1);
         let mut rounds = 0;
         log_in(&users, "alice:a", NOW_MS, &mut rounds).unwrap();
-        // A thousand attempts in a tenth of a second; their work is left out.
+        // A thousand attempts in 100 ms, with the hashing skipped.
         let flood =
             (0..1000).map(|n| users.verify_with(b"bob:wrong", PEER, NOW_MS + n / 10, |_, _| false).unwrap_err());
         let (checked, others): (Vec<_>, Vec<_>) = flood.partition(|error| *error == AuthError::WrongPassword);

@@ -1,9 +1,9 @@
 //! The password hashes of htpasswd files: MD5-crypt (`$apr1$`, `$1$`) and SHA-crypt (`$5$`, `$6$`).
 //!
-//! **What**  The iterated hashes that Apache and the C library define, as far as they are needed to check a password. Own
-//! code because they are a page each and their crates would bring more than that.
+//! The iterated hashes defined by Apache and the C library, as far as needed to verify a password. Implemented here because each
+//! is about a page of code, less than their crates would add.
 //!
-//! **Not here**  Parsing files (`basic`), comparing (`basic`, in constant time).
+//! **Out of scope**  File parsing and constant-time comparison (`basic`).
 
 use md5::Md5;
 use sha2::{Digest, Sha256, Sha512};
@@ -19,7 +19,7 @@ fn push_base64(out: &mut String, mut value: u32, count: usize) {
     }
 }
 
-/// Appends bytes of `hash` at the given places, three to four characters, the first place highest.
+/// Encodes each index triple of `hash` as four characters; the first index is the most significant byte.
 fn push_triples(out: &mut String, hash: &[u8], indices: &[[usize; 3]]) {
     for [high, middle, low] in indices {
         let value = u32::from(hash[*high]) << 16 | u32::from(hash[*middle]) << 8 | u32::from(hash[*low]);
@@ -27,7 +27,7 @@ fn push_triples(out: &mut String, hash: &[u8], indices: &[[usize; 3]]) {
     }
 }
 
-/// `source` over and over, `length` bytes of it.
+/// `source` repeated to `length` bytes.
 fn repeated(source: &[u8], length: usize) -> Vec<u8> {
     source.iter().copied().cycle().take(length).collect()
 }
@@ -117,7 +117,7 @@ pub(crate) fn sha512_crypt(password: &[u8], salt: &[u8], rounds: u32) -> String 
     let hash = sha_rounds::<Sha512>(password, salt, rounds);
     let mut out = String::with_capacity(86);
     for group in 0..21 {
-        // Each group starts one place further, and the three thirds of the hash take turns at the front.
+        // Each group starts one byte further, and the three thirds of the hash rotate.
         let thirds = [group, group + 21, group + 42];
         let turn = group % 3;
         push_triples(&mut out, &hash, &[[thirds[turn], thirds[(turn + 1) % 3], thirds[(turn + 2) % 3]]]);

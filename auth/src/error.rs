@@ -1,14 +1,14 @@
-//! Why somebody was not let in, and why a configuration of keys or users is refused.
+//! Authentication errors and configuration errors.
 
 use base::ErrorClass;
 use std::time::Duration;
 
-/// After which time it is worth trying again with a token whose issuer does not answer.
+/// Retry delay for a token whose issuer is unreachable.
 const ISSUER_RETRY: Duration = Duration::from_secs(5);
-/// The same with a password that there was no time to check.
+/// Retry delay for a throttled password check.
 const PASSWORD_RETRY: Duration = Duration::from_secs(1);
 
-/// Why credentials were not accepted. The texts name the object, the rule and the remedy; they never hold the credential.
+/// Why credentials were rejected. Messages name the object, the rule and the remedy, and never contain the credential.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AuthError {
     #[error("no credentials were given and anonymous access is off: connect with a token, a user or a certificate")]
@@ -43,7 +43,7 @@ pub enum AuthError {
     ClaimMissing { claim: &'static str },
     #[error("the token's issuer (claim 'iss') is not one that this server allows: ask {allowed} for a token")]
     IssuerRefused { allowed: String },
-    /// No refusal yet: fetch the issuer's keys, give them to `Authenticator::set_keys`, and ask again.
+    /// Not a rejection: fetch the issuer's keys, pass them to `Authenticator::set_keys`, and retry.
     #[error("the keys of the issuer {issuer} are being fetched: try again in a moment")]
     KeysNeeded { issuer: String },
     #[error("the token's key is not among those that its issuer {issuer} publishes: ask for a new token")]
@@ -52,7 +52,7 @@ pub enum AuthError {
     NoIssuerKeys { issuer: String },
     #[error("user name or password is wrong: check them against the server's password file")]
     WrongPassword,
-    /// Says nothing of the password: it was not looked at.
+    /// The password was not checked, so this says nothing about it.
     #[error(
         "too many passwords are being tried: the server spends at most a tenth of its time on checking them; try again in a \
          second, or log in with a token, which has no such limit"
@@ -67,7 +67,7 @@ pub enum AuthError {
 }
 
 impl AuthError {
-    /// Wrong credentials stay wrong; keys of issuers may come, and so does time to check a password.
+    /// Wrong credentials are final; missing issuer keys and throttled password checks are retryable.
     pub fn class(&self) -> ErrorClass {
         match self {
             Self::KeysNeeded { .. } | Self::NoIssuerKeys { .. } => ErrorClass::Retry { after: ISSUER_RETRY },
@@ -77,7 +77,7 @@ impl AuthError {
     }
 }
 
-/// Why a configuration of keys or users is refused at start.
+/// Why a key or user configuration is rejected at startup.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     #[error("no token key: give tokenSecretKey or tokenPublicKey")]

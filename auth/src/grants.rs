@@ -1,15 +1,15 @@
-//! Which role may do what inside one namespace.
+//! Role permissions within one namespace.
 //!
-//! **What**  Pulsar's `auth_policies` object: actions per role for the whole namespace, actions per role for one topic, and
-//! roles per subscription. The first two give; the third takes away.
+//! Pulsar's `auth_policies` object: actions per role for the whole namespace, actions per role for one topic, and roles per
+//! subscription. The first two grant access; the third restricts it.
 //!
 //! **Invariants**
-//! - I1  nothing is allowed that is not written down (lib.rs I3).
-//! - I2  a subscription that has a list of roles is open to these roles only, also when the list has become empty: revoking
-//!   the last role locks the subscription, it does not open it to everybody.
+//! - I1  access is denied by default (lib.rs I3).
+//! - I2  a subscription with a role list is open to these roles only, even if the list has become empty: revoking the last role
+//!   locks the subscription instead of opening it to all.
 //! - I3  a grant on a partitioned topic covers its partitions; a grant on one partition covers no other.
 //!
-//! **Not here**  Super users and tenant administrators (`tenancy::authorize`). Roles are compared as whole texts: there are
+//! **Out of scope**  Super users and tenant administrators (`tenancy::authorize`). Roles are compared as whole strings: there are
 //! no wildcards.
 
 use crate::Action;
@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type RoleActions = BTreeMap<String, BTreeSet<Action>>;
 
-/// What a subscription's own list says about a role.
+/// The result of checking a role against a subscription's role list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// The subscription has no list, or the role is on it.
@@ -62,7 +62,7 @@ impl Grants {
                 && self.topics.get(&topic.partitioned()).is_some_and(|roles| has_action(roles, role, action)))
     }
 
-    /// What the list of `subscription` says about `role` (I2). Open is no grant: consume must be granted as well.
+    /// Checks `role` against the role list of `subscription` (I2). `Open` is not a grant: consume is required too.
     pub fn subscription_access(&self, role: &str, subscription: &SubscriptionName) -> Access {
         match self.subscriptions.get(subscription.as_str()) {
             Some(roles) if !roles.contains(role) => Access::Restricted,
@@ -75,7 +75,7 @@ impl Grants {
         set_actions(&mut self.namespace, role, actions);
     }
 
-    /// Removes `role` from the namespace's grants; answers whether it had any.
+    /// Removes `role` from the namespace's grants; returns whether it had any.
     pub fn revoke_namespace(&mut self, role: &str) -> bool {
         self.namespace.remove(role).is_some()
     }
@@ -86,7 +86,7 @@ impl Grants {
         self.remove_topic_if_empty(topic);
     }
 
-    /// Removes `role` from the grants of `topic` itself; answers whether it had any there.
+    /// Removes `role` from the grants of `topic` itself; returns whether it had any there.
     pub fn revoke_topic(&mut self, topic: &TopicName, role: &str) -> bool {
         let had = self.topics.get_mut(topic).is_some_and(|roles| roles.remove(role).is_some());
         self.remove_topic_if_empty(topic);
@@ -98,7 +98,7 @@ impl Grants {
         self.topics.remove(topic);
     }
 
-    /// Restricts `subscription` to exactly `roles`. An empty set lifts the restriction: whoever may consume may use it.
+    /// Restricts `subscription` to exactly `roles`. An empty set lifts the restriction for all roles with consume.
     pub fn restrict_subscription(&mut self, subscription: &SubscriptionName, roles: BTreeSet<String>) {
         if roles.is_empty() {
             self.subscriptions.remove(subscription.as_str());
@@ -107,7 +107,7 @@ impl Grants {
         }
     }
 
-    /// Takes `role` off the list of `subscription`; the list stays, even empty (I2). Answers whether it was on it.
+    /// Removes `role` from the list of `subscription`; an empty list stays (I2). Returns whether it was listed.
     pub fn revoke_subscription(&mut self, subscription: &SubscriptionName, role: &str) -> bool {
         self.subscriptions.get_mut(subscription.as_str()).is_some_and(|roles| roles.remove(role))
     }

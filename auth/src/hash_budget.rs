@@ -1,35 +1,35 @@
-//! How much work strangers may cause by passwords.
+//! Rate limit on password hashing for unauthenticated clients.
 //!
-//! **What**  Checking a password means thousands of rounds of a hash, on the thread that serves everybody. Attempts are taken as
-//! long as earlier ones are paid off, at a fixed rate of rounds; the others are told to try again. A quarter of that rate is
-//! kept for addresses that asked for little of late, so that a flood from elsewhere does not lock them out; one from more than
-//! some twenty addresses takes that quarter too, and who then comes first is served first.
+//! A password check costs thousands of hash rounds on the thread that serves all clients. Attempts are admitted at a fixed rate
+//! of rounds; the rest get a retryable error. A quarter of the rate is reserved for addresses with few recent attempts, so that a
+//! flood from elsewhere does not lock them out. A flood from more than about twenty addresses exhausts that quarter too; attempts
+//! are then served first come, first served.
 //!
 //! **Invariants**
-//! - W1  over any span at most ([`COMMON_RATE`] + [`RESERVED_RATE`]) × (span + [`BURST_MS`]) rounds are worked through, and one
-//!   attempt of each part.
-//! - W2  nothing here depends on the user's name: a share for names that exist would tell which do.
+//! - W1  over any span at most ([`COMMON_RATE`] + [`RESERVED_RATE`]) × (span + [`BURST_MS`]) rounds are computed, plus one
+//!   attempt per bucket.
+//! - W2  nothing here depends on the user name: a per-user share would reveal which users exist.
 //!
-//! **Not here**  Passwords that are remembered cost nothing (`passwords`); counting the rounds of an attempt (`basic`).
+//! **Out of scope**  Cached passwords, which cost nothing (`password_cache`); counting an attempt's rounds (`basic`).
 
 use crate::AuthError;
 use sha2::{Digest, Sha256};
 
-/// Rounds a millisecond that anybody may use. A round takes about half a microsecond: with [`RESERVED_RATE`], a tenth of the time.
+/// Rounds per millisecond open to all. A round takes about 0.5 µs: with [`RESERVED_RATE`], a tenth of the thread's time.
 const COMMON_RATE: u64 = 150;
-/// Rounds a millisecond that are kept for addresses within their share.
+/// Rounds per millisecond reserved for addresses within their share.
 const RESERVED_RATE: u64 = 50;
-/// Rounds a millisecond that are an address's share: two usual logins a second.
+/// An address's share in rounds per millisecond: two typical authentications per second.
 const SHARE_RATE: u64 = 10;
-/// How far work may run ahead of its rate: some clients that come together are let in together.
+/// Burst allowance, so that several clients that arrive together are all admitted.
 const BURST_MS: u64 = 250;
-/// After this time without a login every address has its share again, whatever it asked for.
+/// After this long without an attempt, an address has its full share again.
 const SHARE_DEBT_MS_MAX: u64 = 60_000;
-/// An address has a place in each of so many tables, by the bytes of its digest. It is within its share when one place says so:
-/// it would have to meet flooders in all of them to be taken for one.
+/// Each address hashes to one slot per table, as in a count-min sketch. It is within its share if any slot is, so it is mistaken
+/// for a flooder only if it collides with one in every table.
 const TABLES: usize = 4;
 
-/// Work that is paid off by time.
+/// Work that drains at a fixed rate.
 #[derive(Clone, Copy, Default)]
 struct LeakyBucket {
     empty_at_ms: u64,
@@ -45,13 +45,13 @@ impl LeakyBucket {
     }
 }
 
-/// What may still be worked through.
+/// The remaining budget of hash rounds.
 #[derive(Clone)]
 pub(crate) struct HashBudget {
     common: LeakyBucket,
     reserved: LeakyBucket,
     shares: Box<[[LeakyBucket; 256]; TABLES]>,
-    /// Time that has passed between attempts. It stands still when the clock is set back, and goes on from there.
+    /// Monotonic time derived from the wall clock: it pauses when the clock is set back and continues from there.
     now_ms: u64,
     wall_ms: u64,
 }
@@ -64,10 +64,10 @@ impl Default for HashBudget {
 }
 
 impl HashBudget {
-    /// Takes the rounds of one attempt from `peer` (`ip:port`).
+    /// Charges the rounds of one attempt from `peer` (`ip:port`).
     ///
     /// # Errors
-    /// [`AuthError::PasswordThrottled`] when too much was worked through of late: nothing is taken then.
+    /// [`AuthError::PasswordThrottled`] if the budget is exhausted; nothing is charged then.
     pub(crate) fn take(&mut self, peer: &str, rounds: u64, wall_ms: u64) -> Result<(), AuthError> {
         self.now_ms = self.now_ms.saturating_add(wall_ms.saturating_sub(self.wall_ms));
         self.wall_ms = wall_ms;
@@ -90,7 +90,7 @@ impl HashBudget {
     }
 }
 
-/// Where the share of an address is. One host may have a whole network of IPv6 addresses: of those the first four groups count.
+/// An address's slot in each table. One host may own a whole IPv6 network, so only the first four groups count.
 fn slots_of(peer: &str) -> [u8; TABLES] {
     let host = peer.rsplit_once(':').map_or(peer, |(host, _)| host).trim_start_matches('[');
     let mut digest = Sha256::new();
@@ -113,7 +113,7 @@ mod tests {
     const START_MS: u64 = 1_767_225_600_000;
     const LOGIN: u64 = 5000;
 
-    /// Rounds that are taken when three attempts come in each of `span_ms`, each from the address that `peer` says.
+    /// Rounds admitted when three attempts arrive per millisecond of `span_ms`, from the addresses that `peer` returns.
     fn flood(budget: &mut HashBudget, from_ms: u64, span_ms: u64, peer: impl Fn(u64) -> String) -> u64 {
         let attempts = (from_ms..from_ms + span_ms).flat_map(|now_ms| [now_ms; 3]);
         let taken = attempts.zip(0..).filter(|(now_ms, count)| budget.take(&peer(*count), LOGIN, *now_ms).is_ok());
@@ -139,7 +139,7 @@ mod tests {
                 flood(&mut budget, from_ms, 1000, |count| format!("10.0.0.{}:9", count * 7 % 11 % flooders));
                 let late_ms = from_ms + 999;
                 assert_eq!(budget.take("10.0.0.0:10", LOGIN, late_ms), Err(AuthError::PasswordThrottled), "{second}");
-                // Some of these have a place in common with a flooder.
+                // Some of these share a slot with a flooder.
                 assert_eq!(budget.take(&format!("10.0.1.{second}:9"), LOGIN, late_ms), Ok(()), "{flooders} {second}");
             }
         }

@@ -1,11 +1,11 @@
-//! The two documents that an issuer of OpenID Connect publishes: where its keys are, and the keys.
+//! OpenID Connect discovery documents and JSON Web Key Sets (JWKS).
 //!
 //! **Invariants** (numbers of lib.rs)
 //! - I1  a key verifies the algorithm that it names, or else those of its own type: an RSA key never verifies a MAC.
-//! - J1  a key that cannot be used (unknown type, for encryption, too short) is skipped; the others stay good.
-//! - J2  an issuer that is reached over https names keys that are reached over https.
+//! - J1  an unusable key (unknown type, for encryption, too short) is skipped; the others remain valid.
+//! - J2  an https issuer must publish its keys over https.
 //!
-//! **Not here**  Fetching; which key a token asks for (`openid`).
+//! **Out of scope**  Fetching; selecting the key for a token (`openid`).
 
 use crate::algorithm::Algorithm;
 use crate::text::base64;
@@ -13,17 +13,17 @@ use jsonwebtoken::DecodingKey;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// Most keys of one issuer: large ones publish about ten.
+/// Maximum keys per issuer: large ones publish about ten.
 pub const ISSUER_KEYS_MAX: usize = 100;
-/// Longest name of a key, in bytes.
+/// Maximum length of a key id, in bytes.
 const KEY_ID_BYTES_MAX: usize = 1024;
-/// Lengths of an RSA modulus, in bytes: 2048 bits, and the 4096 bits beyond which the library does not go.
+/// Accepted RSA modulus lengths, in bytes: 2048 bits up to the library's limit of 4096 bits.
 const RSA_MODULUS_BYTES: std::ops::RangeInclusive<usize> = 256..=512;
 /// Longest RSA exponent, in bytes; all in use have three.
 const RSA_EXPONENT_BYTES_MAX: usize = 4;
 const ED25519_KEY_BYTES: usize = 32;
 
-/// Why there are no keys of an issuer.
+/// Why an issuer's keys could not be loaded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IssuerError {
     #[error("{0}")]
@@ -44,19 +44,19 @@ pub enum IssuerError {
     NoUsableKey { skipped: usize },
 }
 
-/// What an issuer's configuration document says.
+/// An issuer's discovery document.
 #[derive(Deserialize)]
 struct Discovery {
     issuer: String,
     jwks_uri: String,
 }
 
-/// Where the configuration document of an issuer is.
+/// The URL of an issuer's discovery document.
 pub fn discovery_url(issuer: &str) -> String {
     format!("{}/.well-known/openid-configuration", issuer_name(issuer))
 }
 
-/// Issuers are compared without a slash at their end: some write it in their tokens and not in their documents.
+/// Issuers are compared without a trailing slash: some include it in tokens but not in their documents.
 pub(crate) fn issuer_name(issuer: &str) -> &str {
     issuer.trim_end_matches('/')
 }
@@ -65,10 +65,10 @@ pub(crate) fn is_https(url: &str) -> bool {
     url.split_at_checked("https://".len()).is_some_and(|(scheme, _)| scheme.eq_ignore_ascii_case("https://"))
 }
 
-/// Reads an issuer's configuration document: where the keys are.
+/// Parses an issuer's discovery document and returns the JWKS URL.
 ///
 /// # Errors
-/// [`IssuerError`] when it is none, speaks of another issuer, or breaks J2.
+/// [`IssuerError`] if it is malformed, names another issuer, or violates J2.
 pub fn keys_url(issuer: &str, document: &[u8]) -> Result<String, IssuerError> {
     let discovery: Discovery = serde_json::from_slice(document).map_err(|_| IssuerError::BadDiscovery)?;
     if issuer_name(&discovery.issuer) != issuer_name(issuer) {
@@ -103,10 +103,10 @@ struct IssuerKey {
     key: DecodingKey,
 }
 
-/// What a search for a token's key found.
+/// The result of looking up a token's key.
 pub(crate) enum KeyLookup<'a> {
     Key(&'a DecodingKey),
-    /// The key is there, but made for other algorithms.
+    /// The key exists, but for other algorithms.
     OtherAlgorithm(String),
     NotFound,
 }
@@ -116,7 +116,7 @@ struct KeySet {
     keys: Vec<Value>,
 }
 
-/// One key as it is published; members that it lacks are empty.
+/// One published key; absent members are `None`.
 #[derive(Deserialize)]
 struct Jwk {
     kty: String,
@@ -132,10 +132,10 @@ struct Jwk {
 }
 
 impl IssuerKeys {
-    /// Reads a JSON Web Key Set (RFC 7517).
+    /// Parses a JSON Web Key Set (RFC 7517).
     ///
     /// # Errors
-    /// [`IssuerError`] when it is none, too long, or holds no key that can be used.
+    /// [`IssuerError`] if it is malformed, too long, or has no usable key.
     pub fn parse(document: &[u8]) -> Result<Self, IssuerError> {
         let set: KeySet = serde_json::from_slice(document).map_err(|_| IssuerError::BadKeys)?;
         let count = set.keys.len();
@@ -152,7 +152,7 @@ impl IssuerKeys {
         self.keys.len()
     }
 
-    /// The key that a token names. A token that names none finds the issuer's only key for its algorithm.
+    /// The key that a token names. Without a key id, the issuer's only key for the algorithm.
     pub(crate) fn find(&self, key_id: Option<&str>, algorithm: Algorithm) -> KeyLookup<'_> {
         let named: Vec<&IssuerKey> =
             self.keys.iter().filter(|key| key_id.is_none() || key.id.as_deref() == key_id).collect();
@@ -179,7 +179,7 @@ impl Jwk {
         let (key, own) = self.key()?;
         let algorithms = match &self.alg {
             Some(name) => own.iter().copied().filter(|algorithm| format!("{algorithm:?}") == *name).collect(),
-            // Without a name Pulsar takes what the token says; the stronger padding is only used by those who say so.
+            // Without `alg`, Pulsar uses the token's algorithm. PSS padding is allowed only if the key names it.
             None => own.iter().copied().filter(|algorithm| !PSS.contains(algorithm)).collect::<Vec<_>>(),
         };
         (!algorithms.is_empty()).then_some(IssuerKey { id, algorithms, key })

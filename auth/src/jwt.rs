@@ -1,10 +1,10 @@
-//! A signed token taken apart, and what its claims say: the part that is the same whoever signed it.
+//! JWT parsing and claim validation, shared by all verifiers.
 //!
 //! **Invariants** (numbers of lib.rs)
-//! - I1  an unknown algorithm, `none` above all, is `None` here, and no key is made for it.
-//! - I4  nothing of the token appears in an error.
+//! - I1  an unknown algorithm, `none` in particular, is `None` here and matches no key.
+//! - I4  no part of the token appears in an error.
 //!
-//! **Not here**  Which key is asked; which claims are demanded.
+//! **Out of scope**  Key selection; which claims are required.
 
 use crate::algorithm::Algorithm;
 use crate::text::trim_token;
@@ -16,12 +16,12 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 
-/// Longest accepted token, in bytes: those of large directories name hundreds of groups.
+/// Maximum token length, in bytes: tokens from large directory services list hundreds of groups.
 pub const TOKEN_BYTES_MAX: usize = 32 * 1024;
-/// Longest `jti` that is kept for each connection, in bytes; a token with a longer one counts as one without.
+/// Maximum `jti` length kept per connection, in bytes; a longer one is treated as absent.
 const TOKEN_ID_BYTES_MAX: usize = 1024;
 
-/// A token of three parts. Nothing of it is believed yet.
+/// A parsed, not yet verified token.
 pub(crate) struct SignedToken<'a> {
     /// What the signature covers: header and claims.
     message: &'a str,
@@ -41,13 +41,13 @@ struct TokenHeader {
     crit: Option<Value>,
 }
 
-/// The rule is named, never what stands in the token (I4).
+/// The error names the rule, never the token's content (I4).
 fn malformed(rule: &'static str) -> AuthError {
     AuthError::TokenMalformed { rule }
 }
 
 impl<'a> SignedToken<'a> {
-    /// Takes a token apart, as it was sent or saved.
+    /// Parses a token as it was sent or saved.
     pub(crate) fn parse(text: &'a str) -> Result<Self, AuthError> {
         let token = trim_token(text);
         if token.len() > TOKEN_BYTES_MAX {
@@ -66,7 +66,7 @@ impl<'a> SignedToken<'a> {
         Ok(Self { message, claims, signature, algorithm: Algorithm::parse(&header.alg), key_id }) // I1
     }
 
-    /// The refusal of the token's algorithm. Only the name of a known algorithm is repeated, never free text.
+    /// The error for a rejected algorithm. It echoes only known algorithm names, never free text.
     pub(crate) fn algorithm_error(&self, accepted: String) -> AuthError {
         let algorithm = self.algorithm.map_or_else(|| "(none or unknown)".to_owned(), |known| format!("{known:?}"));
         AuthError::AlgorithmRefused { algorithm, accepted }
@@ -78,15 +78,14 @@ impl<'a> SignedToken<'a> {
         checked.ok_or_else(|| malformed("its signature is not base64url"))
     }
 
-    /// The claims. The library's own reading is not used: it would ask its own clock, and it stumbles over a `sub` that is
-    /// a list.
+    /// Parses the claims. The library's parser is not used: it reads the system clock and fails on a `sub` that is a list.
     pub(crate) fn claims(&self) -> Result<Claims, AuthError> {
         let claims = URL_SAFE_NO_PAD.decode(self.claims).map_err(|_| malformed("its claims are not base64url"))?;
         serde_json::from_slice(&claims).map(Claims).map_err(|_| malformed("its claims are not a JSON object"))
     }
 }
 
-/// Header and claims of a token as JSON texts, for somebody who looks at it: nothing is verified.
+/// A token's header and claims as JSON, for inspection: nothing is verified.
 ///
 /// # Errors
 /// [`AuthError::TokenMalformed`].
@@ -99,7 +98,7 @@ pub fn token_parts(text: &str) -> Result<(String, String), AuthError> {
     Ok((text(header)?, text(claims)?))
 }
 
-/// What a token says.
+/// The claims of a token.
 pub(crate) struct Claims(Map<String, Value>);
 
 impl Claims {
@@ -111,7 +110,7 @@ impl Claims {
         self.0.get(claim)?.as_str()
     }
 
-    /// Checks `exp` and `nbf`; answers when the token expires.
+    /// Checks `exp` and `nbf`; returns the expiry time.
     pub(crate) fn check_times(&self, skew_s: u64, wall_ms: u64) -> Result<Option<u64>, AuthError> {
         let skew_ms = skew_s.saturating_mul(1000);
         let expires_at_ms = self.time_ms("exp")?.map(|at_ms| at_ms.saturating_add(skew_ms));
@@ -122,7 +121,7 @@ impl Claims {
         Ok(expires_at_ms)
     }
 
-    /// Checks that the time in `claim`, if it is there, has come.
+    /// Checks that the time in `claim`, if present, is not in the future.
     pub(crate) fn check_not_before(&self, claim: &'static str, skew_s: u64, wall_ms: u64) -> Result<(), AuthError> {
         let latest = wall_ms.saturating_add(skew_s.saturating_mul(1000));
         match self.time_ms(claim)? {
@@ -131,7 +130,7 @@ impl Claims {
         }
     }
 
-    /// Whether `claim`, a text or a list of texts, names one of the audiences.
+    /// Whether `claim`, a string or a list of strings, names an accepted audience.
     pub(crate) fn has_audience(&self, claim: &str, is_accepted: impl Fn(&str) -> bool) -> bool {
         self.strings(claim).any(is_accepted)
     }
@@ -151,7 +150,7 @@ impl Claims {
         roles.take(ROLES_MAX).map(str::to_owned).collect()
     }
 
-    /// Who the token speaks of. The role is a text, or the first text of a list, as Pulsar reads it. Further roles come from
+    /// The token's principal. As in Pulsar, the role is a string or the first string of a list. Additional roles come from
     /// `roles_claim`.
     pub(crate) fn principal(
         &self,
@@ -171,13 +170,13 @@ impl Claims {
         };
         check_role(role).map_err(refuse)?;
         let token_id = self.text("jti").filter(|id| id.len() <= TOKEN_ID_BYTES_MAX).map(str::to_owned);
-        // Like Pulsar's, this server asks nothing of `iat`; who needs it finds it where it can be read.
+        // Like Pulsar, do not validate `iat`; only pass it on if it can be parsed.
         let issued_at_ms = self.time_ms("iat").ok().flatten();
         let other_roles = roles_claim.map(|claim| self.other_roles(claim, role)).unwrap_or_default();
         Ok(Principal { other_roles, expires_at_ms, token_id, issued_at_ms, ..Principal::new(role, AuthMethod::Token) })
     }
 
-    /// A claim in seconds, which may have a fraction, as milliseconds. What lies before 1970 counts as 1970.
+    /// A claim in (possibly fractional) seconds, as milliseconds. Times before 1970 are clamped to 0.
     fn time_ms(&self, claim: &'static str) -> Result<Option<u64>, AuthError> {
         let Some(value) = self.0.get(claim) else { return Ok(None) };
         if let Some(seconds) = value.as_u64() {
@@ -189,7 +188,7 @@ impl Claims {
     }
 }
 
-/// Roles are compared and printed as they are, so they hold no invisible characters.
+/// Roles are compared and printed verbatim, so they must not contain control characters.
 pub(crate) fn check_role(role: &str) -> Result<(), &'static str> {
     if role.is_empty() {
         return Err("it is empty");

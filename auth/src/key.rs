@@ -1,16 +1,16 @@
-//! Keys that tokens are verified and signed with.
+//! Keys for verifying and signing tokens.
 //!
-//! **What**  [`TokenKey`] and [`SigningKey`] are the content of a key file with the key's algorithm. Public and private keys
-//! come as PEM, DER or its base64 text, in PKCS #8 as Pulsar's `tokens create-key-pair` writes them, PKCS #1 or SEC1; a shared
-//! secret as random bytes, their base64 text, or a long text of one's own.
+//! [`TokenKey`] and [`SigningKey`] are the content of a key file plus the key's algorithm. Public and private keys are PEM, DER
+//! or base64 DER, in PKCS #8 (as Pulsar's `tokens create-key-pair` writes them), PKCS #1 or SEC1. A shared secret is random
+//! bytes, their base64 text, or a long passphrase.
 //!
 //! **Invariants**
-//! - I1  the algorithm belongs to the key: a shared secret verifies HMAC only, an RSA key RSA signatures only, and any other
+//! - I1  the key determines the algorithm: a shared secret verifies HMAC only, an RSA key RSA signatures only, and any other
 //!   public key exactly one algorithm.
-//! - I2  weak keys are refused where they are read: secrets below 32 bytes, RSA below 2048 bits.
-//! - K1  whatever worked as a secret goes on working: a text is also tried as it is, byte for byte, as Pulsar takes it.
+//! - I2  weak keys are rejected on load: secrets below 32 bytes, RSA below 2048 bits.
+//! - K1  a secret that works in Pulsar works here: text is also tried verbatim, byte for byte.
 //!
-//! **Not here**  Where a key is (`source`), reading files, making RSA and EC keys.
+//! **Out of scope**  Locating keys (`source`), reading files, generating RSA and EC keys.
 
 use crate::ConfigError;
 use crate::algorithm::Algorithm;
@@ -23,7 +23,7 @@ use std::fmt;
 pub const SECRET_BYTES_MIN: usize = 32;
 /// Shortest RSA modulus, in bytes: 2048 bits.
 const RSA_MODULUS_BYTES_MIN: usize = 256;
-/// An uncompressed point: one byte of form, two coordinates.
+/// An uncompressed point: one format byte and two coordinates.
 const P256_POINT_BYTES: usize = 65;
 const P384_POINT_BYTES: usize = 97;
 const P521_POINT_BYTES: usize = 133;
@@ -58,7 +58,7 @@ impl PublicAlg {
         Self::EdDsa,
     ];
 
-    /// Reads the value of `tokenPublicAlg`, in whichever letter case.
+    /// Parses the value of `tokenPublicAlg`, case-insensitively.
     ///
     /// # Errors
     /// [`ConfigError::UnknownAlgorithm`].
@@ -118,7 +118,7 @@ impl fmt::Debug for TokenKey {
 }
 
 impl TokenKey {
-    /// The key in the library's form, with the algorithms that it verifies. A secret that is a text has several readings.
+    /// The key in the library's form, with the algorithms it verifies. A text secret yields several candidates.
     pub(crate) fn open(&self) -> Result<Vec<(Vec<Algorithm>, DecodingKey)>, ConfigError> {
         match self {
             Self::Hmac(content) => {
@@ -180,7 +180,7 @@ impl SigningKey {
     }
 }
 
-/// What a secret may mean, the likeliest first: the key that a text stands for, the text, and the bytes as they are (K1).
+/// Interpretations of a secret, likeliest first: base64-decoded, trimmed text, raw bytes (K1).
 fn secret_candidates(content: &[u8]) -> Result<Vec<Vec<u8>>, ConfigError> {
     let mut candidates = Vec::new();
     if let Some(text) = read_value(content) {
@@ -189,7 +189,7 @@ fn secret_candidates(content: &[u8]) -> Result<Vec<Vec<u8>>, ConfigError> {
     }
     candidates.push(content.to_vec());
     candidates.dedup();
-    // A public key in this place: everybody who has it could then sign.
+    // A public key used as a secret would let anyone who has it sign tokens.
     if candidates.iter().any(|secret| is_pem(secret) || is_public_der(secret)) {
         return Err(ConfigError::SecretIsKey);
     }
@@ -231,10 +231,10 @@ fn open_public(alg: PublicAlg, pem_or_der: &[u8]) -> Result<DecodingKey, ConfigE
     }
 }
 
-/// Makes a shared secret from the caller's entropy, which must be as long as the secret shall be.
+/// Creates a shared secret from the caller's entropy, which must have the desired length.
 ///
 /// # Errors
-/// [`ConfigError::SecretTooShort`] below 32 bytes; [`ConfigError::BadKey`] for bytes that are plainly not random.
+/// [`ConfigError::SecretTooShort`] below 32 bytes; [`ConfigError::BadKey`] for bytes that are obviously not random.
 pub fn secret_from_entropy(entropy: &[u8]) -> Result<Vec<u8>, ConfigError> {
     if entropy.len() < SECRET_BYTES_MIN {
         return Err(ConfigError::SecretTooShort { bytes: entropy.len(), least: SECRET_BYTES_MIN });

@@ -1,18 +1,18 @@
-//! Who is asking, and what may they do: tokens, identities, grants.
+//! Authentication and grants: tokens, principals, permissions.
 //!
-//! **What**  [`Authenticator`] turns credentials into a [`Principal`]; [`AuthSession`] watches one connection's principal
-//! until it expires; [`Grants`] says which role may do what inside one namespace; [`AuditEvent`] is what is remembered of it.
+//! [`Authenticator`] turns credentials into a [`Principal`]; [`AuthSession`] tracks one connection's principal until it expires;
+//! [`Grants`] holds the permissions of roles in one namespace; [`AuditEvent`] is an audit log record.
 //!
 //! **Invariants**
-//! - I1  a token is believed only by a key whose own algorithm it names: `none` and the other family are refused.
+//! - I1  a token is verified only with a key for the algorithm it names: `none` and the other key family are rejected.
 //! - I2  a refresh never changes the primary role of a session.
-//! - I3  nothing is granted that is not written down: an empty [`Grants`] allows nothing.
-//! - I4  no error text and no `Debug` output holds a token, a password or a secret key.
+//! - I3  access is denied by default: an empty [`Grants`] allows nothing.
+//! - I4  no error text and no `Debug` output contains a token, a password or a secret key.
 //!
-//! **Not here**  Tenants and their administrators (`tenancy::authorize`), reading key files, the clock: time is an argument.
+//! **Out of scope**  Tenants and their administrators (`tenancy::authorize`), reading key files, the clock: time is an argument.
 //!
-//! **Tests**  Beside each file; `tests/token.rs` and `tests/openid.rs` hold one negative token for every rule, `tests/keys.rs`
-//! keys as people save them, `tests/grants.rs` the properties.
+//! **Tests**  Beside each file; `tests/token.rs` and `tests/openid.rs` have one invalid token for every rule, `tests/keys.rs`
+//! covers key file formats, `tests/grants.rs` has the property tests.
 
 mod action;
 mod algorithm;

@@ -1,17 +1,17 @@
-//! Turns a token of an OpenID Connect issuer into a principal, as Pulsar's `AuthenticationProviderOpenID` does.
+//! OpenID Connect token verification, like Pulsar's `AuthenticationProviderOpenID`.
 //!
-//! **States** of an issuer  unheard → good keys ⇄ aged keys (still used, fetched anew) → ended keys (as unheard).
+//! **States** of an issuer  not fetched → fresh keys ⇄ stale keys (still used, refetched) → expired (as not fetched).
 //!
 //! **Invariants**
-//! - O1  only issuers of the configuration are believed, and each only by its own keys.
-//! - O2  an answer of the issuer, good or bad, is not asked for again within `miss_refresh_s`, whatever tokens come.
-//! - O3  an issuer that does not answer keeps the keys that it had, until `keys_ttl_s` after they came.
-//! - O4  `iss`, `aud`, `exp`, `iat` and `sub` are demanded, as the standard does.
+//! - O1  only configured issuers are trusted, and each only with its own keys.
+//! - O2  after a fetch, successful or not, no token triggers another one within `miss_refresh_s`.
+//! - O3  the keys of an unreachable issuer stay valid until `keys_ttl_s` after they were fetched.
+//! - O4  `iss`, `aud`, `exp`, `iat` and `sub` are required, as in the standard.
 //!
-//! **Not here**  Fetching keys: [`AuthError::KeysNeeded`] asks for it, [`OpenIdVerifier::set_keys`] takes what came. `jku`,
-//! `x5u` and `jwk` of a token's header are not read.
+//! **Out of scope**  Fetching keys: [`AuthError::KeysNeeded`] requests it, [`OpenIdVerifier::set_keys`] takes the result. The
+//! token headers `jku`, `x5u` and `jwk` are ignored.
 //!
-//! **Tests**  `tests/openid.rs`: a negative token for each rule.
+//! **Tests**  `tests/openid.rs`: an invalid token for each rule.
 
 use crate::algorithm::Algorithm;
 use crate::jwks::{IssuerError, IssuerKeys, KeyLookup, is_https, issuer_name};
@@ -22,31 +22,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Most issuers of one server.
 pub const ISSUERS_MAX: usize = 32;
-/// An issuer is left alone for a second at least: one that was just asked is not asked again for the same token.
+/// Minimum interval between fetches, so that one token cannot trigger two.
 const MISS_REFRESH_S_MIN: u64 = 1;
-/// What issuers may sign with: never a shared secret.
+/// Algorithms that issuers may sign with: never a shared secret.
 const ACCEPTED: &str = "RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512 or EdDSA";
 
-/// What came of asking an issuer for its keys.
+/// The result of fetching an issuer's keys.
 pub type FetchedKeys = Result<IssuerKeys, IssuerError>;
 
-/// What a verifier is made from: Pulsar's `openID…` settings.
+/// Verifier configuration: Pulsar's `openID…` settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenIdConfig {
     /// URLs, as in the claim `iss`.
     pub issuers: BTreeSet<String>,
-    /// A token must be made for one of them.
+    /// A token must name one of these.
     pub audiences: BTreeSet<String>,
     /// The claim that holds the role.
     pub role_claim: String,
     /// The claim that lists further roles; `None` when only the primary role counts.
     pub roles_claim: Option<String>,
-    /// How much clocks may differ, in seconds.
+    /// Allowed clock skew, in seconds.
     pub leeway_s: u64,
     pub require_https: bool,
-    /// How long keys are good after they came, in seconds.
+    /// How long fetched keys stay valid, in seconds.
     pub keys_ttl_s: u64,
-    /// How long an issuer is left alone after it answered, in seconds, although a token names an unknown key.
+    /// Minimum interval between fetches caused by an unknown key id, in seconds.
     pub miss_refresh_s: u64,
 }
 
@@ -85,15 +85,15 @@ impl OpenIdConfig {
     }
 }
 
-/// One issuer that is believed.
+/// A trusted issuer.
 #[derive(Debug, Default)]
 struct Issuer {
-    /// As the configuration writes it.
+    /// As written in the configuration.
     url: String,
     keys: IssuerKeys,
-    /// Unix milliseconds until which `keys` are good.
+    /// Expiry of `keys`, in Unix milliseconds.
     valid_until_ms: u64,
-    /// When it last answered or failed to, Unix milliseconds.
+    /// Time of the last fetch, successful or not, in Unix milliseconds.
     fetched_ms: Option<u64>,
 }
 
@@ -101,13 +101,13 @@ struct Issuer {
 #[derive(Debug)]
 pub struct OpenIdVerifier {
     config: Box<OpenIdConfig>,
-    /// By the issuer's name without a slash at its end.
+    /// Keyed by issuer URL without a trailing slash.
     issuers: BTreeMap<String, Issuer>,
 }
 
 impl OpenIdVerifier {
     /// # Errors
-    /// [`ConfigError`] when issuers or audiences are missing, or an issuer is no URL of the demanded kind.
+    /// [`ConfigError`] if issuers or audiences are missing, or an issuer URL has the wrong scheme.
     pub fn new(config: OpenIdConfig) -> Result<Self, ConfigError> {
         config.check()?;
         let issuer = |url: &String| (issuer_name(url).to_owned(), Issuer { url: url.clone(), ..Issuer::default() });
@@ -115,7 +115,7 @@ impl OpenIdVerifier {
         Ok(Self { config: Box::new(config), issuers })
     }
 
-    /// Takes what came of asking an issuer at `wall_ms` (Unix milliseconds). An issuer that is not configured is ignored.
+    /// Stores the result of a key fetch at `wall_ms` (Unix milliseconds). Ignores issuers that are not configured.
     pub fn set_keys(&mut self, issuer: &str, fetched: FetchedKeys, wall_ms: u64) {
         let Some(own) = self.issuers.get_mut(issuer_name(issuer)) else { return };
         own.fetched_ms = Some(wall_ms); // O2
@@ -128,7 +128,7 @@ impl OpenIdVerifier {
     /// Verifies one token at `wall_ms` (Unix milliseconds).
     ///
     /// # Errors
-    /// [`AuthError::KeysNeeded`] when the issuer must be asked first; else the first broken rule, never the token.
+    /// [`AuthError::KeysNeeded`] if keys must be fetched first; else the first violated rule, never the token.
     pub fn verify(&self, token: &str, wall_ms: u64) -> Result<Principal, AuthError> {
         let token = SignedToken::parse(token)?;
         let claims = token.claims()?;
@@ -166,14 +166,14 @@ impl OpenIdVerifier {
         }
     }
 
-    /// O2. A clock that was set back does not silence an issuer.
+    /// O2. A clock that was set back does not block fetches.
     fn may_fetch(&self, issuer: &Issuer, wall_ms: u64) -> bool {
         let since_ms = issuer.fetched_ms.and_then(|fetched_ms| wall_ms.checked_sub(fetched_ms));
         let pause_ms = self.config.miss_refresh_s.max(MISS_REFRESH_S_MIN).saturating_mul(1000);
         since_ms.is_none_or(|since_ms| since_ms >= pause_ms)
     }
 
-    /// What a token says, once its signature is known to be good (O4).
+    /// Validates the claims after the signature has been verified (O4).
     fn check_claims(&self, claims: &Claims, wall_ms: u64) -> Result<Principal, AuthError> {
         for claim in ["exp", "iat", "sub"] {
             if !claims.has(claim) {

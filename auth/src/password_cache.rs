@@ -1,35 +1,35 @@
-//! Passwords that were right, so that they are hashed slowly only once.
+//! Cache of verified passwords, so that the slow hash runs only once.
 //!
-//! **What**  A fast digest of each user's last right password, salted by the user's line of the password file. Digests in memory
-//! give nothing away that the passwords, which pass through the same memory, do not.
+//! Holds a fast digest of each user's last correct password, salted with the user's line of the password file. The digests expose
+//! nothing beyond the passwords that pass through the same memory.
 //!
 //! **Invariants**
-//! - P1  a password itself is never kept.
-//! - P2  at most [`CACHED_MAX`] are remembered.
-//! - P3  what is remembered holds for one line only: with another hash or salt the same password has another digest.
+//! - P1  a password itself is never stored.
+//! - P2  at most [`CACHED_MAX`] users are cached.
+//! - P3  an entry is valid for one line only: with another hash or salt the same password has another digest.
 //!
-//! **Not here**  Whether a password is right (`basic`), what finding out may cost (`work`).
+//! **Out of scope**  Verifying passwords (`basic`), limiting the cost of that (`hash_budget`).
 
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use subtle::ConstantTimeEq;
 
-/// Users whose password is remembered at once; beyond that, some pay for their next login again.
+/// Cache capacity in users; evicted users pay for the slow hash again.
 const CACHED_MAX: usize = 4096;
 
-/// A password as it is remembered.
+/// A cached password digest.
 #[derive(Clone, Copy)]
 pub(crate) struct PasswordDigest([u8; 32]);
 
 impl PasswordDigest {
-    /// Of a password for the line with this salt and hash.
+    /// The digest of a password for the line with this salt and hash.
     pub(crate) fn new(salt: &str, hash: &str, password: &[u8]) -> Self {
         let line = Sha256::new().chain_update(salt).chain_update("$").chain_update(hash).chain_update("$");
         Self(line.chain_update(password).finalize().into()) // P1
     }
 }
 
-/// The right passwords of the users of one password file.
+/// The verified passwords of one password file.
 #[derive(Clone, Default)]
 pub(crate) struct PasswordCache {
     by_user: BTreeMap<String, PasswordDigest>,
@@ -42,8 +42,8 @@ impl PasswordCache {
 
     pub(crate) fn insert(&mut self, user: &str, digest: PasswordDigest) {
         if self.by_user.len() >= CACHED_MAX && !self.by_user.contains_key(user) {
-            // Whose place is taken is left to the digest, which is as good as chance: users who come in turns, more of them
-            // than there are places, would each find the oldest place just taken.
+            // Evict pseudo-randomly, by the digest. Evicting the oldest would miss every time when more users than the capacity
+            // authenticate in rotation.
             let victim = usize::from(u16::from_le_bytes([digest.0[0], digest.0[1]])) % CACHED_MAX;
             if let Some(other) = self.by_user.keys().nth(victim).cloned() {
                 self.by_user.remove(&other);

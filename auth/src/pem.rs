@@ -1,8 +1,8 @@
-//! The forms that tools give to a key pair: PEM or DER, and in them PKCS #8, PKCS #1 or SEC1.
+//! Key encodings: PEM or DER, containing PKCS #8, PKCS #1 or SEC1.
 //!
-//! **What**  [`as_pem`] makes of each the one document that the token library reads.
+//! [`as_pem`] converts each of them to the PEM form that the JWT library reads.
 //!
-//! **Not here**  Whether a key is good (`key`).
+//! **Out of scope**  Key validation (`key`).
 
 use crate::text::{base64, read_value};
 use ::base64::Engine;
@@ -16,18 +16,18 @@ const P521_ALGORITHM: &[u8] = b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x05\x2b
 const P384_SCALAR_BYTES: usize = 48;
 const P521_SCALAR_BYTES: usize = 66;
 
-/// Which half of a pair somebody wants to read.
+/// Which key of a pair to read.
 #[derive(Clone, Copy)]
 pub(crate) enum KeyKind {
     Public,
     Private,
 }
 
-/// PEM as it is; DER, or its base64 text, in an armour that names its form.
+/// Returns PEM unchanged; wraps DER, or its base64 text, in PEM with the matching label.
 pub(crate) fn as_pem(content: &[u8], kind: KeyKind) -> Vec<u8> {
     let text = read_value(content);
     let der = match text.as_ref().filter(|text| is_pem(text.as_bytes())) {
-        // The library knows all forms but this one, which `openssl ecparam -genkey` writes.
+        // The library reads every format except this one, which `openssl ecparam -genkey` writes.
         Some(pem) => match pem_body(pem, "EC PRIVATE KEY") {
             Some(der) => der,
             None => return pem.as_bytes().to_vec(),
@@ -47,7 +47,7 @@ pub(crate) fn as_pem(content: &[u8], kind: KeyKind) -> Vec<u8> {
     format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", lines.join("\n")).into_bytes()
 }
 
-/// The content of the block with that label, wherever in the document it stands.
+/// The content of the PEM block with this label, anywhere in the document.
 fn pem_body(pem: &str, label: &str) -> Option<Vec<u8>> {
     let (_, rest) = pem.split_once(&format!("-----BEGIN {label}-----"))?;
     base64(rest.split_once("-----END ")?.0)
@@ -75,7 +75,7 @@ fn der(tag: u8, content: &[u8]) -> Vec<u8> {
     [head, content].concat()
 }
 
-/// What a DER document is, as far as its first elements tell.
+/// The format of a DER document, detected from its first elements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum DerForm {
     /// SEQUENCE { SEQUENCE { OBJECT IDENTIFIER …
@@ -88,7 +88,7 @@ enum DerForm {
     Sec1Private,
 }
 
-/// Whether these bytes are a public key, which nobody may take for a secret.
+/// Whether these bytes are a public key, which must never be used as a shared secret.
 pub(crate) fn is_public_der(der: &[u8]) -> bool {
     matches!(der_form(der), Some(DerForm::PublicKeyInfo | DerForm::Pkcs1Public))
 }
@@ -116,7 +116,7 @@ pub(crate) fn rsa_modulus_bytes(der: &[u8]) -> Option<usize> {
     Some(modulus.iter().skip_while(|byte| **byte == 0).count())
 }
 
-/// The content of a DER element with `tag` at the start of `der`, and what stands behind it.
+/// The content of the DER element with `tag` at the start of `der`, and the remaining bytes.
 fn der_element(der: &[u8], tag: u8) -> Option<(&[u8], &[u8])> {
     let (&found, rest) = der.split_first()?;
     let (&first, rest) = rest.split_first()?;

@@ -1,20 +1,20 @@
-//! Who is asking.
+//! The authenticated identity of a client.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 /// The claim that lists a token's roles under Pulsar's multi-role provider, unless `tokenAuthClaim` names another.
 pub const ROLES_CLAIM: &str = "roles";
-/// Most roles that count besides a token's primary one; later ones are ignored. Each is checked for every permission.
+/// Maximum roles besides a token's primary one; the rest are ignored. Each is checked for every permission.
 pub const ROLES_MAX: usize = 256;
 
-/// How a principal proved who it is.
+/// How a principal authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum AuthMethod {
     Token,
     Basic,
     Tls,
-    /// Nobody proved anything: authentication is off, or an anonymous role is configured.
+    /// Unauthenticated: authentication is off, or an anonymous role is configured.
     Anonymous,
 }
 
@@ -30,24 +30,24 @@ impl AuthMethod {
     }
 }
 
-/// A proven identity: the role that grants speak of.
+/// An authenticated identity: the role that grants refer to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Principal {
     /// The primary role, which logs and statistics show and which decides whether this is a proxy.
     pub role: String,
     /// Further roles of a token under the multi-role provider, at most [`ROLES_MAX`].
     pub other_roles: BTreeSet<String>,
-    /// Unix milliseconds from which the proof is no longer good; `None`: it does not expire.
+    /// Expiry of the credentials, in Unix milliseconds; `None` if they do not expire.
     pub expires_at_ms: Option<u64>,
     pub method: AuthMethod,
-    /// The token's own name (`jti`); `None` without one, and for other methods.
+    /// The token id (`jti`); `None` if absent, and for other methods.
     pub token_id: Option<String>,
-    /// Unix milliseconds at which the token says that it was issued (`iat`); `None` when it does not say.
+    /// The token's issue time (`iat`), in Unix milliseconds; `None` if absent.
     pub issued_at_ms: Option<u64>,
 }
 
 impl Principal {
-    /// Somebody whose proof does not expire and says nothing of itself.
+    /// A principal without expiry or token metadata.
     pub fn new(role: &str, method: AuthMethod) -> Self {
         let (role, other_roles) = (role.to_owned(), BTreeSet::new());
         Self { role, other_roles, expires_at_ms: None, method, token_id: None, issued_at_ms: None }

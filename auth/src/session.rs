@@ -1,12 +1,12 @@
-//! One connection's identity over time.
+//! Credential expiry and refresh for one connection.
 //!
 //! **States**  Valid → Challenged → Valid (refreshed in time) or closed.
 //!
 //! **Invariants** (numbers of lib.rs)
-//! - I2  a refresh keeps the primary role; one that would change it ends the session. Further roles are replaced.
+//! - I2  a refresh keeps the primary role; one that would change it ends the session. Additional roles are replaced.
 //! - S1  at most one challenge is outstanding: a check that still finds it unanswered ends the session.
 //!
-//! **Not here**  The interval of checks, sending the challenge, closing the connection.
+//! **Out of scope**  The check interval, sending the challenge, closing the connection.
 
 use crate::{AuthError, Principal};
 
@@ -17,7 +17,7 @@ pub enum RefreshSupport {
     Unsupported,
 }
 
-/// What a check of the session found.
+/// The result of a session check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SessionCheck {
     StillValid,
@@ -49,8 +49,8 @@ impl AuthSession {
         self.principal.expires_at_ms
     }
 
-    /// The regular check, every `authenticationRefreshCheckSeconds` and at the moment of expiry. A challenge that this
-    /// answers must be sent.
+    /// The periodic check, run every `authenticationRefreshCheckSeconds` and at expiry. The caller must send the challenge if the
+    /// result asks for one.
     pub fn check(&mut self, wall_ms: u64) -> SessionCheck {
         let expired = self.principal.expires_at_ms.is_some_and(|at_ms| at_ms <= wall_ms);
         match (expired, self.refresh, self.is_challenged) {
@@ -63,10 +63,10 @@ impl AuthSession {
         }
     }
 
-    /// Takes the identity that the client's answer proved. An answer nobody asked for is taken as well.
+    /// Adopts the principal from the client's auth response, even an unsolicited one.
     ///
     /// # Errors
-    /// [`AuthError::RoleChanged`] when it is another role (I2): close the connection.
+    /// [`AuthError::RoleChanged`] if the role differs (I2): close the connection.
     pub fn refresh(&mut self, principal: Principal) -> Result<(), AuthError> {
         if principal.role != self.principal.role || principal.method != self.principal.method {
             return Err(AuthError::RoleChanged);

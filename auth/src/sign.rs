@@ -1,7 +1,7 @@
-//! Makes tokens, for the command line and for tests.
+//! Token creation, for the CLI and for tests.
 //!
-//! **What**  Claims in Pulsar's form, signed with HS256 or the algorithm of a private key. RSA and ES512 signing draw
-//! from the system's entropy inside their libraries; nothing that a server does while it runs calls this.
+//! Claims in Pulsar's form, signed with HS256 or the algorithm of a private key. RSA and ES512 signing use system entropy inside
+//! their libraries; a running server never calls this.
 
 use crate::jwt::check_role;
 use crate::{ConfigError, ROLES_CLAIM, SigningKey};
@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Map, Value};
 
-/// What a token says.
+/// The claims of a new token.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TokenClaims {
     /// The role, in the claim `sub`.
@@ -24,7 +24,7 @@ pub struct TokenClaims {
     pub issued_at_s: Option<u64>,
     /// In the claim `aud`.
     pub audience: Option<String>,
-    /// The token's own name, in the claim `jti`.
+    /// The token id, in the claim `jti`.
     pub token_id: Option<String>,
 }
 

@@ -1,12 +1,12 @@
-//! How a configuration names a key or a file of users: in place, or somewhere else.
+//! Location of a key or password file in the configuration: inline or by path.
 //!
-//! **What**  [`KeySource`] reads what Pulsar reads: `data:;base64,…`, `file:` URLs, a path, and the base64 text that
-//! `pulsar tokens create-secret-key --base64` prints.
+//! [`KeySource`] accepts what Pulsar accepts: `data:;base64,…`, `file:` URLs, a path, and the base64 text that `pulsar tokens
+//! create-secret-key --base64` prints.
 //!
 //! **Invariants**
-//! - S1  what may be a secret is shown by no `Debug` and no error.
+//! - S1  no `Debug` output and no error shows a possible secret.
 //!
-//! **Not here**  Reading files.
+//! **Out of scope**  Reading files.
 
 use crate::text::{base64, base64_key, looks_random, trim_value};
 use crate::{ConfigError, SECRET_BYTES_MIN};
@@ -15,10 +15,10 @@ use ::base64::engine::general_purpose::STANDARD;
 use percent_encoding::percent_decode_str;
 use std::fmt;
 
-/// Where a configuration says that something is.
+/// The configured location of a key or password file.
 #[derive(Clone, PartialEq, Eq)]
 pub enum KeySource {
-    /// To be read by the shell, as raw bytes.
+    /// A path for the I/O layer to read as raw bytes.
     File(String),
     /// The content itself.
     Inline(Vec<u8>),
@@ -62,7 +62,7 @@ impl KeySource {
         }
     }
 
-    /// The part of a `data:` URL behind its scheme.
+    /// Parses a `data:` URL after its scheme.
     fn data(data: &str) -> Result<Self, ConfigError> {
         let bad = |rule| ConfigError::BadKeySource { rule };
         let (kind, body) = data.split_once(',').ok_or_else(|| bad("the data URL has no comma"))?;
@@ -74,7 +74,7 @@ impl KeySource {
         content.map(Self::Inline).ok_or_else(|| bad("the data URL holds no valid base64"))
     }
 
-    /// A path for an error text; what may be a key or a password that was meant to be one is not repeated (S1).
+    /// A path for error messages; redacted if it may be a key or password given in place of a path (S1).
     pub fn display_path(path: &str) -> String {
         let is_named = path.trim_end_matches('.').contains('.') || (path.contains('/') && !looks_random(path));
         if is_named || path.len() < SECRET_BYTES_MIN {
@@ -84,7 +84,7 @@ impl KeySource {
     }
 }
 
-/// The rest of a URL of that scheme, in whichever letter case it is written.
+/// The rest of a URL with this scheme, matched case-insensitively.
 fn after_scheme<'a>(text: &'a str, scheme: &str) -> Option<&'a str> {
     let (start, rest) = text.split_at_checked(scheme.len())?;
     start.eq_ignore_ascii_case(scheme).then_some(rest)
@@ -100,7 +100,7 @@ fn file_path(rest: &str) -> Result<String, ConfigError> {
         .map_err(|_| ConfigError::BadKeySource { rule: "the path of the file URL is not UTF-8" })
 }
 
-/// Writes key bytes as a `data:` URL, which every place that takes a key accepts.
+/// Encodes key bytes as a `data:` URL, which every key setting accepts.
 pub fn key_to_data_url(key: &[u8]) -> String {
     format!("data:;base64,{}", STANDARD.encode(key))
 }

@@ -1,25 +1,24 @@
-//! Keys, tokens and passwords as people save them: what an editor, a shell or a mail program adds is taken off again.
+//! Normalization of saved or pasted keys, tokens and passwords: strips what editors, shells and mail clients add.
 //!
-//! **What**  Byte-order marks, carriage returns, blank space around, quotes, the word `token:`; base64 in either alphabet,
-//! wrapped or not, padded or not.
+//! Handles byte-order marks, carriage returns, surrounding whitespace, quotes and the prefix `token:`; base64 in either alphabet,
+//! with or without wrapping and padding.
 //!
 //! **Invariants**
-//! - T1  bytes that are no text are never touched: a random key that happens to end with a newline keeps it.
-//! - T2  a text is taken for a random key in base64 only if it looks random: a file name or a password never becomes a
-//!   key that everybody can guess.
+//! - T1  binary data is never modified: a random key that happens to end with a newline keeps it.
+//! - T2  text is decoded as a base64 key only if it looks random: a file name or password never becomes a guessable key.
 
 use base64::Engine;
 use base64::alphabet::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 
-/// Padding may be there or not.
+/// Padding is optional.
 const TOLERANT: GeneralPurpose = GeneralPurpose::new(
     &STANDARD,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 /// Shortest text that can be a key in base64: 32 bytes without padding.
 const KEY_CHARS_MIN: usize = 43;
-/// Of the letters of a random text 26 of 64 are capitals; fewer than one of eight means that somebody wrote it.
+/// 26 of 64 base64 characters are capitals; fewer than one in eight indicates human-written text.
 const CAPITALS_SHARE: usize = 8;
 
 /// The text of a file in UTF-8, or in UTF-16 with a byte-order mark, which is taken off.
@@ -32,7 +31,7 @@ fn decode_text(content: &[u8]) -> Option<String> {
     }
 }
 
-/// The one value that a file holds, without what surrounds it. `None` when the bytes are no printable text (T1).
+/// The trimmed value in a file. `None` if the bytes are not printable text (T1).
 pub fn read_value(content: &[u8]) -> Option<String> {
     let text = decode_text(content)?;
     let value = trim_value(&text);
@@ -46,7 +45,7 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
     if rest.is_empty() { String::from_utf16(&units).ok() } else { None }
 }
 
-/// A value without a byte-order mark, blank space and one pair of quotes around it.
+/// Strips a byte-order mark, surrounding whitespace and one pair of quotes.
 pub fn trim_value(text: &str) -> &str {
     let outside = |c: char| c.is_whitespace() || c == '\u{feff}';
     let text = text.trim_matches(outside);
@@ -54,7 +53,7 @@ pub fn trim_value(text: &str) -> &str {
     unquoted.map_or(text, |inside| inside.trim_matches(outside))
 }
 
-/// A token without what was saved or pasted with it, `token:` as in the parameters of Pulsar's clients included.
+/// Trims a token, including the prefix `token:` used in Pulsar client parameters.
 pub fn trim_token(text: &str) -> &str {
     let text = trim_value(text);
     match text.split_at_checked("token:".len()) {
@@ -77,12 +76,12 @@ pub(crate) fn base64(text: &str) -> Option<Vec<u8>> {
     TOLERANT.decode(text).ok()
 }
 
-/// The key that a text stands for in base64, if it looks like one (T2).
+/// Decodes text as a base64 key, if it looks like one (T2).
 pub(crate) fn base64_key(text: &str) -> Option<Vec<u8>> {
     if looks_random(text) { base64(text) } else { None }
 }
 
-/// Whether a text may be a secret, well written or not: errors do not repeat such.
+/// Whether text may be a secret, well-formed or not. Errors never echo such text.
 pub(crate) fn looks_random(text: &str) -> bool {
     let capitals = text.bytes().filter(u8::is_ascii_uppercase).count();
     text.len() >= KEY_CHARS_MIN && capitals >= text.len() / CAPITALS_SHARE

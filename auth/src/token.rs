@@ -1,16 +1,16 @@
-//! Turns a token signed with a configured key into a principal.
+//! Verification of tokens signed with a configured key.
 //!
-//! **What**  JSON Web Tokens as Pulsar uses them: the role is a claim (`sub` unless configured), `exp` is optional, `iat` is
-//! not looked at, an audience is demanded only when configured. `kid`, `jku`, `x5u` and `jwk` headers are ignored: keys come
-//! from the configuration only.
+//! JSON Web Tokens as Pulsar uses them: the role is a claim (`sub` by default), `exp` is optional, `iat` is not validated, an
+//! audience is required only if configured. The `kid`, `jku`, `x5u` and `jwk` headers are ignored: keys come from the
+//! configuration only.
 //!
 //! **Invariants** (numbers of lib.rs)
-//! - I1  the header's algorithm only selects among keys that are made for it; `none` has no key.
-//! - I4  nothing of the token appears in an error but the name of a known algorithm.
+//! - I1  the header's algorithm only selects among keys for that algorithm; `none` has no key.
+//! - I4  no part of the token appears in an error, except the name of a known algorithm.
 //!
-//! **Not here**  Tokens of OpenID Connect (`openid`). The clock: `wall_ms` is an argument.
+//! **Out of scope**  OpenID Connect tokens (`openid`). The clock: `wall_ms` is an argument.
 //!
-//! **Tests**  `tests/token.rs`: a negative token for each rule.
+//! **Tests**  `tests/token.rs`: an invalid token for each rule.
 
 use crate::algorithm::Algorithm;
 use crate::jwt::{Claims, SignedToken};
@@ -20,7 +20,7 @@ use jsonwebtoken::DecodingKey;
 /// Most keys of one verifier: enough for any rotation.
 pub const TOKEN_KEYS_MAX: usize = 16;
 
-/// What a verifier is made from.
+/// Verifier configuration.
 #[derive(Clone, Debug)]
 pub struct TokenVerifierConfig {
     /// All secret or all public.
@@ -32,7 +32,7 @@ pub struct TokenVerifierConfig {
     /// The claim to look for `audience` in.
     pub audience_claim: Option<String>,
     pub audience: Option<String>,
-    /// How much clocks may differ, in seconds.
+    /// Allowed clock skew, in seconds.
     pub clock_skew_s: u64,
 }
 
@@ -55,14 +55,14 @@ pub struct TokenVerifier {
 
 impl std::fmt::Debug for TokenVerifier {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        // I4: how many, never which.
+        // I4: print the number of keys, never the keys.
         write!(f, "TokenVerifier({} keys, claim {})", self.keys.len(), self.claim)
     }
 }
 
 impl TokenVerifier {
     /// # Errors
-    /// [`ConfigError`] for no or too many keys, keys of both kinds, an unusable key, or half of an audience.
+    /// [`ConfigError`] for no or too many keys, keys of both kinds, an unusable key, or an incomplete audience.
     pub fn new(config: TokenVerifierConfig) -> Result<Self, ConfigError> {
         let count = config.keys.len();
         if count == 0 {

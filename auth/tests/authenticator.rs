@@ -1,4 +1,4 @@
-//! Which credentials make which principal, as in Pulsar.
+//! Tests of the mapping from credentials to principals, as in Pulsar.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 

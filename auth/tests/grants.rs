@@ -1,4 +1,4 @@
-//! Grants: names, JSON, and what may never be allowed.
+//! Tests of grants: name matching, JSON, and default deny.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 

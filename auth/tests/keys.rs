@@ -1,4 +1,4 @@
-//! Keys as people write and save them: where they are, and what their files hold.
+//! Tests of key sources and key file formats.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
@@ -20,7 +20,7 @@ const EC_384_PRIVATE: &[u8] = include_bytes!("keys/ec384-private.pem");
 const EC_384_PUBLIC: &[u8] = include_bytes!("keys/ec384-public.pem");
 const NOW_MS: u64 = 1_767_225_600_000;
 
-/// As random as 32 bytes can be that a test repeats; in base64 they need both special letters of either alphabet.
+/// 32 fixed pseudo-random bytes whose base64 text uses both special characters of either alphabet.
 fn secret() -> Vec<u8> {
     let mut bytes: Vec<u8> = (0..32u8).map(|n| n.wrapping_mul(151) ^ 0x5a).collect();
     bytes[..3].copy_from_slice(&[0xfb, 0xff, 0xbf]);
@@ -72,7 +72,7 @@ fn a_bare_base64_text_is_a_key_unless_there_is_a_file_of_that_name() {
         assert_eq!(source, KeySource::FileOrInline { path: text.clone(), content: secret() }, "{text}");
         assert!(!format!("{source:?}").contains(&text[..8]), "{source:?}");
     }
-    // Well-formed base64 all the same: nobody may guess a key because a file is missing.
+    // This path is valid base64, but a missing file must not turn it into a guessable key.
     let path = "/run/secrets/pulsar/authentication/tokensecretkey00/";
     assert_eq!(KeySource::parse(path), file(path));
 }
@@ -139,7 +139,7 @@ fn der(pem: &[u8]) -> Vec<u8> {
     STANDARD.decode(text.lines().filter(|line| !line.starts_with('-')).collect::<String>()).unwrap()
 }
 
-/// The PKCS #1 form inside of an RSA public key: behind the algorithm's name and the head of a bit string.
+/// The PKCS #1 key inside an RSA public key: after the algorithm identifier and the bit string header.
 fn pkcs1(public: &[u8]) -> Vec<u8> {
     der(public)[24..].to_vec()
 }

@@ -1,4 +1,4 @@
-//! Tokens of OpenID Connect: what a good one needs, one bad one for each rule, and when the issuer is asked for its keys.
+//! Tests of OpenID Connect: valid tokens, an invalid token for each rule, and when keys are fetched.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
@@ -34,7 +34,7 @@ fn signer(algorithm: Algorithm) -> EncodingKey {
     .unwrap()
 }
 
-/// The public half as an issuer publishes it.
+/// The public key as an issuer publishes it.
 fn published(id: &str, algorithm: Algorithm) -> Value {
     let mut key = serde_json::to_value(Jwk::from_encoding_key(&signer(algorithm), algorithm).unwrap()).unwrap();
     key["kid"] = json!(id);
@@ -54,7 +54,7 @@ fn config() -> OpenIdConfig {
     OpenIdConfig::new(set(&[ISSUER, "https://other.example/"]), set(&["meridian", "pulsar"]))
 }
 
-/// A verifier that has heard the issuer's keys, each named after its algorithm.
+/// A verifier that has fetched the issuer's keys, each named after its algorithm.
 fn loaded() -> OpenIdVerifier {
     loaded_with(config())
 }

@@ -129,7 +129,7 @@ fn algorithm_none_is_refused() {
 
 #[test]
 fn a_public_key_is_never_used_as_a_shared_secret() {
-    // The classic confusion: sign with HS256 and the text of the public key, which everybody has.
+    // Algorithm confusion: sign with HS256, using the public key as the secret.
     for key in [RSA_PUBLIC.to_vec(), der(RSA_PUBLIC)] {
         let header = Header::new(Algorithm::HS256);
         let token = jsonwebtoken::encode(&header, &json!({"sub": "admin"}), &EncodingKey::from_secret(&key)).unwrap();

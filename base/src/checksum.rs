@@ -1,14 +1,14 @@
-//! The CRC32C of two pieces from that of each, without another look at their bytes.
+//! CRC32C combination: the checksum of two concatenated buffers, computed from their checksums alone.
 //!
-//! **What**  A checksum is a polynomial over GF(2), highest power in the lowest bit. Appending `n` bytes multiplies the one of
-//! the front by x^(8n). `crc32c::crc32c_combine` builds its matrices anew in each call, which takes longer than reading a batch.
+//! A checksum is a polynomial over GF(2), highest power in the lowest bit. Appending `n` bytes multiplies the front's checksum by
+//! x^(8n). `crc32c::crc32c_combine` rebuilds its matrices on every call, which is slower than rereading a batch.
 
 /// x^32 modulo Castagnoli's polynomial.
 const OVERFLOW: u32 = 0x82f6_3b78;
 /// The polynomial 1.
 const ONE: u32 = 1 << 31;
 
-/// At `k`: what 2^k more bytes multiply a checksum by.
+/// Element `k` is the factor that appending 2^k bytes applies to a checksum.
 const FACTORS: [u32; usize::BITS as usize] = {
     let mut factors = [ONE >> 8; usize::BITS as usize];
     let mut k = 1;
@@ -28,7 +28,7 @@ const fn multiply(left: u32, right: u32) -> u32 {
     sum
 }
 
-/// The checksum of a piece with the checksum `front`, followed by `back_bytes` bytes with the checksum `back`.
+/// The checksum of a buffer with checksum `front` followed by `back_bytes` bytes with checksum `back`.
 pub(crate) fn combine(front: u32, back: u32, back_bytes: usize) -> u32 {
     let factors = FACTORS.iter().enumerate().filter(|(k, _)| (back_bytes >> k) & 1 == 1);
     factors.fold(front, |moved, (_, factor)| multiply(moved, *factor)) ^ back

@@ -1,7 +1,7 @@
-//! How a machine says what it wants done: an ordered list of effects, and the ids that bring the answers home.
+//! Effect lists, and the request ids that route completions back to their state machine.
 //!
-//! **What**  A machine never performs IO. It pushes effects; whoever owns it executes them in order and feeds each
-//! completion back as an input that carries the [`RequestId`] of the effect.
+//! A state machine never performs I/O. It pushes effects; its owner executes them in order and feeds each completion back as an
+//! input that carries the effect's [`RequestId`].
 
 /// An ordered list of effects that the caller executes in exactly this order.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ impl<T> Effects<T> {
         self.list.drain(..)
     }
 
-    /// Looks without taking; for tests and asserts.
+    /// Iterates without draining; for tests and assertions.
     pub fn iter(&self) -> std::slice::Iter<'_, T> {
         self.list.iter()
     }
@@ -49,12 +49,12 @@ impl<T> Effects<T> {
     }
 }
 
-/// Who inside a node asked: answers are routed back to this owner (a topic slot, the cleaner, …) by `node::route`.
+/// The requester within a node (a topic slot, the cleaner, etc.). `node::route` routes responses back to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OwnerId(pub u64);
 
-/// Names one request: the owner that asked and a number that is unique within the owner's lifetime.
-/// Answers may come late, twice or never; an owner drops answers whose `seq` it no longer waits for.
+/// Identifies a request by its owner and a sequence number that is unique within the owner's lifetime. Responses may arrive late,
+/// twice or never; the owner drops those whose `seq` it no longer awaits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId {
     pub owner: OwnerId,

@@ -1,16 +1,16 @@
-//! The two opaque parts of a stored entry, and the checksum that goes with them.
+//! Entry data: an opaque head and body with an end-to-end checksum.
 
 use crate::checksum::combine;
 use bytes::Bytes;
 
-/// Fewer bytes than these are read again sooner than two checksums are joined.
+/// Below this size, rehashing the bytes is faster than combining two checksums.
 const COMBINE_BYTES_MIN: usize = 4096;
 
-/// One entry as storage sees it: opaque bytes in two parts, so that a broker can put its own header (`head`) before a
-/// payload that stays a slice of the socket buffer (`body`) without copying it. Storage keeps the border between them.
+/// An entry as storage sees it: opaque bytes in two parts, so that the broker can prepend its own header (`head`) without copying
+/// the payload (`body`), which stays a slice of the socket buffer. Storage preserves the boundary.
 ///
-/// The checksum is computed once, where the entry is made, and travels with it to every disk: whatever happens to the
-/// bytes on the way shows when they are read. Nobody changes the parts of an entry.
+/// The checksum is computed once, when the entry is created, and is stored with every replica, so corruption anywhere on the path
+/// is detected on read. The parts must not be modified.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct EntryData {
     /// At most 65,535 bytes.
@@ -21,13 +21,13 @@ pub struct EntryData {
 }
 
 impl EntryData {
-    /// An entry that is made here.
+    /// Creates an entry and computes its checksum.
     pub fn new(head: Bytes, body: Bytes) -> Self {
         let checksum = checksum(&head, &body);
         Self::with_checksum(head, body, checksum)
     }
 
-    /// The same, where the CRC32C of the last `end_bytes` bytes of the body is known to be `end`.
+    /// Like `new`, given that `suffix_crc` is the CRC32C of the last `suffix_bytes` bytes of the body.
     pub fn with_suffix_crc(head: Bytes, body: Bytes, suffix_bytes: usize, suffix_crc: u32) -> Self {
         let Some(front_bytes) = body.len().checked_sub(suffix_bytes).filter(|_| suffix_bytes >= COMBINE_BYTES_MIN)
         else {
@@ -39,24 +39,24 @@ impl EntryData {
         entry
     }
 
-    /// An entry that was made elsewhere; whether it [holds](Self::holds) is not looked at.
+    /// Wraps an entry with an existing checksum, without [verifying](Self::is_intact) it.
     pub fn with_checksum(head: Bytes, body: Bytes, checksum: u32) -> Self {
         debug_assert!(head.len() <= usize::from(u16::MAX), "EntryData: the head is at most 65,535 bytes");
         Self { head, body, checksum }
     }
 
-    /// CRC32C of the head and the body behind it, as it was when the entry was made.
+    /// CRC32C of head and body, as computed when the entry was created.
     #[inline]
     pub fn checksum(&self) -> u32 {
         self.checksum
     }
 
-    /// Whether these are the bytes that the entry was made of.
+    /// Whether the bytes match the checksum.
     pub fn is_intact(&self) -> bool {
         checksum(&self.head, &self.body) == self.checksum
     }
 
-    /// Both parts together, in bytes.
+    /// Size of head and body, in bytes.
     #[inline]
     pub fn len(&self) -> usize {
         self.head.len() + self.body.len()

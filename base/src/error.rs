@@ -1,8 +1,8 @@
-//! The three classes of errors.
+//! Error classification: reject, retry or fatal.
 
 use std::time::Duration;
 
-/// What the one who meets an error may do about it; decided where the error is born.
+/// How the caller should handle an error; decided where the error originates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorClass {
     /// The caller's fault: the same request will fail again. Maps to a protocol error of the caller's protocol.

@@ -3,11 +3,10 @@
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Bits of the per-region ledger counter; the region number sits above them, so that no
-/// two regions give one id.
+/// Width of the per-region ledger counter. The region id occupies the bits above it, so ledger ids are unique across regions.
 pub const LEDGER_COUNTER_BITS: u32 = 40;
 
-/// A region's small number, 1–255, agreed at joining and never reused. 0 stands for "not assigned".
+/// A region's numeric id, 1–255, agreed when it joins and never reused. 0 means unassigned.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RegionId(pub u8);
 
@@ -15,7 +14,7 @@ pub struct RegionId(pub u8);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct NodeId(pub u64);
 
-/// A fencing epoch: whoever holds a larger one has replaced the holder of a smaller one.
+/// A fencing epoch: the holder of a higher epoch has replaced the holder of a lower one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Epoch(pub u64);
 
@@ -24,10 +23,10 @@ pub struct Epoch(pub u64);
 pub struct LedgerId(pub u64);
 
 impl LedgerId {
-    /// What the keys of all ledgers begin with.
+    /// Prefix of all ledger metadata keys.
     pub const KEY_PREFIX: &str = "/ledgers/";
 
-    /// Where a region's metadata holds what is known of the ledger.
+    /// The ledger's key in the region's metadata store.
     pub fn key(self) -> String {
         format!("{}{self}", Self::KEY_PREFIX)
     }

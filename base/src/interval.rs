@@ -1,4 +1,4 @@
-//! A set of integers kept as disjoint inclusive ranges: the shape of individual acknowledgements.
+//! Interval set: integers stored as disjoint inclusive ranges, used for individual acknowledgements.
 //!
 //! **Invariants**
 //! - I1  ranges are disjoint and never adjacent: between two ranges at least one integer is missing.
@@ -17,7 +17,7 @@ impl IntervalSet {
         Self::default()
     }
 
-    /// Adds `start..=end`; answers whether anything was missing before.
+    /// Adds `start..=end`; returns whether the set changed.
     pub fn insert(&mut self, start: i64, end: i64) -> bool {
         assert!(start <= end, "IntervalSet I1: start {start} <= end {end}");
         let (mut low, mut high) = (start, end);
@@ -43,7 +43,7 @@ impl IntervalSet {
         self.range_of(value).is_some()
     }
 
-    /// The range that holds `value`.
+    /// The range that contains `value`.
     pub fn range_of(&self, value: i64) -> Option<(i64, i64)> {
         self.ranges.range(..=value).next_back().map(|(&s, &e)| (s, e)).filter(|&(_, e)| e >= value)
     }
@@ -62,7 +62,7 @@ impl IntervalSet {
         }
     }
 
-    /// Members, not ranges.
+    /// The number of members (not ranges).
     pub fn count(&self) -> u64 {
         self.ranges.iter().map(|(s, e)| e.abs_diff(*s) + 1).sum()
     }

@@ -1,9 +1,9 @@
-//! The words that every crate of Meridian shares: ids, names, time, randomness, effects, bounded collections.
+//! Types shared by all Meridian crates: ids, names, time, randomness, effects and bounded collections.
 //!
-//! **What**  Plain data and small pure algorithms. Nothing here reads a clock, a file, a socket or entropy: time arrives
-//! as [`Now`], randomness as [`Rng`], and what a machine wants done leaves it as data in [`Effects`].
+//! Plain data and small pure algorithms. This crate reads no clock, file, socket or entropy: time is passed in as [`Now`],
+//! randomness as [`Rng`], and state machines return the I/O they need as data in [`Effects`].
 //!
-//! **Not here**  Anything that knows Pulsar's protocol (`wire`), storage or policies.
+//! **Out of scope**  The Pulsar protocol (`wire`), storage and policies.
 
 mod checksum;
 mod effects;

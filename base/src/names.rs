@@ -1,9 +1,9 @@
 //! Names of tenants, namespaces, topics, subscriptions and regions, parsed once and compared as typed values.
 //!
-//! **What**  Pulsar's rules: four-part names `domain://tenant/namespace/local`, short names, the
-//! `-partition-N` suffix. A name that parsed is valid everywhere; two spellings of one name give equal values.
+//! Follows Pulsar's rules: four-part names `domain://tenant/namespace/local`, short names and the `-partition-N` suffix. A parsed
+//! name is valid everywhere; two spellings of the same name compare equal.
 //!
-//! **Not here**  Percent-decoding (the HTTP side does it once), authorisation.
+//! **Out of scope**  Percent-decoding (done once by the HTTP layer), authorization.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -14,7 +14,7 @@ const PART_BYTES_MAX: usize = 256;
 /// Longest accepted full topic name, in bytes.
 const TOPIC_BYTES_MAX: usize = 1024;
 
-/// Why a text is not a name: which kind of object, which text, which rule.
+/// An invalid name: the kind of object, the offending text and the violated rule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid {kind} '{text}': {rule}")]
 pub struct NameError {
@@ -248,10 +248,10 @@ impl TopicName {
         }
     }
 
-    /// Puts a name together from its parts.
+    /// Builds a name from its parts.
     ///
     /// # Errors
-    /// [`NameError`] when the local name is empty, too long, or holds a slash or a control character.
+    /// [`NameError`] when the local name is empty, too long, or contains a slash or a control character.
     pub fn new(domain: Domain, namespace: NamespaceName, local: &str) -> Result<Self, NameError> {
         const KIND: &str = "topic name";
         if local.is_empty() {
@@ -266,7 +266,7 @@ impl TopicName {
         Ok(Self { domain, namespace, local: local.into() })
     }
 
-    /// The name that no other of this domain and namespace comes before.
+    /// The lowest name of this domain and namespace in sort order.
     pub fn min_in(domain: Domain, namespace: NamespaceName) -> Self {
         Self { domain, namespace, local: " ".into() }
     }
@@ -303,7 +303,7 @@ impl TopicName {
         if base.is_empty() || !canonical { None } else { Some((base, digits.parse().ok()?)) }
     }
 
-    /// The partitioned topic that this partition belongs to; itself when it is no partition.
+    /// The partitioned topic that this partition belongs to, or the name itself if it is not a partition.
     pub fn partitioned(&self) -> Self {
         match self.split_partition() {
             Some((base, _)) => Self { local: base.into(), ..self.clone() },
@@ -316,7 +316,7 @@ impl TopicName {
         Self { local: format!("{}-partition-{index}", self.local).into(), ..self.clone() }
     }
 
-    /// Topics that Meridian or its clients keep for themselves; left out of listings.
+    /// Whether this is a system topic, used internally by Meridian or its clients and omitted from listings.
     pub fn is_system(&self) -> bool {
         let local = self.partitioned();
         let local = local.local();

@@ -1,4 +1,4 @@
-//! Where an entry stands: ledger and entry number.
+//! Entry ids and positions (ledger id and entry id).
 
 use crate::LedgerId;
 use serde::{Deserialize, Serialize};
@@ -16,12 +16,12 @@ impl EntryId {
         Self(self.0 + 1)
     }
 
-    /// The entry before; of entry 0 that is [`EntryId::NONE`], of NONE it is NONE.
+    /// The previous entry id, saturating at [`EntryId::NONE`].
     pub fn previous(self) -> Self {
         Self((self.0 - 1).max(-1))
     }
 
-    /// How many entries stand at or below this one.
+    /// The number of entries up to and including this one.
     pub fn count(self) -> u64 {
         u64::try_from(self.0 + 1).unwrap_or(0)
     }
@@ -50,7 +50,7 @@ impl Position {
         Self { ledger: self.ledger, entry: self.entry.next() }
     }
 
-    /// The entry number before in the same ledger; NONE before the first.
+    /// The previous entry id in the same ledger; `NONE` before the first.
     pub fn previous(self) -> Self {
         Self { ledger: self.ledger, entry: self.entry.previous() }
     }

@@ -1,4 +1,4 @@
-//! A first-in, first-out queue with a bound.
+//! A bounded FIFO queue.
 
 use std::collections::VecDeque;
 
@@ -9,7 +9,7 @@ pub struct BoundedQueue<T> {
     capacity: usize,
 }
 
-/// The queue was full; the item comes back.
+/// The queue was full; contains the rejected item.
 #[derive(Debug, PartialEq, Eq)]
 pub struct QueueFull<T>(pub T);
 
@@ -51,7 +51,7 @@ impl<T> BoundedQueue<T> {
     }
 }
 
-/// Gives back the room of a queue that holds nothing. One that is in use keeps it.
+/// Frees the queue's allocation if the queue is empty.
 pub fn release_if_empty<T>(queue: &mut VecDeque<T>) {
     if queue.is_empty() {
         *queue = VecDeque::new();

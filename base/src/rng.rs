@@ -1,4 +1,4 @@
-//! Randomness as an argument: a small seeded generator (xoshiro256**, seeded by splitmix64). Not for secrets.
+//! A small seeded random number generator (xoshiro256**, seeded by splitmix64). Not for secrets.
 
 /// A deterministic random number generator. Fork it by label instead of sharing it, so that one consumer's draws never
 /// shift another's.
@@ -21,7 +21,7 @@ impl Rng {
         Self { state: [splitmix(&mut s), splitmix(&mut s), splitmix(&mut s), splitmix(&mut s)] }
     }
 
-    /// A generator of its own for `label`; the same label of the same generator state gives the same stream.
+    /// An independent generator for `label`. The same state and label always give the same stream.
     pub fn fork(&self, label: &str) -> Self {
         let mut hash = self.state[0] ^ self.state[2].rotate_left(17);
         for byte in label.bytes() {
@@ -63,7 +63,7 @@ impl Rng {
         self.below(100) < percent
     }
 
-    /// One of the items, `None` of an empty slice.
+    /// A random item; `None` if the slice is empty.
     pub fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         let index = usize::try_from(self.below(items.len() as u64)).unwrap_or(0);
         items.get(index)

@@ -1,7 +1,7 @@
-//! A sorted map for where there is mostly one entry.
+//! A sorted map optimized for a single entry.
 //!
-//! **What**  A `BTreeMap` takes room for eleven entries with its first, and keeps it. Here the lowest entry stands in the map
-//! itself and only the others in a tree, each value in a box: one entry takes no allocation, and many cost what a tree costs.
+//! A `BTreeMap` allocates space for eleven entries on first insert and keeps it. This map stores its lowest entry inline and the
+//! others, boxed, in a tree: one entry needs no allocation, and many cost about the same as a tree.
 //!
 //! **Invariants**
 //! - I1  `first` is below every key of `rest`, and absent only when the map is empty.
@@ -9,7 +9,7 @@
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
-/// See the module. Its methods do what those of `BTreeMap` do.
+/// A sorted map that stores its first entry inline. Its methods behave like those of `BTreeMap`.
 #[derive(Debug)]
 pub struct SmallMap<K, V> {
     first: Option<(K, V)>,

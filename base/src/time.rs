@@ -1,4 +1,4 @@
-//! Time as an argument.
+//! Time values, passed to state machines as arguments.
 
 use std::ops::{Add, Sub};
 use std::time::Duration;
@@ -32,8 +32,8 @@ impl Sub<Duration> for Mono {
     }
 }
 
-/// The present moment as a machine is told it: `mono` for deadlines, `wall_ms` (Unix milliseconds) for what people and
-/// other machines see. Ordering and ownership never rest on `wall_ms`.
+/// The current time as passed to a state machine: `mono` for deadlines, `wall_ms` (Unix milliseconds) for externally visible
+/// timestamps. Ordering and ownership never depend on `wall_ms`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
     pub mono: Mono,

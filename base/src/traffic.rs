@@ -1,6 +1,6 @@
-//! How much a connection brings, for whoever chooses the thread that serves it.
+//! Per-connection traffic estimate, used to choose the thread that serves the connection.
 
-/// Remembers how large the last reads of a connection were: large ones soon say "much", only a run of small ones takes it back.
+/// A score of recent read sizes. A few large reads classify a connection as heavy; only many small ones undo that.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TrafficMeter(u32);
 
@@ -11,7 +11,7 @@ impl TrafficMeter {
     const HEAVY_SCORE: u32 = 16;
     const SCORE_MAX: u32 = 64;
 
-    /// One read of so many bytes.
+    /// Records a read of `read` bytes.
     pub fn record_read(&mut self, read: usize) {
         if read >= Self::LARGE_READ {
             self.0 = (self.0 + 4).min(Self::SCORE_MAX);
@@ -20,22 +20,22 @@ impl TrafficMeter {
         }
     }
 
-    /// Not little for the next few reads, whatever they bring.
+    /// Prevents classification as light for the next few reads, whatever their size.
     pub fn mark_moderate(&mut self) {
         self.0 = self.0.max(4);
     }
 
-    /// Much, until a run of small reads.
+    /// Classifies the connection as heavy until many small reads follow.
     pub fn mark_heavy(&mut self) {
         self.0 = Self::SCORE_MAX;
     }
 
-    /// It has brought nothing large for a while.
+    /// Whether there has been no large read for a while.
     pub fn is_light(&self) -> bool {
         self.0 == 0
     }
 
-    /// It has brought several large pieces lately. What is neither stays where it is served.
+    /// Whether several recent reads were large. A connection that is neither light nor heavy stays on its thread.
     pub fn is_heavy(&self) -> bool {
         self.0 >= Self::HEAVY_SCORE
     }

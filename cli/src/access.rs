@@ -1,10 +1,10 @@
-//! How a command reaches a region: where it is, who is asking, whom to trust.
+//! Client configuration: server addresses, credentials and TLS trust.
 //!
-//! **What**  Flags, the environment, a `client.conf` of Apache Pulsar and named contexts say the same things in the same words
-//! ([`ClientSettings`]); [`ClientConfig`] is what they come to. Sources in order, the first that says something wins: flags (a context named by
-//! one included), `MERIDIAN_…` variables, the file that `PULSAR_CLIENT_CONF` names, the context in use, the defaults.
+//! Flags, the environment, an Apache Pulsar `client.conf` and named contexts each supply [`ClientSettings`], which are merged
+//! into a [`ClientConfig`]. The first source that sets a value wins: flags (including a context named by a flag), `MERIDIAN_…`
+//! variables, the file named by `PULSAR_CLIENT_CONF`, the current context, the defaults.
 //!
-//! **Not here**  Sockets (`stream`), the Pulsar protocol (`client`), HTTP (`http`).
+//! **Out of scope**  Sockets (`stream`), the Pulsar protocol (`client`), HTTP (`http`).
 
 mod conf;
 mod contexts;
@@ -28,7 +28,7 @@ use tls::ClientTlsOptions;
 const SERVICE_URL: &str = "pulsar://127.0.0.1:6650";
 const ADMIN_URL: &str = "http://127.0.0.1:8080";
 
-/// Who is asking and whom to trust, as it is written.
+/// Authentication and TLS settings, unparsed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct AuthSettings {
@@ -36,39 +36,39 @@ pub(crate) struct AuthSettings {
     #[arg(long, value_name = "FILE")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) auth_token: Option<String>,
-    /// Pulsar's way to name a login: token, basic, tls or its class names
+    /// Authentication plugin: token, basic, tls, or the Pulsar class name of one of these
     #[arg(long, value_name = "NAME", hide_short_help = true)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) auth_plugin: Option<String>,
-    /// What the login needs: token:…, file:…, key:value,… or JSON
+    /// Parameters of the authentication plugin: token:…, file:…, key:value,… or JSON
     #[arg(long, value_name = "TEXT", hide_short_help = true)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) auth_params: Option<String>,
-    /// Certificates of the authorities that vouch for servers [default: those that this machine trusts]
+    /// CA certificates for verifying servers [default: the system trust store]
     #[arg(long, value_name = "FILE", alias = "tls-trust-cert-path", alias = "tlsTrustCertsFilePath")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tls_trust_certs: Option<String>,
-    /// Certificate to log in with
+    /// Client certificate for TLS authentication
     #[arg(long, value_name = "FILE")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tls_cert: Option<String>,
-    /// Its private key [default: in the same file]
+    /// Private key of the client certificate [default: in the same file]
     #[arg(long, value_name = "FILE")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tls_key: Option<String>,
-    /// Take any certificate of a server: whoever is in between reads everything
+    /// Accept any server certificate; allows man-in-the-middle attacks
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true",
           hide_short_help = true)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tls_allow_insecure: Option<bool>,
-    /// Whether a server's certificate has to name the host [default: true]
+    /// Verify the host name in the server certificate [default: true]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true",
           alias = "tls-enable-hostname-verification", hide_short_help = true)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tls_hostname_verification: Option<bool>,
 }
 
-/// Everything that one source may say.
+/// The settings of one configuration source.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct ClientSettings {
@@ -80,17 +80,17 @@ pub(crate) struct ClientSettings {
     pub(crate) auth: AuthSettings,
 }
 
-/// The flags that every command with a connection shares, but for the address.
+/// Connection flags shared by all client commands, except the address.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct ConnectionArgs {
-    /// Take what is not given here from this context (see `meridian context`)
+    /// Take unspecified settings from this context (see `meridian context`)
     #[arg(long, value_name = "NAME")]
     context: Option<String>,
     #[command(flatten)]
     auth: AuthSettings,
 }
 
-/// Flags of commands that speak Pulsar's protocol.
+/// Flags of commands that use the Pulsar protocol.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct ServiceArgs {
     /// Address of a server, pulsar://host:port or pulsar+ssl://host:port [default: pulsar://127.0.0.1:6650]
@@ -101,30 +101,30 @@ pub(crate) struct ServiceArgs {
 }
 
 impl ServiceArgs {
-    /// Whether the flags themselves say where to go.
+    /// Whether a flag selects the server.
     pub(crate) fn names_a_server(&self) -> bool {
         self.service_url.is_some() || self.connection.context.is_some()
     }
 
-    /// Puts all sources together.
+    /// Merges all configuration sources.
     ///
     /// # Errors
-    /// When one of them cannot be read.
+    /// If a source cannot be read.
     pub(crate) fn access(&self) -> Result<ClientConfig, Failure> {
         self.connection.access(ClientSettings { service_url: self.service_url.clone(), ..ClientSettings::default() })
     }
 }
 
 impl ConnectionArgs {
-    /// For a command whose own flags have some of the names of these.
+    /// For a command whose own flag names conflict with these.
     pub(crate) fn new(context: Option<String>, auth: AuthSettings) -> Self {
         Self { context, auth }
     }
 
-    /// Puts all sources together; `flags` are those beside these.
+    /// Merges all configuration sources; `flags` holds the command's other flags.
     ///
     /// # Errors
-    /// When one of them cannot be read.
+    /// If a source cannot be read.
     pub(crate) fn access(&self, flags: ClientSettings) -> Result<ClientConfig, Failure> {
         let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
         let flags = ClientSettings { auth: self.auth.clone(), ..flags };
@@ -147,7 +147,7 @@ impl ConnectionArgs {
     }
 }
 
-/// Where to knock, and how.
+/// Resolved server addresses and credentials.
 #[derive(Clone, Debug)]
 pub(crate) struct ClientConfig {
     pub(crate) service: ServiceUrl,
@@ -156,10 +156,10 @@ pub(crate) struct ClientConfig {
 }
 
 impl ClientConfig {
-    /// Tries the words of a context: files that cannot be used are named now and not at every later command.
+    /// Validates a context, so that unusable files are reported now and not by every later command.
     ///
     /// # Errors
-    /// What is wrong with them.
+    /// If the settings are invalid.
     pub(crate) fn check(settings: &ClientSettings) -> Result<(), Failure> {
         let access = Self::of(vec![settings.clone()])?;
         access.caller.auth.data().map_err(Failure::config)?;
@@ -172,23 +172,23 @@ impl ClientConfig {
         Ok(())
     }
 
-    /// Of somebody who only speaks HTTP.
+    /// Configuration for an HTTP-only client.
     ///
     /// # Errors
-    /// When `url` is no address.
+    /// If `url` is invalid.
     pub(crate) fn of_admin(url: &str, caller: Caller) -> Result<Self, Failure> {
         Ok(Self { service: ServiceUrl::parse(SERVICE_URL)?, web: WebUrl::parse(url)?, caller })
     }
 
-    /// What a context says by itself.
+    /// Configuration from one context alone.
     ///
     /// # Errors
-    /// When there is none of this name, or it cannot be used.
+    /// If the context does not exist or is invalid.
     pub(crate) fn of_context(name: &str) -> Result<Self, Failure> {
         Self::of(vec![Contexts::open()?.get(name)?])
     }
 
-    /// The first source that says something wins.
+    /// The first source that sets a value wins.
     fn of(sources: Vec<ClientSettings>) -> Result<Self, Failure> {
         let first =
             |pick: fn(&ClientSettings) -> &Option<String>| sources.iter().find_map(|source| pick(source).clone());
@@ -214,7 +214,7 @@ impl ClientConfig {
             allow_insecure: flag(|settings| settings.auth.tls_allow_insecure).unwrap_or(false),
             any_host: !flag(|settings| settings.auth.tls_hostname_verification).unwrap_or(true),
         };
-        // Whoever shows a certificate and says nothing else logs in by it.
+        // A client certificate without other credentials implies TLS authentication.
         let otherwise = if options.certificate.is_some() { Credentials::Certificate } else { Credentials::Anonymous };
         let login = login.unwrap_or(otherwise);
         Ok(Self {
@@ -225,14 +225,14 @@ impl ClientConfig {
     }
 }
 
-/// The settings of TLS, made when first needed.
+/// TLS configuration, built on first use.
 type LazyTlsConfig = OnceLock<Result<Arc<rustls::ClientConfig>, String>>;
 
-/// Who is asking, and whom they trust. Clones share the settings of TLS, and so the sessions that can be resumed.
+/// Client credentials and TLS trust. Clones share the TLS configuration and thus its resumable sessions.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub(crate) auth: Credentials,
-    /// How long a server may take or answer nothing; `None` waits for a write as long as it takes.
+    /// How long a server may stall a write or a response; with `None`, writes never time out.
     pub(crate) timeout: Option<Duration>,
     tls: Arc<(ClientTlsOptions, LazyTlsConfig)>,
 }
@@ -242,7 +242,7 @@ impl Caller {
         Self { auth, timeout: None, tls: Arc::new((options, OnceLock::new())) }
     }
 
-    /// Somebody with a token who needs no TLS, or trusts one authority.
+    /// Token authentication, in plaintext or with one trusted CA.
     pub(crate) fn with_token(token: &str, trust: Option<PathBuf>) -> Self {
         Self::new(Credentials::token(token), ClientTlsOptions { trust, ..ClientTlsOptions::default() })
     }
@@ -251,15 +251,15 @@ impl Caller {
         Self { timeout: Some(timeout), ..self }
     }
 
-    /// Nobody, in clear.
+    /// No credentials, plaintext.
     pub(crate) fn anonymous() -> Self {
         Self::new(Credentials::Anonymous, ClientTlsOptions::default())
     }
 
-    /// The settings of TLS. Files are read when the first encrypted connection needs them.
+    /// The TLS configuration. Files are read for the first encrypted connection.
     ///
     /// # Errors
-    /// When a file cannot be used: its name, the cause, the remedy.
+    /// If a file is unusable; the message has its name, the cause and the remedy.
     pub(crate) fn tls(&self) -> Result<Arc<rustls::ClientConfig>, String> {
         let (options, config) = &*self.tls;
         let config = config.get_or_init(|| {

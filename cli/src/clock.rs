@@ -1,4 +1,4 @@
-//! The one place of this program that reads the clock.
+//! Clock access: the only module of this crate that reads the clock.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -23,7 +23,7 @@ fn wall() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-/// Lets the thread rest, as a paced baseline does between its writes.
+/// Blocks the thread, e.g. between the writes of a paced baseline.
 #[expect(clippy::disallowed_methods, reason = "a measurement of a thread that wakes up has to sleep")]
 pub(crate) fn sleep(wait: Duration) {
     std::thread::sleep(wait);

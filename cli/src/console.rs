@@ -1,14 +1,14 @@
-//! The console under `/ui`: its files, and the little that a page cannot do by the admin API of one node.
+//! Console backend under `/ui`: static files, and the few operations that one node's admin API cannot provide.
 //!
-//! **What**  A browser speaks to one address. What it wants of other nodes goes by `/ui/api/nodes/N/…`, and a switchover is driven
+//! A browser talks to one address. Its requests for other nodes are proxied via `/ui/api/nodes/N/…`, and a switchover is driven
 //! here by the code of `meridian geo`.
 //!
 //! **Invariants**
-//! - I1  others are asked with the visitor's own `Authorization` and nothing else: the console has no rights.
-//! - I2  nobody is asked before this node's admin API has let the visitor in, and a visitor names a node, never an address.
-//! - I3  a page of another site cannot make a browser change anything here.
+//! - I1  forwarded requests carry only the user's own `Authorization`: the console has no permissions.
+//! - I2  nothing is forwarded until this node's admin API has authorized the user, who names a node, never an address.
+//! - I3  a page on another site cannot make a browser change anything here (CSRF).
 //!
-//! **Not here**  The pages (`console/` at the root), the numbers (`admin::console`).
+//! **Out of scope**  The pages (`console/` at the root), the metrics (`admin::console`).
 //!
 //! **Tests**  `chaos/live/python/console.py`.
 
@@ -32,11 +32,11 @@ use std::time::Duration;
 use tls::ClientTlsOptions;
 
 const API: &str = "/admin/v2/meridian/console";
-/// What is passed on to other nodes begins so.
+/// Path prefixes that may be forwarded to other nodes.
 const FORWARDED_PREFIXES: [&str; 3] = ["admin/v2/", "topics/", "ui/api/health"];
 /// How long a switchover may keep clients waiting, as on the command line.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
-/// Of what this node's admin API says of its nodes or its health.
+/// Size limit for this node's `nodes` and `health` responses.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
@@ -45,11 +45,11 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
 #[derive(Debug)]
 pub(crate) struct Console {
     data: PathBuf,
-    /// Whom to trust; it has no login.
+    /// TLS trust settings, without credentials.
     anonymous: Caller,
 }
 
-/// The answer, or the one that ends a request early.
+/// The error is a response that ends the request early.
 type HandlerResult<T = Response> = Result<T, Box<Response>>;
 
 #[derive(Debug, Deserialize)]
@@ -88,7 +88,7 @@ impl Console {
             return Ok(Redirect::temporary("ui/").into_response());
         };
         let of_node = path.strip_prefix("api/nodes/").and_then(|rest| rest.split_once('/'));
-        // I3: browsers ask first before they send this type to another site, and nobody here says yes.
+        // I3: this content type needs a CORS preflight, which the server never approves.
         let is_json = header_value(request, "content-type").is_some_and(|kind| kind.starts_with("application/json"));
         if !is_json && (request.method() != "GET" || of_node.is_some()) {
             return Err(reject(StatusCode::UNSUPPORTED_MEDIA_TYPE, "send Content-Type: application/json"));
@@ -104,11 +104,11 @@ impl Console {
         }
     }
 
-    /// What the admin API says of this node, and the room on its disk.
+    /// This node's health from the admin API, plus its disk usage.
     async fn health(&self, request: &PageRequest) -> HandlerResult {
         let (mut health, data) = (read(request, "health").await?, self.data.clone());
         if let Ok(Ok(disk)) = tokio::task::spawn_blocking(move || rustix::fs::statvfs(&data)).await {
-            // As `df` counts: what is kept for root is neither used nor free.
+            // Like `df`: blocks reserved for root are neither used nor free.
             let used = disk.f_blocks.saturating_sub(disk.f_bfree).saturating_mul(disk.f_frsize);
             let limit = used.saturating_add(disk.f_bavail.saturating_mul(disk.f_frsize));
             health["disk"] = json!({ "usage": used, "limit": limit });
@@ -116,7 +116,7 @@ impl Console {
         Ok(reply(StatusCode::OK, &health))
     }
 
-    /// Asks another node, and whichever that sends the request on to.
+    /// Forwards a request to another node, following redirects.
     async fn forward(&self, request: &PageRequest, node: &str, path: &str) -> HandlerResult {
         if !FORWARDED_PREFIXES.iter().any(|start| path.starts_with(start)) {
             return Err(reject(StatusCode::NOT_FOUND, "only /admin/v2 and /topics are passed on to other nodes"));
@@ -142,15 +142,15 @@ impl Console {
             redelivers,
             pause_max: PAUSE_MAX,
         };
-        // A task of its own: a page that is closed leaves no namespace half way.
+        // A separate task, so that closing the page does not leave a switchover half done.
         let moving = tokio::runtime::Handle::current().spawn(geo::move_one(access, namespace, plan));
         let outcome = moving.await.map_err(|_| reject(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping"))?;
         Ok(reply(StatusCode::OK, &outcome.map_err(|failure| failed(&failure))?))
     }
 
-    /// How a node of this region, or else this one, is asked in the visitor's name (I1, I2).
+    /// Client configuration for calling a node of this region (by default this one) as the user (I1, I2).
     async fn access(&self, request: &PageRequest, node: Option<u64>) -> HandlerResult<ClientConfig> {
-        // Without this header the request would have all the rights of the proxy.
+        // Forwarding drops this header, which would give the request all the proxy's permissions.
         if request.headers.contains_key("x-original-principal") {
             return Err(reject(StatusCode::FORBIDDEN, "what a proxy asks for somebody else is not passed on"));
         }
@@ -171,7 +171,7 @@ impl Console {
     }
 }
 
-/// What this node's admin API tells the visitor; its refusal is passed on.
+/// Calls this node's admin API as the user; error responses are passed through.
 async fn read(request: &PageRequest, what: &str) -> HandlerResult<Value> {
     let response = request.get(&format!("{API}/{what}")).await;
     if !response.status().is_success() {
@@ -201,7 +201,7 @@ fn reject(status: StatusCode, reason: &str) -> Box<Response> {
 }
 
 fn failed(failure: &Failure) -> Box<Response> {
-    // Here the remedy is a setting of the server, and no flag of a client.
+    // Here the remedy is a server setting, not a client flag.
     let reason = failure.reason().replace("--tls-trust-certs", "[tls] server_trust_certs_file");
     reject(if failure.is_unreachable() { StatusCode::BAD_GATEWAY } else { StatusCode::PRECONDITION_FAILED }, &reason)
 }

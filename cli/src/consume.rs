@@ -21,19 +21,19 @@ pub(crate) struct ConsumeArgs {
     /// Name of the subscription
     #[arg(short, long, value_name = "NAME", default_value = "meridian-cli")]
     subscription: String,
-    /// exclusive, shared, failover or key_shared
+    /// Subscription type: exclusive, shared, failover or key_shared
     #[arg(long, value_name = "KIND", default_value = "exclusive")]
     kind: String,
     /// Where a new subscription begins: earliest or latest
     #[arg(long, value_name = "END", default_value = "latest")]
     from: String,
-    /// Forget the subscription at the end
+    /// Use a non-durable subscription
     #[arg(long)]
     volatile: bool,
-    /// End after so many messages; 0 = never
+    /// Exit after this many messages; 0 = never
     #[arg(short = 'n', long, value_name = "N", default_value_t = 0)]
     count: u64,
-    /// End with code 1 when nothing came for so long, in seconds; 0 = never
+    /// Exit with code 1 after this many seconds without a message; 0 = never
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
     timeout: u64,
     /// Do not acknowledge
@@ -87,7 +87,7 @@ async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
             consumer.next().await?
         };
         if term::line(&show(&message, &args.output)).is_err() {
-            return Ok(()); // Nobody reads any more.
+            return Ok(()); // Standard output is closed.
         }
         taken += 1;
         if args.no_ack {
@@ -118,7 +118,7 @@ fn show(message: &Received, output: &str) -> String {
 fn as_json(message: &Received, id: &str) -> Value {
     let properties: Map<String, Value> =
         message.properties.iter().map(|property| (property.key.clone(), Value::from(property.value.clone()))).collect();
-    // JSON inside JSON is easier to use with jq than a text of it.
+    // Embedded JSON is easier to use with jq than a string.
     let payload = serde_json::from_slice::<Value>(&message.payload)
         .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&message.payload).into_owned()));
     json!({

@@ -1,4 +1,4 @@
-//! `meridian context`: names for regions, so that nobody types addresses and files again.
+//! `meridian context`: named connection settings for regions.
 
 use crate::access::{AuthSettings, ClientConfig, ClientSettings, Contexts};
 use crate::exit::Failure;
@@ -7,16 +7,16 @@ use std::path::Path;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ContextCommand {
-    /// Add a context or replace it; the first one is in use at once
+    /// Add or replace a context; the first one becomes the current context
     Add(AddArgs),
-    /// Use a context wherever neither flags nor the environment say otherwise
+    /// Set the current context, which applies unless flags or the environment override it
     Use {
         /// Its name
         name: String,
     },
-    /// Show all contexts; the one in use has a star
+    /// List all contexts; the current one has a star
     List,
-    /// Forget a context
+    /// Remove a context
     Remove {
         /// Its name
         name: String,
@@ -32,7 +32,7 @@ meridian context use prod"
 pub(crate) struct AddArgs {
     /// Its name
     name: String,
-    /// Address for messages, pulsar://host:port or pulsar+ssl://host:port
+    /// Service URL, pulsar://host:port or pulsar+ssl://host:port
     #[arg(long, value_name = "URL")]
     service_url: Option<String>,
     /// Address of the admin API, http://host:port or https://host:port
@@ -76,7 +76,7 @@ pub(crate) fn run(command: ContextCommand) -> Result<(), Failure> {
     contexts.save()
 }
 
-/// Files are found from every folder.
+/// Makes file paths absolute, so that they work from any directory.
 fn absolute(settings: AuthSettings) -> Result<AuthSettings, Failure> {
     let to_absolute = |file: Option<String>| match file {
         Some(file) if !file.starts_with("token:") => {

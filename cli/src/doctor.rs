@@ -1,6 +1,6 @@
-//! `meridian doctor`: whether a server can start well on this machine, or whether a running region is well.
+//! `meridian doctor`: preflight checks for starting a server on this machine, or health checks of a running region.
 //!
-//! **What**  `machine` and `region` gather facts; `start` and `health` judge them.
+//! `machine` and `region` gather facts; `start` and `health` evaluate them.
 
 mod health;
 mod machine;
@@ -21,15 +21,15 @@ use serde_json::{Value, json};
 
 /// A day in seconds.
 const DAY_S: u64 = 24 * 3600;
-/// The server's log warns as early.
+/// The same threshold as the server's log warning.
 const WARN_BEFORE_DAYS: u64 = 30;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct DoctorArgs {
-    /// Print JSON for programs
+    /// Print JSON
     #[arg(long)]
     json: bool,
-    /// End with 1 after warnings, too
+    /// Also exit with code 1 on warnings
     #[arg(long)]
     strict: bool,
     #[command(flatten, next_help_heading = "Before a start: the flags of `meridian server`")]
@@ -38,32 +38,32 @@ pub(crate) struct DoctorArgs {
     running: RunningArgs,
 }
 
-/// Any of these turns the doctor to a running region. The flags that others share have names in common with the server's.
+/// Any of these flags selects a running region. The shared connection flags would clash with the server's.
 #[derive(Debug, clap::Args)]
 #[group(id = "asked", multiple = true, conflicts_with_all = ["data", "config", "broker_conf"])]
 struct RunningArgs {
-    /// Ask the region that `meridian admin` would ask
+    /// Check the region that `meridian admin` would connect to
     #[arg(long)]
     running: bool,
-    /// Address of the admin API of any node; --tls-cert and --tls-key are then those to log in with
+    /// Address of the admin API of any node; --tls-cert and --tls-key are then the client certificate and key
     #[arg(long, value_name = "URL")]
     admin_url: Option<String>,
-    /// Ask the region of this context (see `meridian context`)
+    /// Check the region of this context (see `meridian context`)
     #[arg(long, value_name = "NAME")]
     context: Option<String>,
     /// File with a token (or token:… for the token itself)
     #[arg(long, value_name = "FILE")]
     auth_token: Option<String>,
-    /// Pulsar's way to name a login: token, basic, tls or its class names
+    /// Authentication plugin: token, basic, tls, or the Pulsar class name of one of these
     #[arg(long, value_name = "NAME", hide_short_help = true)]
     auth_plugin: Option<String>,
-    /// What the login needs: token:…, file:…, key:value,… or JSON
+    /// Parameters of the authentication plugin: token:…, file:…, key:value,… or JSON
     #[arg(long, value_name = "TEXT", hide_short_help = true)]
     auth_params: Option<String>,
-    /// Certificates of the authorities that vouch for servers
+    /// CA certificates for verifying servers
     #[arg(long, value_name = "FILE")]
     tls_trust_certs: Option<String>,
-    /// Seconds that each answer may take [default: 5]
+    /// Timeout of each request, in seconds [default: 5]
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=3600))]
     timeout: Option<u64>,
 }
@@ -116,7 +116,7 @@ pub(crate) fn run(args: &DoctorArgs) -> Result<(), Failure> {
     if fails { Err(Failure::refused(summary)) } else { Ok(()) }
 }
 
-/// Findings for programs.
+/// The findings as JSON.
 pub(crate) fn report(checked: &str, findings: &[Finding]) -> Value {
     json!({ "checked": checked, "level": Level::worst(findings), "findings": findings })
 }
@@ -130,7 +130,7 @@ fn before_start(server: &ServerArgs) -> Vec<Finding> {
     }
 }
 
-/// `name` is its label in the metrics; `whose` says where it is.
+/// `name` is the certificate's metric label; `location` says where it is.
 fn certificate(name: &str, location: &str, ends_s: u64, now_s: u64) -> Finding {
     let (what, remedy) = match name {
         "region" => {

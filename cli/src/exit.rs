@@ -1,4 +1,4 @@
-//! How a command ends: the exit codes of docs/operating.md and the one line that explains them.
+//! Command failures: the exit codes of docs/operating.md, each with a message.
 
 use std::fmt::Display;
 use std::process::ExitCode;
@@ -11,17 +11,17 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
-    /// The server said no; its words.
+    /// The server rejected the request.
     pub(crate) fn refused(reason: impl Display) -> Self {
         Self { code: 1, reason: reason.to_string() }
     }
 
-    /// The command line is understood, but makes no sense.
+    /// The arguments parse but are invalid.
     pub(crate) fn usage(reason: impl Display) -> Self {
         Self { code: 2, reason: reason.to_string() }
     }
 
-    /// The interface has it, this version has not.
+    /// The command exists but is not implemented in this version.
     pub(crate) fn unsupported(what: &str) -> Self {
         Self { code: 64, reason: format!("{what}: not built yet") }
     }
@@ -45,18 +45,18 @@ impl Failure {
         Self { code: 78, reason: reason.to_string() }
     }
 
-    /// Any code of the table, from a library that chose it.
+    /// A documented exit code chosen by a library.
     pub(crate) fn with_code(code: i32, reason: impl Display) -> Self {
         Self { code: u8::try_from(code).unwrap_or(70), reason: reason.to_string() }
     }
 
-    /// Adds where to look.
+    /// Appends a line of advice.
     pub(crate) fn hint(mut self, hint: &str) -> Self {
         self.reason = format!("{}\n{hint}", self.reason);
         self
     }
 
-    /// The same code with other words.
+    /// Rewrites the message and keeps the code.
     pub(crate) fn map_reason(self, rewrite: impl FnOnce(&str) -> String) -> Self {
         Self { reason: rewrite(&self.reason), ..self }
     }
@@ -72,7 +72,7 @@ impl Display for Failure {
     }
 }
 
-/// Says why on standard error and gives the code.
+/// Prints a failure to standard error and returns the exit code.
 pub(crate) fn report(done: Result<(), Failure>) -> ExitCode {
     let code = match done {
         Ok(()) => ExitCode::SUCCESS,

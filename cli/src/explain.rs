@@ -1,4 +1,4 @@
-//! `meridian explain`. Here `throttle`: which limits of a tenant bite, since when and by how much, at every node of a region.
+//! `meridian explain`, and its `throttle` command: which limits throttle a tenant on each node, since when and how much.
 
 mod causes;
 mod subscription;
@@ -13,9 +13,9 @@ use serde_json::{Value, json};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ExplainCommand {
-    /// Which limits slow a tenant down or refuse it, since when, and what helps
+    /// Which limits throttle or reject a tenant, since when, and the remedy
     Throttle(Box<ThrottleArgs>),
-    /// Why nothing arrives at a subscription, and what helps
+    /// Why a subscription receives no messages, and the remedy
     Subscription(Box<subscription::SubscriptionArgs>),
 }
 
@@ -28,7 +28,7 @@ pub(crate) struct ThrottleArgs {
     admin_url: Option<String>,
     #[command(flatten)]
     connection: ConnectionArgs,
-    /// Print JSON for programs
+    /// Print JSON
     #[arg(long)]
     json: bool,
 }
@@ -44,7 +44,7 @@ pub(crate) fn run(command: ExplainCommand) -> Result<(), Failure> {
     term::output(&escape_controls(&text))
 }
 
-/// The answer of each node; of one that gives none, why.
+/// Each node's response, or its error.
 async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
     let access =
         args.connection.access(ClientSettings { admin_url: args.admin_url.clone(), ..ClientSettings::default() })?;
@@ -59,7 +59,7 @@ async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
         let other = WebUrl::parse(url)?;
         let response = match other.security == access.web.security {
             true => query(other).await,
-            // A login that came over TLS is never sent in clear.
+            // Credentials sent over TLS are never sent in plaintext.
             false => Err(Failure::refused("it is reached in another way than the first: ask it with --admin-url")),
         };
         nodes.push(response.unwrap_or_else(|failure| json!({ "url": url, "error": failure.reason() })));

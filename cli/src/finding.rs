@@ -1,4 +1,4 @@
-//! What the commands that look for faults have found: how grave it is, its cause, its remedy, and how that is shown.
+//! Findings of the diagnostic commands: severity, cause, remedy, and their display.
 
 use crate::admin::escape_controls;
 use crate::exit::Failure;
@@ -6,7 +6,7 @@ use crate::term;
 use serde::Serialize;
 use serde_json::Value;
 
-/// How grave something is.
+/// Severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Level {
@@ -19,7 +19,7 @@ pub(crate) enum Level {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Finding {
     pub(crate) level: Level,
-    /// For programs; it stays when the words change.
+    /// Stable identifier for scripts; it does not change with the wording.
     pub(crate) code: &'static str,
     pub(crate) cause: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,7 +31,7 @@ impl Level {
         Finding { level: self, code, cause: cause.into(), remedy: None }
     }
 
-    /// The gravest of them.
+    /// The highest severity among the findings.
     pub(crate) fn worst<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Self {
         findings.into_iter().map(|finding| finding.level).max().unwrap_or(Self::Ok)
     }
@@ -55,19 +55,19 @@ impl Finding {
     }
 }
 
-/// What clients have named can neither steer a terminal nor begin a line of its own.
+/// Escapes text, so that client-chosen names can neither control the terminal nor start a new line.
 pub(crate) fn one_line(text: &str) -> String {
     escape_controls(text).replace('\n', "\\n")
 }
 
-/// A name as one word of a command that somebody may copy into a shell.
+/// Quotes a name for a shell command that the user may copy.
 pub(crate) fn quoted(name: &impl ToString) -> String {
     let name = name.to_string();
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./:=@,".contains(&byte);
     if !name.is_empty() && name.bytes().all(is_plain) { name } else { format!("'{}'", name.replace('\'', r"'\''")) }
 }
 
-/// A list for a sentence, however long it is.
+/// Joins the first few names and counts the rest.
 pub(crate) fn short_list(names: impl IntoIterator<Item = impl ToString>) -> String {
     const NAMED: usize = 5;
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
@@ -77,10 +77,10 @@ pub(crate) fn short_list(names: impl IntoIterator<Item = impl ToString>) -> Stri
     }
 }
 
-/// Prints JSON for programs.
+/// Prints JSON.
 ///
 /// # Errors
-/// When it cannot be written.
+/// If the write fails.
 pub(crate) fn print_json(value: &Value) -> Result<(), Failure> {
     term::output(&escape_controls(&format!("{value:#}")))
 }

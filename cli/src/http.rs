@@ -1,6 +1,6 @@
-//! Requests to the admin API and the playground's control port: login, failover between servers, redirects.
+//! HTTP client for the admin API and the playground's control port: authentication, server failover, redirects.
 //!
-//! They never go through a proxy: `HTTP_PROXY` is usually set to reach the internet, and a region's nodes are not there.
+//! Requests never go through a proxy: `HTTP_PROXY` is usually set to reach the internet, not a region's nodes.
 
 mod warning;
 
@@ -17,18 +17,16 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Largest answer that is read, in bytes.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
-/// Longest wait for an answer, unless the caller has a patience of their own.
+/// Default response timeout.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(35);
-/// Most redirects that a request follows.
 const REDIRECTS_MAX: usize = 5;
 /// Well below the time after which servers and load balancers close an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Everything but RFC 3986's unreserved characters.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
-/// What came back.
+/// A complete HTTP response.
 #[derive(Debug)]
 pub(crate) struct HttpResponse {
     pub(crate) status: u16,
@@ -56,7 +54,7 @@ impl HttpResponse {
         serde_json::from_slice(&self.body).unwrap_or(Value::Null)
     }
 
-    /// What the server says about a refusal.
+    /// The error message of a failed response.
     pub(crate) fn reason(&self) -> String {
         match self.json().get("reason").and_then(Value::as_str) {
             Some(reason) => format!("{} (HTTP {})", reason, self.status),
@@ -74,7 +72,7 @@ impl From<Response<Bytes>> for HttpResponse {
     }
 }
 
-/// Where to ask, and as whom.
+/// A client for one admin URL and one set of credentials.
 #[derive(Clone, Debug)]
 pub(crate) struct HttpClient {
     url: WebUrl,
@@ -82,7 +80,7 @@ pub(crate) struct HttpClient {
     client: Client,
 }
 
-/// One request, wherever it goes.
+/// The parts of a request that stay the same across redirects.
 #[derive(Clone, Copy)]
 struct RequestParts<'a> {
     method: &'a str,
@@ -111,19 +109,18 @@ impl HttpClient {
         }
     }
 
-    /// Asks the control port of a playground.
+    /// A client without credentials, e.g. for a playground's control port.
     ///
     /// # Errors
-    /// When `url` is no address.
+    /// If `url` is invalid.
     pub(crate) fn anonymous(url: &str) -> Result<Self, Failure> {
         Ok(Self::new(WebUrl::parse(url)?, Caller::anonymous()))
     }
 
-    /// Sends one request to the first server that can be reached, and follows redirects. `path` begins with `/` and is encoded
-    /// already.
+    /// Sends one request to the first reachable server, and follows redirects. `path` starts with `/` and is already encoded.
     ///
     /// # Errors
-    /// 69 when no server can be reached or its answer cannot be read.
+    /// Exit code 69 if no server is reachable or the response cannot be read.
     pub(crate) async fn send(&self, method: &str, path: &str, body: Option<&Value>) -> Result<HttpResponse, Failure> {
         let body = body.map(Value::to_string).unwrap_or_default();
         let parts = RequestParts { method, body: &body };
@@ -184,7 +181,7 @@ impl HttpClient {
             last = match sent {
                 Ok(response) => return Ok(response.into()),
                 Err(error) => match error.kind() {
-                    // This machine's files would fail for every server.
+                    // A local configuration error would recur with every server.
                     ErrorKind::Config => return Err(Failure::config(error)),
                     ErrorKind::Connect => unreachable(&format!("{error}; is the server running there?")),
                     ErrorKind::Handshake => unreachable(&error),
@@ -199,7 +196,7 @@ impl HttpClient {
     }
 }
 
-/// `https://host:port/path` in two.
+/// Splits `https://host:port/path` into origin and path.
 fn split(url: &str) -> Option<(&str, &str)> {
     let host = url.find("://")? + 3;
     let path = url[host..].find('/').map_or(url.len(), |at| host + at);

@@ -1,4 +1,4 @@
-//! `meridian identity`: the certificates by which the nodes of a region know each other, and other regions know them.
+//! `meridian identity`: the certificates that authenticate a region's nodes to each other and to other regions.
 
 use crate::exit::Failure;
 use crate::term;
@@ -7,9 +7,9 @@ use std::path::PathBuf;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum IdentityCommand {
-    /// Make a region's certificate authority and certificate
+    /// Create a region's certificate authority (CA) and certificate
     Create(CreateArgs),
-    /// Make a new certificate under the same authority, before the old one ends
+    /// Issue a new certificate from the same CA, before the old one expires
     Renew(RenewArgs),
 }
 
@@ -21,7 +21,7 @@ pub(crate) struct CreateArgs {
     /// The region, as in the nodes' configuration
     #[arg(long, value_name = "NAME")]
     region: String,
-    /// Folder for the files, created when missing; what is there already is kept
+    /// Output directory, created if missing; existing files are kept
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
 }
@@ -35,7 +35,7 @@ pub(crate) struct RenewArgs {
     /// The region, as in the nodes' configuration
     #[arg(long, value_name = "NAME")]
     region: String,
-    /// Folder of the region's identity, with the authority's key in it
+    /// Directory of the region's identity, including the CA key
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
 }

@@ -1,7 +1,7 @@
-//! Logs: one line per event on standard error, text for people, JSON for machines, `RUST_LOG` respected.
+//! Logging: one line per event on standard error, as text on a terminal and JSON otherwise; honors `RUST_LOG`.
 //!
-//! **What**  For commands that run on and on. Nobody waits for whoever reads the log, and a log that cannot be written ends
-//! nothing ([`lines`]); what was said before the end of the process is written before it, if that takes no time.
+//! For long-running commands. Logging never blocks on the reader, and a write error never stops the process ([`lines`]). At exit,
+//! buffered lines are flushed with a short timeout.
 
 mod lines;
 
@@ -16,17 +16,17 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use tracing_subscriber::EnvFilter;
 
-/// openraft complains ten times per second and node of those that do not answer; `peer` says once that they are gone.
+/// openraft logs ten errors per second for each unresponsive node; `peer` reports such a node once.
 const DEFAULT_FILTER: &str = "info,openraft=off";
-/// How long the end of the process waits for its last lines.
+/// How long the exit waits for buffered lines.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
 static LINES: OnceLock<LogWriter> = OnceLock::new();
 
-/// Starts logging. A second call changes nothing.
+/// Starts logging; a second call does nothing.
 ///
 /// # Errors
-/// When the system gives no thread or descriptor.
+/// If no thread or file descriptor is available.
 pub(crate) fn start() -> Result<(), Failure> {
     begin().map_err(|error| Failure::io("cannot start the log", error))
 }
@@ -48,7 +48,7 @@ fn begin() -> io::Result<()> {
 
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(DEFAULT_FILTER));
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| EventWriter(lines));
-    // An error means that somebody else set it up before, which is as good.
+    // An error means that a subscriber is already installed, which is fine.
     let _ = if io::stderr().is_terminal() {
         let colour = std::env::var_os("NO_COLOR").is_none();
         log.with_ansi(colour).with_target(false).try_init()
@@ -58,20 +58,20 @@ fn begin() -> io::Result<()> {
     Ok(())
 }
 
-/// Says something in the log that is no event; false when there is no log.
+/// Writes a raw line to the log; returns false if logging has not started.
 pub(crate) fn line(text: &str) -> bool {
     let lines = LINES.get();
     lines.inspect(|lines| lines.push(format!("{text}\n").as_bytes())).is_some()
 }
 
-/// Before the end of the process: waits a moment for the last lines.
+/// Waits briefly for buffered lines; call before exiting.
 pub(crate) fn flush() {
     if let Some(lines) = LINES.get() {
         lines.flush(FLUSH_TIMEOUT);
     }
 }
 
-/// One event: the subscriber writes each in one piece.
+/// Writer for one event, which the subscriber writes in a single call.
 struct EventWriter(&'static LogWriter);
 
 impl Write for EventWriter {
@@ -85,7 +85,7 @@ impl Write for EventWriter {
     }
 }
 
-/// What the standard library says by itself, but without waiting for a reader: the process is about to end.
+/// Like the default panic hook, but never blocks on a reader, since the process is about to exit.
 fn log_panic(panic: &PanicHookInfo<'_>) {
     let thread = std::thread::current();
     let thread = thread.name().unwrap_or("?");

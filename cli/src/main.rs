@@ -1,9 +1,9 @@
-//! The `meridian` program: server, playground, admin, produce, consume, bench.
+//! The `meridian` binary: server, playground, admin, produce, consume, bench.
 //!
-//! **What**  Reads the command line, runs one command, ends with one of the codes in `exit`. Nothing is started before
-//! the command line is understood: `--version` costs no runtime, no thread, no file.
+//! Parses the command line, runs one command, and exits with one of the codes in `exit`. Nothing starts before parsing is done:
+//! `--version` needs no runtime, thread or file.
 //!
-//! **Not here**  What a server does (`server` and below it).
+//! **Out of scope**  The server itself (`server` and the crates below it).
 
 mod access;
 mod admin;
@@ -40,8 +40,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 use exit::Failure;
 use std::process::ExitCode;
 
-/// Entries are allocated by one thread and freed by another, at the pace of the disk. The system's allocator gives such memory
-/// back and takes it again, page by page and under one lock: a third of the throughput.
+/// Entries are allocated by one thread and freed by another, at disk speed. The system allocator releases and reacquires such
+/// memory page by page under one lock, which costs a third of the throughput.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -57,53 +57,53 @@ struct Cli {
 enum Command {
     /// Run one region on this machine: ready in under a second, data in ./data
     Server(server_cmd::ServerArgs),
-    /// Two regions on this machine, a link between them to break, and a load whose invariants are shown live
+    /// Run two local regions with a breakable link and a workload whose invariants are shown live
     Playground(playground::PlaygroundArgs),
-    /// Ask and change a region: pulsar-admin's nouns and verbs
+    /// Administer a region with pulsar-admin's commands
     Admin(admin::AdminArgs),
     /// Publish messages
     Produce(produce::ProduceArgs),
     /// Print messages of a topic
     Consume(consume::ConsumeArgs),
-    /// Copy a region or a tenant to a folder or an S3 bucket; list, verify and prune such backups
+    /// Back up a region or a tenant to a directory or an S3 bucket; list, verify and prune backups
     Backup(Box<backup::BackupArgs>),
-    /// Bring a backup back, into the same tenant or another
+    /// Restore a backup into the same tenant or another
     Restore(Box<backup::RestoreArgs>),
-    /// Measure a server beside what the disk and the loopback allow
+    /// Benchmark a server against disk and loopback baselines
     Bench(bench::BenchArgs),
-    /// How regions stand to each other: what lags, and whether they hold the same
+    /// Geo-replication: status, verification, switchover and failover
     #[command(subcommand)]
     Geo(geo::GeoCommand),
-    /// Why nothing arrives at a subscription, or why a tenant is slow
+    /// Diagnose why a subscription receives no messages, or why a tenant is throttled
     #[command(subcommand)]
     Explain(explain::ExplainCommand),
-    /// Follow one message: its producer, copies, regions, consumers and acknowledgements
+    /// Trace one message: its producer, replicas, regions, consumers and acknowledgements
     Trace(trace::TraceArgs),
-    /// Check this machine before a start, or a region that runs
+    /// Check this machine before a start, or a running region
     #[command(after_help = doctor::HELP)]
     Doctor(Box<doctor::DoctorArgs>),
     /// Watch the nodes of a region and its busiest topics
     Top(top::TopArgs),
-    /// Write one archive with what support needs, without secrets
+    /// Write a support bundle, with secrets redacted
     Bundle(support_bundle::BundleArgs),
-    /// Name the regions that you work with: addresses, login, trust
+    /// Manage named connection settings: addresses, credentials, TLS trust
     #[command(subcommand)]
     Context(context::ContextCommand),
-    /// Make keys and tokens
+    /// Create keys and tokens
     #[command(subcommand)]
     Token(token::TokenCommand),
-    /// Make the certificates that the nodes of a region share
+    /// Create the certificates that the nodes of a region share
     #[command(subcommand)]
     Identity(identity::IdentityCommand),
-    /// Make the key under which messages are encrypted at rest
+    /// Create the master key for encryption at rest
     #[command(subcommand)]
     MasterKey(master_key::MasterKeyCommand),
-    /// Print the script that completes commands in a shell: source <(meridian completions bash)
+    /// Print a shell completion script: source <(meridian completions bash)
     Completions {
         /// The shell
         shell: clap_complete::Shell,
     },
-    /// Kills a server that stands still; started by `meridian server`
+    /// Kills a stalled server; started by `meridian server`
     #[command(name = server::watchdog::SUBCOMMAND, hide = true)]
     Watchdog {
         process: i32,
@@ -113,7 +113,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    // Wrong usage ends here with code 2 and a hint.
+    // On a usage error, clap exits here with code 2 and a hint.
     let cli = Cli::parse();
     let done = match cli.command {
         Command::Server(args) => server_cmd::run(&args),

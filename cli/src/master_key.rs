@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum MasterKeyCommand {
-    /// Make a master key
+    /// Create a master key
     #[command(
         after_help = "Copy the file to every node of the region, outside of the data folder, and name it in node.toml:\n  \
 [encryption]\n  master_key_file = \"/etc/meridian/master.key\"\n\nKeep a copy: without it no encrypted message can be read.\n\n\

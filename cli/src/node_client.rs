@@ -1,7 +1,7 @@
-//! How the commands that look for faults ask a region: briefly, since whoever runs them may ask a node that hangs.
+//! Admin API client for the diagnostic commands, with a short timeout since the node may hang.
 //!
 //! **Invariants**
-//! - I1  a login that came over TLS is never sent in clear to an address that a server has named.
+//! - I1  credentials used over TLS are never sent in plaintext to an address that a server supplied.
 
 use crate::access::{Caller, ClientConfig, ClientSettings, ConnectionArgs, Security, WebUrl};
 use crate::exit::Failure;
@@ -10,10 +10,10 @@ use base::TopicName;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
-/// Seconds that each answer may take.
+/// Default request timeout, in seconds.
 pub(crate) const TIMEOUT_S: u64 = 5;
 
-/// Where the region is, and who asks.
+/// The region's address and the credentials.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RegionArgs {
     /// Address of the admin API of any node, http://host:port or https://host:port [default: http://127.0.0.1:8080]
@@ -21,7 +21,7 @@ pub(crate) struct RegionArgs {
     pub(crate) admin_url: Option<String>,
     #[command(flatten)]
     pub(crate) connection: ConnectionArgs,
-    /// Seconds that each answer may take
+    /// Timeout of each request, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT_S, value_parser = clap::value_parser!(u64).range(1..=3600))]
     pub(crate) timeout: u64,
 }
@@ -35,7 +35,7 @@ impl RegionArgs {
     }
 }
 
-/// One that can be asked.
+/// A client for one node.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeClient {
     http: HttpClient,
@@ -48,7 +48,7 @@ impl NodeClient {
         Self { security: url.security, http: HttpClient::new(url, caller.clone()).with_keep_alive(), caller }
     }
 
-    /// Another one, whose address this one has told, asked with the same login.
+    /// A client with the same credentials for another node, whose address this node supplied.
     pub(crate) fn other(&self, url: &str) -> Result<Self, Failure> {
         match WebUrl::parse(url)? {
             next if self.security == Security::Tls && next.security == Security::Plaintext => {
@@ -58,7 +58,7 @@ impl NodeClient {
         }
     }
 
-    /// The answer, whatever it says.
+    /// Sends a GET and returns the response whatever its status.
     pub(crate) async fn request(&self, path: &str) -> Result<HttpResponse, Failure> {
         Box::pin(self.http.send("GET", path, None)).await
     }
@@ -84,19 +84,19 @@ fn ensure_success(response: HttpResponse) -> Result<HttpResponse, Failure> {
     }
 }
 
-/// What an answer says, unless it is a refusal.
+/// Parses a successful response as JSON.
 pub(crate) fn read<T: DeserializeOwned>(response: HttpResponse) -> Result<T, Failure> {
     let response = ensure_success(response)?;
     let parse_error = |error| Failure::refused(format!("the answer is not one of Meridian's admin API ({error})"));
     serde_json::from_slice(&response.body).map_err(parse_error)
 }
 
-/// `domain/tenant/namespace/topic`, as paths have it.
+/// `domain/tenant/namespace/topic`, encoded for a path.
 pub(crate) fn topic_path(topic: &TopicName) -> String {
     [topic.domain().as_str(), topic.tenant().as_str(), topic.namespace().local(), topic.local()].map(encode).join("/")
 }
 
-/// A topic as somebody has typed it.
+/// Parses a topic name from the command line.
 pub(crate) fn parse_topic(text: &str) -> Result<TopicName, Failure> {
     TopicName::parse(text.trim()).map_err(Failure::usage)
 }

@@ -44,7 +44,7 @@ pub(crate) struct ProduceArgs {
     /// Property of the messages
     #[arg(short, long, value_name = "NAME=VALUE")]
     property: Vec<String>,
-    /// Name of the producer; with deduplication it decides what is a repetition
+    /// Producer name; deduplication tracks sequence ids by this name
     #[arg(long, value_name = "NAME")]
     producer_name: Option<String>,
     /// text or json
@@ -52,7 +52,7 @@ pub(crate) struct ProduceArgs {
     output: String,
 }
 
-/// Messages without a receipt at most.
+/// Maximum messages awaiting a receipt.
 const UNCONFIRMED_MAX: u64 = 5_000;
 
 struct Source {
@@ -136,7 +136,7 @@ async fn produce(args: &ProduceArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The lines of standard input; reading them blocks, so a thread of its own does.
+/// The lines of standard input, read on a separate thread because reading blocks.
 fn standard_input() -> mpsc::Receiver<std::io::Result<String>> {
     let (read, lines) = mpsc::channel(1024);
     std::thread::spawn(move || std::io::stdin().lines().try_for_each(|line| read.blocking_send(line)));

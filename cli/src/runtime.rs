@@ -1,4 +1,4 @@
-//! One thread with timers and sockets, for commands that need no more.
+//! Single-threaded async runtime for simple commands.
 
 use crate::exit::Failure;
 

@@ -18,7 +18,7 @@ use std::sync::Arc;
 Examples:\n  meridian server\n  meridian server --data /var/lib/meridian --region east --config node.toml\n  \
 curl http://127.0.0.1:8080/admin/v2/brokers/health\n\nThe console is at http://127.0.0.1:8080/ui/")]
 pub(crate) struct ServerArgs {
-    /// Data folder, created when missing; one process at a time [default: ./data]
+    /// Data directory, created if missing; one process at a time [default: ./data]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// TOML file with sections [server], [auth], [tls] and [node]
@@ -30,13 +30,13 @@ pub(crate) struct ServerArgs {
     /// The Pulsar cluster name [default: standalone]
     #[arg(long, value_name = "NAME")]
     region: Option<String>,
-    /// 1 to 255, agreed with the other regions, never changed [default: made from the name]
+    /// 1 to 255, unique among the regions, never changed [default: derived from the name]
     #[arg(long, value_name = "N")]
     region_number: Option<String>,
     /// Address to listen on; other than loopback needs authentication or --insecure [default: 127.0.0.1]
     #[arg(long, value_name = "ADDR")]
     bind: Option<String>,
-    /// Name or address that others are told [default: the bind address, or the host's name with 0.0.0.0 and ::]
+    /// Host name or address advertised to others [default: the bind address, or the host's name with 0.0.0.0 and ::]
     #[arg(long, value_name = "HOST")]
     advertised: Option<String>,
     /// Port for Pulsar clients, 0 = any free one [default: 6650]
@@ -48,28 +48,29 @@ pub(crate) struct ServerArgs {
     /// UDP port for other regions, 0 = any free one [default: 6660]
     #[arg(long, value_name = "PORT")]
     quic_port: Option<String>,
-    /// Speak TLS on 6651 and 8443 too, with a private authority and a certificate made in the data folder unless --tls-cert is given
+    /// Also serve TLS on 6651 and 8443; without --tls-cert, a private CA and a certificate are created in the data directory
     #[arg(long)]
     tls: bool,
-    /// Port for Pulsar clients under TLS (pulsar+ssl://), 0 = any free one [default: none, 6651 with --tls, or with --tls-cert unless --https-port is given]
+    /// TLS port for Pulsar clients (pulsar+ssl://), 0 = any free one [default: none, 6651 with --tls, or with --tls-cert unless
+    /// --https-port is given]
     #[arg(long, value_name = "PORT")]
     pulsar_tls_port: Option<String>,
     /// Port for HTTPS, 0 = any free one [default: none, 8443 with --tls, or with --tls-cert unless --pulsar-tls-port is given]
     #[arg(long, value_name = "PORT")]
     https_port: Option<String>,
-    /// Certificate and those between it and its authority, PEM or DER; read again when the file changes
+    /// Certificate with its intermediates, PEM or DER; reloaded when the file changes
     #[arg(long, value_name = "FILE")]
     pub(crate) tls_cert: Option<String>,
     /// Its private key [default: in the same file]
     #[arg(long, value_name = "FILE")]
     pub(crate) tls_key: Option<String>,
-    /// Certificates of the authorities that vouch for clients: clients may then log in by certificate
+    /// CA certificates for verifying clients, which can then authenticate by certificate
     #[arg(long, value_name = "FILE")]
     tls_client_ca: Option<String>,
-    /// Listen beyond loopback although nobody is asked who they are
+    /// Allow a non-loopback address without authentication
     #[arg(long)]
     insecure: bool,
-    /// End when standard input ends: for parents that must not leave orphans
+    /// Stop when standard input closes, so that a parent process leaves no orphans
     #[arg(long, hide = true)]
     stop_with_stdin: bool,
 }
@@ -111,8 +112,8 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Says that the server answers, on a thread of its own: whoever does not read standard output, or has closed it, holds up
-/// nobody who waits for signals, and ends nothing.
+/// Prints the ready line on a separate thread, so that a blocked or closed standard output neither delays signal handling nor
+/// stops the server.
 fn announce(lines: Vec<String>) {
     std::thread::spawn(move || {
         if let Err(error) = lines.iter().try_for_each(|line| term::line(line)) {
@@ -121,13 +122,13 @@ fn announce(lines: Vec<String>) {
     });
 }
 
-/// What a client on this machine may call the server, or one elsewhere if that is known.
+/// The host name to suggest to clients: the external one if known, otherwise localhost.
 fn client_host(config: &ServerConfig) -> String {
     let bind = (!config.bind.is_loopback() && !config.bind.is_unspecified()).then(|| config.bind.to_string());
     config.advertised.clone().or(bind).unwrap_or_else(|| "localhost".to_owned())
 }
 
-/// How clients come to trust certificates that were made here.
+/// Instructions for clients to trust the generated certificates.
 fn tls_instructions(trust: &Path, host: &str, ports: &Ports) -> Vec<String> {
     let trust = std::path::absolute(trust).unwrap_or_else(|_| trust.to_owned());
     let trust = trust.display();
@@ -153,7 +154,7 @@ fn tls_instructions(trust: &Path, host: &str, ports: &Ports) -> Vec<String> {
 
 fn stop_with_stdin() {
     std::thread::spawn(|| {
-        // Whether it ends or fails, the parent is gone.
+        // EOF and an error both mean that the parent is gone.
         let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
         let _ = rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::TERM);
     });
@@ -201,7 +202,7 @@ impl ServerArgs {
                 settings.set("tls", key, value, flag)?;
             }
         }
-        // Whoever names a certificate here wants it to be used.
+        // Passing a certificate implies enabling TLS.
         if self.tls_cert.is_some() {
             settings.set("tls", "enabled", "true", "--tls-cert")?;
         }

@@ -1,4 +1,4 @@
-//! One TCP connection to a server, in clear or under TLS.
+//! One TCP connection to a server, plaintext or TLS.
 
 use crate::access::{Caller, Security};
 use rustls::pki_types::ServerName;
@@ -19,12 +19,12 @@ pub(crate) enum Stream {
 }
 
 impl Stream {
-    /// Connects to `host:port` and, for TLS, checks who is there.
+    /// Connects to `host:port` and, for TLS, verifies the server.
     ///
     /// # Errors
-    /// In words that name the remedy, for what TLS finds.
+    /// I/O errors; TLS errors include a remedy.
     pub(crate) async fn connect(authority: &str, security: Security, caller: &Caller) -> io::Result<Self> {
-        // Before anything is sent: files that cannot be used are no fault of the server.
+        // Load the TLS files before connecting, so that a local problem is not blamed on the server.
         let tls = match security {
             Security::Plaintext => None,
             Security::Tls => Some(caller.tls().map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?),
@@ -46,7 +46,7 @@ fn host(authority: &str) -> &str {
     host.trim_start_matches('[').trim_end_matches(']')
 }
 
-/// What ended a handshake.
+/// Explains a failed handshake.
 fn handshake_error(error: io::Error) -> io::Error {
     if error.get_ref().is_none() && error.kind() == io::ErrorKind::UnexpectedEof {
         return io::Error::new(error.kind(), "the server hung up during the handshake: is this its port for TLS?");
@@ -54,13 +54,13 @@ fn handshake_error(error: io::Error) -> io::Error {
     explain(error)
 }
 
-/// The words of TLS instead of its codes. A server may refuse a certificate after the client has finished the handshake.
+/// Replaces a TLS error code with an explanation. A server may reject a certificate after the client's handshake is done.
 fn explain(error: io::Error) -> io::Error {
     let Some(found) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) else { return error };
     io::Error::other(explain_tls(found))
 }
 
-/// A TLS error in words, with the flags that fix it.
+/// Explains a TLS error, with the flags that fix it.
 pub(crate) fn explain_tls(error: &rustls::Error) -> String {
     let flags = match error {
         rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => " (--tls-trust-certs)",

@@ -1,10 +1,10 @@
-//! `meridian bundle`: one archive with what whoever helps needs to see.
+//! Support bundle: one archive of diagnostic data.
 //!
 //! **Invariants**
-//! - I1  every text passes `secrets` on its way into the archive; no message, key or file of the data folder is read.
-//! - I2  what cannot be had is listed, and the rest is still written: a region that is down is when a bundle is wanted.
+//! - I1  all text passes through `secrets` before it is archived; no message, key or file of the data directory is read.
+//! - I2  unavailable items are listed and the rest is still written, since bundles are needed most when a region is down.
 //!
-//! **Not here**  What a secret is (`secrets`), the format (`archive`).
+//! **Out of scope**  Secret detection (`secrets`), the archive format (`archive`).
 
 mod archive;
 mod files;
@@ -27,10 +27,9 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-/// Requests that are under way at once.
 const REQUESTS_MAX: usize = 16;
 
-/// File and path of what the region is asked, and what each node is.
+/// File names and API paths: once for the region, and for each node.
 const OF_REGION: [(&str, &str); 5] = [
     ("nodes.json", STATUS),
     ("settings-changed.json", "/admin/v2/brokers/configuration/values"),
@@ -73,12 +72,12 @@ pub(crate) struct BundleArgs {
     log: Vec<PathBuf>,
     #[command(flatten)]
     region: RegionArgs,
-    /// Print JSON for programs
+    /// Print JSON
     #[arg(long)]
     json: bool,
 }
 
-/// What was found for one file of the archive.
+/// The content of one file of the archive.
 #[derive(Debug)]
 enum Content {
     Json(Value),
@@ -127,7 +126,7 @@ fn redact(
     secrets: &mut Redactor,
     now_ms: u64,
 ) -> (BTreeMap<String, String>, BTreeMap<String, String>) {
-    // First all that has a name: its values may stand in any log.
+    // Named secrets first, since their values may appear in any log.
     for (_, content) in &mut found {
         if let Ok(Content::Json(value)) = content {
             secrets.remove_named(value);
@@ -196,12 +195,12 @@ async fn of_topic(node: &NodeClient, topic: &TopicName) -> [(&'static str, Strin
     ]
 }
 
-/// For its owner alone, over no other file, and whole or not at all.
+/// Writes with mode 0600, never overwrites, and leaves no partial file.
 fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     let failed = |error| Failure::io(format!("cannot write {} (--out names another file)", path.display()), error);
     let mut file = std::fs::File::options().write(true).create_new(true).mode(0o600).open(path).map_err(failed)?;
     file.write_all(bytes).map_err(|error| {
-        // What is said is why it could not be written.
+        // The write error is the one to report.
         let _ = std::fs::remove_file(path);
         failed(error)
     })

@@ -1,7 +1,6 @@
 //! Message templates: `{{n}}`, `{{time}}`, `{{ms}}`, `{{random 100}}`, `{{text 20}}`.
 //!
-//! **What**  A template is read once and filled for every message. What stands in other braces is left as it is, so that JSON
-//! needs no escapes.
+//! A template is parsed once and filled for every message. Single braces are left unchanged, so JSON needs no escapes.
 
 use base::Rng;
 pub(crate) use broker::stats::iso_time as rfc3339;
@@ -18,7 +17,7 @@ enum Part {
     Time,
     /// A number below the bound.
     Random(u64),
-    /// So many random letters.
+    /// This many random letters.
     Letters(u64),
 }
 
@@ -26,14 +25,14 @@ enum Part {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Template(Vec<Part>);
 
-/// Most letters of one `{{text N}}`.
+/// Maximum length of one `{{text N}}`.
 const LETTERS_MAX: u64 = 5 << 20;
 
 impl Template {
-    /// Reads a template.
+    /// Parses a template.
     ///
     /// # Errors
-    /// For `{{…}}` that is none of the known forms.
+    /// For an unknown `{{…}}` placeholder.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let mut parts = Vec::new();
         let mut rest = text;

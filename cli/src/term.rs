@@ -1,13 +1,13 @@
-//! The terminal: the only place that writes to standard output and error.
+//! Terminal I/O: the only module that writes to standard output and standard error.
 
 use crate::exit::Failure;
 use crate::logging;
 use std::io::{self, IsTerminal, Write};
 
-/// Writes a line to standard output and flushes it: scripts wait for such lines.
+/// Writes a line to standard output and flushes it, since scripts wait for such lines.
 ///
 /// # Errors
-/// When nobody reads any more.
+/// If the write fails, e.g. on a closed pipe.
 pub(crate) fn line(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes())?;
@@ -15,16 +15,16 @@ pub(crate) fn line(text: &str) -> io::Result<()> {
     out.flush()
 }
 
-/// Writes lines where a closed pipe is no reason to fail.
+/// Writes a line to standard output, ignoring errors.
 pub(crate) fn print_lossy(text: &str) {
-    // Whoever closed the pipe does not want to read on.
+    // The reader may have closed the pipe.
     let _ = line(text);
 }
 
-/// Writes what a command was asked for. Whoever has closed the pipe has seen enough, which is no failure.
+/// Writes a command's result. A closed pipe is not a failure: the reader has seen enough.
 ///
 /// # Errors
-/// When it cannot be written, to a full disk for instance.
+/// If the write fails otherwise, e.g. on a full disk.
 pub(crate) fn output(text: &str) -> Result<(), Failure> {
     match line(text) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
@@ -34,10 +34,10 @@ pub(crate) fn output(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// Writes a line to standard error, behind what the log says there.
+/// Writes a line to standard error, after any buffered log lines.
 pub(crate) fn error_line(text: &str) {
     if !logging::line(text) {
-        // There is no third place to complain to.
+        // There is nowhere to report this error.
         let _ = writeln!(io::stderr().lock(), "{text}");
     }
 }
@@ -45,7 +45,7 @@ pub(crate) fn error_line(text: &str) {
 /// Replaces the last line of a terminal by `text`.
 pub(crate) fn status_line(text: &str) {
     let mut out = io::stdout().lock();
-    // As in `say`.
+    // Errors are ignored, as in `print_lossy`.
     let _ = write!(out, "\r\x1b[2K{text}").and_then(|()| out.flush());
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn is_terminal() -> bool {
     io::stdout().is_terminal()
 }
 
-/// Colour only where a person looks at it, and never with NO_COLOR.
+/// Colors text on a terminal, unless NO_COLOR is set.
 pub(crate) fn paint(code: &str, text: &str) -> String {
     if is_terminal() && std::env::var_os("NO_COLOR").is_none() {
         format!("\x1b[{code}m{text}\x1b[0m")
@@ -62,10 +62,10 @@ pub(crate) fn paint(code: &str, text: &str) -> String {
     }
 }
 
-/// Asks the person at the terminal. `instead` is the flag that says yes where nobody is.
+/// Asks for confirmation on the terminal. `yes_flag` is the flag to suggest if there is no terminal.
 ///
 /// # Errors
-/// Unless the answer is yes.
+/// Unless the reply is yes.
 pub(crate) fn confirm(prompt: &str, yes_flag: &str) -> Result<(), Failure> {
     if !io::stdin().is_terminal() {
         return Err(Failure::usage(format!("{prompt} Nobody can be asked here: add {yes_flag}. Nothing was changed")));

@@ -1,7 +1,7 @@
 //! `meridian token`: keys in Pulsar's formats, and tokens signed with them.
 //!
-//! **What**  A secret key is raw bytes (or a `data:` URL on standard output); a private key is PKCS #8 DER and a public key is
-//! SubjectPublicKeyInfo DER, as `pulsar tokens` writes them. What is read may have any form that a server reads.
+//! A secret key is raw bytes (or a `data:` URL on standard output); a private key is PKCS #8 DER and a public key is
+//! SubjectPublicKeyInfo DER, as `pulsar tokens` writes them. Input keys may have any format that a server accepts.
 
 mod inspect;
 
@@ -22,11 +22,11 @@ const RSA_BITS: usize = 2048;
 pub(crate) enum TokenCommand {
     /// Print a token for a role
     Create(CreateArgs),
-    /// Make a key: a shared secret, or a pair of a private and a public key
+    /// Create a shared secret or a key pair
     Keygen(KeygenArgs),
-    /// Print what a token says
+    /// Print a token's header and claims
     Show(inspect::ShowArgs),
-    /// Say whether a key vouches for a token, and print what it says
+    /// Verify a token with a key, and print its claims
     Validate(inspect::ValidateArgs),
 }
 
@@ -45,10 +45,10 @@ pub(crate) struct CreateArgs {
     /// The role
     #[arg(long, value_name = "ROLE")]
     pub(crate) subject: String,
-    /// Further roles, in the claim `roles`; they count where the server's authorization_provider is multi_roles
+    /// Additional roles, in the claim `roles`; used if the server's authorization_provider is multi_roles
     #[arg(long, value_name = "ROLE,…", value_delimiter = ',')]
     pub(crate) roles: Vec<String>,
-    /// Valid for so long: 30s, 15m, 1h, 7d, 1y [default: for ever]
+    /// Lifetime: 30s, 15m, 1h, 7d, 1y [default: never expires]
     #[arg(long, value_name = "TIME")]
     pub(crate) expiry: Option<String>,
     /// Claim `aud`
@@ -63,7 +63,7 @@ pub(crate) struct CreateArgs {
 #[command(after_help = "Examples:\n  meridian token keygen --out secret.key\n  \
 meridian token keygen --ecdsa --private-key my.private --public-key my.public")]
 pub(crate) struct KeygenArgs {
-    /// Where the shared secret goes, as raw bytes; without it a data: URL is printed
+    /// Output file for the shared secret, as raw bytes; without it a data: URL is printed
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// An RSA pair for RS256
@@ -72,10 +72,10 @@ pub(crate) struct KeygenArgs {
     /// A P-256 pair for ES256
     #[arg(long, requires = "private_key", requires = "public_key")]
     ecdsa: bool,
-    /// Where the private key goes
+    /// Output file for the private key
     #[arg(long, value_name = "FILE")]
     private_key: Option<PathBuf>,
-    /// Where the public key goes
+    /// Output file for the public key
     #[arg(long, value_name = "FILE")]
     public_key: Option<PathBuf>,
 }
@@ -165,7 +165,7 @@ fn entropy<const N: usize>() -> std::io::Result<[u8; N]> {
 }
 
 fn p256_pair() -> Result<(Vec<u8>, Vec<u8>), String> {
-    // A random number that is no scalar of the curve comes up once in 2^32 draws.
+    // A random number is an invalid scalar once in 2^32 draws.
     let key = (0..8).find_map(|_| p256::SecretKey::from_slice(&entropy::<32>().ok()?).ok()).ok_or("no entropy")?;
     let secret = key.to_pkcs8_der().map_err(|error| error.to_string())?;
     let public = key.public_key().to_public_key_der().map_err(|error| error.to_string())?;
@@ -192,7 +192,7 @@ fn absolute(path: &Path) -> String {
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf()).display().to_string()
 }
 
-/// Reads `30s`, `15m`, `1h`, `7d`, `2w`, `1y`; a number alone is seconds.
+/// Parses `30s`, `15m`, `1h`, `7d`, `2w`, `1y`; a bare number is seconds.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     let bad = || format!("'{text}' is no time: write 30s, 15m, 1h, 7d or 1y");
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));

@@ -1,4 +1,4 @@
-//! `meridian top`: the nodes of a region and its busiest topics, again and again.
+//! `meridian top`: a live view of a region's nodes and busiest topics.
 
 use crate::exit::Failure;
 use crate::finding::{one_line, print_json};
@@ -15,7 +15,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Home, and nothing behind it.
+/// ANSI: move the cursor to the top left and clear the screen.
 const CLEAR: &str = "\x1b[H\x1b[J";
 const TITLES: [&str; 9] =
     ["in/s", "out/s", "bytes in/s", "bytes out/s", "backlog", "stored", "producers", "consumers", "lag"];
@@ -27,32 +27,32 @@ For super users; with --tenant for that tenant's admins, too.\n\nExamples:\n  me
 meridian top --tenant acme --json"
 )]
 pub(crate) struct TopArgs {
-    /// What makes a topic busy
+    /// Sort key for topics
     #[arg(long, default_value = "traffic", ignore_case = true, value_parser = RankBy::NAMES.map(|(name, _)| name))]
     sort: String,
     /// Only topics of this tenant
     #[arg(long, value_name = "TENANT")]
     tenant: Option<String>,
-    /// Topics that are shown
+    /// Number of topics to show
     #[arg(long, value_name = "N", default_value_t = 15, value_parser = clap::value_parser!(u16).range(..=1000))]
     limit: u16,
-    /// Seconds between two looks
+    /// Seconds between refreshes
     #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=3600))]
     interval: u64,
-    /// End after so many looks
+    /// Exit after this many refreshes
     #[arg(long, short = 'n', value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
-    /// Look once, also at a terminal
+    /// Print once, even on a terminal
     #[arg(long, conflicts_with = "count")]
     once: bool,
     #[command(flatten)]
     region: RegionArgs,
-    /// Print JSON for programs, one object for each look
+    /// Print JSON, one object per refresh
     #[arg(long)]
     json: bool,
 }
 
-/// One look at a region.
+/// One snapshot of a region.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Snapshot {
@@ -61,7 +61,7 @@ struct Snapshot {
     total: Activity,
     nodes: BTreeMap<u64, Activity>,
     topics: Vec<Activity>,
-    /// Why nodes are not counted.
+    /// The errors of nodes that are not counted.
     silent: Vec<String>,
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn run(args: &TopArgs) -> Result<(), Failure> {
                 }
                 Ok(snapshot) => term::output(&format!("{clear}{}", lines(&snapshot).join("\n")))
                     .and_then(|()| check_complete(&snapshot, number == refreshes))?,
-                // A restart is no reason to end what somebody watches.
+                // Keep the live view running while a node restarts.
                 Err(failure) if redraws && number > 1 => {
                     term::output(&format!("{clear}{}", one_line(failure.reason())))?
                 }
@@ -93,7 +93,7 @@ pub(crate) fn run(args: &TopArgs) -> Result<(), Failure> {
     })
 }
 
-/// The last look decides the exit code.
+/// The last snapshot decides the exit code.
 fn check_complete(snapshot: &Snapshot, is_last: bool) -> Result<(), Failure> {
     match snapshot.silent.first().filter(|_| is_last) {
         Some(reason) => Err(Failure::refused(one_line(&format!("topics of a node are not counted: {reason}")))),

@@ -1,8 +1,8 @@
-//! `meridian trace`: where one message came from, where it is kept, and how far each subscription has come with it.
+//! `meridian trace`: a message's origin, its replicas, and its delivery state in each subscription.
 //!
-//! **What**  The region that is asked tells what it knows; then the others that have the message are asked, too.
+//! Queries one region, then the other regions that have the message.
 //!
-//! **Not here**  Spellings of ids (`id`), words (`story`), spans for OpenTelemetry (`server`).
+//! **Out of scope**  Id formats (`id`), text output (`render`), OpenTelemetry spans (`server`).
 
 mod id;
 mod render;
@@ -38,17 +38,17 @@ pub(crate) struct TraceArgs {
     /// The topic [default: the one that has the id's ledger]
     #[arg(long, short, value_name = "TOPIC")]
     topic: Option<String>,
-    /// Do not ask other regions
+    /// Do not query other regions
     #[arg(long)]
     local: bool,
     #[command(flatten)]
     region: RegionArgs,
-    /// Print JSON for programs
+    /// Print JSON
     #[arg(long)]
     json: bool,
 }
 
-/// What other regions said, or why they did not.
+/// Each other region's response, or its error.
 type RemoteTraces = BTreeMap<String, Result<RegionTrace, String>>;
 
 /// Runs the command.
@@ -84,7 +84,7 @@ async fn follow(args: &TraceArgs) -> Result<(RegionTrace, RemoteTraces), Failure
         return Err(Failure::usage(reason));
     }
     let here: RegionTrace = read(response)?;
-    // Every region knows an entry by its place where it was published.
+    // All regions identify an entry by its origin position.
     let name = here.journey.publication.origin_position.unwrap_or(here.journey.position);
     let may_have = |state: &ReplicationStatus| {
         !args.local
@@ -113,7 +113,7 @@ async fn owner(node: &NodeClient, id: MessageId) -> Result<TopicName, Failure> {
     }
 }
 
-/// Asks another region at the address with which it is registered.
+/// Queries another region at its registered address.
 async fn query_region(node: &NodeClient, region: &str, path: &str) -> Result<RegionTrace, Failure> {
     let response = node.request(&format!("/admin/v2/clusters/{}", encode(region))).await?;
     if response.status == 401 {

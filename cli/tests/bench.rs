@@ -1,4 +1,4 @@
-//! `meridian bench` against real servers: every row in small, peers, and servers that refuse, stall and die.
+//! `meridian bench` against real servers: every benchmark at a small scale, peers, and servers that reject, stall or die.
 
 #![cfg(test)]
 
@@ -14,7 +14,7 @@ const BINARY: &str = env!("CARGO_BIN_EXE_meridian");
 const ENDLESS_FAN_OUT: &str = "fan-out --batch 1 --message-size 1 --volume-mib 64 --subscriptions 2";
 const ENDLESS_CATCH_UP: &str = "catch-up --batch 1 --message-size 1 --backlog-mib 1024";
 
-/// The program, without the contexts and settings of whoever runs the tests.
+/// The binary, isolated from the user's contexts and settings.
 fn meridian(dir: &Path, args: &str) -> Command {
     let mut command = Command::new(BINARY);
     command.env_clear().env("HOME", dir).current_dir(dir).args(args.split_whitespace());
@@ -22,7 +22,7 @@ fn meridian(dir: &Path, args: &str) -> Command {
     command
 }
 
-/// Ends with its test.
+/// A child process that is killed on drop.
 struct Process(Child);
 
 impl Process {
@@ -86,7 +86,7 @@ impl Server {
     }
 }
 
-/// One `meridian bench` in a folder of its own.
+/// One `meridian bench` run in its own directory.
 struct Run {
     process: Process,
     progress: BufReader<ChildStderr>,
@@ -125,14 +125,14 @@ impl Run {
         Exit { code, stdout, stderr, files: files.collect() }
     }
 
-    /// It leaves its raw data and nothing else.
+    /// Asserts success, and that only the raw data file is left.
     fn succeeds(mut self) -> (Exit, Value) {
         let end = self.end();
         assert!(end.code == Some(0) && end.files == ["bench.json"], "{end:#?}");
         (end, serde_json::from_slice(&std::fs::read(self.dir.path().join("bench.json")).unwrap()).unwrap())
     }
 
-    /// It says why, and leaves no figure and no file.
+    /// Asserts the exit code and message, and that no results or files are left.
     #[track_caller]
     fn fails(mut self, code: i32, reason: &str) {
         let end = self.end();
@@ -203,7 +203,7 @@ fn no_results_are_reported_when_a_peer_dies_in_a_later_round() {
 #[test]
 fn a_stalled_server_fails_the_run_with_1_also_during_a_write() {
     let server = Server::start();
-    // No socket holds a message of the second load. Its next one is due long before a receipt is late.
+    // The second load's messages exceed any socket buffer, and its next send is due long before a receipt times out.
     let runs = [
         ("a", "latency --seconds 3600 --rate 10", "no answer within 10 s"),
         ("b", "latency --seconds 3600 --rate 2 --message-size 5000000", "did not take what was sent within 10 s"),

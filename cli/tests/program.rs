@@ -1,4 +1,4 @@
-//! The program itself, as a shell sees it. `cargo xtask test` runs the live scenarios on what is built for these tests.
+//! Tests of the binary as a shell runs it. `cargo xtask test` runs the live scenarios on the binary built for these tests.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;

@@ -1,20 +1,20 @@
-//! The one place that decides who may do what.
+//! Authorization: the single place that decides whether a caller may perform an operation.
 //!
-//! **What**  Every wire command and every admin endpoint maps to an [`Operation`] on an [`Object`]; [`authorize`] says yes,
-//! or [`Denied`] with who, what, which grant is missing and how to give it. The rules are Pulsar's: super users may do all;
-//! a tenant's admin roles may do all inside the tenant; produce and consume come from grants on the namespace or the
-//! topic; a subscription's own list narrows consume. A proxy and the one behind it must both be allowed. A token with several
-//! roles may do what any single one of them may do.
+//! Every wire command and admin endpoint maps to an [`Operation`] on an [`Object`]; [`authorize`] allows it, or returns
+//! [`Denied`] with the caller, the operation, the missing grant and the remedy. The rules are Pulsar's: super users may do
+//! anything; a tenant's admin roles may do anything in the tenant; produce and consume come from grants on the namespace or the
+//! topic; a subscription's role list narrows consume. A proxy and its original principal must both be allowed. A token with
+//! several roles may do what any single one of them may do.
 //!
 //! **Invariants**
-//! - I1  default deny: what no rule allows is refused, also an operation asked of the wrong kind of object.
-//! - I2  a refusal is built from the question alone, never from what exists: an unknown tenant and a forbidden one answer
-//!   alike, so that names of other tenants cannot be probed.
+//! - I1  default deny: anything that no rule allows is denied, including an operation on the wrong kind of object.
+//! - I2  a denial depends only on the request, never on what exists: an unknown tenant and a forbidden one get the same error, so
+//!   that names of other tenants cannot be probed.
 //! - I3  system topics and the namespace `pulsar/system` are open to super users only.
-//! - I4  in a suspended tenant nobody produces or consumes, and its own roles may only read its record. Only who would
-//!   otherwise be allowed hears of the suspension.
+//! - I4  in a suspended tenant no client produces or consumes, and its own roles may only read its record. Only callers that
+//!   would otherwise be allowed learn of the suspension.
 //!
-//! **Not here**  Proving who asks (`auth`), answering that an object is missing: that is asked only after a yes.
+//! **Out of scope**  Authentication (`auth`); not-found errors, which are checked only after authorization.
 //!
 //! **Tests**  `tests/authorize.rs`: the whole matrix of operations × principals.
 
@@ -27,17 +27,17 @@ use auth::{Access, Action, Principal, ROLES_MAX};
 use base::{ErrorClass, NamespaceName, TenantName, TopicName};
 use std::collections::BTreeSet;
 
-/// Whether anything is refused at all.
+/// Whether authorization is enforced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Authorization {
-    /// Everybody may do everything.
+    /// Every operation is allowed.
     Off,
     Enforced {
         super_users: BTreeSet<String>,
     },
 }
 
-/// A refusal.
+/// An authorization denial.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{who} may not {verb} {object}: {missing}; {remedy}")]
 pub struct Denied {
@@ -54,10 +54,10 @@ impl Denied {
     }
 }
 
-/// Decides whether `caller` may do `what` on `on`: the role that was proven, and the one behind it when that is a proxy.
+/// Authorizes an operation on `on` for the authenticated role and, behind a proxy, the original principal.
 ///
 /// # Errors
-/// [`Denied`] unless a rule allows it to each of them (I1).
+/// [`Denied`] unless a rule allows it for each of them (I1).
 pub fn authorize(
     directory: &Directory,
     caller: Option<Caller<'_>>,
@@ -80,7 +80,7 @@ pub fn authorize(
 }
 
 impl Authorization {
-    /// Whether rights are enforced, and everybody who asks has them all.
+    /// Whether authorization is enforced and the caller, including any original principal, is a super user.
     pub fn is_super_user(&self, caller: Option<Caller<'_>>) -> bool {
         let (Self::Enforced { super_users }, Some(Caller { principal, original })) = (self, caller) else {
             return false;
@@ -153,7 +153,7 @@ fn is_granted(directory: &Directory, role: &str, actions: &[Action], on: Object<
         })
 }
 
-/// Words a refusal from the question alone (I2).
+/// Builds a denial from the request alone (I2).
 fn deny(principal: Option<&Principal>, op: Operation, on: Object<'_>) -> Denied {
     let who = principal.map_or_else(|| "an unknown caller".to_owned(), describe);
     let role = principal.map_or("ROLE", |own| own.role.as_str());
@@ -200,7 +200,7 @@ fn missing_grant_text(actions: &[Action], namespace: &NamespaceName, role: &str,
     }
 }
 
-/// Reads what a refusal is about; for audit records.
+/// Accessors for audit records.
 impl Denied {
     pub fn who(&self) -> &str {
         &self.who

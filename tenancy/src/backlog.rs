@@ -1,13 +1,13 @@
-//! Backlog quotas: how much a topic may hold for slow subscriptions, and what happens beyond it.
+//! Backlog quotas: how much a topic may hold for slow subscriptions, and what happens beyond that.
 //!
-//! **What**  Pulsar's two limits (bytes, age of the oldest unacknowledged message) with their three policies, and
-//! [`check_backlog`], which turns one measurement into a verdict.
+//! Pulsar's two limits (bytes, age of the oldest unacknowledged message) with their three policies, and [`check_backlog`], which
+//! maps one measurement to an action.
 //!
 //! **Invariants**
-//! - I1  a backlog within its limits changes nothing: the verdict is `Within`.
-//! - I2  no verdict evicts unless the exceeded limit's own policy says `consumer_backlog_eviction`.
+//! - I1  a backlog within its limits changes nothing: the result is `Within`.
+//! - I2  nothing is evicted unless the exceeded limit's own policy is `consumer_backlog_eviction`.
 //!
-//! **Not here**  Measuring a backlog, moving cursors, telling producers.
+//! **Out of scope**  Measuring a backlog, moving cursors, notifying producers.
 
 use crate::lenient;
 use serde::{Deserialize, Serialize};
@@ -102,7 +102,7 @@ pub struct Backlog {
     pub oldest_age_s: u64,
 }
 
-/// What must happen now.
+/// The action that a backlog measurement requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BacklogAction {
     Within,
@@ -140,8 +140,8 @@ impl std::fmt::Display for BacklogExcess {
     }
 }
 
-/// Judges a backlog by both quotas. Refusing wins over holding, holding over evicting: a policy that protects messages is
-/// not undone by one that drops them.
+/// Checks a backlog against both quotas. Rejecting wins over holding, and holding over evicting: a policy that protects messages
+/// is not undone by one that drops them.
 pub fn check_backlog(by_bytes: &BacklogQuota, by_age: &BacklogQuota, backlog: Backlog) -> BacklogAction {
     let bytes_limit = by_bytes.limit_bytes.filter(|limit| backlog.bytes > *limit);
     let age_limit = by_age.limit_s.filter(|limit_s| backlog.oldest_age_s > *limit_s);

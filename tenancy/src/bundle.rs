@@ -1,7 +1,7 @@
-//! Bundles: how a namespace's topics are divided into hash ranges.
+//! Bundles: the hash ranges into which a namespace's topics are divided.
 //!
-//! **What**  The hash is CRC-32 (the zlib polynomial) over the topic's full name, as in Pulsar, so that tools compute the
-//! same bundle. Boundaries are 32-bit numbers written as `0x` and eight hexadecimal digits.
+//! The hash is CRC-32 (the zlib polynomial) over the topic's full name, as in Pulsar, so that tools compute the same bundle.
+//! Boundaries are 32-bit numbers written as `0x` and eight hexadecimal digits.
 //!
 //! **Invariants**
 //! - I1  boundaries ascend from 0x00000000 to 0xffffffff; each hash is in exactly one range.
@@ -13,7 +13,7 @@ use base::TopicName;
 
 /// Bundles of a new namespace, Pulsar's default.
 pub const BUNDLES_DEFAULT: u32 = 4;
-/// Most bundles of one namespace: one transaction of the metadata moves them all.
+/// Maximum bundles per namespace, so that one metadata transaction can move them all.
 pub const BUNDLES_MAX: u32 = 1024;
 
 /// A range of topic hashes: from `lower` to below `upper`; the last range of a namespace includes 0xffffffff.
@@ -38,13 +38,13 @@ impl BundleRange {
         (range.lower < range.upper).then_some(range)
     }
 
-    /// Where its two halves meet; `None` when it is too small to be divided.
+    /// The midpoint of the range; `None` if it is too small to split.
     pub fn middle(self) -> Option<u32> {
         let half = (self.upper - self.lower) / 2;
         (half > 0).then_some(self.lower + half)
     }
 
-    /// Where two parts meet that hold as many of these hashes each, as Pulsar computes it; `None` when no boundary divides them.
+    /// The boundary that splits these hashes into equal counts, as Pulsar computes it; `None` if there is none.
     pub fn median_of(self, hashes: impl IntoIterator<Item = u32>) -> Option<u32> {
         let mut inside: Vec<u32> = hashes.into_iter().filter(|hash| self.contains(*hash)).collect();
         inside.sort_unstable();
@@ -55,7 +55,7 @@ impl BundleRange {
         (self.lower < boundary && below < boundary && boundary < self.upper).then_some(boundary)
     }
 
-    /// Its parts between boundaries that ascend within it.
+    /// Splits the range at the given ascending boundaries.
     pub fn parts(self, at: &[u32]) -> Vec<Self> {
         let ends = at.iter().copied().chain([self.upper]);
         let starts = std::iter::once(self.lower).chain(at.iter().copied());
@@ -130,10 +130,10 @@ impl Bundles {
         self.boundaries.windows(2).map(|pair| BundleRange { lower: pair[0], upper: pair[1] })
     }
 
-    /// The same with one range divided at these boundaries.
+    /// A copy with one range split at these boundaries.
     ///
     /// # Errors
-    /// [`SplitError`] when `range` is none of these, when the boundaries do not ascend within it, or with too many ranges.
+    /// [`SplitError`] if `range` does not exist, the boundaries do not ascend within it, or there would be too many ranges.
     pub fn split(&self, range: BundleRange, at: &[u32]) -> Result<Self, SplitError> {
         if !self.ranges().any(|own| own == range) {
             return Err(SplitError::Unknown(range));

@@ -1,16 +1,16 @@
-//! Who asks: the role that was proven and, when that is a proxy, the one for whom it asks.
+//! The caller of a request: the authenticated role and, for a proxy, the original principal.
 //!
-//! **What**  [`admit`] is asked once for every connection and every HTTP request, after the credentials are proven: do the two
-//! roles belong together, and is no token of theirs revoked? Rights are asked of both (`authorize`).
+//! [`admit`] runs once per connection and per HTTP request, after authentication. It checks that the two roles are a valid pair
+//! and that neither token is revoked. Both roles need the permissions (`authorize`).
 //!
 //! **Invariants**
-//! - I1  a role of `proxyRoles` asks for others only: it names one, and that one is no proxy itself.
-//! - I2  whoever is no proxy asks for itself.
-//! - I3  a revoked token proves nothing, neither of the proxy nor of the one behind it.
+//! - I1  a role in `proxyRoles` acts only for others: it names an original principal, which is not itself a proxy.
+//! - I2  any other role acts only for itself.
+//! - I3  a revoked token authenticates neither the proxy nor the original principal.
 //!
-//! **Not here**  Proving credentials (`auth`), what the roles may do (`authorize`).
+//! **Out of scope**  Authentication (`auth`), permissions (`authorize`).
 //!
-//! **Tests**  `tests/caller.rs`: the table of pairs; `broker::session` and `admin` for both doors.
+//! **Tests**  `tests/caller.rs`: the table of pairs; `broker::session` and `admin` for both interfaces.
 
 use crate::authorize::Authorization;
 use crate::directory::Directory;
@@ -19,21 +19,21 @@ use auth::Principal;
 use base::ErrorClass;
 use std::collections::BTreeSet;
 
-/// Which roles connect for others, and whether their word is enough.
+/// Which roles are proxies, and whether the original principal must authenticate too.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProxyRules {
     /// Pulsar's `proxyRoles`.
     pub roles: BTreeSet<String>,
-    /// Pulsar's `authenticateOriginalAuthData`: the credentials of the one behind the proxy are verified here as well.
+    /// Pulsar's `authenticateOriginalAuthData`: the original principal's credentials are verified here as well.
     pub authenticate_original: bool,
 }
 
-/// Who asks.
+/// The identities behind a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Caller<'a> {
-    /// Whose credentials came with the connection or the request.
+    /// The principal whose credentials came with the connection or request.
     pub principal: &'a Principal,
-    /// For whom it asks, when it is a proxy.
+    /// The original principal, if `principal` is a proxy.
     pub original: Option<&'a Principal>,
 }
 
@@ -44,7 +44,7 @@ impl<'a> From<&'a Principal> for Caller<'a> {
 }
 
 impl<'a> Caller<'a> {
-    /// Whom statistics and logs name: the one behind a proxy, as in Pulsar.
+    /// The role shown in stats and logs: behind a proxy the original principal, as in Pulsar.
     pub fn role(self) -> &'a str {
         &self.original.unwrap_or(self.principal).role
     }
@@ -55,7 +55,7 @@ impl<'a> Caller<'a> {
     }
 }
 
-/// Through which door somebody comes in.
+/// The interface on which a request arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Interface {
     /// The binary protocol.
@@ -64,7 +64,7 @@ pub enum Interface {
     Http,
 }
 
-/// Why somebody whose credentials are good is not let in.
+/// Why an authenticated caller is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallerError {
     #[error(
@@ -92,11 +92,11 @@ impl CallerError {
     }
 }
 
-/// Decides whether somebody whose credentials were proven at `wall_ms` (Unix milliseconds) may come in.
+/// Decides whether to accept a caller that authenticated at `wall_ms` (Unix milliseconds).
 ///
 /// # Errors
-/// [`CallerError`] with the broken rule and the remedy. Roles that do not belong together are only refused where rights are
-/// enforced, as in Pulsar.
+/// [`CallerError`] with the violated rule and the remedy. As in Pulsar, an invalid pair of roles is rejected only if
+/// authorization is enforced.
 pub fn admit(
     directory: &Directory,
     rules: &Authorization,

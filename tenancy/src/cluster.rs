@@ -1,7 +1,7 @@
-//! A cluster as other regions know it: where it is reached and how it is trusted.
+//! The cluster record: a region's addresses and trust settings.
 //!
-//! **What**  Pulsar's ClusterData with three fields of ours: the replicator's address, whom to trust
-//! there, and the region's number. Ours are left out of the JSON while they are not set.
+//! Pulsar's ClusterData with three Meridian fields: the replicator's address, its trust anchor, and the region's number. These
+//! are omitted from the JSON while unset.
 
 use crate::lenient;
 use base::{RegionId, RegionName};

@@ -1,6 +1,6 @@
-//! What holds where neither a topic nor its namespace says anything.
+//! Broker-level defaults for policies that neither a topic nor its namespace sets.
 //!
-//! **What**  Plain values from the server's configuration and what was changed at run time; [`BrokerDefaults::standalone`] gives Pulsar's own.
+//! Plain values from the server's configuration plus dynamic overrides; [`BrokerDefaults::standalone`] gives Pulsar's defaults.
 
 use crate::backlog::BacklogQuota;
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
@@ -10,26 +10,26 @@ use crate::values::{
 use base::NamespaceName;
 use std::collections::BTreeSet;
 
-/// Partitions of one topic, whatever the settings say.
+/// Hard limit on the partitions of one topic, regardless of settings.
 const PARTITIONS_MAX: u32 = 10_000;
 
-/// What holds where neither topic nor namespace says anything; from the server's configuration.
+/// Policy defaults from the server's configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerDefaults {
     pub retention: Retention,
     pub persistence: Persistence,
-    /// What `persistence` is in a region of several nodes.
+    /// Replaces `persistence` in a multi-node region.
     pub persistence_shared: Persistence,
     /// Seconds; 0 is off.
     pub message_ttl_s: u32,
     pub backlog_by_bytes: BacklogQuota,
     pub backlog_by_age: BacklogQuota,
     pub deduplication_enabled: bool,
-    /// What deduplication knows is saved this many seconds after a change; 0: by number alone.
+    /// Seconds after a change until deduplication state is snapshotted; 0: by entry count only.
     pub deduplication_snapshot_interval_s: u32,
-    /// Entries after which it is saved in any case.
+    /// Entries after which deduplication state is always snapshotted.
     pub deduplication_entries_interval: u32,
-    /// How long the name of a producer that is gone is remembered.
+    /// How long deduplication remembers a disconnected producer.
     pub deduplication_inactivity_minutes: u32,
     pub auto_topic_creation: AutoTopicCreation,
     pub auto_subscription_creation: bool,
@@ -38,10 +38,10 @@ pub struct BrokerDefaults {
     pub subscription_dispatch_rate: DispatchRate,
     pub replicator_dispatch_rate: DispatchRate,
     pub subscribe_rate: SubscribeRate,
-    /// Of all topics of one node together.
+    /// Limit for all topics of one node together.
     pub node_publish_rate: PublishRate,
     pub node_dispatch_rate: DispatchRate,
-    /// Bytes that tenants have on their way to the disks while several publish at one node; 0 is no limit.
+    /// Bytes in flight to the disks while several tenants publish on one node; 0 is no limit.
     pub shared_window_bytes: u64,
     /// Empty: all four kinds.
     pub subscription_types_enabled: BTreeSet<SubscriptionKind>,
@@ -64,7 +64,7 @@ pub struct BrokerDefaults {
     /// The duration of `inactive_topics` as it was given; without it the frequency is the duration, as in Pulsar.
     pub inactive_after_s: Option<i32>,
     pub inactive_frequency_s: i32,
-    /// Whether a partitioned topic goes with the last of its inactive partitions.
+    /// Whether a partitioned topic is deleted with its last inactive partition.
     pub delete_inactive_partitioned: bool,
     pub schema_compatibility: SchemaCompatibility,
     pub schema_validation_enforced: bool,
@@ -76,7 +76,7 @@ pub struct BrokerDefaults {
     pub force_delete_namespace_allowed: bool,
     /// Whether the admin API refuses a body with a field that it does not know.
     pub fail_on_unknown_properties: bool,
-    /// Of a new namespace that names no number.
+    /// Bundle count of a new namespace that specifies none.
     pub namespace_bundles: u32,
     pub balancing: Balancing,
     pub rollover: Rollover,
@@ -89,27 +89,27 @@ pub struct Rollover {
     pub entries_max: u64,
     pub mebibytes_max: u32,
     pub minutes_min: u32,
-    /// 0: by how long the topic keeps its messages.
+    /// 0: derived from the topic's retention.
     pub minutes_max: u32,
 }
 
 /// How bundles are spread over the nodes of a region; Pulsar's `loadBalancer…` settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Balancing {
-    /// Off: neither of the two below happens.
+    /// If false, disables both shedding and splitting.
     pub enabled: bool,
     /// Bundles move away from hot nodes and to nodes that serve few.
     pub shedding: bool,
-    /// Namespaces whose bundles do not move for that.
+    /// Namespaces excluded from shedding.
     pub excluded: BTreeSet<NamespaceName>,
-    /// Bundles beyond one of the limits are divided.
+    /// Whether bundles that exceed one of the limits are split.
     pub split: bool,
     pub bundle_topics_max: u64,
     /// Messages per second, in and out.
     pub bundle_messages_max: u64,
     /// MiB per second, in and out.
     pub bundle_mebibytes_max: u64,
-    /// Bundles of a namespace beyond which none is divided.
+    /// Bundle count of a namespace at which splitting stops.
     pub bundles_max: u64,
 }
 
@@ -138,7 +138,7 @@ impl BrokerDefaults {
         if self.max_partitions == 0 { PARTITIONS_MAX } else { self.max_partitions.min(PARTITIONS_MAX) }
     }
 
-    /// Pulsar's own defaults, with one copy of everything: those of a single node.
+    /// Pulsar's defaults for a single node, with one replica.
     pub fn standalone() -> Self {
         Self {
             retention: Retention::default(),

@@ -1,16 +1,16 @@
-//! A local view of the region's metadata, from which every decision reads without waiting.
+//! Local cache of the region's metadata, so that no decision waits for the store.
 //!
-//! **What**  Fed with each metadata change in order ([`Directory::apply`]); answers tenants, clusters, namespaces with
-//! their policies, topics and partitioned topics at once. Topics are kept as local names only, sorted, so that a
-//! namespace of 100,000 topics costs some tens of bytes each and is listed page by page.
+//! Fed with each metadata change in order ([`Directory::apply`]); serves tenants, clusters, namespaces with their policies,
+//! topics and partitioned topics synchronously. Topics are stored as sorted local names only, so a namespace of 100,000 topics
+//! costs some tens of bytes per topic and can be listed page by page.
 //!
 //! **Invariants**
-//! - I1  what it answers is what the changes said so far; the order in which records of different families arrive does not
-//!   matter (a topic may be known before its namespace).
-//! - I2  a record that cannot be read counts as absent, so that nothing is allowed by it, and is reported as damaged.
-//!   Nobody may delete data because a record is absent here: deletion follows the store.
+//! - I1  it reflects the changes applied so far; the order in which records of different families arrive does not matter (a topic
+//!   may be known before its namespace).
+//! - I2  an unreadable record counts as absent, so that it allows nothing, and is reported as damaged. Data must never be deleted
+//!   because a record is absent here: deletion follows the store.
 //!
-//! **Not here**  Reading or writing the store; deciding who may do what (`authorize`).
+//! **Out of scope**  Reading or writing the store; authorization (`authorize`).
 
 mod region;
 
@@ -51,7 +51,7 @@ pub struct TopicRecord {
     pub properties: BTreeMap<String, String>,
 }
 
-/// What an applied change was about.
+/// The object that an applied change affected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DirectoryChange {
     Tenant(TenantName),
@@ -64,9 +64,9 @@ pub enum DirectoryChange {
     ResourceGroup(String),
     RevokedTokens(RevocationTarget),
     Primary(NamespaceName),
-    /// A key of a family that the directory does not hold, or that nobody must hear of.
+    /// A key that the directory does not track, or whose change needs no notification.
     Unrelated,
-    /// The record could not be read and counts as absent (I2); what revokes tokens counts all the same.
+    /// The record is unreadable and counts as absent (I2); an unreadable revocation still applies.
     Damaged {
         key: String,
         reason: String,
@@ -228,7 +228,7 @@ impl Directory {
         result.map(|()| DirectoryChange::TopicPolicies(topic))
     }
 
-    /// Changes what the topic's namespace holds; an entry that has become empty is forgotten.
+    /// Modifies the topics of the topic's namespace, and removes the entry if it becomes empty.
     fn in_namespace<T>(
         &mut self,
         topic: &TopicName,
@@ -242,8 +242,8 @@ impl Directory {
         result
     }
 
-    /// Grows with every change that may alter a decision (tenants, clusters, namespaces, topic policies, dynamic
-    /// configuration), so that an answer kept elsewhere is known to be old.
+    /// Increases with every change that may alter a decision (tenants, clusters, namespaces, topic policies, dynamic
+    /// configuration), so that cached decisions can be invalidated.
     pub fn generation(&self) -> u64 {
         self.generation
     }
@@ -290,7 +290,7 @@ impl Directory {
         &'a self,
         tenant: &'a TenantName,
     ) -> impl Iterator<Item = (&'a NamespaceName, &'a PolicyRecord)> {
-        // A tenant's namespaces stand together: names compare by tenant first. '-' is the smallest allowed character.
+        // A tenant's namespaces are contiguous, because names compare by tenant first. '-' is the smallest allowed character.
         let from = NamespaceName::new(tenant.as_str(), "-").ok();
         let all = from.map(|from| self.namespaces.range(from..));
         all.into_iter()
@@ -401,13 +401,13 @@ impl Directory {
         Some((TopicName::new(*domain, namespace.clone(), local).ok()?, record))
     }
 
-    /// The values that hold for a topic; `None` when its namespace does not exist.
+    /// The effective policies of a topic; `None` if its namespace does not exist.
     pub fn effective(&self, topic: &TopicName) -> Option<EffectivePolicies> {
         let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
         self.resolve(topic.namespace(), &own)
     }
 
-    /// The values that hold in a namespace for a topic with no policies of its own.
+    /// The effective policies of a topic in this namespace that has no policies of its own.
     pub fn effective_of_namespace(&self, namespace: &NamespaceName) -> Option<EffectivePolicies> {
         self.resolve(namespace, &TopicPolicies::default())
     }
@@ -422,23 +422,23 @@ impl Directory {
         }))
     }
 
-    /// Where a namespace is served; `None`: nobody ever said so.
+    /// The primary region record of a namespace; `None` if none was ever set.
     pub fn primary(&self, namespace: &NamespaceName) -> Option<&PrimaryRecord> {
         self.primaries.get(namespace)
     }
 
-    /// Every namespace of which somebody said where it is served, those after `after`, sorted.
+    /// All primary region records after `after`, sorted by namespace.
     pub fn primaries(&self, after: Option<&NamespaceName>) -> impl Iterator<Item = (&NamespaceName, &PrimaryRecord)> {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         self.primaries.range((from, Bound::Unbounded))
     }
 
-    /// Tokens that are no longer believed.
+    /// The revoked tokens.
     pub fn revocations(&self) -> &Revocations {
         &self.revocations
     }
 
-    /// What was deleted here and may live on in other regions.
+    /// Topics and namespaces deleted here that may still exist in other regions.
     pub fn tombstones(&self) -> &Tombstones {
         &self.tombstones
     }
@@ -454,7 +454,7 @@ impl Directory {
     }
 }
 
-/// A JSON record that may be gone.
+/// Parses an optional JSON record.
 fn read<V: DeserializeOwned>(value: Option<&[u8]>) -> Result<Option<V>, String> {
     value.map(serde_json::from_slice).transpose().map_err(|error| error.to_string())
 }

@@ -1,12 +1,12 @@
-//! Which value holds for a topic: its own, else its namespace's, else the broker's default.
+//! Policy resolution: a topic's own value, else its namespace's, else the broker's default.
 //!
-//! **What**  [`EffectivePolicies::resolve`] makes one value per policy, with Pulsar's "0 or negative is no limit" turned
-//! into `None`, so that the broker asks no further questions.
+//! [`EffectivePolicies::resolve`] yields one value per policy, with Pulsar's "0 or negative is no limit" turned into `None`, so
+//! that the broker needs no further interpretation.
 //!
 //! **Invariants**
 //! - I1  a value set on the topic wins over the namespace's, a value set on the namespace over the broker's.
 //! - I2  no policy raises a limit above its tenant's.
-//! - I3  nothing of a suspended tenant ends because nobody uses it.
+//! - I3  topics and subscriptions of a suspended tenant never expire for inactivity.
 
 use crate::backlog::{BacklogQuota, BacklogQuotaType};
 use crate::defaults::BrokerDefaults;
@@ -31,7 +31,7 @@ pub struct PolicySources<'a> {
     pub topic: &'a TopicPolicies,
 }
 
-/// The values that hold for one topic.
+/// The resolved policies of one topic.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EffectivePolicies {
     pub rates: EffectiveRates,
@@ -40,7 +40,7 @@ pub struct EffectivePolicies {
     pub backlog_by_bytes: BacklogQuota,
     pub backlog_by_age: BacklogQuota,
     pub deduplication_enabled: bool,
-    /// Seconds until what deduplication knows is saved; `None`: by number alone.
+    /// Seconds until deduplication state is snapshotted; `None`: by entry count only.
     pub deduplication_snapshot_interval_s: Option<u32>,
     pub auto_topic_creation: AutoTopicCreation,
     pub auto_subscription_creation: bool,
@@ -52,15 +52,15 @@ pub struct EffectivePolicies {
     pub encryption_required: bool,
     /// Empty: all four kinds.
     pub subscription_types_enabled: BTreeSet<SubscriptionKind>,
-    /// The regions that hold a copy.
+    /// The regions to which the topic is replicated.
     pub replication_clusters: BTreeSet<RegionName>,
     /// `None`: as the consumer asks.
     pub replicate_subscription_state: Option<bool>,
-    /// What they must have before a producer gets its receipt.
+    /// What other regions must have stored before a producer gets its receipt.
     pub geo_durability: GeoDurability,
 }
 
-/// How much per second, for the topic and for what it belongs to.
+/// Rate limits of the topic, its namespace and its tenant.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EffectiveRates {
     pub topic_publish: Rate,
@@ -77,16 +77,16 @@ pub struct EffectiveRates {
     pub tenant_replication: Rate,
     pub tenant_publish: Rate,
     pub tenant_dispatch: Rate,
-    /// Of `tenant_publish`.
+    /// Burst allowance of `tenant_publish`, in seconds.
     pub tenant_burst_s: u32,
     pub producer_publish: Rate,
-    /// The tenant's part beside others when storage is the limit.
+    /// The tenant's weight relative to others when storage is the bottleneck.
     pub share_weight: u32,
     /// The group whose rates it shares, if the region has one of this name.
     pub resource_group: Option<String>,
 }
 
-/// How many; `None` is no limit.
+/// Count and size limits; `None` is no limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EffectiveLimits {
     pub producers_per_topic: Option<u32>,
@@ -100,7 +100,7 @@ pub struct EffectiveLimits {
     pub message_bytes: u32,
 }
 
-/// What is kept, how long, in how many copies; `None` is off.
+/// Retention, replica counts and expiry; `None` is off.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EffectiveStorage {
     pub retention: Retention,
@@ -246,7 +246,7 @@ impl EffectiveRates {
 }
 
 impl EffectiveLimits {
-    /// I2
+    /// Caps the limits at the tenant's (I2).
     fn within(self, tenant: Option<&TenantInfo>) -> Self {
         let Some(tenant) = tenant else { return self };
         let least = |own: Option<u32>, most: Option<u32>| own.into_iter().chain(most.and_then(positive)).min();

@@ -1,16 +1,15 @@
-//! Records that operators change in several regions: merged field by field.
+//! Per-field last-writer-wins merge for records that operators change in several regions.
 //!
-//! **What**  Beside its values a record keeps when each of its fields was changed last ([`FieldVersions`]). When two regions meet, of each
-//! field the newer one holds, so that no operator's change is lost because another one changed something else. An entry of a map
-//! and an element of a set (an action that was granted, an administrator) is a field of its own; one that was taken away is
-//! remembered as well, and does not come back with the record of a region that was cut off.
+//! Beside its values a record keeps the version at which each field last changed ([`FieldVersions`]). A merge takes the newer
+//! value of each field, so concurrent changes to different fields are all kept. Each map entry and set element (a granted action,
+//! an admin role) is a field of its own. Removals are versioned too, so a record from a partitioned region cannot resurrect them.
 //!
 //! **Invariants**
-//! - I1  merging is the same in whatever order records come, and however often.
-//! - I2  a record without [`FieldVersions`], as older builds write it, was changed as a whole.
-//! - I3  at most [`FIELDS_MAX`] changes are told apart; of the oldest only the time of the newest of them is kept.
+//! - I1  merging is order-independent and idempotent.
+//! - I2  a record without [`FieldVersions`], as older builds write it, counts as changed as a whole.
+//! - I3  at most [`FIELDS_MAX`] fields have their own version; the oldest are collapsed into the newest version among them.
 //!
-//! **Not here**  Which records cross, and where to (`broker::policy_sync`).
+//! **Out of scope**  Which records are replicated, and to which regions (`broker::policy_sync`).
 
 use base::RegionName;
 use serde::de::DeserializeOwned;
@@ -18,18 +17,18 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Error, Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Changes of one record that are told apart.
+/// Maximum individually versioned fields per record.
 const FIELDS_MAX: usize = 4_000;
 
-/// When something was changed: the record's version then, and the region that wrote it. The larger one is the newer.
+/// The record's version at a change, and the region that wrote it. Greater is newer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct FieldVersion(pub u64, pub Option<RegionName>);
 
-/// When each field of a record was changed.
+/// The version at which each field of a record last changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct FieldVersions {
-    /// Of all that are not named.
+    /// The version of all fields not in `changed`.
     since: FieldVersion,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     changed: BTreeMap<String, FieldVersion>,
@@ -42,18 +41,18 @@ pub(crate) enum MergeMode {
     Whole,
     /// Entry by entry.
     Map,
-    /// Down to the elements of sets of texts.
+    /// Down to the elements of string sets.
     Sets,
-    /// Not at all: it is each region's own.
+    /// Not merged: each region keeps its own value.
     Local,
 }
 
-/// The shape of the field with this key.
+/// Maps a field's key to its merge mode.
 type MergeModes = fn(&str) -> MergeMode;
 type Leaves = BTreeMap<String, Value>;
 
 impl FieldVersions {
-    /// All was changed at once (I2).
+    /// One version for all fields (I2).
     pub(crate) fn all(since: FieldVersion) -> Self {
         Self { since, changed: BTreeMap::new() }
     }
@@ -67,12 +66,12 @@ impl FieldVersions {
         self.changed.values().max().map_or(&self.since, |newest| newest.max(&self.since))
     }
 
-    /// Whether something holds that this region changed.
+    /// Whether this region wrote the current value of any field.
     pub fn any_written_by(&self, region: &RegionName) -> bool {
         self.changed.values().any(|version| version.1.as_ref() == Some(region))
     }
 
-    /// Whether nothing is known beyond one time for all.
+    /// Whether all fields share one version.
     pub(crate) fn is_uniform(&self) -> bool {
         self.changed.is_empty()
     }
@@ -83,7 +82,7 @@ impl FieldVersions {
         }
     }
 
-    /// I3
+    /// Collapses the oldest versions (I3).
     fn bound(&mut self) {
         if self.changed.len() <= FIELDS_MAX {
             return;
@@ -96,10 +95,10 @@ impl FieldVersions {
         self.changed.retain(|_, version| *version > *since);
     }
 
-    /// Notes what is different in `after`.
+    /// Records the version `now` for the fields that differ in `after`.
     ///
     /// # Errors
-    /// A record that is no JSON.
+    /// A record does not serialize to JSON.
     pub(crate) fn record_changes<T: Serialize>(
         &mut self,
         (before, after): (&T, &T),
@@ -121,10 +120,10 @@ fn names<'a>(one: &'a Leaves, two: &'a Leaves) -> BTreeSet<&'a String> {
     one.keys().chain(two.keys()).collect()
 }
 
-/// The newer value of each field, and when it was changed. Fields that are each region's own are left out.
+/// The newer value of each field, with its version. Region-local fields are omitted.
 ///
 /// # Errors
-/// A record that is no JSON, or values that do not fit together.
+/// A record does not serialize to JSON, or the merged values do not deserialize.
 pub(crate) fn merge<T: Serialize + DeserializeOwned>(
     (ours, our_fields): (&T, &FieldVersions),
     (theirs, their_fields): (&T, &FieldVersions),
@@ -146,7 +145,7 @@ pub(crate) fn merge<T: Serialize + DeserializeOwned>(
     Ok((serde_json::from_value(Value::Object(merged))?, fields))
 }
 
-/// What can be changed by itself, by its path. What is not set has none.
+/// The independently mergeable values, by path. Unset values are omitted.
 fn leaves<T: Serialize>(record: &T, modes: MergeModes) -> Result<Leaves, Error> {
     let mut found = Leaves::new();
     if let Value::Object(fields) = serde_json::to_value(record)? {
@@ -162,7 +161,7 @@ fn leaves<T: Serialize>(record: &T, modes: MergeModes) -> Result<Leaves, Error> 
     Ok(found)
 }
 
-/// A list whose elements are fields has this behind its name, and is a field itself: an empty list is not the same as none.
+/// Path suffix of a list whose elements are fields. The list is a field too, because empty differs from absent.
 const LIST: &str = "[]";
 
 fn flatten(path: String, value: Value, (levels, lists): (u8, bool), found: &mut Leaves) {
@@ -185,7 +184,7 @@ fn flatten(path: String, value: Value, (levels, lists): (u8, bool), found: &mut 
     }
 }
 
-/// Undoes [`spread`] for one field.
+/// Reverses [`flatten`] for one field.
 fn put(into: &mut Map<String, Value>, path: &str, value: Value) {
     let (first, rest) = path.split_once('/').map_or((path, None), |(first, rest)| (first, Some(rest)));
     match (first.strip_suffix(LIST), rest) {
@@ -206,7 +205,7 @@ fn put(into: &mut Map<String, Value>, path: &str, value: Value) {
     }
 }
 
-/// Names may hold what separates and marks them.
+/// Escapes the characters that paths use as separators and markers.
 fn escape(name: &str) -> String {
     name.replace('~', "~0").replace('/', "~1").replace('[', "~2")
 }

@@ -1,11 +1,11 @@
-//! What other regions must have before a producer hears that its message is stored.
+//! Geo-durability policy: what other regions must have stored before a producer gets its receipt.
 //!
-//! **What**  One policy of a namespace or topic, ours: Pulsar has none like it. Its JSON names the mode and the number that belongs to it.
+//! A namespace or topic policy without a Pulsar equivalent. Its JSON has the mode and that mode's number.
 //!
 //! **Invariants**
-//! - I1  only values within the limits exist: whoever reads one from JSON is told the limit that it breaks.
+//! - I1  only values within the limits exist: parsing any other fails with the violated limit.
 //!
-//! **Not here**  Holding receipts back (`broker`).
+//! **Out of scope**  Delaying receipts (`broker`).
 
 use crate::lenient;
 use crate::values::PolicyError;
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// A day: whoever can lose more than that needs no bound.
+/// One day: a larger RPO needs no bound.
 const SECONDS_MAX: u32 = 86_400;
 
 /// When a producer gets its receipt.
@@ -24,7 +24,7 @@ pub enum GeoDurability {
     /// When the message is durable here.
     #[default]
     Async,
-    /// The same, as long as no message has waited for another region for longer than this.
+    /// When it is durable here, provided that the replication lag does not exceed this.
     Bounded { seconds: u32 },
     /// When this many other regions have it too.
     Sync { regions: u32 },
@@ -43,7 +43,7 @@ struct RawGeoDurability {
 impl TryFrom<RawGeoDurability> for GeoDurability {
     type Error = PolicyError;
 
-    /// I1.
+    /// Validates the limits (I1).
     fn try_from(raw: RawGeoDurability) -> Result<Self, PolicyError> {
         let within = |number: Option<i64>, most: u32| {
             number.and_then(|number| u32::try_from(number).ok()).filter(|number| (1..=most).contains(number))
@@ -93,10 +93,10 @@ impl fmt::Display for GeoDurability {
 }
 
 impl GeoDurability {
-    /// Checks it for what is replicated to `clusters`, `local` among them or not.
+    /// Validates the policy against the replication `clusters`, which may include `local`.
     ///
     /// # Errors
-    /// [`PolicyError`] when there are fewer other regions than must have a message: nothing could be published.
+    /// [`PolicyError`] if there are fewer other regions than it requires: nothing could be published.
     pub fn check_against(self, clusters: &BTreeSet<RegionName>, local: &RegionName) -> Result<(), PolicyError> {
         let others = clusters.iter().filter(|name| *name != local).count();
         match self {

@@ -1,13 +1,13 @@
-//! Rates that nest: a topic pays for itself, its namespace and its tenant.
+//! Hierarchical rate limits: a topic's traffic counts against the topic, its namespace and its tenant.
 //!
-//! **What**  One tree for one kind of traffic (publishing, dispatching, or sending to other regions). Topics of a namespace share the namespace's
-//! limiter, namespaces of a tenant the tenant's. A charge is taken at all three levels; the wait is the longest of them.
+//! One tree per kind of traffic (publish, dispatch or geo-replication). Topics share their namespace's limiter, and namespaces
+//! their tenant's. A charge applies at all three levels; the wait is the longest of them.
 //!
 //! **Invariants**
 //! - I1  a shared limiter lives exactly as long as a topic below it is open.
 //! - I2  an id of a closed topic is never mistaken for that of a later one.
 //!
-//! **Not here**  Sharing between trees: where several shards each hold a tree, whoever makes them divides the rates.
+//! **Out of scope**  Sharing between trees: if several shards each hold a tree, their creator divides the rates.
 
 use crate::effective::EffectiveRates;
 use crate::limiter::{Burst, RateLimiter};
@@ -31,25 +31,25 @@ impl PathRates {
 }
 
 impl EffectiveRates {
-    /// The rates that publishing to the topic pays.
+    /// The limits on publishing to the topic.
     pub fn publish_path(&self) -> PathRates {
         PathRates { tenant: self.tenant_publish, namespace: self.namespace_publish, topic: self.topic_publish }
     }
 
-    /// The rates that dispatching from the topic pays.
+    /// The limits on dispatching from the topic.
     pub fn dispatch_path(&self) -> PathRates {
         let topic = self.topic_dispatch.rate();
         PathRates { tenant: self.tenant_dispatch, namespace: self.namespace_dispatch, topic }
     }
 
-    /// The rates that sending the topic to one other region pays.
+    /// The limits on replicating the topic to one other region.
     pub fn replication_path(&self) -> PathRates {
         let topic = self.replicator_dispatch.rate();
         PathRates { tenant: self.tenant_replication, namespace: self.namespace_replication, topic }
     }
 }
 
-/// A level of the tree, for words about who makes somebody wait.
+/// A level of the tree, for reporting which limit is throttling.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LimitLevel {
     Tenant,
@@ -67,11 +67,11 @@ impl LimitLevel {
     }
 }
 
-/// An open topic's place in the tree.
+/// Handle of an open topic in the tree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitId {
     slot: u32,
-    /// Number of the opening that took the slot (I2).
+    /// Distinguishes successive users of the slot (I2).
     generation: u64,
 }
 
@@ -87,7 +87,7 @@ struct Node {
     limiter: RateLimiter,
     level: LimitLevel,
     parent: Option<u32>,
-    /// Nodes below; of a topic 1 while it is open.
+    /// Number of children; for a topic, 1 while it is open.
     ref_count: u32,
     generation: u64,
     key: Option<SharedKey>,
@@ -107,7 +107,7 @@ impl HierarchicalLimit {
         Self::default()
     }
 
-    /// Gives `topic` a place below its namespace and tenant, whose rates are set to `rates` as well.
+    /// Adds `topic` below its namespace and tenant, and sets all three rates to `rates`.
     pub fn open(&mut self, now: Mono, topic: &TopicName, rates: PathRates) -> LimitId {
         let tenant = self.share(now, SharedKey::Tenant(topic.tenant().clone()), LimitLevel::Tenant, None);
         let namespace = SharedKey::Namespace(topic.namespace().clone());
@@ -121,7 +121,7 @@ impl HierarchicalLimit {
         id
     }
 
-    /// Gives the place back; a shared node without users goes with it (I1). A closed id is ignored.
+    /// Removes the topic, and any shared node left without children (I1). A closed id is ignored.
     pub fn close(&mut self, id: LimitId) {
         if !self.is_open(id) {
             return;
@@ -152,7 +152,7 @@ impl HierarchicalLimit {
         }
     }
 
-    /// Charges all three levels; answers the instant until which the payer must wait, `now` when it need not.
+    /// Charges all three levels; returns the instant until which the caller must wait, or `now`.
     pub fn charge(&mut self, now: Mono, id: LimitId, messages: u32, bytes: u64) -> Mono {
         let mut until = now;
         for slot in self.path(id) {
@@ -161,8 +161,8 @@ impl HierarchicalLimit {
         until
     }
 
-    /// Charges all three levels, and answers the instant from which what was charged may pass. Topics that share a level
-    /// get turns in the order in which they ask, and the shared rate is exact from the first message on.
+    /// Charges all three levels, and returns the instant from which the charged traffic may pass. Topics that share a level are
+    /// served in call order, and the shared rate is exact from the first message on.
     pub fn reserve(&mut self, now: Mono, id: LimitId, messages: u32, bytes: u64) -> Mono {
         let mut pass_at = now;
         for slot in self.path(id) {
@@ -171,8 +171,8 @@ impl HierarchicalLimit {
         pass_at
     }
 
-    /// Charges all three levels only if none of them makes the payer wait. Who shares a level with others and keeps its own
-    /// order uses this: another topic may have charged since the last answer.
+    /// Charges all three levels only if none of them is throttling. For callers that share a level and keep their own order:
+    /// another topic may have charged since the last call.
     ///
     /// # Errors
     /// The instant until which to wait; nothing is charged.
@@ -183,7 +183,7 @@ impl HierarchicalLimit {
         }
     }
 
-    /// The instant until which a payer must wait, and the level that makes it wait longest; `None` when it need not.
+    /// The instant until which the caller must wait, and the level with the longest wait; `None` if not throttled.
     pub fn waits_for(&self, now: Mono, id: LimitId) -> Option<(Mono, LimitLevel)> {
         let waits = self.path(id).map(|slot| {
             let node = self.node(slot);

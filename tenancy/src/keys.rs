@@ -1,7 +1,7 @@
-//! The one place that knows how metadata keys are laid out; that of a ledger, which storage needs as well, is `LedgerId::key`.
+//! The layout of metadata keys. Only the ledger key, which storage needs too, is defined elsewhere: `LedgerId::key`.
 //!
-//! **What**  Builders (`tenant_key`, `topic_key`, …), prefixes for range reads and watches, and [`Key::parse`], which reads
-//! a key back. Local topic names are percent-encoded, so that a slash always separates parts.
+//! Builders (`tenant_key`, `topic_key`, …), prefixes for range reads and watches, and [`Key::parse`]. Local topic names are
+//! percent-encoded, so that a slash always separates parts.
 //!
 //! ```text
 //! /tenants/T                      /clusters/C                      /namespaces/T/N
@@ -22,7 +22,7 @@
 //! **Invariants**
 //! - I1  a key that parses prints to the same text: no two texts name one object.
 //!
-//! **Not here**  What the values hold; who reads or writes them.
+//! **Out of scope**  The values, and their readers and writers.
 
 use crate::BundleRange;
 use crate::revocation::RevocationTarget;
@@ -40,13 +40,13 @@ pub const LEDGERS: &str = LedgerId::KEY_PREFIX;
 pub const SCHEMAS: &str = "/schemas/";
 pub const RESOURCE_GROUPS: &str = "/resource-groups/";
 pub const DYNAMIC_CONFIG: &str = "/dynamic-config/";
-/// What each node of the region is and where it is reached.
+/// Node records: identity and addresses.
 pub const NODES: &str = "/nodes/";
 /// Which nodes count as alive, with the incarnation that does.
 pub const ALIVE: &str = "/alive/";
 /// Which node serves each bundle.
 pub const OWNERS: &str = "/owners/";
-/// Where operators want bundles served and copies kept.
+/// Placement rules for bundles and replicas.
 pub const PLACEMENT: &str = "/placement/";
 /// The groups and racks of all bookies.
 pub const RACKS: &str = "/placement/racks";
@@ -54,27 +54,27 @@ pub const RACKS: &str = "/placement/racks";
 pub const DEFAULT_RESOURCE_QUOTA: &str = "/placement/quota";
 /// The managed ledgers of the nodes' health checks.
 pub const HEALTH_LOGS: &str = "/health/";
-/// Node numbers by the cookie of the disk that asked for one.
+/// Node ids, by the cookie of the disk to which each was assigned.
 pub const COOKIES: &str = "/cookies/";
-/// How far the life of a node's disk has come.
+/// Per-node counters that detect a stale copy of a node's disk.
 pub const STAMPS: &str = "/stamps/";
-/// Which region serves each namespace, where one does for all.
+/// The primary region of each namespace that has one.
 pub const PRIMARIES: &str = "/homes/";
-/// Tokens that are no longer believed.
+/// Token revocations.
 pub const REVOKED_TOKENS: &str = "/revoked-tokens/";
-/// Topics and namespaces that were deleted here and may live on in other regions.
+/// Tombstones of topics and namespaces deleted here that may still exist in other regions.
 pub const DELETED: &str = "/deleted/";
-/// Encryption at rest: …
+/// All records for encryption at rest.
 pub const ENCRYPTION: &str = "/encryption/";
-/// … the wrapped keys of tenants, …
+/// The wrapped keys of tenants.
 pub const TENANT_KEYS: &str = "/encryption/tenants/";
-/// … which master keys each node has, …
+/// The master keys that each node has.
 pub const NODE_MASTER_KEYS: &str = "/encryption/nodes/";
-/// … and under which one keys are made.
+/// The master key that wraps new keys.
 pub const MASTER_KEY: &str = "/encryption/master";
-/// What each node has counted of each namespace.
+/// Usage counters per namespace and node.
 pub const USAGE: &str = "/usage/";
-/// Ends the key of a topic's usage mark, which so stands right behind that of its log.
+/// Suffix of a topic's usage mark, which makes it sort right after the key of the topic's log.
 pub const USAGE_MARK: &str = "!usage";
 /// The counter of ledger numbers, for `MetaRequest::Reserve`.
 pub const LEDGER_COUNTER: &str = "/counters/ledger";
@@ -131,7 +131,7 @@ impl Key {
     /// Reads a key; `None` for every text that no builder here makes.
     pub fn parse(text: &str) -> Option<Self> {
         let key = Self::read(text)?;
-        // I1: a second spelling (an over-encoded byte, a zero before a number) is no key.
+        // I1: reject non-canonical spellings (an over-encoded byte, a leading zero).
         (key.text() == text).then_some(key)
     }
 
@@ -230,12 +230,12 @@ pub fn namespace_key(namespace: &NamespaceName) -> String {
     format!("{NAMESPACES}{namespace}")
 }
 
-/// Which region serves a namespace.
+/// The primary region of a namespace.
 pub fn primary_key(namespace: &NamespaceName) -> String {
     format!("{PRIMARIES}{namespace}")
 }
 
-/// The prefix under which a tenant's namespaces stand.
+/// The prefix of a tenant's namespaces.
 pub fn namespaces_prefix(tenant: &TenantName) -> String {
     format!("{NAMESPACES}{tenant}/")
 }
@@ -275,12 +275,12 @@ pub fn managed_ledgers_prefix(namespace: &NamespaceName) -> String {
     format!("{MANAGED_LEDGERS}{namespace}/")
 }
 
-/// How far a topic is counted.
+/// The position up to which a topic's usage is counted.
 pub fn usage_mark_key(topic: &TopicName) -> String {
     managed_ledger_key(topic) + USAGE_MARK
 }
 
-/// What one node has counted of a namespace.
+/// One node's usage counters for a namespace.
 pub fn usage_key(namespace: &NamespaceName, node: NodeId) -> String {
     format!("{USAGE}{namespace}/{node}")
 }
@@ -314,12 +314,12 @@ pub fn schemas_prefix(namespace: &NamespaceName) -> String {
     format!("{SCHEMAS}{namespace}/")
 }
 
-/// That a namespace was deleted here.
+/// The tombstone of a namespace.
 pub fn deleted_namespace_key(namespace: &NamespaceName) -> String {
     format!("{DELETED}{namespace}")
 }
 
-/// That a topic was deleted here.
+/// The tombstone of a topic.
 pub fn deleted_topic_key(topic: &TopicName) -> String {
     topic_text(DELETED, topic)
 }
@@ -337,7 +337,7 @@ pub fn dynamic_config_key(name: &str) -> String {
     format!("{DYNAMIC_CONFIG}{}", encode(name))
 }
 
-/// What a node is and where it is reached.
+/// A node's identity and addresses.
 pub fn node_key(node: NodeId) -> String {
     format!("{NODES}{node}")
 }
@@ -372,17 +372,17 @@ pub fn health_log_key(node: NodeId) -> String {
     format!("{HEALTH_LOGS}{node}")
 }
 
-/// The node number that was given to the disk with this cookie, so that asking twice gives one number.
+/// The node id assigned to the disk with this cookie, which makes registration idempotent.
 pub fn cookie_key(cookie: u64) -> String {
     format!("{COOKIES}{cookie:016x}")
 }
 
-/// A number that a running node raises every few seconds, here and on its disk: a copy of the disk stays behind.
+/// A counter that a running node increments every few seconds, here and on its disk, to detect a stale disk copy.
 pub fn stamp_key(node: NodeId) -> String {
     format!("{STAMPS}{node}")
 }
 
-/// That these tokens are no longer believed.
+/// The revocation of these tokens.
 pub fn revoked_key(tokens: &RevocationTarget) -> String {
     match tokens {
         RevocationTarget::Id(id) => format!("{REVOKED_TOKENS}id/{}", encode(id)),

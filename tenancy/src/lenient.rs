@@ -1,7 +1,7 @@
-//! Reading JSON the way Pulsar's broker does: a text where a number or a yes is expected, `null` where anything is.
+//! Lenient JSON parsing like Pulsar's broker: strings for numbers and booleans, and `null` for anything.
 //!
-//! **What**  Functions for `#[serde(deserialize_with)]`. They accept `5`, `5.0`, `"5"`, `true`, `"true"`, `null`:
-//! Pulsar's tools send all of them. A number outside of the target's range is an error, not a wrap.
+//! Functions for `#[serde(deserialize_with)]`. They accept `5`, `5.0`, `"5"`, `true`, `"true"`, `null`: Pulsar's tools send all
+//! of them. A number outside the target's range is an error, not a wrap.
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
@@ -60,7 +60,7 @@ pub(crate) fn float<'de, D: Deserializer<'de>>(from: D) -> Result<f64, D::Error>
     }
 }
 
-/// Yes or no, or nothing for `null`.
+/// A boolean, or `None` for `null`.
 pub(crate) fn maybe_flag<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
     match Value::deserialize(from)? {
         Value::Null => Ok(None),
@@ -72,7 +72,7 @@ pub(crate) fn maybe_flag<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bo
     }
 }
 
-/// Yes or no; `null` is no.
+/// A boolean; `null` is false.
 pub(crate) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
     Ok(maybe_flag(from)?.unwrap_or_default())
 }

@@ -1,9 +1,10 @@
-//! Tenants, namespaces, policies, quotas: who owns what, what holds where, who may do it, and how much.
+//! Tenants, namespaces, policies and quotas: ownership, policy resolution, authorization and limits.
 //!
-//! **What**  [`keys`] lays out the metadata, [`Directory`] is its local view, [`admit`] and [`authorize`] decide, [`EffectivePolicies`]
-//! resolves, [`RateLimiter`] and [`HierarchicalLimit`] keep rates, [`check_backlog`] and [`TenantUsage`] keep sizes.
+//! [`keys`] lays out the metadata, [`Directory`] is its local cache, [`admit`] and [`authorize`] control access,
+//! [`EffectivePolicies`] resolves policies, [`RateLimiter`] and [`HierarchicalLimit`] enforce rates, [`check_backlog`] and
+//! [`TenantUsage`] enforce sizes.
 //!
-//! **Not here**  Proving identities (`auth`), storing metadata (`meta`), acting on a verdict (`broker`, `admin`).
+//! **Out of scope**  Authentication (`auth`), storing metadata (`meta`), acting on the decisions (`broker`, `admin`).
 
 pub mod keys;
 

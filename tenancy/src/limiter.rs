@@ -1,27 +1,26 @@
-//! Keeps one payer, or many who share a limit, at a rate.
+//! Rate limiter for one client, or for several that share a limit.
 //!
-//! **What**  A charge is always taken and answers the instant until which the payer must wait before it may charge again:
-//! what is too much now is owed, and a batch larger than any burst just waits longer. `governor` does the counting; its
-//! clock is ours and shows the `now` of the charge, so that there is no hidden time and no entropy.
+//! A charge always succeeds and returns the instant until which the caller must wait before charging again: any excess becomes
+//! debt, so a batch larger than any burst just waits longer. `governor` does the counting, on a clock that shows the `now` of the
+//! charge, so there is no hidden time and no entropy.
 //!
-//! Payers who share a limit must not each charge before they know of the others: `reserve` gives them turns in the order
-//! in which they ask, `try_charge` refuses while somebody else is still paying (and leaves the order to the caller).
+//! Callers that share a limit must not all charge blindly: `reserve` serves them in call order, and `try_charge` fails while
+//! there is debt (leaving the order to the caller).
 //!
-//! The unit that governor counts is not a message but a slice of time: a charge costs `amount / rate` seconds. That makes
-//! every rate exact (fractions are carried over), from one message in a minute to gigabytes per second.
+//! Governor counts time slices, not messages: a charge costs `amount / rate` seconds. That makes every rate exact (fractions are
+//! carried over), from one message a minute to gigabytes per second.
 //!
 //! **Invariants**
-//! - I1  over any span, what passes (reserved, or charged when nobody must wait) is at most rate × span, one charge and
-//!   [`CREDIT`]; while somebody is always ready it is at least rate × span, less one charge.
-//! - I2  a pause, or waking up late, is made good for at most [`CREDIT`]; a new limiter starts with no credit.
-//!   A burst comes on top of that, here and in I1; it is there from the start, and what is left of it outlasts a change of the rate.
-//! - I3  a changed rate holds at once: a debt from before is never larger than it was, and is no more than the same amount
-//!   costs at the new rate.
-//! - I4  a debt is at most [`DEBT_MAX`]; a charge beyond that is answered with it and not recorded.
+//! - I1  over any span, the traffic that passes (reserved, or charged without debt) is at most rate × span, plus one charge and
+//!   [`CREDIT`]; under constant demand it is at least rate × span, less one charge.
+//! - I2  idle time or a late wake-up is credited for at most [`CREDIT`]; a new limiter starts with no credit. A burst comes on
+//!   top of that, here and in I1; it is available from the start, and its remainder survives a rate change.
+//! - I3  a rate change applies at once: existing debt never grows, and is at most what the same amount costs at the new rate.
+//! - I4  debt is at most [`DEBT_MAX`]; a charge beyond that returns this wait and is not recorded.
 //!
-//! **Not here**  Making anybody wait; who shares a limit (`hierarchy`).
+//! **Out of scope**  The waiting itself; which callers share a limit (`hierarchy`).
 //!
-//! **Tests**  `tests/limiter.rs`: rates over simulated spans, late payers, changes.
+//! **Tests**  `tests/limiter.rs`: rates over simulated spans, late callers, changes.
 
 use crate::rates::Rate;
 use base::Mono;
@@ -34,7 +33,7 @@ use std::cell::Cell;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-/// How much unused time is made good: enough for timers that wake up late, too little to be a burst.
+/// Maximum idle time that is credited: enough for late timers, too little to be a burst.
 pub const CREDIT: Duration = Duration::from_millis(20);
 /// Governor's unit: ten microseconds of the rate.
 const CELL: Duration = Duration::from_micros(10);
@@ -46,7 +45,7 @@ pub const DEBT_MAX: Duration = Duration::from_micros(10 * (u32::MAX - CREDIT_CEL
 /// Shows governor the instant of the charge that is being taken.
 #[derive(Debug)]
 struct ChargeClock {
-    /// Governor asks through a shared reference; nobody else sees this cell.
+    /// A `Cell`, because governor reads the clock through a shared reference.
     instant: Cell<u64>,
 }
 
@@ -60,7 +59,7 @@ impl Clock for ChargeClock {
 
 type Counter = governor::RateLimiter<NotKeyed, InMemoryState, ChargeClock, StateInformationMiddleware>;
 
-/// One rate of one thing: messages, or bytes.
+/// The limiter for one dimension: messages or bytes.
 #[derive(Debug)]
 struct Meter {
     counter: Counter,
@@ -69,9 +68,9 @@ struct Meter {
     period_s: u32,
     /// What the last charge cost beyond whole cells, in 1/`amount` of a cell.
     carry: u64,
-    /// When everything that was charged is paid for.
+    /// When the current debt is paid off.
     paid_at: Mono,
-    /// Unused time that is made good beyond [`CREDIT`].
+    /// Idle time that is credited beyond [`CREDIT`].
     burst: Duration,
 }
 
@@ -102,7 +101,7 @@ impl Meter {
         self.paid_at = match self.counter.check_n(cells) {
             Ok(Ok(after)) => {
                 let taken = u32::MAX - after.remaining_burst_capacity();
-                // Governor lets an idle payer run up CREDIT more than is paid for: that is what an idle payer has saved.
+                // An idle caller may exceed the rate by its saved credit and burst.
                 let saved = u64::try_from((CREDIT + self.burst).as_nanos()).unwrap_or(u64::MAX);
                 Mono((now + CELL * taken).0.saturating_sub(saved))
             }
@@ -110,7 +109,7 @@ impl Meter {
         };
     }
 
-    /// What is owed at `now`, at the rate of `amount` per `period_s` instead of the own (I3).
+    /// The debt at `now`, converted to the rate of `amount` per `period_s` (I3).
     fn debt_at(&self, now: Mono, amount: u64, period_s: u32) -> Duration {
         let vote_floor = self.paid_at.since(now);
         let owed = vote_floor.as_nanos() * u128::from(self.amount) / u128::from(self.period_s);
@@ -118,7 +117,7 @@ impl Meter {
         vote_floor.min(Duration::from_nanos(u64::try_from(at_new_rate).unwrap_or(u64::MAX)))
     }
 
-    /// How much of a burst of this length is not there at `now`.
+    /// How much of a burst of this length is used up at `now`.
     fn spent_of(&self, now: Mono, burst: Duration) -> Duration {
         burst.saturating_sub(now.since(self.paid_at).saturating_sub(CREDIT).min(self.burst))
     }
@@ -153,8 +152,8 @@ impl RateLimiter {
         limiter
     }
 
-    /// Takes `messages` and `bytes` and answers the instant until which the payer must wait, `now` when it need not.
-    /// Charges must come with a `now` that does not go back.
+    /// Charges `messages` and `bytes` and returns the instant until which the caller must wait, or `now`. `now` must not decrease
+    /// between calls.
     pub fn charge(&mut self, now: Mono, messages: u32, bytes: u64) -> Mono {
         if let Some(meter) = &mut self.messages {
             meter.charge(now, u64::from(messages));
@@ -165,15 +164,15 @@ impl RateLimiter {
         self.wait_until(now)
     }
 
-    /// Charges, and answers the instant from which what was charged may pass: when everything charged before it is paid.
-    /// Instants never go back, so that those who share the limit pass in the order in which they asked.
+    /// Charges, and returns the instant from which this traffic may pass: when all earlier charges are paid off. The instants
+    /// never decrease, so callers that share the limit pass in call order.
     pub fn reserve(&mut self, now: Mono, messages: u32, bytes: u64) -> Mono {
         let pass_at = self.wait_until(now);
         self.charge(now, messages, bytes);
         pass_at
     }
 
-    /// Charges only if nobody must wait at `now`.
+    /// Charges only if there is no debt at `now`.
     ///
     /// # Errors
     /// The instant until which to wait; nothing is charged.
@@ -182,7 +181,7 @@ impl RateLimiter {
         if until > now { Err(until) } else { Ok(self.charge(now, messages, bytes)) }
     }
 
-    /// The instant until which a payer must wait, without charging anything.
+    /// The instant until which a caller must wait, without charging anything.
     pub fn wait_until(&self, now: Mono) -> Mono {
         let meters = [&self.messages, &self.bytes];
         meters.into_iter().flatten().map(|meter| meter.paid_at).fold(now, Mono::max)
@@ -196,7 +195,7 @@ impl RateLimiter {
         }
     }
 
-    /// From this instant on, what was left unused for up to so many seconds may pass at once (I2).
+    /// Sets the burst: capacity left unused for up to `seconds` may be used at once (I2).
     pub fn set_burst(&mut self, now: Mono, seconds: u32) {
         if std::mem::replace(&mut self.burst_s, seconds) != seconds {
             self.renew(now);
@@ -213,7 +212,7 @@ impl RateLimiter {
         self.rate
     }
 
-    /// How much to take at once; for whoever can choose the size of its charges, such as a dispatcher.
+    /// The recommended charge size, for callers that can choose it, such as a dispatcher.
     pub fn burst(&self) -> Burst {
         let worth = |meter: &Option<Box<Meter>>| meter.as_ref().map(|meter| meter.burst());
         Burst { messages: worth(&self.messages), bytes: worth(&self.bytes) }

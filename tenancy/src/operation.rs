@@ -1,17 +1,16 @@
-//! What can be asked of a region, and of which kind of object.
+//! The permission table: operations and the kinds of object they apply to.
 //!
-//! **What**  [`Operation`] has one variant for each thing that a wire command or an admin endpoint asks permission for;
-//! the table in `rule` gives each its verb, the kind of object it applies to, and who may do it. A new command needs a row
-//! there before it compiles.
+//! [`Operation`] has one variant for each permission that a wire command or admin endpoint checks; the table in `rule` gives each
+//! its verb, its kind of object, and the required permission. A new command does not compile without a row there.
 
 use auth::Action;
 use base::{NamespaceName, RegionName, SubscriptionName, TenantName, TopicName};
 use std::fmt;
 
-/// The thing that an operation is about.
+/// The resource that an operation targets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Object<'a> {
-    /// The region's own machinery: brokers, settings, all clusters, all tenants.
+    /// The region itself: brokers, settings, all clusters, all tenants.
     Broker,
     Cluster(&'a RegionName),
     Tenant(&'a TenantName),
@@ -74,18 +73,18 @@ enum ObjectKind {
     Tenant,
     Namespace,
     Topic,
-    /// Always with its name: a subscription's own list must be asked.
+    /// Always named, because the subscription's own role list must be checked.
     Subscription,
 }
 
-/// Who may do it, beside super users.
+/// The permission required of callers other than super users.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Needs {
     SuperUser,
     TenantAdmin,
     /// Any of these grants; the tenant's admin roles hold them all.
     Any(&'static [Action]),
-    /// Any proven role.
+    /// Any authenticated role.
     Authenticated,
 }
 

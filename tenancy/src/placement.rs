@@ -1,6 +1,6 @@
-//! What operators say about where bundles are served and copies are kept, in Pulsar's shapes. Each region has its own.
+//! Placement rules for bundles and replicas, in Pulsar's JSON. Each region has its own.
 //!
-//! **Not here**  What follows from it (`cluster`).
+//! **Out of scope**  Applying the rules (`cluster`).
 
 use crate::lenient;
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub type IsolationPolicies = BTreeMap<String, IsolationPolicy>;
 /// The failure domains of a cluster, by their names.
 pub type FailureDomains = BTreeMap<String, FailureDomain>;
-/// Group → bookie → where it stands.
+/// Group → bookie → its location.
 pub type Racks = BTreeMap<String, BTreeMap<String, BookieInfo>>;
 
 /// Which nodes serve some namespaces; all three lists hold regular expressions.
@@ -29,7 +29,7 @@ pub struct IsolationPolicy {
     pub unload_scope: Option<UnloadScope>,
 }
 
-/// When secondary nodes help out.
+/// When secondary nodes are used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AutoFailover {
@@ -54,7 +54,7 @@ pub enum UnloadScope {
     Changed,
     /// These, and all bundles of the policy's namespaces.
     AllMatching,
-    /// Nothing.
+    /// No bundles.
     None,
 }
 
@@ -66,7 +66,7 @@ pub struct FailureDomain {
     pub brokers: BTreeSet<String>,
 }
 
-/// Where a bookie stands.
+/// The location of a bookie.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct BookieInfo {
@@ -90,7 +90,7 @@ pub struct ResourceQuota {
     pub bandwidth_out: f64,
     #[serde(default, deserialize_with = "lenient::float")]
     pub memory: f64,
-    /// Traffic that is measured takes its place.
+    /// Whether measured traffic replaces the quota.
     #[serde(default = "dynamic", deserialize_with = "lenient::flag")]
     pub dynamic: bool,
 }
@@ -100,7 +100,7 @@ fn dynamic() -> bool {
 }
 
 impl Default for ResourceQuota {
-    /// Pulsar's.
+    /// Pulsar's defaults.
     fn default() -> Self {
         let (bandwidth_in, bandwidth_out) = (100_000.0, 300_000.0);
         Self { msg_rate_in: 40.0, msg_rate_out: 120.0, bandwidth_in, bandwidth_out, memory: 80.0, dynamic: true }
@@ -108,10 +108,10 @@ impl Default for ResourceQuota {
 }
 
 impl ResourceQuota {
-    /// No bundle counts for more than so many.
+    /// Maximum weight of one bundle.
     const WEIGHT_MAX: f64 = 1e6;
 
-    /// For how many bundles of the `usual` quota it counts, by traffic or by memory; for one at least.
+    /// The bundle's weight relative to the `usual` quota, by traffic or by memory; at least 1.
     pub fn weight(&self, usual: &Self) -> usize {
         let units = |of: &Self| of.msg_rate_in + of.msg_rate_out + (of.bandwidth_in + of.bandwidth_out) / 1024.0;
         let times = (units(self) / units(usual).max(1.0)).max(self.memory / usual.memory.max(1.0));

@@ -1,10 +1,9 @@
 //! A namespace's policies, in Pulsar's JSON.
 //!
-//! **What**  [`Policies`] reads leniently and writes every key, `null` where unset.
-//! Our own keys, the namespace-wide rates, appear only when set. [`PolicyRecord`] is what the
-//! metadata store holds: the policies with what geo-synchronisation needs beside them.
+//! [`Policies`] is parsed leniently and writes every key, `null` where unset. Meridian's own keys, the namespace-wide rates,
+//! appear only when set. [`PolicyRecord`] is the stored form: the policies plus the versions that geo-synchronisation needs.
 //!
-//! **Not here**  Which value wins for a topic (`effective`).
+//! **Out of scope**  Resolving the value for a topic (`effective`).
 
 use crate::backlog::BacklogQuotas;
 use crate::bundle::Bundles;
@@ -49,13 +48,13 @@ pub struct Policies {
     /// Per topic of the namespace, by cluster.
     #[serde(rename = "publishMaxMessageRate", deserialize_with = "lenient::or_default")]
     pub topic_publish_rate: BTreeMap<String, PublishRate>,
-    /// All topics of the namespace together, in each region; ours.
+    /// Publish limit for all topics of the namespace together, per region; Meridian extension.
     #[serde(rename = "namespacePublishRate", skip_serializing_if = "Option::is_none")]
     pub namespace_publish_rate: Option<PublishRate>,
-    /// All topics of the namespace together, in each region; ours.
+    /// Dispatch limit for all topics of the namespace together, per region; Meridian extension.
     #[serde(rename = "namespaceDispatchRate", skip_serializing_if = "Option::is_none")]
     pub namespace_dispatch_rate: Option<DispatchRate>,
-    /// What all topics of the namespace together send from each region to others; ours.
+    /// Outbound replication limit for all topics of the namespace together, per region; Meridian extension.
     #[serde(rename = "namespaceReplicationRate", skip_serializing_if = "Option::is_none")]
     pub namespace_replication_rate: Option<DispatchRate>,
     pub persistence: Option<Persistence>,
@@ -134,7 +133,7 @@ pub struct Policies {
     pub scalable_topic_auto_scale: Option<Map<String, Value>>,
     #[serde(rename = "is_allow_auto_update_schema_with_replicator", skip_serializing_if = "Option::is_none")]
     pub auto_update_schema_with_replicator: Option<bool>,
-    /// What other regions must have before a producer gets its receipt; ours.
+    /// What other regions must have stored before a producer gets its receipt; Meridian extension.
     #[serde(rename = "geoDurability", skip_serializing_if = "Option::is_none")]
     pub geo_durability: Option<GeoDurability>,
 }
@@ -203,7 +202,7 @@ impl Default for Policies {
 }
 
 impl Policies {
-    /// The policies of a namespace created with these: a namespace lives at least in the region that created it.
+    /// Normalizes the policies of a new namespace: without replication clusters, it lives in the creating region.
     #[must_use]
     pub fn at_creation(mut self, local: &RegionName) -> Self {
         if self.replication_clusters.is_empty() {
@@ -221,7 +220,7 @@ pub struct LocalPolicies {
     pub bookie_affinity: Option<BookieAffinity>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub anti_affinity_group: Option<String>,
-    /// By the ranges of bundles.
+    /// Keyed by bundle range.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub resource_quotas: BTreeMap<String, crate::ResourceQuota>,
 }
@@ -241,8 +240,8 @@ pub struct PolicyRecord {
     pub fields: Option<FieldVersions>,
 }
 
-/// How the policies of a namespace are merged. A list of clusters is one value: of two regions that each leave out the other, both
-/// would be gone.
+/// The merge mode of each namespace policy. A cluster list is one value: otherwise two regions that each remove the other would
+/// both be removed.
 fn merge_mode(key: &str) -> MergeMode {
     match key {
         "auth_policies" => MergeMode::Sets,
@@ -271,7 +270,7 @@ impl PolicyRecord {
         self.fields.clone().unwrap_or_else(|| FieldVersions::all(FieldVersion(self.version, self.writer.clone())))
     }
 
-    /// The record as `region` writes it, which had `before`.
+    /// Assigns the next version, for a write by `region` that replaces `before`.
     #[must_use]
     pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         (self.version, self.writer) = (before.version + 1, Some(region.clone()));
@@ -281,10 +280,10 @@ impl PolicyRecord {
         self
     }
 
-    /// What holds when another region has `theirs`: of each policy the newer value. Bundles and local policies stay.
+    /// Merges another region's record: the newer value of each policy wins. Bundles and local policies stay.
     ///
     /// # Errors
-    /// Policies that do not fit together.
+    /// The merged policies do not deserialize.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
         let (ours, other) = (self.fields(), theirs.fields());
         let (policies, fields) = merge((&self.policies, &ours), (&theirs.policies, &other), merge_mode)?;

@@ -1,34 +1,34 @@
-//! The home of a namespace: the one region whose consumers get the messages of its replicated subscriptions.
+//! The primary region of a namespace: the one region whose consumers receive the messages of its replicated subscriptions.
 //!
-//! **What**  A [`PrimaryRecord`] says where a namespace is served, or that it is moving. All regions keep the same one. An operator asks
-//! for a change ([`PrimaryTransition`]); the record answers with its successor, or with the rule that stands against it.
+//! A [`PrimaryRecord`] names the primary (stored as `home`), or a switchover in progress. All regions keep the same record.
+//! Applying an operator's [`PrimaryTransition`] yields the next record, or the rule that forbids the change.
 //!
-//! **States**  nobody's ⇄ settled → leaving → settled (there, or at home again). A failover settles from any of them.
+//! **States**  no primary ⇄ settled → leaving → settled (on the target, or back on the old primary). A failover settles from any
+//! state.
 //!
 //! **Invariants**
-//! - I1  a successor is newer than its record, and of any two records the same one is newer in every region.
-//! - I2  a failover raises the term, everything planned only the step: what a region that was cut off decides meanwhile never
-//!   beats a failover.
-//! - I3  what is planned is decided in the home's own metadata: two operators cannot both be right.
+//! - I1  a successor is newer than its record, and all regions agree on which of two records is newer.
+//! - I2  a failover raises the term, a planned change only the step: no decision of a partitioned region overrides a failover.
+//! - I3  planned changes are decided in the primary's own metadata, so two concurrent ones cannot both succeed.
 //!
-//! **Not here**  Storing and sending records (`admin`, `broker::policy_sync`), what clients hear (`broker::home`).
+//! **Out of scope**  Storing and replicating records (`admin`, `broker::policy_sync`), the effect on clients (`broker::home`).
 //!
-//! **Tests**  `tests/home.rs`.
+//! **Tests**  `tests/primary.rs`.
 
 use base::{RegionId, RegionName};
 use serde::{Deserialize, Serialize};
 
-/// Terms and steps that a record may have: what a JSON number holds exactly everywhere.
+/// Limit on terms and steps: the largest integer that every JSON parser represents exactly.
 const COUNT_MAX: u64 = 1 << 53;
 
-/// Whether clients are served.
+/// Whether a switchover is in progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PrimaryPhase {
-    /// At home.
+    /// The primary serves clients.
     #[default]
     Settled,
-    /// Nowhere: the home finishes what it has begun, and the next one has not begun.
+    /// No region serves clients: the old primary is draining, and the new one has not started.
     Leaving,
 }
 
@@ -41,19 +41,19 @@ pub enum Publishers {
     Everywhere,
 }
 
-/// The metadata record of a namespace's home.
+/// The metadata record of a namespace's primary region.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PrimaryRecord {
     pub term: u64,
     pub step: u64,
-    /// `None`: every region serves everybody.
+    /// The primary region; `None`: every region serves all clients.
     pub home: Option<RegionName>,
     pub phase: PrimaryPhase,
-    /// Where a move goes.
+    /// The target of a switchover.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<RegionName>,
-    /// When a move that nobody has settled is over, Unix milliseconds.
+    /// When an unfinished switchover is aborted, in Unix milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until_ms: Option<u64>,
     pub publishers: Publishers,
@@ -62,21 +62,21 @@ pub struct PrimaryRecord {
     pub writer: Option<RegionName>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub changed_ms: Option<u64>,
-    /// The role that asked for it.
+    /// The role that requested the change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
 }
 
-/// What somebody wants of a home.
+/// A requested change of the primary region.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PrimaryTransition {
-    /// Ends serving, for a move.
+    /// Stops serving, to start a switchover.
     BeginSwitchover { to: RegionName, until_ms: u64 },
-    /// Serves there from now on: the end of a move, the first home, or a move without a pause.
+    /// Sets the primary: completes a switchover, sets the first primary, or switches without a pause.
     Set { home: RegionName },
-    /// The same without asking the home: it is lost.
+    /// Sets the primary without the consent of the current one, which is lost.
     Failover { home: RegionName },
-    /// Every region serves everybody again.
+    /// Removes the primary, so that every region serves all clients again.
     Clear,
 }
 
@@ -88,7 +88,7 @@ pub struct PrimaryAuthor {
     pub now_ms: u64,
 }
 
-/// Why a home is not changed.
+/// Why a change of the primary region is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PrimaryError {
     #[error("there is no home to leave: settle it in a region first")]
@@ -106,25 +106,25 @@ pub enum PrimaryError {
     OutOfRange { term: u64, step: u64 },
 }
 
-/// Where the clients of a region are served.
+/// The region that serves a region's clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServedBy<'a> {
     Local,
     /// In this other region.
     Remote(&'a RegionName),
-    /// Nowhere, while it moves from the first to the second.
+    /// None, during a switchover from the first region to the second.
     Moving(&'a RegionName, Option<&'a RegionName>),
 }
 
 impl PrimaryRecord {
-    /// Whether this record replaces `other` (I1). `number` knows the numbers of regions, which are the same everywhere.
+    /// Whether this record replaces `other` (I1). `number` gives the region numbers, which are the same everywhere.
     pub fn is_newer_than(&self, other: &Self, number: impl Fn(&RegionName) -> Option<RegionId>) -> bool {
         let rank = |record: &Self| (record.term, record.step, record.writer.as_ref().and_then(&number));
         (rank(self), &self.writer) > (rank(other), &other.writer)
     }
 
     /// # Errors
-    /// [`PrimaryError::OutOfRange`]: nothing could come after it.
+    /// [`PrimaryError::OutOfRange`] if the record could have no successor.
     pub fn check(&self) -> Result<(), PrimaryError> {
         if self.term < COUNT_MAX && self.step < COUNT_MAX {
             return Ok(());
@@ -132,7 +132,7 @@ impl PrimaryRecord {
         Err(PrimaryError::OutOfRange { term: self.term, step: self.step })
     }
 
-    /// The record after somebody's wish.
+    /// The record after a change.
     ///
     /// # Errors
     /// [`PrimaryError`] with the rule and the remedy.
@@ -165,7 +165,7 @@ impl PrimaryRecord {
         Ok(Self { term, step, home, phase, to, until_ms, publishers, writer, changed_ms, by })
     }
 
-    /// I3.
+    /// Checks that this region may make a planned change (I3).
     fn check_planned(&self, change: &PrimaryTransition, own: &RegionName) -> Result<(), PrimaryError> {
         let Some(home) = &self.home else {
             return if matches!(change, PrimaryTransition::BeginSwitchover { .. }) {
@@ -187,7 +187,7 @@ impl PrimaryRecord {
         }
     }
 
-    /// The end of a move that nobody has settled in time, for the home itself; `None` while there is none.
+    /// On the primary, the record that aborts an overdue switchover; `None` if there is none.
     pub fn abort_if_overdue(&self, own: &RegionName, now_ms: u64) -> Option<Self> {
         let overdue = self.phase == PrimaryPhase::Leaving && self.until_ms.is_none_or(|until| until <= now_ms);
         if !overdue || self.home.as_ref() != Some(own) {
@@ -197,7 +197,7 @@ impl PrimaryRecord {
         self.apply(PrimaryTransition::Set { home: own.clone() }, None, author).ok()
     }
 
-    /// Where those are served who consume a replicated subscription in region `own`.
+    /// Which region serves consumers of a replicated subscription that connect to region `own`.
     pub fn consumers<'a>(&'a self, own: &RegionName) -> ServedBy<'a> {
         match (&self.home, self.phase) {
             (None, _) => ServedBy::Local,
@@ -207,7 +207,7 @@ impl PrimaryRecord {
         }
     }
 
-    /// Where those are served who publish in region `own`.
+    /// Which region serves producers that connect to region `own`.
     pub fn producers<'a>(&'a self, own: &RegionName) -> ServedBy<'a> {
         match self.publishers {
             Publishers::Everywhere => ServedBy::Local,

@@ -1,6 +1,6 @@
-//! Rates as policies hold them, and the limiter's [`Rate`] that they turn into.
+//! Rate policies, and the limiter's [`Rate`] that they convert to.
 //!
-//! **What**  Pulsar's rate objects: −1 (or 0, or absent) means no limit. A negative number of any size is no limit too.
+//! Pulsar's rate objects: 0, any negative number or an absent value means no limit.
 
 use crate::lenient;
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ pub struct Rate {
     pub messages: Option<u64>,
     /// Bytes per `period_s`; at least 1.
     pub bytes: Option<u64>,
-    /// Seconds over which the two are meant, 1 where 0 is given.
+    /// The period of both limits, in seconds; 0 counts as 1.
     pub period_s: u32,
 }
 
@@ -74,7 +74,7 @@ pub struct DispatchRate {
     pub dispatch_throttling_rate_in_msg: i32,
     #[serde(deserialize_with = "lenient::number_or_unset")]
     pub dispatch_throttling_rate_in_byte: i64,
-    /// The rate is what the topic takes in plus these numbers.
+    /// Whether the limits are added to the topic's publish rate.
     #[serde(deserialize_with = "lenient::flag")]
     pub relative_to_publish_rate: bool,
     #[serde(deserialize_with = "lenient::number")]
@@ -92,7 +92,7 @@ impl Default for DispatchRate {
     }
 }
 
-/// What a topic takes in per second.
+/// A topic's measured publish rate, per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PublishRates {
     pub messages: u64,
@@ -100,8 +100,8 @@ pub struct PublishRates {
 }
 
 impl DispatchRate {
-    /// The rate of a topic that takes in so much: where `relative_to_publish_rate` says so, that comes on top of the numbers. What
-    /// they do not limit stays without a limit.
+    /// The limit for a topic with this publish rate, which is added if `relative_to_publish_rate` is set. Unlimited dimensions
+    /// stay unlimited.
     pub fn rate_above(self, published: PublishRates) -> Rate {
         let rate = self.rate();
         let published = if self.relative_to_publish_rate { published } else { PublishRates::default() };
@@ -113,7 +113,7 @@ impl DispatchRate {
         }
     }
 
-    /// The absolute part; whoever knows the publish rate adds it where `relative_to_publish_rate` says so.
+    /// The absolute part of the limit; [`Self::rate_above`] adds the publish rate.
     pub fn rate(self) -> Rate {
         Rate {
             messages: limit(i64::from(self.dispatch_throttling_rate_in_msg)),

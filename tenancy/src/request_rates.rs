@@ -1,7 +1,7 @@
-//! How many requests of one kind each tenant may make in a second.
+//! Per-tenant rate limit for one kind of request.
 //!
-//! **What**  A request over the rate is refused and costs nothing, so that who keeps asking gets exactly the rate. A second's worth may
-//! come at once: clients look all partitions of a topic up together.
+//! A request over the limit is rejected and not charged, so a client that keeps retrying gets exactly the rate. The burst is one
+//! second's worth, because clients look up all partitions of a topic at once.
 
 use crate::directory::Directory;
 use crate::limiter::RateLimiter;
@@ -26,7 +26,7 @@ impl RequestRates {
     /// Counts one request.
     ///
     /// # Errors
-    /// The tenant's rate, which is used up.
+    /// The tenant's rate limit, if it is exceeded.
     pub fn try_take(&mut self, now: Mono, tenant: &TenantName, directory: &Directory) -> Result<(), u32> {
         let rate_of = self.rate_of;
         let limit = |tenant: &TenantName| directory.tenant(tenant).and_then(rate_of).filter(|rate| *rate > 0);

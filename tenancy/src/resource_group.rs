@@ -1,4 +1,4 @@
-//! A resource group: rates that all namespaces attached to it have together, in one region.
+//! Resource groups: rate limits shared by all attached namespaces in one region.
 
 use crate::rates::Rate;
 use serde::{Deserialize, Serialize};

@@ -1,14 +1,14 @@
-//! Tokens that are no longer believed although their signature is good and their time has not come.
+//! Token revocation: rejects tokens that are validly signed and unexpired.
 //!
-//! **What**  A revocation names one token by its id or all tokens of a subject, perhaps only those issued before a time, and may
-//! end by itself. They stand in the metadata, one record each; [`Revocations`] is the local view.
+//! A revocation names one token by its id, or all tokens of a subject, optionally only those issued before a time; it may expire.
+//! Each is one metadata record; [`Revocations`] is the local cache.
 //!
 //! **Invariants**
-//! - I1  a token that does not say when it was issued counts as issued before any time.
-//! - I2  a record that cannot be read revokes all that its key names: nobody is let in by a damaged record.
+//! - I1  a token without an issue time counts as issued before any time.
+//! - I2  an unreadable record revokes everything that its key names: corruption fails closed.
 //!
-//! **Not here**  Ending connections (`broker::session`), the bound on how many there are and the deletion of those that have
-//! ended (`admin`).
+//! **Out of scope**  Closing connections (`broker::session`), limiting the number of revocations and deleting expired ones
+//! (`admin`).
 //!
 //! **Tests**  `tests/caller.rs`.
 
@@ -31,27 +31,26 @@ pub enum RevocationTarget {
 #[serde(rename_all = "camelCase", default)]
 pub struct Revocation {
     pub revoked_at: u64,
-    /// The role that did it.
+    /// The role that revoked the tokens.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revoked_by: Option<String>,
-    /// Tokens issued at this time or later are good.
+    /// Tokens issued at this time or later stay valid.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub issued_before: Option<u64>,
-    /// From when on the revocation no longer counts.
+    /// When the revocation expires.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<u64>,
-    /// For those who read the list.
+    /// A free-text note for operators.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub reason: String,
 }
 
 impl Revocation {
-    /// Whether it counts no longer.
     pub fn has_expired(&self, wall_ms: u64) -> bool {
         self.until.is_some_and(|until| until <= wall_ms)
     }
 
-    /// Whether the token that proved `principal` is refused at `wall_ms` because of this record of `tokens`.
+    /// Whether this record for `tokens` revokes the token of `principal` at `wall_ms`.
     pub fn covers(&self, tokens: &RevocationTarget, principal: &Principal, wall_ms: u64) -> bool {
         let named = match tokens {
             RevocationTarget::Id(id) => principal.token_id.as_ref() == Some(id),
@@ -66,7 +65,7 @@ impl Revocation {
     }
 }
 
-/// Somebody came with a token that was revoked.
+/// A client presented a revoked token.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RevokedToken {
     #[error("the token with the id '{id}' was revoked: ask for a new token")]
@@ -94,7 +93,7 @@ pub struct Revocations {
 }
 
 impl Revocations {
-    /// Takes over what the record of `tokens` says now.
+    /// Applies a change to the record of `tokens`.
     pub(crate) fn apply(&mut self, tokens: &RevocationTarget, value: Option<&[u8]>) -> Result<(), String> {
         let (map, name) = match tokens {
             RevocationTarget::Id(id) => (&mut self.by_id, id),
@@ -113,7 +112,7 @@ impl Revocations {
         outcome
     }
 
-    /// All of them, those that have ended as well, in order.
+    /// All revocations in order, including expired ones.
     pub fn iter(&self) -> impl Iterator<Item = (RevocationTarget, &Revocation)> {
         let ids = self.by_id.iter().map(|(id, record)| (RevocationTarget::Id(id.clone()), record));
         ids.chain(self.by_subject.iter().map(|(subject, record)| (RevocationTarget::Subject(subject.clone()), record)))
@@ -127,12 +126,12 @@ impl Revocations {
         self.by_id.is_empty() && self.by_subject.is_empty()
     }
 
-    /// Whether the token that proved `principal` is still believed at `wall_ms`.
+    /// Checks that the token of `principal` is not revoked at `wall_ms`.
     ///
     /// # Errors
     /// [`RevokedToken`] with what was revoked and the remedy.
     pub fn check(&self, principal: &Principal, wall_ms: u64) -> Result<(), RevokedToken> {
-        // Of somebody whom a proxy only names, the role is all that is known.
+        // For an original principal that a proxy only names, just the role is known.
         if principal.method == AuthMethod::Anonymous
             && let Some(record) = self.by_subject.get(&principal.role)
             && record.issued_before.is_none()

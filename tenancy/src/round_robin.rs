@@ -1,31 +1,31 @@
-//! Deficit round-robin: who of several payers is served next.
+//! Deficit round robin (DRR) across scheduling classes.
 //!
-//! **What**  Each payer has a queue and a credit. It is served while it has credit, pays afterwards what that cost, and gets a quantum
-//! times its weight in each round. A payer that was away goes before those that were served already, until its first quantum is spent.
+//! Each class has a queue and a credit. It is served while it has credit, is charged the cost afterwards, and gains a quantum
+//! times its weight each round. A newly active class goes before those already served, until its first quantum is spent.
 //!
 //! **Invariants**
-//! - I1  what one payer queued is served in that order.
-//! - I2  payers that always have more get through in proportion to their weights, up to a quantum and one item each.
-//! - I3  a debt outlasts an empty queue while others wait, so that asking one at a time gains nothing.
+//! - I1  the items of one class are served in FIFO order.
+//! - I2  backlogged classes are served in proportion to their weights, up to one quantum and one item each.
+//! - I3  a deficit outlasts an empty queue while others wait, so that submitting one item at a time gains nothing.
 //!
-//! **Not here**  What is shared, and in which unit.
+//! **Out of scope**  The shared resource and its unit.
 //!
-//! **Tests**  `tests/turns.rs`.
+//! **Tests**  `tests/round_robin.rs`.
 
 use std::collections::{BTreeMap, VecDeque};
 
-/// A debt is at most so many quanta: paying it off takes as many steps.
+/// Maximum deficit in quanta: paying it off takes as many steps.
 const DEBT_QUANTA_MAX: i64 = 1_000;
 
 #[derive(Debug)]
 struct Queue<T> {
     items: VecDeque<T>,
-    /// What it gets in a round.
+    /// Credit gained per round.
     weighted_quantum: i64,
     credit: i64,
 }
 
-/// Items that wait, by payer.
+/// Queued items, by scheduling class.
 #[derive(Debug)]
 pub struct DeficitRoundRobin<K, T> {
     quantum: i64,
@@ -36,7 +36,7 @@ pub struct DeficitRoundRobin<K, T> {
 }
 
 impl<K: Copy + Ord, T> DeficitRoundRobin<K, T> {
-    /// `quantum` is what a payer of weight 1 may spend in a round.
+    /// `quantum` is what a class of weight 1 may spend per round.
     pub fn new(quantum: u32) -> Self {
         let quantum = i64::from(quantum.max(1));
         Self { quantum, queues: BTreeMap::new(), fresh: VecDeque::new(), served: VecDeque::new(), len: 0 }
@@ -53,7 +53,7 @@ impl<K: Copy + Ord, T> DeficitRoundRobin<K, T> {
         self.len += 1;
     }
 
-    /// The next item; its payer is to be [charged](Self::charge) before another is taken.
+    /// The next item. Its class must be [charged](Self::charge) before another is taken.
     pub fn pop(&mut self) -> Option<(K, T)> {
         loop {
             let is_fresh = !self.fresh.is_empty();
@@ -83,7 +83,7 @@ impl<K: Copy + Ord, T> DeficitRoundRobin<K, T> {
         }
     }
 
-    /// Takes from the front of every queue what has waited too long, out of turn.
+    /// Removes the overdue items from the front of every queue, regardless of the schedule.
     pub fn take_overdue(&mut self, is_overdue: impl Fn(&T) -> bool) -> Vec<(K, T)> {
         let mut overdue = Vec::new();
         for (class, queue) in &mut self.queues {

@@ -1,8 +1,8 @@
-//! The settings of a region: each of [`BrokerDefaults`] by its names, read from text and shown as text.
+//! The table of region settings: the names, parser and formatter of each field of [`BrokerDefaults`].
 //!
-//! **What**  One table for files, the environment and the admin API, so that a value means the same wherever it is written.
+//! One table for files, the environment and the admin API, so that a value means the same wherever it is written.
 //!
-//! **Not here**  Files and their precedence (`server`), storing what is changed at run time (`admin`).
+//! **Out of scope**  Files and their precedence (`server`), storing dynamic changes (`admin`).
 
 mod text;
 
@@ -15,11 +15,11 @@ use text::{
 /// Where a setting may be given, besides Meridian's own file and the environment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SettingScope {
-    /// Nowhere: what Pulsar's files say as they come would do harm here.
+    /// Nowhere else: the values in Pulsar's stock files would be harmful here.
     OwnFile,
     /// In Pulsar's files.
     AtStart,
-    /// There, and by the admin API.
+    /// In Pulsar's files and through the admin API.
     AtRunTime,
 }
 
@@ -31,7 +31,7 @@ pub struct RegionSetting {
     /// Pulsar's name.
     pub name: &'static str,
     pub scope: SettingScope,
-    /// Takes a value, or says which rule it breaks and changes nothing.
+    /// Parses and sets a value, or returns the violated rule and changes nothing.
     pub set: fn(&mut BrokerDefaults, &str) -> Result<(), String>,
     pub show: fn(&BrokerDefaults) -> String,
 }
@@ -41,7 +41,7 @@ impl RegionSetting {
         ROWS
     }
 
-    /// Those that the admin API changes.
+    /// The settings that the admin API can change.
     pub fn dynamic() -> impl Iterator<Item = &'static Self> {
         ROWS.iter().filter(|setting| setting.scope == SettingScope::AtRunTime)
     }

@@ -1,16 +1,16 @@
-//! One node's part of a rate that holds for all nodes of a region, or of all regions, together.
+//! Distributed rate limit: one node's share of a rate that applies to a whole region, or to all regions.
 //!
-//! **What**  At each [`SharedRate::REPORT_INTERVAL`] every node tells the others what it used. A node allows itself what it would get if the rate
-//! were divided fairly and it wanted all it can have: those that use less than an even share keep what they use, the others
-//! divide the rest. Nobody leads and nothing is stored. It knows nothing of whose rate it keeps.
+//! Every [`SharedRate::REPORT_INTERVAL`] each node reports its usage to the others. A node allows itself its max-min fair share,
+//! assuming unlimited demand of its own: nodes that use less than an even share keep what they use, and the others split the
+//! rest. There is no leader and no stored state, and the limiter does not know whose rate it enforces.
 //!
 //! **Invariants**
-//! - I1  a share is at least the rate divided by the nodes that use it, this one included: who begins does not wait for a beat.
-//! - I2  under steady demand the nodes together use the rate, or all they want if that is less. A node whose demand rises adds to
-//!   that until its next beat.
-//! - I3  what a node said counts for [`SharedRate::REPORT_TTL`]: the share of one that is gone returns to the others.
+//! - I1  a share is at least the rate divided by the nodes that use it, this one included: a new user does not wait for a report.
+//! - I2  under steady demand the nodes together use the rate, or their total demand if that is less. A node whose demand rises
+//!   exceeds that until its next report.
+//! - I3  a report is valid for [`SharedRate::REPORT_TTL`]: the share of a dead node returns to the others.
 //!
-//! **Not here**  Who is charged, and how words reach other nodes (`broker`, `node`).
+//! **Out of scope**  Who is charged, and how reports reach other nodes (`broker`, `node`).
 //!
 //! **Tests**  `tests/shared_rate.rs`.
 
@@ -23,7 +23,7 @@ use std::time::Duration;
 /// Amounts are counted in thousandths, so that three nodes can share one message a second.
 const PARTS: u32 = 1_000;
 
-/// Messages and bytes, in thousandths; as a use, per second.
+/// Messages and bytes, in thousandths; per second in a usage report.
 pub type Thousandths = [u64; 2];
 
 /// Another node, with its region unless that is this one.
@@ -34,7 +34,7 @@ pub type PeerId = (Option<RegionName>, NodeId);
 pub struct SharedRate {
     total: Rate,
     limiter: RateLimiter,
-    /// Charged and not told yet. A large batch is told over all the beats in which it is paid for.
+    /// Charged but not yet reported. A large batch is spread over the reports during which it is paid off.
     unreported: Thousandths,
     used_before: Thousandths,
     reported_at: Mono,
@@ -42,7 +42,7 @@ pub struct SharedRate {
 }
 
 impl SharedRate {
-    /// How often nodes tell what they use.
+    /// How often nodes report their usage.
     pub const REPORT_INTERVAL: Duration = Duration::from_secs(1);
     pub const REPORT_TTL: Duration = Duration::from_millis(2_500);
 
@@ -70,7 +70,7 @@ impl SharedRate {
         self.limiter.set_burst(now, seconds);
     }
 
-    /// Messages and bytes a second that all nodes used, as of their last beats.
+    /// Messages and bytes per second that all nodes used, as of their last reports.
     pub fn used(&self) -> [u64; 2] {
         let all =
             |index: usize| self.reports.values().map(move |(_, used)| used[index]).chain([self.used_before[index]]);
@@ -90,13 +90,13 @@ impl SharedRate {
         self.limiter.wait_until(now)
     }
 
-    /// Another node said what it uses.
+    /// Handles another node's usage report.
     pub fn handle_report(&mut self, now: Mono, from: PeerId, used: Thousandths) {
         self.reports.insert(from, (now, used));
         self.update_share(now);
     }
 
-    /// What to tell the others: the higher use of the last two beats, so that pausing every other second gains nothing.
+    /// The usage to report: the higher of the last two intervals, so that pausing every other second gains nothing.
     pub fn take_report(&mut self, now: Mono) -> Thousandths {
         let ms = now.since(std::mem::replace(&mut self.reported_at, now)).as_millis().max(1);
         let (share, is_paid) = (self.limiter.rate(), self.wait_until(now) <= now);
@@ -124,7 +124,7 @@ impl SharedRate {
     }
 }
 
-/// The max-min fair share of one who wants everything, beside others that use so much (I2).
+/// The max-min fair share of a node with unlimited demand, given the others' usage (I2).
 fn fair_share(total: u64, mut others: Vec<u64>) -> u64 {
     others.sort_unstable();
     let nodes = others.len() as u64 + 1;

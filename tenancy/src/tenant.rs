@@ -1,7 +1,7 @@
-//! A tenant: who administers it, where it may live, and what it may use.
+//! The tenant record: admin roles, allowed clusters and quotas.
 //!
-//! **What**  Pulsar's TenantInfo with our own optional limits, which are left out of the JSON while they are not set, so
-//! that Pulsar's tools read back what they know.
+//! Pulsar's TenantInfo plus Meridian's optional limits, which are omitted from the JSON while unset, so that Pulsar's tools read
+//! back what they know.
 
 use crate::field_merge::{FieldVersion, FieldVersions, MergeMode, merge};
 use crate::lenient;
@@ -40,38 +40,38 @@ pub struct TenantInfo {
     pub max_consumers: Option<u32>,
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_connections: Option<u32>,
-    /// One copy of all its topics in this region.
+    /// Storage quota for all its topics in this region, counting one replica.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_stored_bytes: Option<u64>,
-    /// What each of its producers may publish.
+    /// Publish limit of each of its producers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub producer_publish_rate: Option<PublishRate>,
-    /// What it has left unused of `publish_rate` for up to so long, it may publish at once.
+    /// Burst allowance of `publish_rate`, in seconds of unused rate.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub publish_burst_seconds: Option<u32>,
-    /// Lookups a second at each node.
+    /// Lookups per second on each node.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub lookup_rate: Option<u32>,
-    /// Connections that begin to produce or consume for it, a second at each node.
+    /// Connections per second on each node that start producing or consuming for the tenant.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub connection_rate: Option<u32>,
-    /// Admin requests a second at each node.
+    /// Admin requests per second on each node.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub admin_rate: Option<u32>,
-    /// Above this and the next two no policy of its namespaces and topics counts.
+    /// This and the next two cap the policies of its namespaces and topics.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_message_size: Option<u32>,
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_subscriptions_per_topic: Option<u32>,
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_unacked_messages_per_subscription: Option<u32>,
-    /// Its part beside other tenants when a node is the limit; 1 unless given.
+    /// Its weight relative to other tenants when a node is the bottleneck; 1 by default.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub share_weight: Option<u32>,
-    /// Its rates of publishing and dispatch and its numbers of clients count what its other regions tell, and are told to them.
+    /// Whether its publish and dispatch rates and its client counts are shared across all its regions.
     #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
     pub quotas_over_all_regions: Option<bool>,
-    /// Nobody produces or consumes, and everything is kept.
+    /// While set, no client produces or consumes, and all data is kept.
     #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
     pub suspended: Option<bool>,
     /// Which administrators were added or removed, and when; not for clients.
@@ -79,7 +79,7 @@ pub struct TenantInfo {
     pub fields: Option<FieldVersions>,
 }
 
-/// What of a tenant follows to other regions.
+/// The merge mode of each tenant field: only admin roles are replicated.
 fn merge_mode(key: &str) -> MergeMode {
     match key {
         "adminRoles" => MergeMode::Sets,
@@ -88,7 +88,7 @@ fn merge_mode(key: &str) -> MergeMode {
 }
 
 impl TenantInfo {
-    /// The record as `region` writes it, which had `before`.
+    /// Versions the changed fields, for a write by `region` that replaces `before`.
     #[must_use]
     pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         let mut fields = before.fields.clone().unwrap_or_default();
@@ -98,11 +98,11 @@ impl TenantInfo {
         self
     }
 
-    /// What holds when another region has `theirs`: administrators that were added or removed there are here as well. With whom a
-    /// tenant began, where it may live and what it may use is each region's own.
+    /// Merges another region's record: admin roles added or removed there are applied here. The initial admin roles, allowed
+    /// clusters and quotas stay local to each region.
     ///
     /// # Errors
-    /// Records that do not fit together.
+    /// The merged record does not deserialize.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
         let (ours, other) = (self.fields.clone().unwrap_or_default(), theirs.fields.clone().unwrap_or_default());
         let (merged, fields): (Self, FieldVersions) = merge((self, &ours), (theirs, &other), merge_mode)?;

@@ -1,21 +1,21 @@
-//! What was deleted in this region while other regions may still have it.
+//! Tombstones for topics and namespaces deleted in this region that other regions may still have.
 //!
-//! **What**  A deletion is for one region. Links and records of other regions must not undo it; whoever creates or uses the name
-//! again in this region does, and with that the mark goes.
+//! A deletion applies to one region. Replication links and records from other regions must not undo it; creating or using the
+//! name again in this region does, and removes the tombstone.
 //!
 //! **Invariants**
-//! - I1  at most [`TOMBSTONES_MAX`] topics of a namespace, and as many namespaces, are remembered: a new mark takes the place of the oldest.
+//! - I1  at most [`TOMBSTONES_MAX`] topics per namespace, and as many namespaces, are kept: a new tombstone evicts the oldest.
 //!
-//! **Not here**  Writing marks, in one transaction with the deletion (`broker::deleted`).
+//! **Out of scope**  Writing tombstones, in one transaction with the deletion (`broker::deleted`).
 
 use crate::keys::{deleted_namespace_key, deleted_topic_key};
 use base::{NamespaceName, TopicName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Topics of one namespace, and namespaces, that are remembered.
+/// Maximum tombstones for the topics of one namespace, and for namespaces.
 const TOMBSTONES_MAX: usize = 10_000;
-/// Partitions whose marks go at once with that of their topic: what one transaction takes.
+/// Maximum partition tombstones removed with their topic's: what fits into one transaction.
 const TXN_KEYS_MAX: usize = 500;
 
 /// The metadata record of a deletion.
@@ -24,22 +24,22 @@ const TXN_KEYS_MAX: usize = 500;
 pub struct Tombstone {
     /// Unix milliseconds.
     pub deleted_ms: u64,
-    /// How many partitions the topic had: it comes back with as many.
+    /// The topic's partition count, restored when it is recreated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub partitions: Option<u32>,
-    /// Version of a namespace's record: one of the same name goes on from there.
+    /// Version of the namespace's record; a recreated namespace continues from it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
 }
 
-/// All marks of the region.
+/// All tombstones of the region.
 #[derive(Debug, Default)]
 pub struct Tombstones {
     namespaces: BTreeMap<NamespaceName, Tombstone>,
     topics: BTreeMap<NamespaceName, BTreeMap<TopicName, Tombstone>>,
 }
 
-/// The name that was marked the longest ago.
+/// The name with the oldest tombstone, if the map is full.
 fn oldest<K>(marks: &BTreeMap<K, Tombstone>) -> Option<&K> {
     let is_full = marks.len() >= TOMBSTONES_MAX;
     marks.iter().filter(|_| is_full).min_by_key(|(_, mark)| mark.deleted_ms).map(|(name, _)| name)
@@ -69,7 +69,7 @@ impl Tombstones {
         self.namespaces.get(name)
     }
 
-    /// The topic's own mark.
+    /// The topic's own tombstone.
     pub fn topic(&self, name: &TopicName) -> Option<&Tombstone> {
         self.topics.get(name.namespace())?.get(name)
     }
@@ -84,12 +84,12 @@ impl Tombstones {
         self.topic(name).is_some_and(|mark| mark.partitions.is_some())
     }
 
-    /// The marks of a namespace's topics, by name.
+    /// The tombstones of a namespace's topics, by name.
     pub fn topics_of(&self, namespace: &NamespaceName) -> impl Iterator<Item = (&TopicName, &Tombstone)> {
         self.topics.get(namespace).into_iter().flatten()
     }
 
-    /// Keys of the marks that go when the topic is there again: its own and, of a partitioned topic, those of partitions.
+    /// Keys of the tombstones to remove when the topic is recreated: its own and those of its partitions.
     pub fn cleared_by(&self, name: &TopicName) -> Vec<String> {
         let marks = self.topics.get(name.namespace());
         let concerned = marks
@@ -99,12 +99,12 @@ impl Tombstones {
         concerned.take(TXN_KEYS_MAX).map(deleted_topic_key).collect()
     }
 
-    /// The mark that makes room for another one in this namespace (I1).
+    /// Key of the tombstone to evict for another one in this namespace (I1).
     pub fn evicted_for_topic(&self, namespace: &NamespaceName) -> Option<String> {
         oldest(self.topics.get(namespace)?).map(deleted_topic_key)
     }
 
-    /// The mark that makes room for another namespace (I1).
+    /// Key of the tombstone to evict for another namespace (I1).
     pub fn evicted_for_namespace(&self) -> Option<String> {
         oldest(&self.namespaces).map(deleted_namespace_key)
     }

@@ -1,12 +1,12 @@
-//! A topic's own policies: overrides of what its namespace says.
+//! Topic-level policies: overrides of the namespace's values.
 //!
-//! **What**  One record per topic (of a partitioned topic: one for all partitions). A field that is absent leaves the
-//! decision to the namespace. The values are the objects of Pulsar's REST API; the record's JSON is ours.
+//! One record per topic; a partitioned topic has one for all partitions. An absent field falls back to the namespace. The values
+//! are the objects of Pulsar's REST API; the record's JSON is Meridian's.
 //!
 //! **Invariants**
-//! - I1  of each policy the local value holds, else the global one, else the one that any region set last.
+//! - I1  for each policy the local value applies, else the global one, else the one that any region set last.
 //! - I2  local values are never taken from another region.
-//! - I3  a local value gives way to a newer one of another region, unless it is pinned or stands against a global one.
+//! - I3  a newer value from another region replaces a local one, unless that is pinned or overrides a global one.
 
 use crate::backlog::BacklogQuotas;
 use crate::field_merge::{FieldVersion, FieldVersions, MergeMode, merge};
@@ -129,7 +129,7 @@ fn merge_mode(key: &str) -> MergeMode {
 }
 
 impl TopicPolicyRecord {
-    /// The overrides that hold in this region (I1).
+    /// The overrides that apply in this region (I1).
     pub fn effective(&self) -> Cow<'_, TopicPolicies> {
         let above = [self.global.as_ref().map(|global| &global.policies), self.local.as_deref()];
         above
@@ -138,7 +138,7 @@ impl TopicPolicyRecord {
             .fold(Cow::Borrowed(&self.policies), |below, own| Cow::Owned(own.clone().over(below.into_owned())))
     }
 
-    /// The record as it travels between regions (I2).
+    /// The record as it is sent to other regions (I2).
     #[must_use]
     pub fn shared(&self) -> Self {
         Self { local: None, pinned: None, ..self.clone() }
@@ -148,7 +148,7 @@ impl TopicPolicyRecord {
         self.fields.clone().unwrap_or_else(|| FieldVersions::all(FieldVersion(self.version, self.writer.clone())))
     }
 
-    /// The record as `region` writes it, which had `before`.
+    /// Assigns the next version, for a write by `region` that replaces `before`.
     #[must_use]
     pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         (self.version, self.writer) = (before.version + 1, Some(region.clone()));
@@ -164,10 +164,10 @@ impl TopicPolicyRecord {
         self
     }
 
-    /// What holds when another region has `theirs`: of each policy the newer value.
+    /// Merges another region's record: the newer value of each policy wins.
     ///
     /// # Errors
-    /// Policies that do not fit together.
+    /// The merged policies do not deserialize.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
         let (ours, other) = (self.fields(), theirs.fields());
         let (policies, fields) = merge((&self.policies, &ours), (&theirs.policies, &other), merge_mode)?;
@@ -206,7 +206,7 @@ macro_rules! with_policies {
 }
 
 impl TopicPolicies {
-    /// These, and `below` where these say nothing.
+    /// These policies, falling back to `below` where they are unset.
     fn over(self, below: Self) -> Self {
         macro_rules! first_of {
             ($($value:ident)*; $($map:ident)*) => {
@@ -239,7 +239,7 @@ impl TopicPolicies {
         with_policies!(drop_replaced);
     }
 
-    /// Whether nothing is overridden, so that the record may go.
+    /// Whether nothing is overridden, so that the record can be deleted.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }

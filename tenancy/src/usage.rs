@@ -1,11 +1,11 @@
-//! What one tenant holds open, counted against its limits.
+//! Per-tenant counts of open resources, checked against the tenant's limits.
 //!
-//! **What**  [`TenantUsage`] counts topics, producers, consumers and connections of one tenant; `try_take` refuses what
-//! would pass the limit and says which limit it was.
+//! [`TenantUsage`] counts the topics, producers, consumers and connections of one tenant; `try_take` rejects what would exceed a
+//! limit and names that limit.
 //!
 //! **Invariants**
-//! - I1  a count never passes its limit by taking; a limit lowered below the count only stops further takes.
-//! - I2  what is released was taken before.
+//! - I1  `try_take` never raises a count above its limit; a limit lowered below the count only stops further takes.
+//! - I2  every release matches an earlier take.
 
 use base::{ErrorClass, TenantName};
 use std::fmt;
@@ -66,7 +66,7 @@ impl TenantLimits {
     }
 }
 
-/// A take was refused.
+/// A tenant limit is exhausted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "tenant {tenant} has {used} {resource} open, its limit {setting} is {limit}: close some or raise {setting} of the tenant",

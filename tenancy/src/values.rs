@@ -1,13 +1,13 @@
-//! The objects that policies are made of, in Pulsar's JSON.
+//! Policy value types, in Pulsar's JSON.
 //!
-//! **What**  Plain data with lenient reading, and `check` functions for the values that Pulsar refuses.
+//! Plain data with lenient parsing, and `check` functions for the values that Pulsar rejects.
 
 use crate::backlog::BacklogQuotas;
 use crate::lenient;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-/// A policy value that is refused; the text is what the HTTP answer gives as `reason`.
+/// A rejected policy value; the text is the `reason` of the HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct PolicyError(pub String);
@@ -16,7 +16,7 @@ fn refuse<T>(reason: impl Into<String>) -> Result<T, PolicyError> {
     Err(PolicyError(reason.into()))
 }
 
-/// Copies per ledger.
+/// Ensemble size and quorums of a ledger.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Persistence {
@@ -100,7 +100,7 @@ impl Retention {
     }
 }
 
-/// Messages that ask to be delivered later.
+/// The delayed delivery policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct DelayedDelivery {
@@ -129,7 +129,7 @@ pub enum InactiveTopicDeleteMode {
     DeleteWhenSubscriptionsCaughtUp,
 }
 
-/// What happens to topics that nobody uses.
+/// The deletion policy for inactive topics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct InactiveTopics {
@@ -157,7 +157,7 @@ impl AutoTopicCreation {
     /// Checks the combination; the texts are those that Pulsar's Go client tests compare.
     ///
     /// # Errors
-    /// [`PolicyError`] with the text for the HTTP answer.
+    /// [`PolicyError`] with the text for the HTTP response.
     pub fn check(&self) -> Result<(), PolicyError> {
         let detail = match (self.topic_type.as_deref().unwrap_or(""), self.default_num_partitions) {
             _ if !self.allow_auto_topic_creation => return Ok(()),
@@ -218,7 +218,7 @@ pub enum SubscriptionAuthMode {
     Prefix,
 }
 
-/// The four ways to share a subscription, in Pulsar's words.
+/// Pulsar's four subscription types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum SubscriptionKind {
     Exclusive,
@@ -232,7 +232,7 @@ pub enum SubscriptionKind {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum SchemaCompatibility {
-    /// Not set here: the broker's default holds.
+    /// Not set here: the broker's default applies.
     #[default]
     Undefined,
     AlwaysIncompatible,
@@ -258,7 +258,7 @@ impl SchemaCompatibility {
         ("FullTransitive", Self::FullTransitive),
     ];
 
-    /// What the older policy says, whatever its case.
+    /// Parses a value of the older policy, case-insensitively.
     pub fn of_older_policy(name: &str) -> Option<Self> {
         Self::OLDER_NAMES.into_iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, strategy)| strategy)
     }

@@ -1,4 +1,4 @@
-//! The matrix of operations × principals × objects, and what refusals may reveal.
+//! Tests of the matrix of operations × principals × objects, and of what denials may reveal.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
@@ -13,7 +13,7 @@ use tenancy::{
     SubscriptionAuthMode, TenantInfo, authorize,
 };
 
-/// Who asks. `Other…` hold the same rights, in another tenant or namespace.
+/// The callers. The `other-` roles have the same permissions in another tenant or namespace.
 const ROLES: [&str; 9] = [
     "super",
     "boss",
@@ -296,7 +296,7 @@ fn a_revoked_grant_ends_at_once() {
 #[test]
 fn unknown_and_forbidden_objects_get_the_same_error() {
     let directory = world();
-    // What exists and is forbidden, and the same question about what does not exist.
+    // An existing forbidden object, paired with one that does not exist.
     let pairs = [("globex/x/t", "nosuch/x/t"), ("acme/other/t", "acme/none/t"), ("acme/orders/t", "acme/orders/none")];
     for (existing, missing) in pairs {
         let (existing, missing) = (topic(existing), topic(missing));

@@ -1,4 +1,4 @@
-//! Verdicts about backlogs.
+//! Tests of backlog quota decisions.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 

@@ -1,4 +1,4 @@
-//! Who is let in once the credentials are proven: pairs of roles, and revoked tokens.
+//! Tests of admission after authentication: proxy role pairs and revoked tokens.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
@@ -106,7 +106,7 @@ fn a_revocation_is_lifted_with_its_record_and_a_damaged_one_holds() {
     assert_eq!(directory.revocations().check(&app, NOW_MS), refused, "revocation I2");
     assert_eq!(directory.apply(&keys::revoked_key(&subject), None), DirectoryChange::RevokedTokens(subject.clone()));
     assert_eq!(directory.revocations().check(&app, NOW_MS), Ok(()));
-    // Fields of a later version are no damage.
+    // Unknown fields from a later version do not make a record unreadable.
     revoke(&mut directory, &subject, &Revocation::default());
     let later = directory.apply(&keys::revoked_key(&subject), Some(br#"{"revokedAt":7,"issuedBefore":5,"new":[]}"#));
     assert_eq!(later, DirectoryChange::RevokedTokens(subject));

@@ -17,8 +17,8 @@ fn namespace_rate(per_s: u64) -> PathRates {
     PathRates { namespace: Rate::messages_per_s(per_s), ..PathRates::default() }
 }
 
-/// Payers that are always ready, each on its topic, sending single messages and waking up when they are told to.
-/// Answers how many each passed within `span` from `start` on.
+/// Simulates always-ready senders, one per topic, that send single messages and wake up when allowed. Returns how many messages
+/// each passed within `span` from `start` on.
 fn run(limit: &mut HierarchicalLimit, start: Mono, senders: &[LimitId], span: Duration) -> Vec<u64> {
     let mut passed = vec![0; senders.len()];
     let mut turn = 0;
@@ -39,7 +39,7 @@ fn run(limit: &mut HierarchicalLimit, start: Mono, senders: &[LimitId], span: Du
             Err(until) => until,
         };
         turn += 1;
-        // A payer without any limit would spin; it sends every millisecond.
+        // An unlimited sender would spin, so it sends every millisecond.
         wake.insert((until.max(now + Duration::from_millis(1)), turn), sender);
     }
     passed
@@ -67,7 +67,7 @@ fn topics_that_reserve_get_equal_turns_at_exactly_the_shared_rate() {
     let senders: Vec<LimitId> =
         (0..50).map(|n| limit.open(Mono(0), &topic(&format!("globex/events/t{n}")), namespace_rate(100))).collect();
     let (mut passed, mut now) = ([0u64; 50], [Mono(0); 50]);
-    // Each payer sends its next message as soon as the one before has passed; the earliest goes first.
+    // Each sender sends its next message as soon as the previous one has passed; the earliest goes first.
     while let Some(next) = (0..50).filter(|sender| now[*sender] < Mono(0) + TEN_S).min_by_key(|sender| now[*sender]) {
         let pass_at = limit.reserve(now[next], senders[next], 1, 100);
         assert!(pass_at >= now[next]);

@@ -9,8 +9,8 @@ use tenancy::{CREDIT, DEBT_MAX, Rate, RateLimiter};
 
 const TEN_S: Duration = Duration::from_secs(10);
 
-/// A payer that is always ready: charges `messages` of `bytes` each, waits as told plus up to `late_ms`, again.
-/// Answers how many charges fell into `span` from `start` on.
+/// Simulates an always-ready caller that charges `size`, waits as required plus up to `late_ms`, and repeats. Returns the number
+/// of charges within `span` from `start` on.
 fn charges_within(limiter: &mut RateLimiter, start: Mono, span: Duration, size: (u32, u64), late_ms: u64) -> u64 {
     let mut rng = Rng::new(7);
     let (mut now, mut charges) = (start, 0);

@@ -61,7 +61,7 @@ const KEYS: [&str; 51] = [
     "subscription_types_enabled",
     "resource_group_name",
     "dispatcherPauseOnAckStatePersistentEnabled",
-    // Ours appear only when set; these two stand here for the test of absence.
+    // Meridian's keys appear only when set; these two are listed to test their absence.
     "namespacePublishRate",
     "namespaceDispatchRate",
     "unknown",

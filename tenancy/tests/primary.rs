@@ -1,4 +1,4 @@
-//! Homes of namespaces: who decides, whose record is newer, where clients are served.
+//! Tests of primary regions: who may change them, record ordering, and where clients are served.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
@@ -129,7 +129,7 @@ fn any_region() -> impl Strategy<Value = &'static str> {
 }
 
 proptest! {
-    /// I1: regions that hear the same records in any order agree, whatever each of them did before.
+    /// I1: regions that receive the same records in any order agree, whatever each of them did before.
     #[test]
     fn regions_agree_in_any_delivery_order(
         records in proptest::collection::vec((0_u64..3, 0_u64..3, any_region()), 1..8),

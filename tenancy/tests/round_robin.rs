@@ -1,4 +1,4 @@
-//! Who is served next.
+//! Tests of deficit round robin scheduling.
 
 use proptest::prelude::*;
 use tenancy::DeficitRoundRobin;
@@ -21,7 +21,7 @@ proptest! {
         }
         let mut got = vec![0; classes.len()];
         for _ in 0..2_000 {
-            // Each asks for one thing at a time (I3).
+            // Each class queues one item at a time (I3).
             let (class, cost) = serve(&mut drr).unwrap();
             got[class] += cost;
             drr.push(class, classes[class].0, cost);

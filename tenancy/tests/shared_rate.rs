@@ -20,7 +20,7 @@ impl Region {
         Self { nodes, now: Mono(0), batch, silent: None }
     }
 
-    /// Messages of 100 bytes that pass on each node, where they offer so many batches a second. Their beats fall apart.
+    /// Messages of 100 bytes that pass on each node, given the batches offered per second. Reports are staggered.
     fn run(&mut self, seconds: u32, offered: [u32; 3]) -> [u32; 3] {
         let mut passed = [0; 3];
         for ms in 0..seconds * 1_000 {

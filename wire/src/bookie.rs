@@ -1,7 +1,7 @@
-//! What a ledger client asks a bookie, and what it answers. Node-to-node frames carry these; inside one node they are
-//! passed as values.
+//! Bookie protocol: requests of a ledger client and their responses. Between nodes they travel in frames; inside one node they
+//! are passed as values.
 //!
-//! **What**  Every answer repeats the [`RequestId`] of its question. Answers may be lost, late or doubled.
+//! Every response repeats the [`RequestId`] of its request. Responses may be lost, late or duplicated.
 
 mod codec;
 
@@ -9,25 +9,25 @@ pub use codec::{BookieFrameSplitter, decode_request, decode_response, encode_req
 
 use base::{EntryData, EntryId, LedgerId, RequestId};
 
-/// A question to one bookie.
+/// A request to one bookie.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum BookieRequest {
     /// Store one entry durably. `lac` is the writer's last confirmed entry at this moment.
     /// `recovery` adds pass a fence: only the node that fenced the ledger may send them.
     Add { id: RequestId, ledger: LedgerId, entry: EntryId, lac: EntryId, recovery: bool, data: EntryData },
-    /// Read consecutive entries from `from`, at most `entries_max` and about `bytes_max` (at least one entry when it
-    /// exists). With `fence` the ledger is fenced durably before the answer.
+    /// Read consecutive entries from `from`, at most `entries_max` and about `bytes_max` (at least one entry when it exists).
+    /// With `fence` the ledger is fenced durably before the response.
     Read { id: RequestId, ledger: LedgerId, from: EntryId, entries_max: u32, bytes_max: u32, fence: bool },
     /// The highest LAC that any stored entry carries, and the last entry stored. With `fence` as above.
     ReadLac { id: RequestId, ledger: LedgerId, fence: bool },
-    /// The ledger is gone from the metadata: forget it. Idempotent.
+    /// The ledger was removed from the metadata: delete it. Idempotent.
     Delete { id: RequestId, ledger: LedgerId },
-    /// The bookie has again every entry of the ledger that its metadata says it has: what it may have lost up to this loss is
-    /// made good, and it may deny what it does not have. Idempotent.
+    /// The ledger is re-replicated: the bookie again has every entry that the metadata assigns to it, for all losses up to
+    /// `loss`. It may respond `NoSuchEntry` again. Idempotent.
     Repaired { id: RequestId, ledger: LedgerId, loss: u32 },
-    /// Which ledgers above `after` may lack entries that were once here.
+    /// List the ledgers above `after` that may have lost entries on this bookie.
     Limbo { id: RequestId, after: LedgerId },
-    /// Which entries of `range` are not here, or cannot be read.
+    /// List the entries of `range` that are absent or unreadable.
     Missing { id: RequestId, ledger: LedgerId, range: EntryRange },
 }
 
@@ -44,7 +44,7 @@ impl BookieRequest {
         }
     }
 
-    /// The same request under another name.
+    /// Replaces the request id.
     pub fn set_id(&mut self, new: RequestId) {
         match self {
             Self::Add { id, .. }
@@ -58,7 +58,7 @@ impl BookieRequest {
     }
 }
 
-/// A bookie's answer.
+/// A bookie's response.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum BookieResponse {
     Added {
@@ -81,8 +81,8 @@ pub enum BookieResponse {
         id: RequestId,
         ledger: LedgerId,
     },
-    /// `lifted`: durable; otherwise the bookie does not know yet what it lost, has lost something since, or has too much to
-    /// do: ask again.
+    /// `lifted`: the ledger has durably left limbo. Otherwise the bookie has not determined its loss yet, has had a newer loss,
+    /// or is overloaded: retry.
     Repaired {
         id: RequestId,
         ledger: LedgerId,
@@ -92,7 +92,7 @@ pub enum BookieResponse {
         id: RequestId,
         status: LimboStatus,
     },
-    /// What is missing of the range that was asked for, in order. Nothing is said of entries from `until` on.
+    /// The missing parts of the requested range, in order. Entries from `until` on were not examined.
     Missing {
         id: RequestId,
         ledger: LedgerId,
@@ -114,7 +114,7 @@ impl BookieResponse {
         }
     }
 
-    /// The same answer to a request of another name.
+    /// Replaces the request id.
     pub fn set_id(&mut self, new: RequestId) {
         match self {
             Self::Added { id, .. }
@@ -139,7 +139,7 @@ pub struct EntryRange {
 /// What a bookie may have lost.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum LimboStatus {
-    /// It cannot say yet: any ledger may lack entries.
+    /// Not determined yet: any ledger may lack entries.
     Unmeasured,
     /// Ledgers in the order of their ids; `more`: there are others above the last one.
     Ledgers { ledgers: Vec<LimboLedger>, more: bool },
@@ -149,14 +149,14 @@ pub enum LimboStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct LimboLedger {
     pub ledger: LedgerId,
-    /// The newest loss, for [`BookieRequest::Repaired`]; 0 when only entries lack that the bookie can name.
+    /// The newest loss, for [`BookieRequest::Repaired`]; 0 if the bookie knows exactly which entries are missing.
     pub loss: u32,
 }
 
-/// What became of an add.
+/// The result of an add.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum AddOutcome {
-    /// On disk (fdatasync returned) before this answer left.
+    /// On disk (fdatasync returned) before this response was sent.
     Stored,
     /// Another node has fenced the ledger; whether the entry is stored is unknown to the writer.
     Fenced,
@@ -166,7 +166,7 @@ pub enum AddOutcome {
     Unknown,
 }
 
-/// What a read found.
+/// The result of a read.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ReadOutcome {
     /// Consecutive entries; the first is the one asked for.
@@ -175,11 +175,11 @@ pub enum ReadOutcome {
     NoSuchEntry,
     /// Explicit negative: the bookie never saw the ledger.
     NoSuchLedger,
-    /// Damage, overload, limbo: neither yes nor no.
+    /// Corruption, overload or limbo: the entry may or may not exist.
     Unknown,
 }
 
-/// One entry as a bookie gives it back.
+/// One entry as returned by a bookie.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct StoredEntry {
     pub entry: EntryId,
@@ -188,7 +188,7 @@ pub struct StoredEntry {
     pub data: EntryData,
 }
 
-/// What a LAC read found.
+/// The result of a LAC read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LacOutcome {
     /// `last` is the highest entry stored ([`EntryId::NONE`] when there is none).

@@ -1,19 +1,19 @@
-//! Frames between the brokers of one region: one node speaks with other regions for all, each says what it serves, and each
-//! does for the others what an operator wants of its topics.
+//! Frames between the brokers of one region: gateway traffic for other regions, load and quota reports, and forwarded admin
+//! requests.
 //!
-//! **What**  The *gateway* is the node that holds the connections to other regions. It tells every node which regions are
-//! connected, passes on what comes from them, and sends what the nodes want sent (ADR 0010). A frame is the envelope of
-//! `peer`, followed by the region's frame where it carries one, in that frame's own envelope, so that bodies of entries are
-//! never copied. The content of an operator's question is an envelope of its own too, because it may be large.
+//! The *gateway* is the node that holds the connections to other regions. It notifies every node of connected regions, and
+//! forwards frames in both directions (ADR 0010). A frame is the envelope of `peer`, followed by the region frame, if any, in its
+//! own envelope, so that entry bodies are never copied. The content of an admin request or response has its own envelope too,
+//! because it may be large.
 //!
-//! **Not here**  Who the gateway is (`node`), what the frames of regions mean (`link`, `broker`), what is asked (`admin`).
+//! **Out of scope**  Choosing the gateway (`node`), the meaning of region frames (`link`, `broker`) and admin requests (`admin`).
 
 use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
 use crate::region::{self, RegionFrame};
 use base::{EntryData, NamespaceName, RegionName};
 use bytes::{Buf, Bytes, BytesMut};
 
-/// Kinds of frames on the wire; numbers are never given twice.
+/// Frame kinds on the wire; numbers are never reused.
 mod kind {
     pub(super) const REGION_UP: u8 = 1;
     pub(super) const REGION_DOWN: u8 = 2;
@@ -22,7 +22,7 @@ mod kind {
     pub(super) const LOAD: u8 = 5;
     pub(super) const ADMIN_REQUEST: u8 = 6;
     pub(super) const ADMIN_RESPONSE: u8 = 7;
-    /// What an operator's question or its answer says.
+    /// The content of an admin request or response.
     pub(super) const CONTENT: u8 = 8;
     pub(super) const QUOTA_USAGE: u8 = 9;
 }
@@ -31,7 +31,7 @@ mod kind {
 const HEAD_BYTES_MAX: u32 = 64 * 1024;
 const FIELDS_CAPACITY: usize = 64;
 
-/// One frame between a node and its region's gateway.
+/// One frame between two nodes of a region.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClusterFrame {
     /// From the gateway: the region is connected.
@@ -42,13 +42,13 @@ pub enum ClusterFrame {
     Outbound { to: RegionName, group: u64, frame: RegionFrame },
     /// From the gateway: this came from another region.
     Inbound { from: RegionName, frame: RegionFrame },
-    /// What the node serves, in units of traffic; `read_only`: its bookie has no room.
+    /// The node's load, in traffic units; `read_only`: its bookie's disk is full.
     Load { units: u64, read_only: bool, bundles: Vec<BundleUnits> },
-    /// What the node uses of rates that all nodes share; at most [`QUOTAS_MAX`].
+    /// The node's usage of rate limits that all nodes share; at most [`QUOTAS_MAX`].
     QuotaUsage { quotas: Vec<RateUsage> },
-    /// To the node that serves a topic: an operator wants something of it. `incarnation` is that of the asking process.
+    /// An admin request for the node that owns a topic. `incarnation` is that of the requesting process.
     AdminRequest { incarnation: u64, id: u64, content: Bytes },
-    /// What became of it, with the numbers of the question.
+    /// The response, with the incarnation and id of the request.
     AdminResponse { incarnation: u64, id: u64, content: Bytes },
 }
 
@@ -69,12 +69,12 @@ pub struct RateUsage {
     pub used: [u64; 2],
 }
 
-/// Rates in one frame, so that its head is no longer than allowed.
+/// Maximum rates per frame, so that its head stays within the limit.
 pub const QUOTAS_MAX: usize = 100;
-/// Bundles in one frame, so that its head is no longer than allowed.
+/// Maximum bundles per frame, so that its head stays within the limit.
 const BUNDLES_MAX: usize = 100;
 
-/// Appends a whole frame; the body of an entry is a piece of its own, uncopied.
+/// Appends a whole frame; an entry's body is a separate buffer, not copied.
 pub fn encode(frame: &ClusterFrame, out: &mut Vec<Bytes>) {
     let name = |writer: &mut FrameWriter<'_>, region: &RegionName| writer.put_blob(region.as_str().as_bytes());
     match frame {
@@ -142,10 +142,10 @@ fn encode_admin(kind: u8, incarnation: u64, id: u64, content: &Bytes, out: &mut 
     writer.finish();
 }
 
-/// Reads one whole frame.
+/// Decodes one whole frame.
 ///
 /// # Errors
-/// [`PeerFrameError`] for damage and for what this build does not know.
+/// [`PeerFrameError`] for corrupt frames and kinds that this build does not know.
 pub fn decode(bytes: &Bytes) -> Result<ClusterFrame, PeerFrameError> {
     let (head, mut rest) = split(bytes, HEAD_BYTES_MAX)?;
     let (kind, mut opened) = peer::open(&head)?;
@@ -185,7 +185,7 @@ pub fn decode(bytes: &Bytes) -> Result<ClusterFrame, PeerFrameError> {
     peer::finish(frame, &opened)
 }
 
-/// The envelope behind the head of a question or an answer.
+/// Decodes the envelope after the head of an admin request or response.
 fn take_content(bytes: &Bytes) -> Result<Bytes, PeerFrameError> {
     let (frame, trailing) = split(bytes, u32::MAX)?;
     peer::expect_empty(&trailing)?;
@@ -204,7 +204,7 @@ fn take_load(fields: &mut Bytes) -> Result<ClusterFrame, PeerFrameError> {
     let count = fields.try_get_u32()?;
     let mut bundles = Vec::new();
     for _ in 0..count {
-        // Every one takes bytes, so that a count that lies ends soon.
+        // Each item consumes bytes, so a false count fails quickly.
         let namespace = NamespaceName::parse(&peer::take_text(fields)?)?;
         let (lower, upper) = (fields.try_get_u32()?, fields.try_get_u32()?);
         bundles.push(BundleUnits { namespace, lower, upper, units: fields.try_get_u64()? });
@@ -235,7 +235,7 @@ fn split(bytes: &Bytes, max: u32) -> Result<(Bytes, Bytes), PeerFrameError> {
     Ok((head, rest))
 }
 
-/// The whole frame as one piece, for tests and transports that do not gather.
+/// The whole frame in one buffer, for tests and transports without vectored writes.
 pub fn to_bytes(frame: &ClusterFrame) -> Bytes {
     let mut pieces = Vec::new();
     encode(frame, &mut pieces);

@@ -1,9 +1,9 @@
-//! The answers and pushes of a broker, one small constructor each.
+//! Constructors for the Pulsar commands that a broker sends.
 //!
-//! **What**  Each function sets the fields that its case needs and leaves the others absent. Commands without a constructor
-//! here are built as structs and turned into a [`BaseCommand`] with `into()`.
+//! Each function sets the fields that its case needs and leaves the others absent. Commands without a constructor here are built
+//! as structs and turned into a [`BaseCommand`] with `into()`.
 //!
-//! **Not here**  When to send them. MESSAGE, which goes out through [`crate::frame::encode_message`] with its body.
+//! **Out of scope**  When to send them. MESSAGE, which goes out through [`crate::frame::encode_message`] with its body.
 
 use crate::pulsar::command_lookup_topic_response::LookupType;
 use crate::pulsar::command_partitioned_topic_metadata_response::LookupType as PartitionsType;
@@ -20,12 +20,12 @@ use crate::pulsar::{
 use base::{EntryId, LedgerId, Position};
 use bytes::Bytes;
 
-/// The request id of commands that nobody asked for (−1).
+/// The request id of unsolicited commands (−1).
 pub const UNSOLICITED: u64 = u64::MAX;
 /// Ledger and entry of a message id that names no message (−1).
 const NO_ID: u64 = u64::MAX;
 
-/// Under which URLs clients reach the broker that serves a topic; `None` for a port that is off.
+/// The URLs of the broker that serves a topic; `None` for a disabled listener.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BrokerUrls {
     /// `pulsar://host:port`.
@@ -45,7 +45,7 @@ pub fn message_id(position: Position) -> MessageIdData {
     MessageIdData { ledger_id, entry_id, ..MessageIdData::default() }
 }
 
-/// The id of an entry in partition `partition` of a partitioned topic, or of a topic that is none (`None`, sent as −1).
+/// The id of an entry in a partition, or in a non-partitioned topic (`None`, sent as −1).
 pub fn message_id_in(position: Position, partition: Option<u32>) -> MessageIdData {
     MessageIdData { partition: partition.and_then(|index| i32::try_from(index).ok()), ..message_id(position) }
 }
@@ -61,7 +61,7 @@ pub fn position(id: &MessageIdData) -> Position {
 
 // ── Handshake and keep-alive
 
-/// `message_bytes_max` is announced as it is: clients refuse or cut larger messages.
+/// `message_bytes_max` is announced unchanged: clients reject or chunk larger messages.
 pub fn connected(
     server_version: &str,
     protocol_version: i32,
@@ -95,7 +95,7 @@ pub fn pong() -> BaseCommand {
     CommandPong {}.into()
 }
 
-// ── General answers
+// ── General responses
 
 pub fn success(request_id: u64) -> BaseCommand {
     CommandSuccess { request_id, schema: None }.into()
@@ -126,8 +126,8 @@ pub fn lookup_connect(request_id: u64, urls: BrokerUrls) -> BaseCommand {
     .into()
 }
 
-/// This broker serves the topic, and the client is to connect to it once more by the address that it used already: what `urls` name
-/// it cannot reach for certain.
+/// This broker serves the topic, and the client must reconnect through the service URL that it already used: `urls` may be
+/// unreachable for it.
 pub fn lookup_via_service_url(request_id: u64, urls: BrokerUrls) -> BaseCommand {
     CommandLookupTopicResponse {
         broker_service_url: urls.plain,
@@ -141,7 +141,7 @@ pub fn lookup_via_service_url(request_id: u64, urls: BrokerUrls) -> BaseCommand 
     .into()
 }
 
-/// Ask the broker at `urls`, which decides.
+/// Redirects the lookup to the broker at `urls`, which is authoritative.
 pub fn lookup_redirect(request_id: u64, urls: BrokerUrls) -> BaseCommand {
     CommandLookupTopicResponse {
         broker_service_url: urls.plain,
@@ -155,12 +155,12 @@ pub fn lookup_redirect(request_id: u64, urls: BrokerUrls) -> BaseCommand {
     .into()
 }
 
-/// The producer's next lookups are for the brokers at `urls`, of another region.
+/// Redirects the producer's next lookups to the brokers at `urls`, in another region.
 pub fn producer_migrated(producer_id: u64, urls: BrokerUrls) -> BaseCommand {
     migrated(producer_id, ResourceType::Producer, urls)
 }
 
-/// The same of a consumer.
+/// Like [`producer_migrated`], for a consumer.
 pub fn consumer_migrated(consumer_id: u64, urls: BrokerUrls) -> BaseCommand {
     migrated(consumer_id, ResourceType::Consumer, urls)
 }
@@ -250,7 +250,7 @@ pub fn send_receipt(
     receipt(producer_id, sequence_id, highest_sequence_id, position).into()
 }
 
-/// The same without its envelope, for [`crate::frame::encode_receipt`].
+/// Like [`send_receipt`] without the envelope, for [`crate::frame::encode_receipt`].
 pub fn receipt(
     producer_id: u64,
     sequence_id: u64,
@@ -270,15 +270,15 @@ pub fn send_error(producer_id: u64, sequence_id: u64, error: ServerError, messag
     CommandSendError { producer_id, sequence_id, error: error as i32, message: message.to_owned() }.into()
 }
 
-/// The broker ends a producer; the client looks the topic up again.
+/// The broker closes a producer; the client looks the topic up again.
 pub fn close_producer(producer_id: u64) -> BaseCommand {
     CommandCloseProducer { producer_id, request_id: UNSOLICITED, ..CommandCloseProducer::default() }.into()
 }
 
 // ── Consumers
 
-/// What a MESSAGE says about the entry behind it; goes out through [`crate::frame::encode_message`].
-/// `ack_set` is empty unless part of a batch is acknowledged; `permits` is what the consumer was charged for it.
+/// The MESSAGE command for one entry; sent with [`crate::frame::encode_message`]. `ack_set` is empty unless part of a batch is
+/// acknowledged; `permits` is what the consumer was charged for it.
 pub fn message(
     consumer_id: u64,
     message_id: MessageIdData,
@@ -291,7 +291,7 @@ pub fn message(
     CommandMessage { consumer_id, message_id, redelivery_count, ack_set, consumer_epoch, message_permits }
 }
 
-/// Success has no message at all: clients take any text for a failure.
+/// Success has no message: clients treat any text as a failure.
 pub fn ack_response(consumer_id: u64, request_id: u64) -> BaseCommand {
     CommandAckResponse { consumer_id, request_id: Some(request_id), ..CommandAckResponse::default() }.into()
 }
@@ -307,7 +307,7 @@ pub fn ack_failed(consumer_id: u64, request_id: u64, error: ServerError, message
     .into()
 }
 
-/// The broker ends a consumer; the client subscribes again.
+/// The broker closes a consumer; the client subscribes again.
 pub fn close_consumer(consumer_id: u64) -> BaseCommand {
     CommandCloseConsumer { consumer_id, request_id: UNSOLICITED, ..CommandCloseConsumer::default() }.into()
 }

@@ -1,13 +1,13 @@
-//! Frames of the Pulsar protocol: total size, command size, command, and for SEND and MESSAGE a payload.
+//! Pulsar protocol framing: total size, command size, command, and for SEND and MESSAGE a payload.
 //!
-//! **What**  [`FrameSplitter`] cuts frames out of a socket's read buffer, [`decode_command`] makes a command of the first
-//! part, and the `encode_*` functions write both parts; the payload is passed on as it came.
+//! [`FrameSplitter`] cuts frames out of a socket's read buffer, [`decode_command`] decodes the first part, and the `encode_*`
+//! functions write both parts; the payload is passed on unchanged.
 //!
 //! **Invariants**
-//! - I1  a frame above its limit is refused as soon as its sizes have arrived, before its bytes are waited for.
+//! - I1  a frame above its limit is rejected as soon as its sizes have arrived, without waiting for its bytes.
 //! - I2  how the bytes are cut into chunks changes neither the frames nor the error.
 //!
-//! **Not here**  What is inside the payload (`payload`), who may send what and when.
+//! **Out of scope**  The content of the payload (`payload`), session state and permissions.
 //!
 //! **Tests**  `tests/properties.rs`, `tests/conformance.rs`, fuzz targets `frame_splitter` and `base_command`.
 
@@ -20,17 +20,16 @@ use prost::Message;
 
 /// Bytes of the command size field.
 const COMMAND_SIZE_BYTES: u32 = 4;
-/// What clients let a frame have beyond the largest message, for sizes, command and metadata, in bytes.
+/// Bytes that clients allow in a frame beyond the maximum message size, for sizes, command and metadata.
 const CLIENT_PADDING: u32 = 10 * 1024;
-/// Of that, what stands before the body of a MESSAGE at most, partly acknowledged batches of thousands aside.
+/// The part of that reserved for the MESSAGE command; ack sets of batches with thousands of messages may exceed it.
 const MESSAGE_START_MAX: u32 = 512;
-/// What a broker reads beyond the largest message, in bytes: whoever sent somewhat too much hears what was wrong with which
-/// message, and keeps the connection.
+/// Bytes that a broker reads beyond the maximum message size, so that a slightly oversized message gets a send error instead of
+/// closing the connection.
 const READ_PADDING: u32 = 64 * 1024;
 /// Largest command of an authenticated peer, in bytes.
 const COMMAND_MAX: u32 = 2 * 1024 * 1024;
-/// Largest frame before the handshake is done, in bytes: two tokens of 32 KiB, a proxy's own and its client's, and what
-/// surrounds them.
+/// Largest frame before the handshake is done, in bytes: two tokens of 32 KiB (a proxy's and its client's) plus overhead.
 const HANDSHAKE_FRAME_MAX: u32 = 80 * 1024;
 
 /// How large frames may be. Sizes in bytes.
@@ -52,8 +51,8 @@ impl FrameLimits {
     }
 }
 
-/// Most bytes behind a SEND command (checksum, metadata and payload) of a message that every client can be sent again: a larger
-/// one would end the connection of each consumer that it reaches.
+/// The largest SEND body (checksum, metadata and payload) that every client can receive: a larger one would close the connection
+/// of each consumer that it reaches.
 pub fn body_bytes_max(message_bytes_max: u32) -> u32 {
     message_bytes_max.saturating_add(CLIENT_PADDING - MESSAGE_START_MAX)
 }
@@ -68,7 +67,7 @@ fn remedy(frame_max: u32) -> String {
     }
 }
 
-/// One frame: the bytes of its command and everything behind it. Both are slices of the read buffer.
+/// One frame: its command and everything after it. Both are slices of the read buffer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RawFrame {
     pub command: Bytes,
@@ -76,7 +75,7 @@ pub struct RawFrame {
     pub payload: Option<Bytes>,
 }
 
-/// Why a stream of frames cannot go on, or a command cannot be used.
+/// A framing error, or an unusable command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("the frame has {size} bytes, more than the {max} allowed here{}", remedy(*max))]
@@ -91,7 +90,7 @@ pub enum FrameError {
     /// A well-formed command of a type that this version does not know. The stream is intact: it may be skipped.
     #[error("command type {0} is unknown")]
     UnknownCommand(i32),
-    /// The type is known, but the part that belongs to it is absent or another one stands in its place.
+    /// The type is known, but its field is absent or another type's field is present instead.
     #[error("the command says {0:?} but does not carry it")]
     CommandMismatch(base_command::Type),
 }
@@ -126,11 +125,11 @@ impl FrameSplitter {
         self.limits = limits;
     }
 
-    /// The next complete frame, taken off the front of `buf`, or `None` until more bytes have arrived; `buf` then has room
+    /// Removes and returns the next complete frame from `buf`. Returns `None` until more bytes have arrived, and reserves room
     /// for some of them.
     ///
     /// # Errors
-    /// Sizes that break a limit or contradict each other. The stream is lost: nothing after it can be understood.
+    /// Sizes that exceed a limit or contradict each other. The stream is then unusable.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<RawFrame>, FrameError> {
         let Some(total_size) = split::peek_length(buf) else { return Ok(None) };
         self.check_total(total_size)?;
@@ -178,8 +177,8 @@ pub fn decode_command(command: &Bytes) -> Result<BaseCommand, FrameError> {
     Ok(decoded)
 }
 
-/// The command if it is a SEND as every client writes it: the type, then its part of less than 128 bytes, then nothing. For
-/// those it says what [`decode_command`] does, without the walk over the envelope.
+/// Fast path for a SEND in the layout that every client writes: the type, then its field of less than 128 bytes, then nothing.
+/// Returns the same as [`decode_command`] without walking the envelope; `None` for other layouts.
 pub fn decode_send_fast(command: &[u8]) -> Option<CommandSend> {
     const SEND: u8 = base_command::Type::Send as u8;
     let (length, part) = command.strip_prefix(&[TYPE_KEY, SEND, SEND << 3 | LENGTH_DELIMITED])?.split_first()?;
@@ -230,8 +229,8 @@ pub fn encode_receipt(command: &CommandSendReceipt, out: &mut BytesMut) {
     put_enveloped(base_command::Type::SendReceipt, command, 0, out);
 }
 
-/// Appends a MESSAGE frame to `out` as two pieces: its beginning, and `body` itself, uncopied. `body` is what a producer
-/// sent behind its command: checksum, metadata and payload.
+/// Appends a MESSAGE frame to `out` as two buffers: its header, and `body` itself, not copied. `body` is what a producer sent
+/// after its command: checksum, metadata and payload.
 pub fn encode_message(command: &CommandMessage, body: &Bytes, out: &mut Vec<Bytes>) {
     let mut start = BytesMut::with_capacity(64);
     encode_message_start(command, body.len(), &mut start);
@@ -239,13 +238,12 @@ pub fn encode_message(command: &CommandMessage, body: &Bytes, out: &mut Vec<Byte
     out.push(body.clone());
 }
 
-/// Appends what stands before the body of a MESSAGE frame: for callers that keep one buffer for the beginnings of many
-/// frames.
+/// Appends the header of a MESSAGE frame, without the body: for callers that keep the headers of many frames in one buffer.
 pub fn encode_message_start(command: &CommandMessage, body_bytes: usize, out: &mut BytesMut) {
     put_enveloped(base_command::Type::Message, command, body_bytes, out);
 }
 
-/// Appends a SEND frame to `out` as two pieces, as [`encode_message`] does.
+/// Appends a SEND frame to `out` as two buffers, as [`encode_message`] does.
 pub fn encode_send(command: &CommandSend, body: &Bytes, out: &mut Vec<Bytes>) {
     let mut start = BytesMut::with_capacity(64);
     encode_send_start(command, body.len(), &mut start);
@@ -253,7 +251,7 @@ pub fn encode_send(command: &CommandSend, body: &Bytes, out: &mut Vec<Bytes>) {
     out.push(body.clone());
 }
 
-/// Appends what stands before the body of a SEND frame.
+/// Appends the header of a SEND frame, without the body.
 pub fn encode_send_start(command: &CommandSend, body_bytes: usize, out: &mut BytesMut) {
     put_enveloped(base_command::Type::Send, command, body_bytes, out);
 }

@@ -1,14 +1,14 @@
-//! Bytes on sockets: Pulsar frames and protobuf, stored entries, node and region frames.
+//! Wire formats: Pulsar frames and protobuf, stored entries, node and region frames.
 //!
-//! **What**  Encoders and decoders, and the plain types they carry. Whatever arrives from a peer or a disk ends as a value
-//! or as an error, in memory bounded by the bytes that really arrived; payloads are passed on as slices, never copied.
+//! Encoders and decoders, and the plain types they carry. Any input from a peer or a disk yields a value or an error, in memory
+//! bounded by the bytes actually received; payloads are passed on as slices, never copied.
 //!
 //! **Invariants**
 //! - I1  a decoder never panics, whatever the bytes.
 //! - I2  a decoder never allocates by a size that a peer declared, only by what has arrived plus a bounded step.
 //! - I3  decode(encode(x)) = x, and the bytes of x are fixed by `conformance/`.
 //!
-//! **Not here**  Topics, sessions, state of any kind.
+//! **Out of scope**  Topics, sessions, state of any kind.
 //!
 //! **Tests**  `tests/conformance.rs` (golden bytes), `tests/properties.rs`, `fuzz/` with its corpus replayed by
 //! `tests/corpus.rs`.

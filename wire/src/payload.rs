@@ -1,10 +1,10 @@
-//! What stands behind a SEND or MESSAGE command: checksum, metadata, payload.
+//! The body of a SEND or MESSAGE command: checksum, metadata, payload.
 //!
-//! **What**  [`PayloadHints`] reads what a broker needs of the metadata without decoding it, [`PayloadView`] decodes it
-//! whole, [`BatchView`] walks over the messages of a batch, [`Labels`] are their properties and keys, [`ReplicatedBody`] says
-//! where a message came from. None of them copies the payload.
+//! [`PayloadHints`] scans the metadata fields that a broker needs, [`PayloadView`] decodes all of them, [`BatchView`] iterates
+//! over the messages of a batch, [`Labels`] are their properties and keys, [`ReplicatedBody`] adds the origin region. None of
+//! them copies the payload.
 //!
-//! **Not here**  Compression and encryption, which belong to clients.
+//! **Out of scope**  Compression and encryption, which belong to clients.
 
 #[cfg(test)]
 mod tests;

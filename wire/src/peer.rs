@@ -1,17 +1,17 @@
 //! The envelope of frames between Meridian's own processes: region to region, and ledger client to bookie.
 //!
-//! **What**  Layout, big-endian: u32 length of everything behind it, u32 CRC32C, u8 version = 2, u8 kind, u32 length of the
-//! bodies, fields, bodies of entries. Variable parts of fields carry their length in front. The frame's checksum covers
-//! version to fields; each entry brings its own among the fields ([`EntryData::checksum`]), which was computed once, where
-//! the entry was made, and is stored with it. [`FrameWriter`] writes a frame as pieces, so that bodies are never copied;
-//! [`open`] checks an arrived frame, whose parts are then slices of it.
+//! Layout, big-endian: u32 length of everything after it, u32 CRC32C, u8 version = 2, u8 kind, u32 length of the bodies, fields,
+//! entry bodies. Variable-length fields are length-prefixed. The frame's checksum covers version to fields; each entry has its
+//! own among the fields ([`EntryData::checksum`]), computed once when the entry was created and stored with it. [`FrameWriter`]
+//! writes a frame as several buffers, so that bodies are never copied; [`open`] verifies a received frame, whose parts are then
+//! slices of it.
 //!
 //! **Invariants**
-//! - I1  a flipped bit anywhere behind the length is detected: here, or in an entry on its way to a disk
-//!   ([`take_entry_unverified`]) by whoever reads it from there, as damage of the disk is.
-//! - I2  an entry id that arrived is at least −1 and below 2^63 − 1, so its successor exists.
+//! - I1  a flipped bit anywhere after the length is detected: here, or for an entry that goes to disk
+//!   ([`take_entry_unverified`]) by the next reader, like disk corruption.
+//! - I2  a decoded entry id is at least −1 and below 2^63 − 1, so its successor exists.
 //!
-//! **Not here**  What the kinds mean (`region`, `bookie`).
+//! **Out of scope**  The meaning of the kinds (`region`, `bookie`).
 //!
 //! **Tests**  `peer/tests.rs`, and those of `region` and `bookie`.
 
@@ -22,13 +22,13 @@ use crate::split;
 use base::{EntryData, EntryId, ErrorClass, LedgerId, NameError, Position, RequestId};
 use bytes::{Buf, BufMut, Bytes, BytesMut, TryGetError};
 
-/// The version of the envelope that is spoken. Version 1 had one checksum over fields and bodies.
+/// The current envelope version. Version 1 had one checksum over fields and bodies.
 const VERSION: u8 = 2;
 /// Length and checksum, in bytes.
 const PREFIX_BYTES: usize = 8;
-/// Behind them: version, kind and the length of the bodies.
+/// After the prefix: version, kind and the length of the bodies.
 const HEAD_BYTES: usize = 6;
-/// Where, of these, the length of the bodies begins.
+/// Offset of the length of the bodies within the head.
 const BODIES_AT: usize = 2;
 
 /// Why a frame, and with it the stream, cannot be used.
@@ -96,14 +96,14 @@ pub(crate) fn next_frame(buf: &mut BytesMut, frame_max: u32) -> Result<Option<By
     }
 }
 
-/// What of an opened frame has not been read yet.
+/// The unread parts of a verified frame.
 #[derive(Debug)]
 pub(crate) struct FrameReader {
     pub(crate) fields: Bytes,
     bodies: Bytes,
 }
 
-/// Checks a frame (without its length) and gives its kind and its fields.
+/// Verifies a frame (without its length) and returns its kind and a reader.
 pub(crate) fn open(frame: &Bytes) -> Result<(u8, FrameReader), PeerFrameError> {
     let mut rest = frame.clone();
     let stored = rest.try_get_u32()?;
@@ -122,7 +122,7 @@ pub(crate) fn open(frame: &Bytes) -> Result<(u8, FrameReader), PeerFrameError> {
     Ok((kind, FrameReader { fields: rest.split_off(HEAD_BYTES), bodies }))
 }
 
-/// Ends the reading of a frame: nothing may be left.
+/// Finishes reading a frame; fails on trailing bytes.
 pub(crate) fn finish<T>(value: T, rest: &FrameReader) -> Result<T, PeerFrameError> {
     expect_empty(&rest.fields).and_then(|()| expect_empty(&rest.bodies)).map(|()| value)
 }
@@ -131,7 +131,7 @@ pub(crate) fn expect_empty(rest: &Bytes) -> Result<(), PeerFrameError> {
     if rest.is_empty() { Ok(()) } else { Err(PeerFrameError::TrailingBytes(rest.len())) }
 }
 
-/// Writes one frame as a list of pieces: all fields, then every body.
+/// Writes one frame as a list of buffers: all fields, then every body.
 pub(crate) struct FrameWriter<'a> {
     out: &'a mut Vec<Bytes>,
     /// Where in `out` the fields belong.
@@ -153,10 +153,10 @@ impl<'a> FrameWriter<'a> {
         Self { out, start, fields, bodies_bytes: 0 }
     }
 
-    /// Appends an entry: lengths, checksum and head are fields, the body becomes a piece of its own.
+    /// Appends an entry: lengths, checksum and head are fields, the body becomes a separate buffer.
     ///
     /// # Panics
-    /// When the entry breaks the bounds of [`EntryData`].
+    /// When the entry exceeds the bounds of [`EntryData`].
     pub(crate) fn put_entry(&mut self, data: &EntryData) {
         self.fields.put_u16(u16::try_from(data.head.len()).expect("EntryData: the head is at most 65,535 bytes"));
         self.fields.put_u32(u32::try_from(data.body.len()).expect("EntryData: the body is at most 2^31 bytes"));
@@ -269,15 +269,15 @@ pub(crate) fn take_request_id(fields: &mut Bytes) -> Result<RequestId, PeerFrame
     Ok(RequestId { owner, seq: fields.try_get_u64()? })
 }
 
-/// The next entry.
+/// Reads and verifies the next entry.
 ///
 /// # Errors
-/// `ChecksumMismatch` when it does not hold.
+/// `ChecksumMismatch` if it is corrupt.
 pub(crate) fn take_entry(rest: &mut FrameReader) -> Result<EntryData, PeerFrameError> {
     verify_entry(take_entry_unverified(rest)?)
 }
 
-/// An entry that holds.
+/// Verifies an entry's checksum.
 pub(crate) fn verify_entry(data: EntryData) -> Result<EntryData, PeerFrameError> {
     if data.is_intact() {
         return Ok(data);
@@ -286,7 +286,7 @@ pub(crate) fn verify_entry(data: EntryData) -> Result<EntryData, PeerFrameError>
     Err(PeerFrameError::ChecksumMismatch { stored, computed })
 }
 
-/// The next entry, whose bytes nobody looks at here: its checksum goes to disk with it.
+/// Reads the next entry without verifying it: its checksum goes to disk with it.
 pub(crate) fn take_entry_unverified(rest: &mut FrameReader) -> Result<EntryData, PeerFrameError> {
     let FrameReader { fields, bodies } = rest;
     let head_bytes = u32::from(fields.try_get_u16()?);

@@ -1,7 +1,7 @@
-//! Walks over the fields of one protobuf message without decoding or allocating.
+//! Allocation-free reader for the raw fields of one protobuf message.
 //!
-//! **What**  [`FieldReader`] yields number and raw value of each field in turn. Groups, which the protocol does not use,
-//! are malformed.
+//! [`FieldReader`] yields the number and raw value of each field in turn. Groups, which the protocol does not use, count as
+//! malformed.
 
 /// Why bytes are not a protobuf message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

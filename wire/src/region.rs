@@ -1,10 +1,9 @@
-//! Frames between regions: one link per topic and remote region, several links on one connection.
+//! Geo-replication protocol frames: one link per topic and remote region, several links on one connection.
 //!
-//! **What**  The sender of a link is the origin region of the entries. `position` is the entry's origin position,
-//! `previous` the origin position of the entry forwarded before it on this link ([`Position::EARLIEST`] for the first).
-//! Entries that are not to be forwarded leave no trace: `previous` passes over them. The receiver stores an entry only
-//! when `previous` equals its watermark, which it derives from its own log. Regions that are not connected speak through
-//! others: a frame for a region further on travels inside [`RegionFrame::Relay`].
+//! The sender of a link is the origin region of the entries. `position` is the entry's origin position, `previous` that of the
+//! entry forwarded before it on this link ([`Position::EARLIEST`] for the first). Entries that are not forwarded are invisible:
+//! `previous` skips them. The receiver stores an entry only when `previous` equals its watermark, which it derives from its own
+//! log. Frames for a region without a direct connection travel inside [`RegionFrame::Relay`].
 
 mod codec;
 mod compressed;
@@ -23,12 +22,12 @@ pub const REGION_PROTOCOL_VERSION: u16 = 1;
 pub enum RegionFrame {
     /// First frame in each direction. A wrong name or number ends the connection.
     Hello { version: u16, region: RegionName, number: RegionId },
-    /// The sender wants to forward `topic`; `link` is its number for it, unique within the sender's process life.
+    /// Opens a link for `topic`; `link` is the sender's number for it, unique within the sender's process.
     Open { link: u64, topic: TopicName },
-    /// The receiver is ready: its watermark for this origin (`None`: it holds nothing of it), which copy of the topic
-    /// this is, and how many bytes may be under way without an acknowledgement.
+    /// The receiver is ready: its watermark for this origin (`None`: it has no such entries), the incarnation of its replica, and
+    /// how many unacknowledged bytes may be in flight.
     Opened { link: u64, incarnation: u64, watermark: Option<Position>, credit_bytes: u64 },
-    /// The receiver will not take the topic; `retry` says whether asking again later makes sense.
+    /// The receiver rejects the topic; `retry` says whether the error is retryable.
     Refused { link: u64, retry: bool, reason: String },
     /// One entry, its stored head and body as the origin's log holds them.
     Entry { link: u64, previous: Position, position: Position, data: EntryData },
@@ -36,32 +35,32 @@ pub enum RegionFrame {
     Ack { link: u64, position: Position, credit_bytes: u64 },
     /// `previous` did not match: send again from the entry after `watermark`.
     Rewind { link: u64, watermark: Option<Position> },
-    /// From the sender: what is acknowledged of a subscription of the topic (`cursors`). Only to regions that read it.
+    /// From the sender: acks of one of the topic's subscriptions (`cursors`). Only to regions that support it.
     AckSync { link: u64, payload: Bytes },
-    /// From the receiver: the answer to [`RegionFrame::AckSync`].
+    /// From the receiver: the reply to [`RegionFrame::AckSync`].
     AckSyncReply { link: u64, payload: Bytes },
-    /// Never between regions: a region's gateway tells the node that sends on this link that so many bytes of entries have left
-    /// its queue.
+    /// Region-internal: the gateway notifies the node that sends on this link that this many entry bytes have left its send
+    /// queue.
     Dequeued { link: u64, bytes: u64 },
     /// Either side ends the link.
     Close { link: u64, reason: String },
     /// A replicated policy record (namespace or topic), last writer wins by `(version, region number)`.
     Policy { key: String, version: u64, writer: RegionId, value: Option<Bytes> },
-    /// As `Open`, for the entries of a third region, which the sender has a copy of: positions are those at their origin.
+    /// Like `Open`, for a third region's entries that the sender has replicated; positions are origin positions.
     OpenBackfill { link: u64, topic: TopicName, origin: RegionId },
-    /// Which regions the sender reaches, and how: each way names the regions on it, the nearest first. It replaces what was
-    /// said before.
+    /// Route advertisement: each route lists its regions, nearest first, and ends with a region that the sender reaches. It
+    /// replaces the previous advertisement.
     Routes { routes: Vec<Vec<RegionName>> },
-    /// A frame between two regions that are not connected, for a region on the way; it may be passed on `hops` times more. On every
-    /// connection it keeps its order with others of its group.
+    /// A frame relayed between two regions without a direct connection; it may be forwarded `hops` more times. On every
+    /// connection it stays in order within its group.
     Relay { from: RegionName, to: RegionName, hops: u8, group: u64, frame: Box<RegionFrame> },
-    /// Inside of `Relay`, in place of an `Entry`: one that went over this connection lately, so that the neighbour has its bytes.
+    /// Inside `Relay`, instead of an `Entry`: a reference to an entry that recently crossed this connection.
     EntryRef { link: u64, previous: Position, position: Position },
-    /// Messages of a non-persistent topic, published in the region that sends them: one body with so many of them. Sent once; whoever
-    /// has no use for it now has missed it. Only to regions that read it.
+    /// Messages of a non-persistent topic, published in the sending region: one body with `messages` messages. Delivered at most
+    /// once. Only to regions that support it.
     NonPersistent { topic: TopicName, messages: u32, body: Bytes },
-    /// Never between regions: so many messages of a non-persistent topic could not be sent to a region. A region's gateway tells the
-    /// node that serves the topic.
+    /// Region-internal: the gateway notifies the topic's owner that this many non-persistent messages could not be sent to a
+    /// region.
     Dropped { topic: TopicName, messages: u32 },
 }
 
@@ -75,7 +74,7 @@ impl RegionFrame {
         }
     }
 
-    /// Whether it brings a message that is sent once, and is lost when there is no room for it.
+    /// Whether it carries non-persistent messages, which are sent once and dropped on overflow.
     pub fn is_non_persistent(&self) -> bool {
         match self {
             Self::NonPersistent { .. } => true,
@@ -84,7 +83,7 @@ impl RegionFrame {
         }
     }
 
-    /// Whether it brings an entry, which is asked for again when it does not come.
+    /// Whether it carries an entry, which the receiver requests again if it is lost.
     pub fn is_entry(&self) -> bool {
         match self {
             Self::Entry { .. } | Self::EntryRef { .. } => true,

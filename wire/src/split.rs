@@ -1,14 +1,14 @@
-//! Cutting length-prefixed frames out of a growing buffer.
+//! Length-prefixed framing over a growing buffer.
 //!
-//! **What**  The part that every stream shares: read the u32 length, refuse it or wait for the bytes, and ask for room in
-//! steps that follow what has arrived (wire I2).
+//! Shared by all streams: read the u32 length, reject it or wait for the bytes, and reserve memory in steps that follow the bytes
+//! received (wire I2).
 
 use bytes::{Buf, Bytes, BytesMut};
 
 /// Bytes of the length field.
 pub(crate) const LENGTH_BYTES: usize = 4;
-/// The most room asked for at once while less than this has arrived, in bytes. Large enough that a usual batch finds room at
-/// once and is not moved while it grows.
+/// The largest reservation while less than this has arrived, in bytes. Large enough that a typical batch fits at once and is not
+/// moved while it grows.
 const RESERVE_STEP: usize = 256 * 1024;
 
 /// The length of the frame that starts at `buf`, without its length field; `None` until four bytes have arrived.
@@ -16,9 +16,9 @@ pub(crate) fn peek_length(buf: &BytesMut) -> Option<u32> {
     buf.first_chunk::<LENGTH_BYTES>().map(|bytes| u32::from_be_bytes(*bytes))
 }
 
-/// Takes the frame of `length` bytes (length field not counted, and dropped) once it is complete. Until then it makes
-/// room for more: never more than what has arrived, or one step. A frame of up to one step so comes to lie alone in memory
-/// of its own size: whoever keeps it keeps nothing else alive.
+/// Takes the frame of `length` bytes (length field not counted, and dropped) once it is complete. Until then it reserves more: at
+/// most the bytes received, or one step. A frame of up to one step thus gets an allocation of exactly its size, so holding it
+/// pins no other memory.
 pub(crate) fn take_frame(buf: &mut BytesMut, length: u32) -> Option<Bytes> {
     let whole = LENGTH_BYTES.saturating_add(usize::try_from(length).unwrap_or(usize::MAX));
     if buf.len() < whole {

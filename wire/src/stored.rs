@@ -1,15 +1,15 @@
-//! The head that a broker puts before every stored entry. The body stays the producer's bytes.
+//! The broker's header of every stored entry. The body stays the producer's bytes.
 //!
-//! **What**  `StoredHead` is the first part of an [`base::EntryData`]; the body is, for format `Pulsar`, the checksummed
-//! payload exactly as the producer sent it (magic 0x0e01, CRC32C, metadata size, metadata, payload). The origin of a
-//! replicated entry lives here, inside the same durable record as the entry.
+//! `StoredHead` is the first part of an [`base::EntryData`]; the body is, for format `Pulsar`, the checksummed payload exactly as
+//! the producer sent it (magic 0x0e01, CRC32C, metadata size, metadata, payload). The origin of a replicated entry is stored
+//! here, in the same durable record as the entry.
 //!
-//! Layout, big-endian: u8 version = 1, u8 format, u64 broker timestamp, u64 index, u32 messages, u8 origin region
-//! (0 = published here); with an origin, u64 ledger and i64 entry follow. 23 or 39 bytes.
+//! Layout, big-endian: u8 version = 1, u8 format, u64 broker timestamp, u64 index, u32 messages, u8 origin region (0 = published
+//! here); with an origin, u64 ledger and i64 entry follow. 23 or 39 bytes.
 //!
-//! Version 2 ends with what deduplication knows the entry by ([`DedupKey`]): u64 highest sequence id, and the producer's name up to
-//! the end. It is written only where the message says something else of itself, which no client of Pulsar's does; so programs
-//! that know version 1 alone hardly ever meet it, and then refuse it by its number.
+//! Version 2 appends the entry's [`DedupKey`]: u64 highest sequence id, and the producer's name up to the end. It is written only
+//! if the message metadata disagrees with the SEND command, which no Pulsar client does; so binaries that know only version 1
+//! hardly ever see it, and then reject it by its version number.
 //!
 //! **Tests**  `tests/conformance.rs`, `tests/properties.rs`.
 
@@ -22,7 +22,7 @@ pub enum EntryFormat {
     Pulsar,
 }
 
-/// Where a replicated entry was first published, and the origin position of the entry forwarded before it.
+/// The region where a replicated entry was first published, and its position there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Origin {
     pub region: RegionId,
@@ -33,7 +33,7 @@ pub struct Origin {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StoredHead {
     pub format: EntryFormat,
-    /// When this region's broker took the entry, Unix milliseconds.
+    /// When this region's broker accepted the entry, Unix milliseconds.
     pub broker_timestamp_ms: u64,
     /// 0-based number of the entry's last message among all messages of the topic in this region.
     pub index: u64,
@@ -43,18 +43,18 @@ pub struct StoredHead {
     pub origin: Option<Origin>,
 }
 
-/// What the SEND command said of an entry, where its message says something else of itself.
+/// The deduplication identity from the SEND command, stored if the message metadata differs from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DedupKey<'a> {
     /// Of the last message of a batch.
     pub highest_sequence_id: u64,
-    /// As the broker knew it.
+    /// The producer name that the broker registered.
     pub producer: &'a str,
 }
 
-/// The version of a head that says nothing more.
+/// The version of a plain head.
 const VERSION: u8 = 1;
-/// That of one with [`DedupKey`].
+/// The version of a head with a [`DedupKey`].
 const VERSION_DEDUP_KEY: u8 = 2;
 /// Number of [`EntryFormat::Pulsar`].
 const FORMAT_PULSAR: u8 = 1;
@@ -98,7 +98,7 @@ impl StoredHead {
         self.write(VERSION, out);
     }
 
-    /// Appends the bytes of a head that also says what deduplication knows the entry by.
+    /// Appends the bytes of a head with a deduplication key.
     ///
     /// # Panics
     /// As [`StoredHead::encode`].
@@ -130,12 +130,12 @@ impl StoredHead {
     /// Reads a head that fills `bytes` exactly.
     ///
     /// # Errors
-    /// [`StoredError`] for bytes of another version, cut or followed by more.
+    /// [`StoredError`] for bytes of another version, truncated or followed by more.
     pub fn decode(bytes: &[u8]) -> Result<Self, StoredError> {
         Ok(Self::decode_with_dedup_key(bytes)?.0)
     }
 
-    /// The same, with what deduplication knows the entry by where the head says that.
+    /// Like `decode`, and also returns the deduplication key if the head has one.
     ///
     /// # Errors
     /// As [`StoredHead::decode`].

@@ -1,4 +1,4 @@
-//! What an official client really sends is understood, and nothing of it is lost.
+//! Tests with frames captured from an official client: they decode and re-encode without loss.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,7 +1,7 @@
 //! Golden bytes: every command and metadata message has exactly the bytes of `conformance/`.
 //!
-//! **What**  The tables come from an encoder of their own, so a wrong number, type, name or default in the proto file shows
-//! here. An unknown field would be lost on decoding and be missing in the bytes that come back.
+//! The tables come from an independent encoder, so a wrong number, type, name or default in the proto file shows here. An unknown
+//! field would be lost on decoding and be missing after re-encoding.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,5 +1,5 @@
-//! Properties of every codec: what goes in comes out, chunks change nothing, any bytes are survived, memory follows what
-//! has arrived.
+//! Property tests of every codec: round trips, independence of chunking, no panic on any input, and memory bounded by the bytes
+//! received.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -165,7 +165,7 @@ fn send_and_message_frames_pass_the_body_on_without_copying_it() {
         &mut pieces,
     );
     let id = MessageIdData { partition: Some(-1), ..commands::message_id(position()) };
-    // Recorded from a broker that did not name permits.
+    // Recorded from a broker that did not send `message_permits`.
     let message = CommandMessage { message_permits: None, ..commands::message(5, id, 2, vec![-2], Some(9), 3) };
     encode_message(&message, &body, &mut pieces);
     for (pieces, name) in pieces.chunks(2).zip(["SEND", "MESSAGE"]) {

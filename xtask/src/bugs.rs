@@ -1,10 +1,9 @@
-//! `cargo xtask bugs`: plants each seeded bug and tells who catches it.
+//! `cargo xtask bugs`: enables each seeded bug and reports which test harness catches it.
 //!
-//! **What**  Runs the simulator's hunt, the model and the crates' own worlds. Each prints a line
-//! `seeded bug: BUG | ROOM | HOW MUCH IT TOOK | WHAT WAS SEEN` for each bug and room; these become one table with a sum. A bug
-//! counts as caught only by a line of this run.
+//! Runs the simulator, the model checker and the crates' own simulations. Each prints a line `seeded bug: BUG | HARNESS | EFFORT
+//! | OBSERVATION` per bug and harness; these become one table with a total. A bug counts as caught only by a line from this run.
 //!
-//! **Not here**  The bugs themselves (features `seeded-bugs`) and the checkers.
+//! **Out of scope**  The bugs themselves (features `seeded-bugs`) and the checkers.
 
 use crate::steps;
 use anyhow::{Context, Result};
@@ -12,14 +11,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 
-/// What begins a line about a bug.
+/// Prefix of a line about a bug.
 const MARK: &str = "seeded bug: ";
-/// How a room says that it did not catch a bug.
+/// How a harness reports that it did not catch a bug.
 const MISSED: &str = "not in ";
-/// Of a hundred bugs, so many must be caught.
+/// Minimum percentage of bugs that must be caught.
 const CAUGHT_PERCENT_MIN: usize = 95;
 
-/// Tests that hunt seeded bugs: package, arguments of `cargo test`, a name in all of their tests' names.
+/// Tests that search for seeded bugs: package, `cargo test` arguments, test name filter.
 const TESTS: [(&str, &[&str], &str); 4] = [
     ("model", &["--test", "defects"], ""),
     ("ledger", &["--test", "sim"], "every_seeded_bug_is_caught"),
@@ -27,7 +26,7 @@ const TESTS: [(&str, &[&str], &str); 4] = [
     ("link", &["--test", "seeded_bugs"], "caught"),
 ];
 
-/// How long to hunt.
+/// Options of the search.
 #[derive(clap::Args)]
 pub(crate) struct Bugs {
     /// Seeds of whole regions for each bug, three times; ledgers get fifty times as many.
@@ -38,7 +37,7 @@ pub(crate) struct Bugs {
     profile: String,
 }
 
-/// Bug → what each room says of it.
+/// Bug → each harness's result.
 #[derive(Default)]
 struct Table {
     rows: BTreeMap<String, Vec<[String; 3]>>,
@@ -75,10 +74,10 @@ impl Table {
     }
 }
 
-/// Hunts every bug in every room that there is for it.
+/// Searches for every bug with every harness that covers it.
 ///
 /// # Errors
-/// When a command cannot be started; a bug that is missed is the exit code, not an error.
+/// If a command cannot be started; a missed bug sets the exit code and is not an error.
 pub(crate) fn run(root: &Path, wanted: &Bugs) -> Result<ExitCode> {
     let mut table = Table::default();
     let profile = ["--profile", wanted.profile.as_str()];
@@ -94,7 +93,7 @@ pub(crate) fn run(root: &Path, wanted: &Bugs) -> Result<ExitCode> {
     Ok(if table.is_good() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// What a command prints; its errors go where ours go.
+/// Runs a command and returns its standard output; standard error is inherited.
 fn capture_stdout(command: &mut Command) -> Result<String> {
     eprintln!("    {command:?}");
     let output = command.stderr(Stdio::inherit()).output().with_context(|| format!("cannot start {command:?}"))?;

@@ -1,7 +1,7 @@
-//! The official clients of other languages, for the live tests: fetched and built where the machine has what they need.
+//! Official clients in other languages for the live tests, fetched and built if the machine has their tools.
 //!
-//! **What**  Java from Maven, Go from its module proxy, into `target/live-clients`. A language whose tools are missing, or whose
-//! packages cannot be had, is left out and named; Python always takes part (`proving`). A compile error in our own sources fails the run.
+//! Java from Maven and Go from its module proxy, into `target/live-clients`. A language whose tools or packages are unavailable
+//! is skipped and reported; Python always runs (`test_suite`). A compile error in our own sources fails the run.
 
 use crate::steps::{self, Outcome};
 use std::io::ErrorKind;
@@ -26,7 +26,7 @@ enum NotBuilt {
     Failed(String),
 }
 
-/// Builds the clients in `folder`, and adds to `skipped` the languages that this machine cannot build.
+/// Builds the clients in `dir`, and adds to `skipped` the languages that this machine cannot build.
 pub(crate) fn prepare(root: &Path, dir: &Path, skipped: &mut Vec<String>) -> Outcome {
     let sources = root.join(SOURCES);
     if let Err(error) = std::fs::create_dir_all(dir) {
@@ -53,7 +53,7 @@ fn summarize(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String
 fn java(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
     let (sources, classes) = (sources.join("java"), dir.join("java"));
     needs(&["mvn", "javac"])?;
-    // Jars of another version, fetched before, must not stand beside the new ones.
+    // Remove jars of a previously fetched version.
     if let Err(error) = std::fs::remove_dir_all(&classes)
         && error.kind() != ErrorKind::NotFound
     {
@@ -64,7 +64,7 @@ fn java(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
     fetch.arg(format!("-DoutputDirectory={}", classes.display()));
     fetched(&mut fetch)?;
     let mut compile = Command::new("javac");
-    // `classfile` would tell of annotations that the client's own jars name and nobody needs.
+    // `classfile` would warn about unused annotations that the client's own jars refer to.
     compile.args(["-proc:none", "-Xlint:all,-classfile", "-Werror"]);
     compile.arg("-cp").arg(classes.join("*")).arg("-d").arg(&classes);
     compile
@@ -74,7 +74,7 @@ fn java(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
     compiled(&mut compile)
 }
 
-/// The Java sources of one folder.
+/// The Java sources in one directory.
 fn java_sources(dir: &Path) -> Result<Vec<PathBuf>, NotBuilt> {
     let entries =
         std::fs::read_dir(dir).map_err(|error| NotBuilt::Failed(format!("cannot read {}: {error}", dir.display())))?;

@@ -1,7 +1,7 @@
-//! Generates `wire/src/pulsar.rs` from `wire/proto/pulsar.proto`, without protoc.
+//! Code generator for `wire/src/pulsar.rs` from `wire/proto/pulsar.proto`, without protoc.
 //!
-//! **What**  protox compiles the proto file, prost-build writes Rust. The result is committed; `--check` compares instead
-//! of writing, so that proto file and Rust code never drift apart.
+//! protox compiles the proto file and prost-build writes Rust. The result is committed; `--check` compares instead of writing, so
+//! that the proto file and the Rust code never drift apart.
 
 use anyhow::{Context, Result, bail};
 use prost_build::Module;
@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 const PROTO: &str = "wire/proto/pulsar.proto";
 /// The generated module, relative to the workspace root.
 const OUTPUT: &str = "wire/src/pulsar.rs";
-/// What stands before the generated lines.
+/// The header of the generated file.
 const HEADER: &str = "\
 //! The messages of Pulsar's binary protocol.
 //!
@@ -21,7 +21,7 @@ const HEADER: &str = "\
 
 ";
 
-/// Commands of more than 200 bytes live in a box, so that moving a `BaseCommand` stays cheap. They are also the rare ones.
+/// Commands of more than 200 bytes are boxed, so that moving a `BaseCommand` stays cheap. They are also the rare ones.
 const BOXED: [&str; 4] = ["connect", "subscribe", "producer", "consumerStatsResponse"];
 
 /// What to do with the generated text.

@@ -1,7 +1,7 @@
-//! The developer's tool: test, bench, chaos, bugs, tidy, codegen.
+//! Developer tasks: test, bench, chaos, bugs, tidy, codegen.
 //!
-//! **What**  `cargo xtask test` proves a clone from nothing but Rust and Python, `cargo xtask bench` measures it, `cargo xtask tidy` keeps the house in the
-//! shape that docs/ARCHITECTURE.md describes, `cargo xtask codegen` writes the protocol module.
+//! `cargo xtask test` tests a fresh clone with only Rust and Python, `cargo xtask bench` benchmarks it, `cargo xtask tidy`
+//! enforces the structure that docs/ARCHITECTURE.md describes, and `cargo xtask codegen` writes the protocol module.
 
 mod bugs;
 mod clients;
@@ -29,9 +29,9 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Task {
-    /// Run every test: units and properties, the simulator's campaign, the real program under real clients.
+    /// Run every test: unit and property tests, the simulation campaign, and live tests with real clients.
     Test,
-    /// Check levels, sizes, module docs, words, invariants, cited files, links, duplicate versions and licences.
+    /// Check crate levels, sizes, module docs, forbidden words, invariants, cited files, links, duplicate versions and licences.
     Tidy,
     /// Measure the release build and keep the raw data (takes some minutes; nothing else should run).
     Bench {
@@ -41,11 +41,11 @@ enum Task {
         /// Parts to measure: start_and_rest latency publish official_client topics recovery geo [default: all].
         parts: Vec<String>,
     },
-    /// Hurt a region of three real nodes for a stated time, and write a report with the history.
+    /// Inject faults into a region of three real nodes for a given time, and write a report with the history.
     Chaos(test_suite::Chaos),
     /// Build the oldest version that can be upgraded from, as `test` does for the test of upgrades.
     Oldest,
-    /// Plant each seeded bug and tell who catches it (some minutes).
+    /// Enable each seeded bug and report which harness catches it (some minutes).
     Bugs(bugs::Bugs),
     /// Generate the Rust code of the Pulsar protocol from wire/proto/pulsar.proto.
     Codegen {
@@ -72,7 +72,7 @@ fn main() -> Result<ExitCode> {
     }
 }
 
-/// The folder of the workspace's Cargo.toml.
+/// The directory of the workspace's Cargo.toml.
 fn workspace_root() -> Result<PathBuf> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     Ok(here.parent().context("xtask has no parent folder")?.to_path_buf())

@@ -1,14 +1,14 @@
-//! What cargo knows of the workspace: packages, their place in the house, dependencies, targets, licences.
+//! Workspace metadata from cargo: packages, their levels, dependencies, targets, licences.
 
 use crate::steps;
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 use std::path::{Path, PathBuf};
 
-/// The answer of `cargo metadata`, as far as xtask reads it.
+/// The parts of the `cargo metadata` output that xtask reads.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Metadata {
-    /// Packages of the workspace, and those of others unless [`Scope::Workspace`] was asked for.
+    /// Workspace packages, plus third-party ones unless the scope is [`Scope::Workspace`].
     pub(crate) packages: Vec<Package>,
     /// Where cargo builds, with `CARGO_TARGET_DIR` honoured.
     pub(crate) target_directory: PathBuf,
@@ -39,7 +39,7 @@ pub(crate) struct Dependency {
     pub(crate) kind: Option<String>,
     /// None for packages of this workspace.
     pub(crate) source: Option<String>,
-    /// The versions that will do.
+    /// The version requirement.
     #[serde(default)]
     pub(crate) req: String,
     #[serde(default)]
@@ -61,7 +61,7 @@ pub(crate) struct PackageMetadata {
     pub(crate) house: Option<Layer>,
 }
 
-/// `[package.metadata.house]`: where the package says that it lives.
+/// `[package.metadata.house]`: the level and kind that the package declares.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Layer {
     pub(crate) level: u8,
@@ -78,10 +78,10 @@ pub(crate) enum Scope {
 }
 
 impl Metadata {
-    /// Asks cargo.
+    /// Runs `cargo metadata`.
     ///
     /// # Errors
-    /// When cargo fails or answers something else than its documented JSON.
+    /// If cargo fails or its output is not the documented JSON.
     pub(crate) fn read(root: &Path, scope: Scope) -> Result<Self> {
         let mut command = steps::cargo(root);
         command.args(["metadata", "--format-version", "1"]);

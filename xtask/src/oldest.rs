@@ -1,8 +1,8 @@
-//! The program of the oldest version that regions are upgraded from, built from the history for the test of upgrades.
+//! Build of the oldest version that regions can be upgraded from, for the upgrade tests.
 //!
-//! **What**  The commit's tree is unpacked below the target folder and built into the tests' own folder, unoptimised. Its sources stay as
-//! they are. Its manifests get today's lock file and a member that asks for today's features of others' crates, so that cargo finds
-//! those built already; and another name for the program, so that it does not take the place of today's.
+//! The commit's tree is unpacked under the target directory and built, unoptimized, into the tests' own directory. Its sources
+//! are unchanged. Its manifests get the current lock file and a member that enables the current features of third-party crates,
+//! so that cargo reuses their builds; and another binary name, so that it does not replace the current one.
 
 use crate::metadata::{Dependency, Metadata};
 use crate::steps::{self, Outcome};
@@ -18,12 +18,12 @@ const COMMIT: &str = "1831921";
 /// The member that asks for today's features.
 const FEATURES: &str = "todays-features";
 
-/// Where the program is once it is built.
+/// Path of the built binary.
 pub(crate) fn binary(metadata: &Metadata) -> PathBuf {
     metadata.target_directory.join("ci").join(name())
 }
 
-/// Builds the program unless it is there. Without the history there is none, which the scenario says.
+/// Builds the binary unless it exists. Without git history it is not built, and the scenario reports that.
 pub(crate) fn build(root: &Path, metadata: &Metadata) -> Outcome {
     if binary(metadata).exists() {
         eprintln!("    {} is built already", binary(metadata).display());
@@ -77,7 +77,7 @@ fn adapt(root: &Path, tree: &Path, metadata: &Metadata) -> Result<()> {
     Ok(fs::write(tree.join(FEATURES).join("Cargo.toml"), manifest)?)
 }
 
-/// A package that wants of others' crates all that these edges want.
+/// A manifest that enables all third-party features that these dependencies enable.
 fn manifest<'a>(edges: impl Iterator<Item = &'a Dependency>) -> Result<String> {
     let mut wanted: BTreeMap<&str, (&str, bool, BTreeSet<&str>)> = BTreeMap::new();
     for edge in edges.filter(|edge| edge.source.is_some()) {

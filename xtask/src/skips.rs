@@ -1,7 +1,7 @@
-//! Which skipped tests CI tolerates.
+//! The skipped tests that CI tolerates.
 //!
-//! **What**  A scenario that a machine cannot run reports `NOT RUN` and passes, so that a developer without root or Helm can still
-//! run the tests. With `CI=true` every such skip fails the run, unless it is on the list below.
+//! A scenario that a machine cannot run reports `NOT RUN` and passes, so that a developer without root or Helm can still run the
+//! tests. With `CI=true` every such skip fails the run, unless it is on the list below.
 
 use crate::steps::Outcome;
 

@@ -1,7 +1,7 @@
-//! A Rust file as text: its code without comments and strings, its functions and how long they are.
+//! Lightweight Rust scanner: code without comments and strings, and function lengths.
 //!
-//! **What**  A scanner that knows just enough of Rust's tokens (nested comments, raw strings, characters against
-//! lifetimes) to blank what is not code. Line breaks stay, so line numbers of both texts agree.
+//! It knows just enough of Rust's tokens (nested comments, raw strings, character literals versus lifetimes) to blank everything
+//! that is not code. Line breaks are kept, so line numbers stay the same.
 
 /// A function and its length.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -113,7 +113,7 @@ pub(crate) fn is_word(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// Where `word` stands in `text` with no letter, digit or underscore at its word-like ends.
+/// The offset of `word` in `text`, matched at word boundaries.
 pub(crate) fn find_word(text: &str, word: &str) -> Option<usize> {
     let starts_as_word = word.chars().next().is_some_and(is_word);
     let ends_as_word = word.chars().next_back().is_some_and(is_word);
@@ -142,7 +142,7 @@ pub(crate) fn functions(code: &str) -> Vec<Function> {
     found
 }
 
-/// What stands between the braces of the function whose signature `code` begins with.
+/// The body of the function whose signature starts `code`.
 fn body_of(code: &str) -> Option<&str> {
     let mut brackets = 0_i32;
     let signature = |c: char| {

@@ -1,4 +1,4 @@
-//! Runs named steps one after another, times them, and remembers the first that failed.
+//! Step runner: runs named steps in sequence, times them, and records the first failure.
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
@@ -11,7 +11,7 @@ pub(crate) enum Outcome {
     Passed,
     /// Another exit code; 1 stands for a signal or a program that could not start.
     Failed(u8),
-    /// Something that the step needs does not exist: said aloud, never skipped in silence.
+    /// A prerequisite is missing. This is always reported, never skipped silently.
     Missing(String),
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Steps {
 }
 
 impl Steps {
-    /// Runs one step; its words and its commands' output go where they come from.
+    /// Runs one step; its output is not captured.
     pub(crate) fn run(&mut self, name: &str, work: impl FnOnce() -> Outcome) -> Outcome {
         eprintln!("\n==> {name}");
         let started = now();
@@ -47,7 +47,7 @@ impl Steps {
             .unwrap_or(0)
     }
 
-    /// Part of a step could not run on this machine, `what` says which and why: said at the very end, and no failure.
+    /// Records a part of a step that this machine could not run, and why. It is listed in the summary and is not a failure.
     pub(crate) fn record_skip(&mut self, what: &str) {
         self.skipped.push(what.to_owned());
     }
@@ -75,7 +75,7 @@ fn line(name: &str, outcome: &Outcome, took: Duration) -> String {
     }
 }
 
-/// Runs a command to its end, with its output on ours.
+/// Runs a command to completion, with inherited output.
 pub(crate) fn execute(command: &mut Command) -> Outcome {
     eprintln!("    {command:?}");
     match command.status() {
@@ -88,8 +88,8 @@ pub(crate) fn execute(command: &mut Command) -> Outcome {
     }
 }
 
-/// Cargo, in the workspace, without what the cargo that started us has told us about xtask: build scripts would take
-/// those variables for a change and run again.
+/// A cargo command in the workspace, without the variables that describe xtask itself: build scripts would see them as a change
+/// and run again.
 pub(crate) fn cargo(root: &Path) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root);

@@ -1,8 +1,9 @@
-//! `cargo xtask test`: everything that must hold, from a clean clone with only Rust and Python 3.
+//! `cargo xtask test`: the full test suite, from a clean clone with only Rust and Python 3.
 //!
-//! **What**  Python environment → the program without what only tests need → unit and property tests → the simulator's campaign → live
-//! tests with the official clients of Python and, where they can be had, of Java and Go. A failing step does not hide the later ones; what cannot run says what is missing.
-//! Live scenarios that need more rights than there are come at the end of the summary, and fail a CI run (`skips`).
+//! Python environment → the binary without test features → unit and property tests → the simulation campaign → live tests with
+//! the official Python client and, if available, the Java and Go clients. A failing step does not stop later ones; a step that
+//! cannot run says what is missing. Live scenarios that need more privileges are listed at the end of the summary, and fail a CI
+//! run (`skips`).
 
 use crate::clients;
 use crate::metadata::{Metadata, Scope};
@@ -19,15 +20,15 @@ const REQUIREMENTS: &str = "chaos/live/requirements.txt";
 const VENV: &str = ".venv";
 /// In the environment: the requirements that were installed completely.
 const STAMP: &str = "installed-requirements.txt";
-/// In the target folder: the live scenarios that this machine could not run, a line each.
+/// In the target directory: the live scenarios that this machine could not run, one per line.
 const NOT_RUN: &str = "live-not-run";
-/// In the target folder: the official clients of other languages.
+/// In the target directory: the official clients of other languages.
 const CLIENTS: &str = "live-clients";
 /// Seeds of the simulator in each run.
 const CAMPAIGN_SEEDS: &str = "2000";
-/// Those of them with three regions, and half as many whose namespace has a home.
+/// Seeds with three regions; half as many run with a primary region.
 const CAMPAIGN_GEO_SEEDS: &str = "200";
-/// Those of them with regions of several nodes are slower, and fewer.
+/// Seeds with multi-node regions, which are slower and therefore fewer.
 const CAMPAIGN_CLUSTER_SEEDS: &str = "400";
 /// The profile of tests, shared with clippy so that little is built twice.
 const PROFILE: &str = "ci";
@@ -52,7 +53,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     steps.run("clients of other languages", || clients::prepare(root, &built_clients, &mut skipped));
     steps.run("the oldest version", || oldest::build(root, &metadata));
     let not_run = metadata.target_directory.join(NOT_RUN);
-    // What an earlier run left; when it cannot be removed, the list is longer than it should be.
+    // Left by an earlier run; if removal fails, the list only has stale extra entries.
     let _ = std::fs::remove_file(&not_run);
     steps.run("live tests", || live(root, &metadata, &not_run, &python));
     let scenarios = std::fs::read_to_string(&not_run).unwrap_or_default();
@@ -75,45 +76,45 @@ pub(crate) fn oldest(root: &Path) -> Result<ExitCode> {
     Ok(steps.finish())
 }
 
-/// Builds the program and measures it.
+/// Builds the binary and benchmarks it.
 ///
 /// # Errors
-/// When cargo cannot describe the workspace; a failing step is the exit code, not an error.
+/// If cargo cannot describe the workspace; a failing step sets the exit code and is not an error.
 pub(crate) fn bench(root: &Path, out: &Path, parts: &[String]) -> Result<ExitCode> {
     script(root, "measurements", |command| {
         command.arg(root.join("chaos/live/python/measure.py")).arg(out).args(parts);
     })
 }
 
-/// How long chaos lasts and what it does.
+/// Options of a chaos run.
 #[derive(clap::Args)]
 pub(crate) struct Chaos {
     /// Where the report, the history and the nodes' own files go.
     #[arg(default_value = "target/chaos")]
     out: PathBuf,
-    /// How long nodes are hurt.
+    /// How long to inject faults.
     #[arg(long, default_value_t = 30.0)]
     minutes: f64,
-    /// Chooses the order of the faults and whom they meet [default: by chance, and printed].
+    /// Seed for the order and targets of faults [default: random, and printed].
     #[arg(long)]
     seed: Option<u32>,
-    /// How often each fault is done, however long it takes; `--minutes` then says nothing.
+    /// Repetitions of each fault, however long they take; overrides `--minutes`.
     #[arg(long)]
     trials: Option<u32>,
     /// Start a killed or stopped node again as soon as all topics are served without it.
     #[arg(long)]
     brief: bool,
-    /// Hurt nothing: count false alarms under full load.
+    /// Inject no faults: count false alarms under full load.
     #[arg(long)]
     calm: bool,
     /// Faults by name, such as "kill owner" [default: all].
     faults: Vec<String>,
 }
 
-/// Builds the program and hurts a region of it for a stated time.
+/// Builds the binary and injects faults into a region for a given time.
 ///
 /// # Errors
-/// When cargo cannot describe the workspace; a failing step is the exit code, not an error.
+/// If cargo cannot describe the workspace; a failing step sets the exit code and is not an error.
 pub(crate) fn chaos(root: &Path, wanted: &Chaos) -> Result<ExitCode> {
     script(root, "chaos", |command| {
         let seed = wanted.seed.map_or_else(|| "chance".to_owned(), |seed| seed.to_string());
@@ -166,8 +167,7 @@ fn campaign(root: &Path, metadata: &Metadata) -> Outcome {
     steps::execute(Command::new(metadata.target_directory.join(PROFILE).join("sim")).args(seeds))
 }
 
-/// Programs that the tests have built. By themselves they would be built again, with their crates: those have fewer features without
-/// tests.
+/// Builds the binaries through `cargo test`. A plain build would recompile their crates, which have fewer features without tests.
 fn built_by_tests(root: &Path) -> Outcome {
     steps::execute(steps::cargo(root).args(TESTS).arg("--no-run"))
 }

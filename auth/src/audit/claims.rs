@@ -1,7 +1,7 @@
-//! The name that refused credentials claim: which application has the token that ended, whose password is guessed.
+//! Extraction of the name that rejected credentials claim, e.g. to find the application with an expired token.
 //!
 //! **Invariants**
-//! - A3  (of `audit`) only the place where a name belongs is read; what has not the shape of credentials gives none.
+//! - A3  (of `audit`) only the name field is read; input that is not shaped like credentials yields no name.
 
 use super::known_method;
 use crate::TOKEN_BYTES_MAX;
@@ -10,12 +10,12 @@ use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use serde_json::Value;
 
-/// Longest name that is taken over from somebody unknown.
+/// Maximum length of a name taken from an unauthenticated client.
 const NAME_CHARS_MAX: usize = 128;
 
 type Claim = (Option<&'static str>, Option<String>);
 
-/// What a connection's credentials claim: the method, and a name.
+/// The method and name that a connection's credentials claim.
 pub(super) fn of_connection(method: &str, data: &[u8], tls_common_name: Option<&str>) -> Claim {
     let method = known_method(method);
     let name = match method {
@@ -26,7 +26,7 @@ pub(super) fn of_connection(method: &str, data: &[u8], tls_common_name: Option<&
     (method, name)
 }
 
-/// The same of an HTTP request.
+/// The method and name that an HTTP request's credentials claim.
 pub(super) fn of_request(authorization: Option<&str>, tls_common_name: Option<&str>) -> Claim {
     let Some(header) = authorization else {
         let method = if tls_common_name.is_some() { "tls" } else { "" };
@@ -54,7 +54,7 @@ fn subject_of(token: &[u8]) -> Option<String> {
     claims.get("sub").and_then(Value::as_str).and_then(name)
 }
 
-/// The user of `user:password`. Without a colon it may be a bare password, and gives nothing.
+/// The user of `user:password`. `None` without a colon, because the text may be a bare password.
 fn user_of(data: &[u8]) -> Option<String> {
     let (user, _) = std::str::from_utf8(data).ok()?.split_once(':')?; // A3
     name(user)

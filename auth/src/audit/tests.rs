@@ -1,4 +1,4 @@
-//! What a line holds, and what it never holds.
+//! Tests of audit line content, escaping and redaction.
 
 use super::{AuditCaller, AuditEvent, AuditKind, AuditResult, TEXT_CHARS_MAX};
 use crate::{AuthError, AuthMethod, Principal};

@@ -1,8 +1,8 @@
-//! Real processes, real faults, real clients: runs the Python scenarios of `chaos/live/python` against the real binary.
+//! Live test runner: runs the Python scenarios of `chaos/live/python` against the real binary, with real faults.
 //!
-//! **What**  Each scenario is a script with the official client that starts servers, breaks them, and exits 0 only when every
-//! promise held. One that this machine cannot run says `NOT RUN: ` and why; one that hangs is ended and has failed.
-//! `MERIDIAN_BIN` names the binary, `MERIDIAN_PYTHON` a Python that has the client; `cargo xtask test` sets both.
+//! Each scenario uses the official client, starts servers, breaks them, and exits with code 0 only if every check passed. One
+//! that cannot run on this machine prints `NOT RUN: ` and the reason; one that hangs is killed and fails. `MERIDIAN_BIN` names
+//! the binary, `MERIDIAN_PYTHON` a Python that has the client; `cargo xtask test` sets both.
 
 use anyhow::{Context, ensure};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
@@ -22,16 +22,16 @@ const STRICT: &str = "MERIDIAN_LIVE_STRICT";
 
 /// Several times what the longest scenario takes on two busy cores.
 const TIMEOUT: Duration = Duration::from_secs(300);
-/// How long an interpreter may take to say where its threads are.
+/// How long the interpreter may take to dump its stack traces.
 const STACK_DUMP_TIMEOUT: Duration = Duration::from_secs(10);
-/// This much of the end of each server's log is shown of a scenario that failed.
+/// Lines shown from the end of each server's log when a scenario fails.
 const LOG_LINES: usize = 25;
 
-/// Runs one scenario in a folder of its own; its output and the ends of its servers' logs are shown when it fails.
+/// Runs one scenario in its own directory; on failure, shows its output and the tails of the server logs.
 ///
 /// # Errors
-/// When the environment is not set up, the scenario found a broken promise, or it has not ended within five minutes; under
-/// `MERIDIAN_LIVE_STRICT` also when this machine lacks what the scenario needs.
+/// When the environment is not set up, a check fails, or the scenario takes more than five minutes; under `MERIDIAN_LIVE_STRICT`
+/// also when this machine lacks what the scenario needs.
 pub fn run(scenario: &str) -> anyhow::Result<()> {
     let python = std::env::var("MERIDIAN_PYTHON")
         .context("MERIDIAN_PYTHON is not set: run the live tests with `cargo xtask test`")?;
@@ -61,8 +61,7 @@ pub fn run(scenario: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Waits for a process group's first process, and kills what is left of the group. `None`: it took too long, and was told to
-/// say where it stands.
+/// Waits for a process group's leader, and kills the rest of the group. `None`: it timed out, and was aborted to dump its stacks.
 fn wait(mut child: Child, timeout: Duration) -> anyhow::Result<Option<ExitStatus>> {
     let group = i32::try_from(child.id()).ok().and_then(Pid::from_raw).context("a process without a number")?;
     let (sender, ended) = sync_channel(1);
@@ -72,7 +71,7 @@ fn wait(mut child: Child, timeout: Duration) -> anyhow::Result<Option<ExitStatus
         let _ = kill_process(group, Signal::ABORT);
         let _ = ended.recv_timeout(STACK_DUMP_TIMEOUT);
     }
-    // Nothing to kill is as well.
+    // The group may already be gone.
     let _ = kill_process_group(group, Signal::KILL);
     Ok(status.transpose()?)
 }
@@ -88,12 +87,12 @@ fn tail(text: &str, lines: usize) -> String {
     all.get(all.len().saturating_sub(lines)..).unwrap_or_default().join("\n")
 }
 
-/// What a scenario says that it could not do here, and why.
+/// The reasons of the `NOT RUN: ` lines in a scenario's output.
 fn not_run(output: &str) -> impl Iterator<Item = &str> {
     output.lines().filter_map(|line| line.strip_prefix("NOT RUN: "))
 }
 
-/// Passes it on past the test harness, which shows nothing of a test that passes.
+/// Reports a skip past the test harness, which hides the output of passing tests.
 fn record_skipped(line: &str) -> anyhow::Result<()> {
     std::io::stderr().write_all(format!("NOT RUN: {line}").as_bytes())?;
     let Some(path) = std::env::var_os(NOT_RUN_FILE) else { return Ok(()) };
@@ -122,7 +121,7 @@ mod tests {
         let mut child = command.spawn()?;
         let mut output = child.stdout.take();
         assert_eq!(wait(child, Duration::from_millis(200))?, None);
-        // The pipe ends when nobody is left that could write into it.
+        // The pipe closes once all processes of the group are dead.
         let mut all = String::new();
         if let Some(output) = output.as_mut() {
             std::io::Read::read_to_string(output, &mut all)?;

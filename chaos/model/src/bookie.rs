@@ -1,15 +1,15 @@
-//! A bookie without a disk: a request takes effect, durably, at the moment that it is delivered.
+//! Model bookie without a disk: a request takes effect durably as soon as it is delivered.
 //!
-//! **What**  Writes that a crash would lose are requests that never arrive, so a crash needs no event of its own. Losing the disk
-//! does: such a bookie comes back in limbo. One ledger only.
+//! Writes lost in a crash are equivalent to undelivered requests, so a crash needs no action of its own. Disk loss does: the
+//! bookie restarts in limbo. Supports one ledger only.
 //!
-//! **Not here**  Disks, layout, space: the real bookie stands under the seeds of `sim` and of `ledger/tests`.
+//! **Out of scope**  Disks, layout and space: `sim` and `ledger/tests` exercise the real bookie.
 
 use base::{EntryData, EntryId};
 use std::collections::BTreeMap;
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome, ReadOutcome, StoredEntry};
 
-/// What one bookie holds of the ledger.
+/// One bookie's replica of the ledger.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ModelBookie {
     known: bool,
@@ -19,17 +19,17 @@ pub struct ModelBookie {
 }
 
 impl ModelBookie {
-    /// Everything is gone. `limbo`: it knows that; otherwise it denies what it had ([`ledger::SeededBug::LimboDenies`]).
+    /// Drops all data. Without `limbo`, the bookie denies the lost entries ([`ledger::SeededBug::LimboDenies`]).
     pub fn lose_disk(&mut self, limbo: bool) {
         *self = Self { known: true, fenced: true, limbo, entries: BTreeMap::new() };
     }
 
-    /// The content of an entry that it holds.
+    /// The data of a stored entry.
     pub fn entry_data(&self, entry: EntryId) -> Option<&EntryData> {
         self.entries.get(&entry).map(|(_, data)| data)
     }
 
-    /// Does what is asked and answers.
+    /// Executes a request and returns the response.
     pub fn handle(&mut self, request: BookieRequest) -> BookieResponse {
         match request {
             BookieRequest::Add { id, ledger, entry, lac, recovery, data } => {

@@ -1,4 +1,4 @@
-//! The writer and the recoveries: the real machines, and what each has asked the metadata store.
+//! Model clients: the real writer and recovery state machines, each with its pending metadata request.
 
 use crate::fingerprint::MACHINE;
 use crate::scenario::Scenario;
@@ -14,7 +14,7 @@ use wire::bookie::{BookieRequest, BookieResponse};
 /// The one ledger.
 pub(crate) const LEDGER: base::LedgerId = base::LedgerId(1);
 
-/// What a client asks the store.
+/// A request to the metadata store.
 #[derive(Clone, Debug, Hash)]
 pub(crate) enum StoreRequest {
     Read { id: RequestId },
@@ -27,28 +27,28 @@ pub(crate) enum Role {
     NotStarted,
     Writer(LedgerWriter),
     Recovery(LedgerRecovery),
-    /// Ended: it neither sends nor listens.
+    /// Finished: sends and receives nothing.
     Done,
 }
 
-/// One machine with its line to the store.
+/// One state machine and its link to the metadata store.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Client {
     number: u64,
     pub(crate) role: Role,
     pub(crate) timeouts_left: u8,
-    /// On its way to the store.
+    /// In flight to the store.
     pub(crate) store_request: Option<StoreRequest>,
-    /// On its way back.
+    /// In flight from the store.
     pub(crate) store_response: Option<(RequestId, MetadataOutcome)>,
 }
 
-/// What a step of a client does to the rest of the world.
+/// The externally visible results of one client step.
 #[derive(Debug, Default)]
 pub(crate) struct StepOutput {
     pub(crate) requests: Vec<(NodeId, BookieRequest)>,
     pub(crate) confirmed: Vec<EntryId>,
-    /// The ends that it believes in.
+    /// Last entry ids that the client reported for the closed ledger.
     pub(crate) ends: Vec<EntryId>,
 }
 
@@ -56,10 +56,10 @@ fn now_at(mono: Mono) -> Now {
     Now { mono, wall_ms: 0 }
 }
 
-/// Time stands still.
+/// Time is frozen.
 const NOW: Now = Now { mono: Mono(0), wall_ms: 0 };
 
-/// The content of an entry: no two entries are alike.
+/// The content of an entry, unique per entry id.
 pub(crate) fn content(entry: EntryId) -> EntryData {
     EntryData::new(Bytes::new(), Bytes::copy_from_slice(&entry.0.to_le_bytes()[..1]))
 }
@@ -104,7 +104,7 @@ impl Client {
         self.take_recovery(fx)
     }
 
-    /// The next entry that the writer would give out.
+    /// The entry id that the writer would assign next.
     pub(crate) fn next_entry(&self) -> Option<EntryId> {
         match &self.role {
             Role::Writer(writer) if writer.check_add(1).is_ok() => Some(writer.last_added().next()),
@@ -115,7 +115,7 @@ impl Client {
     pub(crate) fn add(&mut self) -> StepOutput {
         self.with_writer(|writer, fx| {
             let entry = writer.last_added().next();
-            let _ = writer.add_entry(NOW, 0, content(entry), fx); // Refused: the action is not offered then.
+            let _ = writer.add_entry(NOW, 0, content(entry), fx); // The action is not offered if the add would fail.
         })
     }
 
@@ -130,7 +130,7 @@ impl Client {
             Role::Recovery(recovery) => recovery.next_deadline(),
             Role::NotStarted | Role::Done => None,
         };
-        // Only waiting for the store takes time.
+        // Only metadata store timeouts are non-zero.
         deadline.filter(|at| self.timeouts_left > 0 && (scene.store_is_lossy || *at == Mono(0)))
     }
 
@@ -155,11 +155,11 @@ impl Client {
         )
     }
 
-    /// Whether an answer can still change anything.
+    /// Whether the response can still affect this client.
     pub(crate) fn awaits(&self, scene: &Scenario, response: &BookieResponse) -> bool {
         match (&self.role, response) {
             (Role::NotStarted | Role::Done, _) => false,
-            // Copies beyond the quorum matter only to the watch over silent bookies, which deadlines ask.
+            // Acks beyond the quorum matter only to the detection of unresponsive bookies, which needs timeouts.
             (Role::Writer(writer), BookieResponse::Added { entry, outcome, .. }) => {
                 *outcome != wire::bookie::AddOutcome::Stored
                     || scene.writer_timeouts > 0
@@ -222,7 +222,7 @@ impl Client {
         outcome
     }
 
-    /// What an ended machine has asked the store may still happen; nobody hears of it.
+    /// A finished client's store request may still be applied, but the response is dropped.
     fn end(&mut self) {
         self.role = Role::Done;
         self.store_response = None;
@@ -241,7 +241,7 @@ impl Client {
         None
     }
 
-    /// A request that is still on its way, or its answer, is lost by the next one.
+    /// A new request supersedes any request or response still in flight.
     fn send_to_store(&mut self, request: StoreRequest) {
         self.store_request = Some(request);
         self.store_response = None;

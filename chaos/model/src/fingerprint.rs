@@ -1,9 +1,9 @@
-//! What makes two states the same: everything but the numbers of requests.
+//! State fingerprints: hashes that ignore request sequence numbers.
 //!
-//! **What**  Parts of a state are kept behind [`Hashed`] with a hash that is made once, when the part changes. All request ids
-//! here carry the machine number [`MACHINE`] in their upper bits, which no other number does; the hasher leaves them out.
-//! That is sound because machines only compare ids for being the one that they wait for, and the network holds at most one
-//! read and one metadata request of each asker, the newest: whether it is waited for shows in the asker's own state.
+//! State components are wrapped in [`Hashed`], which computes the hash once per change. Request ids, and no other numbers, carry
+//! [`MACHINE`] in their upper bits, so the hasher can skip them. This is sound because clients only compare an id with the one
+//! they await, and the network holds at most one read and one metadata request per client, the newest: the client's own state
+//! shows whether it is awaited.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Deref;
@@ -11,10 +11,10 @@ use std::sync::Arc;
 
 /// The machine number of every client.
 pub const MACHINE: u32 = 0x00c0_ffee;
-/// Where it stands in an id.
+/// Bit position of the machine number in an id.
 const MACHINE_SHIFT: u32 = 40;
 
-/// A shared part of a state and its hash.
+/// A shared state component with its cached hash.
 #[derive(Debug)]
 pub struct Hashed<T> {
     value: Arc<T>,

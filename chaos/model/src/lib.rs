@@ -1,18 +1,18 @@
-//! Every interleaving of one small ledger.
+//! Model checker for the ledger protocol: explores every interleaving of one small ledger.
 //!
-//! **What**  The real machines of `ledger`, a writer and up to two recoveries at once, over two or three bookies (and a spare) and
-//! two entries. Where the simulator draws one order of events from a seed, this walks all of them, with `stateright`: any
-//! message may be late, doubled, overtaken or lost, any machine may stop for good at any point, timeouts may fire at any
-//! moment, a bookie may come back with an empty disk. [`Scenario`] says how large the world is, [`explore`] walks it,
-//! [`promises`] are what must hold in every state.
+//! Runs the real state machines of `ledger` (a writer and up to two concurrent recoveries) over two or three bookies, a spare and
+//! two entries. The simulator samples one order of events per seed; this crate enumerates all of them with `stateright`. Any
+//! message may be delayed, duplicated, reordered or lost, any client may crash, timeouts may fire at any moment, and a bookie may
+//! restart with an empty disk. [`Scenario`] bounds the model, [`explore`] searches it, and [`properties`] must hold in every
+//! state.
 //!
-//! **How it stays small**  Time stands still and all waiting is bounded by budgets. Messages are a set that only grows: what
-//! was sent may arrive at any time and any number of times, so that losing it and never delivering it are the same.
-//! Request ids are left out of a state's identity ([`identity`]).
+//! **State space reduction**  Time is frozen and timeouts have budgets. The set of sent messages only grows: each may be
+//! delivered at any time and any number of times, so loss is the same as non-delivery. Request ids are excluded from a state's
+//! [`fingerprint`].
 //!
-//! **Not here**  Disks, clocks, large ensembles, repair (the seeds of `sim` and of `ledger/tests`), chains of ledgers.
+//! **Out of scope**  Disks, clocks, large ensembles, repair (covered by `sim` and `ledger/tests`), ledger chains.
 //!
-//! **Tests**  `tests/explore.rs`: the correct machines pass every scene; `tests/defects.rs`: each seeded defect is found.
+//! **Tests**  `tests/explore.rs`: the correct code passes every scenario; `tests/defects.rs`: each seeded bug is found.
 
 pub mod bookie;
 mod client;

@@ -1,14 +1,14 @@
-//! What must hold in every state, and what must be seen in some.
+//! Safety properties, which hold in every state, and coverage properties, which hold in some.
 
 use crate::client::content;
 use crate::scenario::Scenario;
 use crate::state::State;
 use base::{EntryId, NodeId};
 
-/// What a state shows, in words, and whether it does.
+/// A property's description and predicate.
 pub type NamedPredicate = (&'static str, fn(&Scenario, &State) -> bool);
 
-/// The promises, the gravest first.
+/// Safety properties, most severe first.
 pub const SAFETY: [NamedPredicate; 5] = [
     ("no confirmed entry is missing after the close", no_confirmed_entry_is_missing),
     ("nobody believes in another end", clients_agree_on_last_entry),
@@ -17,7 +17,7 @@ pub const SAFETY: [NamedPredicate; 5] = [
     ("no rule is broken on the way", |_, state| state.violation().is_none()),
 ];
 
-/// What a walk must meet, so that the promises are not kept by an empty world.
+/// States that a search must reach, so that the safety properties do not hold vacuously.
 pub const COVERAGE: [NamedPredicate; 4] = [
     ("the ledger is closed with every entry", |scene, state| {
         state.metadata().closed().is_some_and(|(last, _)| last == last_entry(scene))
@@ -51,7 +51,7 @@ fn nodes(scene: &Scenario) -> impl Iterator<Item = NodeId> {
     (1..=scene.bookies).map(NodeId)
 }
 
-/// Also: whoever was taken over confirms nothing above the end any more.
+/// This also checks that a fenced writer confirms nothing beyond the last entry.
 fn no_confirmed_entry_is_missing(scene: &Scenario, state: &State) -> bool {
     let Some((last, _)) = state.metadata().closed() else { return true };
     entries(scene).all(|entry| entry <= last || !state.is_confirmed(entry))

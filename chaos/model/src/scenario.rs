@@ -1,42 +1,42 @@
-//! How large a world is: bookies, entries, clients, and how often what goes wrong may go wrong.
+//! Model scenarios: the numbers of bookies, entries and clients, and the fault budgets.
 
 use ledger::{ReplicationConfig, Seeded};
 
-/// One world to walk through. The ledger begins open on the first `ensemble` bookies; the others are spare.
+/// One configuration to explore. The ledger starts open on the first `ensemble` bookies; the others are spares.
 #[derive(Clone, Copy, Debug)]
 pub struct Scenario {
     pub name: &'static str,
     pub replication: ReplicationConfig,
-    /// Bookies 1 to this.
+    /// The number of bookies; their ids start at 1.
     pub bookies: u64,
     /// Entries that the writer may add.
     pub entries: u8,
-    /// Those of them that are stored everywhere and confirmed before the walk begins.
+    /// How many of them are stored everywhere and confirmed in the initial state.
     pub confirmed_before: u8,
     /// Whether the writer may close the ledger itself, at any time.
     pub writer_closes: bool,
-    /// How often the writer's deadlines may fire. It needs that only where there is a spare bookie: without one it sends
-    /// again what it has sent, and every message may arrive twice anyway.
+    /// How often the writer's deadlines may fire. Only needed with a spare bookie: without one a timeout just causes a resend,
+    /// and every message may be duplicated anyway.
     pub writer_timeouts: u8,
     /// Recoveries, 0 to 2; each may start at any time, the second after the first.
     pub recoveries: u8,
     /// How often the deadlines of each recovery may fire.
     pub recovery_timeouts: u8,
-    /// Whether deadlines may fire also while the metadata store is asked: its answer then counts as lost.
+    /// Whether deadlines may also fire during a metadata request, whose response then counts as lost.
     pub store_is_lossy: bool,
     /// Entries that a recovery reads at once.
     pub read_window: u8,
     /// Bookies that may lose their disk, one after the other.
     pub disks_lost: u8,
-    /// [`Seeded::NONE`], or the defect that is to be found.
+    /// [`Seeded::NONE`], or the seeded bug to find.
     pub seeded: Seeded,
-    /// Of seeded defects, the one that is the bookie's.
+    /// Enables the seeded bug that is in the bookie.
     pub limbo_denies: bool,
 }
 
 impl Scenario {
-    /// The scenes that are walked through, the smallest first. `whole`: to the end, in seconds; the others are too large for
-    /// that and are walked breadth first up to a bound.
+    /// All scenarios, smallest first. `Exhaustive` ones finish in seconds; the others are too large and are searched breadth
+    /// first up to a bound.
     pub fn all() -> Vec<(Self, SearchMode)> {
         let three = Self {
             name: "3/3/2, one entry",
@@ -100,7 +100,7 @@ impl Scenario {
     }
 }
 
-/// Whether a scene is walked to its end.
+/// Whether a scenario is searched exhaustively.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SearchMode {
     Exhaustive,
@@ -108,7 +108,7 @@ pub enum SearchMode {
 }
 
 /// # Panics
-/// When the counts are impossible: scenes are written by hand.
+/// If the quorums are invalid; scenarios are written by hand.
 pub fn replication(ensemble: u32, write_quorum: u32, ack_quorum: u32) -> ReplicationConfig {
     match ReplicationConfig::new(ensemble, write_quorum, ack_quorum) {
         Ok(replication) => replication,

@@ -1,4 +1,4 @@
-//! Walks through every state of a scene.
+//! Breadth-first search of a scenario's state space.
 
 use crate::properties::{COVERAGE, SAFETY};
 use crate::scenario::Scenario;
@@ -6,24 +6,24 @@ use crate::state::{Action, State};
 use stateright::{Checker, HasDiscoveries, Model, Property};
 use std::collections::HashMap;
 
-/// What a walk has seen.
+/// The result of a search.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// Different states.
+    /// Distinct states.
     pub states: usize,
-    /// States reached, counting each way.
+    /// States generated, including duplicates.
     pub steps: usize,
-    /// Whether nothing new was left; otherwise the bound on states ended the walk.
+    /// Whether all states were visited before the bound was reached.
     pub exhaustive: bool,
-    /// Actions on the longest of the shortest ways.
+    /// The maximum search depth, in actions.
     pub depth: usize,
-    /// The gravest promise that was broken; the walk ends with the first.
+    /// The most severe violated property; the search stops at the first violation.
     pub counterexample: Option<Counterexample>,
-    /// What should have been met and was not; only told of walks without a finding.
+    /// Coverage properties that were never reached; empty if there is a counterexample.
     pub uncovered: Vec<&'static str>,
 }
 
-/// A broken promise and a shortest way to it.
+/// A violated property and a shortest trace to it.
 #[derive(Clone, Debug)]
 pub struct Counterexample {
     pub property: &'static str,
@@ -63,8 +63,8 @@ impl Model for LedgerModel {
     }
 }
 
-/// Walks breadth first on `threads` threads, until a promise is broken, nothing new is left, or about `steps_max` steps are
-/// done: a state takes some hundred bytes.
+/// Searches breadth first on `threads` threads until a property is violated, all states are visited, or about `steps_max` steps
+/// are done. A state takes a few hundred bytes.
 pub fn explore(scene: Scenario, threads: usize, steps_max: usize) -> Report {
     let model = LedgerModel(scene).checker().threads(threads).target_state_count(steps_max);
     let checker = model.finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();

@@ -1,4 +1,4 @@
-//! One state of the world, what may happen next, and what becomes of it.
+//! The model's state, its enabled actions and its transitions.
 
 use crate::bookie::ModelBookie;
 use crate::client::{Client, Role, StepOutput, StoreRequest};
@@ -11,10 +11,10 @@ use std::hash::{Hash, Hasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use wire::bookie::{BookieRequest, BookieResponse};
 
-/// The client that writes; those behind it recover.
+/// Index of the writer; the clients after it are recoveries.
 const WRITER: usize = 0;
 
-/// Something that was sent between a client and a bookie, and may arrive from then on.
+/// A message between a client and a bookie. Once sent, it may be delivered at any time.
 #[derive(Clone, Debug, Hash)]
 enum Message {
     Request { client: usize, to: NodeId, request: BookieRequest },
@@ -27,50 +27,50 @@ impl Message {
     }
 }
 
-/// Whether a recovery hears what a bookie answers.
+/// Whether a recovery receives the bookie's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ResponseFate {
     Delivered,
     Lost,
 }
 
-/// What may happen.
+/// A state transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
     /// The writer adds the next entry.
     Add,
-    /// The writer is told to close.
+    /// The writer starts closing the ledger.
     Close,
-    /// A recovery begins with the metadata as it stands.
+    /// A recovery starts with the current metadata.
     Start(usize),
-    /// The message of this hash arrives; a recovery that asked hears the answer at once.
+    /// Delivers the message with this hash. A recovery receives the response immediately.
     Deliver(u64),
-    /// The message arrives and its answer does not: until the message arrives once more, for an answer that is late.
+    /// Delivers the message but drops the response. Delivering it again models a late response.
     DeliverDropResponse(u64),
     /// A client's request reaches the metadata store.
     StoreRequest(usize),
-    /// The store's answer reaches a client.
+    /// The store's response reaches a client.
     StoreResponse(usize),
     /// A client's deadline fires.
     Timeout(usize),
-    /// A bookie comes back with an empty disk.
+    /// A bookie restarts with an empty disk.
     LoseDisk(usize),
 }
 
-/// Everything that there is.
+/// The global state.
 #[derive(Clone, Debug)]
 pub struct State {
     store: Hashed<VersionedMetadata>,
     clients: Vec<Hashed<Client>>,
     bookies: Vec<Hashed<ModelBookie>>,
-    /// By hash, none twice.
+    /// Sorted by hash, without duplicates.
     messages: Vec<Hashed<Message>>,
     disks_lost: u8,
-    /// What the writer's user was told, bit by entry.
+    /// Bitmap of the entries that the writer has confirmed.
     confirmed: u64,
-    /// The ends that any client has believed in.
+    /// Every last entry id that a client has reported.
     last_entries: BTreeSet<EntryId>,
-    /// A rule that was broken on the way here.
+    /// An invariant violated on the path to this state.
     violation: Option<String>,
 }
 
@@ -113,7 +113,7 @@ impl State {
         (0..scene.confirmed_before).fold(empty, |state, _| state.with_one_confirmed(scene))
     }
 
-    /// One more entry, stored everywhere and confirmed; nothing of it is still on its way.
+    /// Adds one entry, stored everywhere and confirmed, with no messages left in flight.
     fn with_one_confirmed(mut self, scene: &Scenario) -> Self {
         self.with_client(scene, WRITER, Client::add);
         while let Some(message) = self.messages.pop() {
@@ -127,7 +127,7 @@ impl State {
         &self.store.metadata
     }
 
-    /// What bookie `node` holds.
+    /// The state of bookie `node`.
     pub fn bookie(&self, node: NodeId) -> Option<&ModelBookie> {
         let index = usize::try_from(node.0.checked_sub(1)?).ok()?;
         self.bookies.get(index).map(|bookie| &**bookie)
@@ -137,7 +137,7 @@ impl State {
         self.confirmed & (1 << entry.0) != 0
     }
 
-    /// The ends that any client has believed in.
+    /// Every last entry id that a client has reported.
     pub fn last_entries(&self) -> &BTreeSet<EntryId> {
         &self.last_entries
     }
@@ -147,12 +147,12 @@ impl State {
         self.disks_lost
     }
 
-    /// A rule that was broken on the way here, if one was.
+    /// The invariant violated on the path to this state, if any.
     pub fn violation(&self) -> Option<&str> {
         self.violation.as_deref()
     }
 
-    /// Everything that may happen now.
+    /// Collects the enabled actions.
     pub(crate) fn actions(&self, scene: &Scenario, actions: &mut Vec<Action>) {
         if self.violation.is_some() {
             return;
@@ -176,7 +176,7 @@ impl State {
                 actions.push(Action::Close);
             }
         }
-        // Recoveries are alike: the first that waits goes first.
+        // Recoveries are symmetric, so they start in order.
         let waiting = self.clients.iter().position(|client| matches!(client.role, Role::NotStarted));
         actions.extend(waiting.map(Action::Start));
         for message in &self.messages {
@@ -190,7 +190,7 @@ impl State {
         }
     }
 
-    /// What it is like afterwards; `None` when nothing has changed.
+    /// The state after `action`; `None` if nothing changed.
     pub(crate) fn next_state(&self, scene: &Scenario, action: Action) -> Option<Self> {
         let mut next = self.clone();
         match action {
@@ -224,7 +224,7 @@ impl State {
         (next != *self).then_some(next)
     }
 
-    /// An action in words.
+    /// Describes an action for a counterexample trace.
     pub(crate) fn describe(&self, action: Action) -> String {
         match action {
             Action::Deliver(hash) | Action::DeliverDropResponse(hash) => {
@@ -257,7 +257,7 @@ impl State {
         }
     }
 
-    /// Lets a client act; an assertion that fails is a rule that is broken.
+    /// Runs one client step; a failed assertion is recorded as a violation.
     fn with_client(&mut self, scene: &Scenario, index: usize, act: impl FnOnce(&mut Client) -> StepOutput) {
         let mut client = Client::clone(&self.clients[index]);
         let outcome = match catch_unwind(AssertUnwindSafe(|| act(&mut client))) {
@@ -282,7 +282,7 @@ impl State {
         self.last_entries.extend(outcome.ends);
         let (clients, closed) = (&self.clients, self.store.metadata.closed().is_some());
         self.messages.retain(|message| match &**message {
-            // What a recovery still has under way when all is decided only adds copies and fences.
+            // Once the ledger is closed, a finished recovery's requests can only add replicas and fences.
             Message::Request { client, .. } => {
                 *client == WRITER || !closed || !matches!(clients[*client].role, Role::Done)
             }
@@ -290,7 +290,7 @@ impl State {
         });
     }
 
-    /// An asker waits only for its newest read of a bookie.
+    /// A client awaits only its newest read from each bookie.
     fn forget_read(&mut self, of: usize, node: NodeId) {
         self.messages.retain(|message| match &**message {
             Message::Request { client, to, request } => {
@@ -305,13 +305,13 @@ impl State {
     fn post(&mut self, message: Message) {
         let message = Hashed::new(message);
         match self.messages.binary_search_by_key(&message.hash(), Hashed::hash) {
-            Ok(index) => self.messages[index] = message, // The same with a newer id.
+            Ok(index) => self.messages[index] = message, // Same message, newer id.
             Err(index) => self.messages.insert(index, message),
         }
     }
 
     fn confirm(&mut self, scene: &Scenario, entry: EntryId) {
-        // Copies count on the bookies that the metadata names for the entry: only there anybody will look for them.
+        // Only replicas on the entry's ensemble in the metadata count: readers look nowhere else.
         let named = &self.store.metadata.fragment_of(entry).bookies;
         let holds = |node: &&NodeId| self.bookie(**node).is_some_and(|bookie| bookie.entry_data(entry).is_some());
         let held = u32::try_from(named.iter().filter(holds).count()).unwrap_or(u32::MAX) + u32::from(self.disks_lost);

@@ -1,15 +1,15 @@
-//! Each seeded defect that fits a small ledger is found, with the shortest way to it.
+//! Checks that the model finds each seeded bug that fits a small ledger, with a shortest trace.
 //!
-//! **Not here**  A fence one bookie short: here the reads fence whom it leaves out. An ensemble without what was pending: only
-//! liveness suffers. An early close, and what takes three entries. The seeds of `sim` and of `ledger/tests` find those.
+//! **Out of scope**  Fencing one bookie too few (the reads fence it here), ensemble changes that skip pending adds (liveness
+//! only), an early close, and bugs that need three entries. `sim` and `ledger/tests` find those.
 
 use ledger::{Seeded, SeededBug};
 use model::{Scenario, explore};
 
-/// Bound of one walk.
+/// Step limit per search.
 const STEPS_MAX: usize = 400_000;
 
-/// The small scenes, in the order in which they are tried.
+/// The small scenarios, in the order in which they are tried.
 const SCENARIOS: [&str; 6] = [
     "3/3/2, one entry",
     "2/2/2, two recoveries",
@@ -19,7 +19,7 @@ const SCENARIOS: [&str; 6] = [
     "3/3/2, a disk lost",
 ];
 
-/// Walks the small scenes until one shows the defect.
+/// Searches the small scenarios until one exposes the bug.
 #[expect(clippy::print_stdout, reason = "what it took is this test's result")]
 fn assert_found(bug: SeededBug) {
     let limbo_denies = bug == SeededBug::LimboDenies;

@@ -1,11 +1,11 @@
-//! The correct machines keep every promise in every state of every scene.
+//! Checks that the correct state machines satisfy every safety property in every scenario.
 
 use model::scenario::SearchMode;
 use model::{Scenario, explore};
 
-/// Bound of the scenes that are too large to be walked to their end.
+/// Step limit for the scenarios that are too large to search exhaustively.
 const STEPS_MAX: usize = 150_000;
-/// States that all walks together must reach, so that none of them becomes small without anybody noticing.
+/// Minimum total number of states, so that a search cannot shrink unnoticed.
 const STATES_MIN: usize = 400_000;
 
 #[test]

@@ -1,22 +1,21 @@
-//! Bugs that the simulator's own shell can have, to prove that the checkers notice them.
+//! Seeded bugs in the simulator's I/O layer, to prove that the checkers detect them.
 //!
-//! **What**  Each stands for a mistake that a server could make around the machines or inside of them. The bugs that
-//! the crates of the machines can be seeded with are planted from here too: `ledger`'s in the ledger world ([`crate::ledgers`]),
-//! `managed`'s and `link`'s in whole regions. Those of [`Bug::CLUSTER`] need a second node, and are hunted in regions with
-//! takeovers first.
+//! Each models a bug that a server could have around or inside the state machines. Seeded bugs of other crates are enabled from
+//! here too: `ledger`'s in the ledger simulation ([`crate::ledgers`]), `managed`'s and `link`'s in whole regions. Those of
+//! [`Bug::CLUSTER`] need a second node, and are first searched for in takeover runs.
 
-/// One mistake.
+/// One seeded bug. The variant names are the values of `--bug`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     /// The disk reports appends before they are durable.
     AckBeforeSync,
-    /// A receipt leaves when the message arrives.
+    /// A receipt is sent as soon as the message arrives.
     ReceiptBeforeDurable,
     /// An acknowledgement is answered when it arrives.
     AckAnsweredBeforeDurable,
     /// An acknowledgement is answered and dropped.
     AckDropped,
-    /// After a crash no topic knows where its cursors stand.
+    /// A crash loses all cursor positions.
     ForgottenCursor,
     /// After a crash the newest metadata is gone.
     MetadataNotDurable,
@@ -32,51 +31,51 @@ pub enum Bug {
     LinkStoresTwice,
     /// The receiver's acknowledgement leaves when the entry arrives.
     LinkAckBeforeDurable,
-    /// A receiver says that it holds one entry more than it does. (That a request to go back is lost is no mistake: the
-    /// sender's stall clock opens the link anew, and the answer to that says where to go on.)
+    /// A receiver reports one entry more than it holds. (A lost `Rewind` is no bug: the sender's stall timer reopens the link,
+    /// and `Opened` gives the resume point.)
     LinkOpenedAhead,
     /// A message for a consumer is lost on the way, though the connection stays.
     DeliveryLost,
-    /// The publish quota is not kept.
+    /// The publish quota is not enforced.
     QuotaIgnored,
-    /// Three regions: what was acknowledged is told to other regions seconds late. Only who loses a region sees it.
+    /// Three regions: acks reach other regions seconds late. Visible only when a region is lost.
     AcksToldLate,
     /// Three regions: what goes to the second of two other regions is lost now and then, and the next entry hides it.
     OneRegionLacksEntries,
-    /// Home: a region goes on serving when its namespace has its home elsewhere.
+    /// Primary: a region keeps serving a namespace whose primary is another region.
     HomeFenceIgnored,
-    /// Home: a region says that everybody knows what it knows before that is so, and it tells late.
+    /// Primary: a region reports that it is drained too early, and syncs its acks late.
     DrainedTooSoon,
     /// Recovery: a broker takes a producer that reconnects for a new one, and so drops sequence ids that it reuses.
     ReconnectUnnoticed,
     /// Recovery: ledger ids do not follow the clock, so a restored region uses them again.
     LedgerIdsReused,
-    /// Cluster: what goes to another node's bookie has lost its fence. Also hunted in the ledger world.
+    /// Cluster: requests to another node's bookie lose their fence flag. Also searched for in the ledger simulation.
     FenceLost,
-    /// Cluster: of a node that cannot be reached it is said that it has stored what was sent to it.
+    /// Cluster: an add to an unreachable node counts as stored.
     SilenceCountsAsCopy,
-    /// Cluster: of a node that cannot be reached it is said that it does not have what was asked for.
+    /// Cluster: a read from an unreachable node counts as "no such entry".
     SilenceDenies,
-    /// Cluster: a topic's records are changed whoever owns its bundle by now. The chain's own compare and fences still protect
-    /// what is stored; what breaks is that an old owner takes the log back (ADR 0009 §6), so the checker looks at who changes logs.
+    /// Cluster: topic records are written without the ownership check. The chain's own compare and fencing still protect stored
+    /// data, but an old owner takes the log back (ADR 0009 §6), so the checker looks at which node changes logs.
     OwnerGuardIgnored,
-    /// Cluster: a topic's chain of ledgers is written whatever somebody else has written meanwhile. The owner's guard still
-    /// stops other owners; what hurts are late writes of the same one.
+    /// Cluster: a topic's ledger list is written without compare-and-set. The ownership check still stops other owners; late
+    /// writes of the same owner do the damage.
     ChainWithoutCompare,
-    /// Cluster: a ledger's metadata is written whatever somebody else has written meanwhile. In regions of three nodes nearly
-    /// every entry is on every node, so that a wrong ensemble seldom hurts: hunted in the ledger world too, with up to five.
+    /// Cluster: ledger metadata is written without compare-and-set. With three nodes nearly every entry is on every node, so a
+    /// wrong ensemble seldom matters: also searched for in the ledger simulation, with up to five.
     LedgerWithoutCompare,
-    /// Cluster: what a recovery says of the ledger that it closed, that its copies are to be checked, is lost.
+    /// Cluster: a recovered ledger loses the mark that its replicas must be checked.
     CheckForgotten,
-    /// Cluster: who is up and who owns what is written whatever somebody else has written meanwhile. Guard, chain and fences
-    /// protect what is stored; what breaks are owners (`cluster::View` I3), which the checker looks at.
+    /// Cluster: liveness and ownership records are written without compare-and-set. Stored data is still protected; the ownership
+    /// invariant (`cluster::View` I3) breaks, which the checker verifies.
     OwnersWithoutCompare,
-    /// Cluster: a read of the metadata is answered from what the node itself knows, which lags behind the leader.
+    /// Cluster: metadata reads are served from the node's local state, which lags behind the leader.
     StaleReads,
-    /// Cluster: a node is not told of some change of the metadata.
+    /// Cluster: a node misses a metadata watch event.
     ChangeNotTold,
-    /// Cluster: a node comes back under the incarnation that it had before. Between lives on the same disk that is harmless:
-    /// the next open raises the epoch and fences. It is there for copies: an old one is not told from the disk any more.
+    /// Cluster: a node restarts with its previous incarnation. On the same disk that is harmless: the next open raises the epoch
+    /// and fences. But an old disk snapshot is no longer detected.
     IncarnationReused,
     /// A bug inside of a topic's log.
     Managed(managed::SeededBug),
@@ -133,21 +132,21 @@ const LINK: [link::SeededBug; 8] = [
 ];
 
 impl Bug {
-    /// Mistakes of the shell.
+    /// Bugs of the I/O layer.
     pub const IO_LAYER: [Self; 15] = IO_LAYER;
-    /// Mistakes that only regions of several nodes can make.
+    /// Bugs that need regions of several nodes.
     pub const CLUSTER: [Self; 11] = CLUSTER;
 
-    /// Mistakes that are hunted in worlds of three regions.
+    /// Bugs that are searched for in runs with three regions.
     pub const GEO: [Self; 2] = GEO;
 
-    /// Mistakes that are hunted where the namespace has a home.
+    /// Bugs that are searched for in runs with a primary region.
     pub const PRIMARY: [Self; 2] = PRIMARY;
 
-    /// Mistakes that are hunted where a region fails and comes back.
+    /// Bugs that are searched for in runs where a region fails and recovers.
     pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
 
-    /// Every mistake that whole regions can make.
+    /// Every bug for whole-region runs.
     pub fn all() -> Vec<Self> {
         let managed = managed::SeededBug::ALL.map(Self::Managed);
         IO_LAYER

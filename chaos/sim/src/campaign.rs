@@ -1,4 +1,4 @@
-//! Many runs: verdicts, the comparison of two runs of one seed, and how soon each seeded bug is caught.
+//! Campaigns of many runs: results, the determinism check, and how soon each seeded bug is caught.
 
 use crate::bugs::Bug;
 use crate::check::{Violation, ViolationKind, check};
@@ -7,7 +7,7 @@ use crate::queue::Time;
 use crate::trace::TraceMode;
 use crate::world::World;
 
-/// What one run said.
+/// The result of one run.
 #[derive(Clone, Debug)]
 pub struct RunResult {
     pub options: Options,
@@ -16,9 +16,9 @@ pub struct RunResult {
     pub events: u64,
     /// Simulated time.
     pub time: Time,
-    /// Messages that were published and answered.
+    /// Messages with a receipt.
     pub acked: u64,
-    /// Lines, when they were kept.
+    /// Trace lines, if they were kept.
     pub lines: Vec<String>,
 }
 
@@ -42,12 +42,12 @@ pub fn run_geo(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
     simulate(Options::of_geo_seed(seed), bug, keep)
 }
 
-/// Runs one seed with three regions, one of which is the home.
+/// Runs one seed with three regions, one of which is the primary.
 pub fn run_primary(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
     simulate(Options::of_primary_seed(seed), bug, keep)
 }
 
-/// Runs what these options decide.
+/// Runs a simulation with these options and checks its history.
 pub fn simulate(options: Options, bug: Option<Bug>, keep: TraceMode) -> RunResult {
     let outcome = World::new(options.clone(), bug, keep).run();
     let mut violations = match &outcome.broken {
@@ -64,10 +64,10 @@ pub fn simulate(options: Options, bug: Option<Bug>, keep: TraceMode) -> RunResul
     RunResult { options, violations, hash, events: outcome.events, time: outcome.time, acked, lines }
 }
 
-/// Whether two runs of a seed leave the same trace; the first difference otherwise.
+/// Runs a seed twice and returns the trace hash.
 ///
 /// # Errors
-/// Both lines where the traces part.
+/// The first lines that differ.
 pub fn check_determinism(seed: u64, run: impl Fn(u64, TraceMode) -> RunResult) -> Result<u64, String> {
     let (first, second) = (run(seed, TraceMode::Lines), run(seed, TraceMode::Lines));
     if first.hash == second.hash {
@@ -115,37 +115,37 @@ pub fn seeds_to_catch(start: u64, seeds_max: u64, caught: impl Fn(u64) -> bool) 
     (0..seeds_max).find(|offset| caught(start + offset)).map(|offset| offset + 1)
 }
 
-/// Whether a seed catches a mistake of whole regions; a machine that asserts is caught too.
+/// Whether a seed catches a whole-region bug; a failed assertion counts as caught.
 pub fn catches(seed: u64, bug: Bug) -> bool {
     detect(Options::of_seed(seed), bug).is_some()
 }
 
-/// What a seed with regions of three nodes shows of a mistake, if anything.
+/// The first violation that a bug causes with regions of three nodes, if any.
 pub fn detect_in_cluster(seed: u64, bug: Bug) -> Option<String> {
     detect(Options::of_cluster_seed(seed), bug)
 }
 
-/// What a seed with takeovers shows of a mistake, if anything.
+/// The first violation that a bug causes in a takeover run, if any.
 pub fn detect_in_takeovers(seed: u64, bug: Bug) -> Option<String> {
     detect(Options::of_takeover_seed(seed), bug)
 }
 
-/// What a seed with three regions shows of a mistake, if anything.
+/// The first violation that a bug causes with three regions, if any.
 pub fn detect_in_geo(seed: u64, bug: Bug) -> Option<String> {
     detect(Options::of_geo_seed(seed), bug)
 }
 
-/// What a seed with three regions, one of which is the home, shows of a mistake, if anything.
+/// The first violation that a bug causes with a primary region, if any.
 pub fn detect_in_primary(seed: u64, bug: Bug) -> Option<String> {
     detect(Options::of_primary_seed(seed), bug)
 }
 
-/// What a seed in which a region fails and comes back shows of a mistake, if anything.
+/// The first violation that a bug causes in a recovery run, if any.
 pub fn detect_in_recovery(seed: u64, bug: Bug) -> Option<String> {
     detect(Options::of_recovery_seed(seed), bug)
 }
 
-/// What a seed with two regions of one node shows of a mistake, if anything.
+/// The first violation that a bug causes with two single-node regions, if any.
 pub fn detect_in_region(seed: u64, bug: Bug) -> Option<String> {
     detect(Options::of_seed(seed), bug)
 }
@@ -158,7 +158,7 @@ fn detect(options: Options, bug: Bug) -> Option<String> {
     }
 }
 
-/// The middle of several numbers of seeds; `None` when the bug was missed too often to say.
+/// The median of several seed counts; `None` if the bug was missed too often.
 pub fn median(mut counts: Vec<Option<u64>>) -> Option<u64> {
     counts.sort_unstable_by_key(|count| count.unwrap_or(u64::MAX));
     counts.get(counts.len() / 2).copied().flatten()

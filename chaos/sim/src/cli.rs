@@ -1,9 +1,10 @@
-//! The simulator's command line, without a clock: whoever starts it says whether there is time to go on.
+//! The simulator's command line. It reads no clock: the caller says whether time is left.
 //!
 //! `sim run --seed N [--trace] [--bug B] [--true-clocks]`,
 //! `sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J]`,
 //! `sim cluster --seed N [--trace]`, `sim cluster --seeds N [--start S] [--jobs J]`, the same with `takeover` (`--bug B` and
-//! `--true-clocks` there too), `reset`, `tenants`, `resubscribe`, `home`, `recovery` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
+//! `--true-clocks` there too), `reset`, `tenants`, `resubscribe`, `home`, `recovery` and `geo`, which also takes `--regions R`
+//! and `--shape mesh|ring|chain|star`,
 //! `sim ledger --seeds N [--start S]`,
 //! `sim meta --seeds N`, `sim bugs [--seeds N] [--bug PART_OF_NAME]`
 
@@ -21,21 +22,21 @@ use std::io::Write;
 use std::ops::Range;
 use std::process::ExitCode;
 
-/// A ledger is played so many times faster than a region, and tried as much more often.
+/// A ledger run is this many times faster than a region run, so it gets this many times more seeds.
 const LEDGERS_PER_SEED: u64 = 50;
-/// What only several nodes can do wrong takes some seeds to be seen.
+/// Multi-node bugs need more seeds to show.
 const TAKEOVERS_PER_SEED: u64 = 3;
-/// Regions with takeovers take longer than others of three nodes: a campaign plays one for so many of those.
+/// Takeover runs are slower: a campaign has one per this many cluster runs.
 const TAKEOVERS_SHARE: u64 = 4;
-/// For so many seeds of takeovers a campaign plays one with resets.
+/// A campaign has one reset run per this many takeover runs.
 const RESETS_SHARE: u64 = 4;
-/// A campaign plays one world with a home for so many of three regions.
+/// A campaign has one primary region run per this many three-region runs.
 const PRIMARY_SHARE: u64 = 2;
-/// A campaign plays one world with recreated subscriptions for so many plain ones.
+/// A campaign has one run with recreated subscriptions per this many plain runs.
 const RESUBSCRIBE_SHARE: u64 = 20;
-/// A campaign plays one world with a deleted topic for so many of two regions.
+/// A campaign has one run with a deleted topic per this many plain runs.
 const RECREATE_SHARE: u64 = 20;
-/// Cluster seeds between two questions whether there is time for more.
+/// Cluster seeds between two checks of the time budget.
 const STEP_SEEDS: u64 = 500;
 
 const USAGE: &str = "usage: sim run --seed N [--trace] [--bug B] [--true-clocks] | \
@@ -46,7 +47,7 @@ const USAGE: &str = "usage: sim run --seed N [--trace] [--bug B] [--true-clocks]
     sim ledger --seeds N [--start S] | sim meta --seeds N | sim bugs [--seeds N] [--bug PART_OF_NAME]";
 
 fn print_line(text: &str) {
-    // Nobody reads any more: then nobody misses it.
+    // Ignore a closed stdout.
     let _ = writeln!(std::io::stdout(), "{text}");
 }
 
@@ -87,7 +88,7 @@ fn bug(args: &[String]) -> Option<Bug> {
     Bug::all().into_iter().find(|bug| format!("{bug:?}") == *name)
 }
 
-/// One seed, as the command line wants it played.
+/// Runs one seed with the command line's options.
 fn single(args: &[String], of_seed: impl Fn(u64) -> Options) -> bool {
     let options = of_seed(number(args, "--seed").unwrap_or(0));
     let is_true = args.iter().any(|arg| arg == "--true-clocks");
@@ -95,7 +96,7 @@ fn single(args: &[String], of_seed: impl Fn(u64) -> Options) -> bool {
     print_run(&simulate(options, bug(args), keep(args)))
 }
 
-/// Says all that there is to say of one run.
+/// Prints the options, trace and result of one run.
 fn print_run(result: &RunResult) -> bool {
     print_line(&result.options.to_string());
     for line in &result.lines {
@@ -136,7 +137,7 @@ fn series(kind: &str, seeds: Range<u64>, jobs: usize, one: impl Fn(u64) -> RunRe
     bad == 0
 }
 
-/// Two regions of one node first, then three regions, some with a home, then regions of three nodes, as many as there is time for, then as many ledgers as seeds.
+/// Runs single-node regions, then three regions (some with a primary), then clusters while time is left, then ledgers.
 fn campaign(args: &[String], has_time: &mut dyn FnMut() -> bool) -> bool {
     let start = number(args, "--start").unwrap_or(0);
     let seeds = number(args, "--seeds").unwrap_or(100);
@@ -161,7 +162,7 @@ fn campaign(args: &[String], has_time: &mut dyn FnMut() -> bool) -> bool {
     ledgers(start..start + seeds, jobs(args)) && single && geo && several && taken && resets
 }
 
-/// Whether all that there was time for were good, and the first seed that there was no time for.
+/// Returns whether all seeds that ran passed, and the first seed that did not run.
 fn clusters_while(has_time: &mut dyn FnMut() -> bool, seeds: Range<u64>, jobs: usize) -> (bool, u64) {
     let (mut good, mut next) = (true, seeds.start);
     while next < seeds.end && has_time() {
@@ -175,7 +176,7 @@ fn clusters_while(has_time: &mut dyn FnMut() -> bool, seeds: Range<u64>, jobs: u
     (good, next)
 }
 
-/// A seed's worlds of several regions, with as many and such ways between them as the arguments say.
+/// A seed's multi-region options, with the region count and topology from the arguments.
 fn geo_options(args: &[String], seed: u64) -> Options {
     let options = Options::of_geo_seed(seed);
     let regions = number(args, "--regions").and_then(|regions| usize::try_from(regions).ok());
@@ -207,10 +208,10 @@ fn meta(seeds: u64) -> bool {
     })
 }
 
-/// What one seed shows of a bug, if anything.
+/// Returns the violation that a seed finds for a bug, if any.
 type Detector<'a> = &'a (dyn Fn(u64) -> Option<String> + Sync);
 
-/// Hunts one bug in one room, three times; whether it was caught in more than half of the hunts.
+/// Searches for one bug in one suite, three times; returns whether most searches caught it.
 fn search_bug(bug: &str, suite: &str, seeds_max: u64, detect: Detector<'_>) -> bool {
     let one = |series: u64| {
         let last = RefCell::new(String::new());
@@ -229,9 +230,9 @@ fn search_bug(bug: &str, suite: &str, seeds_max: u64, detect: Detector<'_>) -> b
     middle.is_some()
 }
 
-/// One line for each bug and room. The lines are what `cargo xtask bugs` makes its table of.
+/// Prints one line per bug and suite; `cargo xtask bugs` builds its table from them.
 fn bugs(seeds_max: u64, only: Option<&String>) -> bool {
-    // Assertions of machines count as caught; nobody wants to read them.
+    // Failed assertions count as caught; suppress their output.
     std::panic::set_hook(Box::new(|_| ()));
     let mut all = true;
     for bug in Bug::all() {
@@ -291,7 +292,7 @@ fn ledgers(seeds: Range<u64>, jobs: usize) -> bool {
     bad == 0
 }
 
-/// Does what the arguments say. `go_on` tells a campaign whether there is time for more.
+/// Runs the command. `is_available` tells a campaign whether time is left.
 pub fn main(args: &[String], has_time: &mut dyn FnMut() -> bool) -> ExitCode {
     let good = match args.first().map(String::as_str) {
         Some("run") => single(args, Options::of_seed),

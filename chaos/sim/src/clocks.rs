@@ -1,37 +1,37 @@
-//! How fast the clocks of nodes run.
+//! Clock drift of simulated nodes.
 //!
-//! **What**  A node has a clock that only goes on, which times its waits, and a wall clock. Each gains or loses a share of the
-//! true time, the same share for the whole run; jumps of wall clocks are another fault (`world::nemesis`). In most seeds that
-//! have drift it is at most what bad quartz does, or some percent. In few one node is far off: a clock runs at half or twice the rate.
+//! A node has a monotonic clock, for timers, and a wall clock. Each drifts at a constant rate for the whole run; wall clock jumps
+//! are a separate fault (`world::nemesis`). In most seeds with drift it is at most that of bad quartz, or a few percent. In a
+//! few, one node has a clock that runs at half or twice the rate.
 //!
 //! **Invariants**
-//! - I1  at the true time that [`Drift::true_time`] says, a clock has counted what was asked for, and a nanosecond before it has not.
+//! - I1  after the true time from [`Drift::true_time`], a clock has counted the given duration; a nanosecond before it has not.
 
 use crate::queue::Time;
 use base::Rng;
 use std::fmt;
 
-/// Of a hundred seeds, so many have clocks that drift.
+/// Percentage of seeds with clock drift.
 const DRIFTING: u64 = 40;
-/// Of a hundred of those, so many have a node whose clocks are far off.
+/// Percentage of those with one node whose clocks are far off.
 const FAR_OFF: u64 = 10;
-/// What clocks gain or lose at most, in millionths: bad quartz, and much worse than any.
+/// Maximum drift in ppm: bad quartz, and much worse.
 const BOUNDS: [i32; 2] = [1000, 50_000];
-/// What a clock that is far off gains, in millionths.
+/// Drift of a clock that is far off, in ppm.
 const FAR: [i32; 2] = [-500_000, 1_000_000];
 const MILLION: u128 = 1_000_000;
 
-/// What a clock gains on the true time, in millionths of it; negative: what it loses. Above -1 000 000.
+/// Clock drift in ppm; negative for a slow clock. Above -1 000 000.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Drift(pub i32);
 
 impl Drift {
-    /// What the clock counts while so much true time goes by.
+    /// The time that this clock counts during a true duration.
     pub fn local_time(self, time: Time) -> Time {
         Time::try_from(u128::from(time) * self.rate() / MILLION).unwrap_or(Time::MAX)
     }
 
-    /// The true time that goes by until the clock has counted so much.
+    /// The true duration until this clock has counted the given time.
     pub fn true_time(self, counted: Time) -> Time {
         Time::try_from((u128::from(counted) * MILLION).div_ceil(self.rate())).unwrap_or(Time::MAX) // I1
     }
@@ -45,13 +45,13 @@ impl Drift {
 /// The clocks of one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Clocks {
-    /// Of the one that only goes on.
+    /// The monotonic clock.
     pub mono: Drift,
     pub wall: Drift,
 }
 
 impl Clocks {
-    /// What a seed decides for so many nodes. From a source of its own, so that seeds mean what they meant but for their clocks.
+    /// The clocks of a seed's nodes. Uses its own RNG fork, so that the rest of a seed is unaffected.
     pub fn of_seed(seed: u64, nodes: usize) -> Vec<Self> {
         let mut rng = Rng::new(seed).fork("clock drift");
         if !rng.percent(DRIFTING) {
@@ -79,7 +79,7 @@ fn pick(rng: &mut Rng, among: &[i32]) -> i32 {
     rng.pick(among).copied().unwrap_or(0)
 }
 
-/// The nodes whose clocks drift: what they gain in millionths, the clock that only goes on first.
+/// Displays the drift of each node in ppm, the monotonic clock first.
 pub(crate) struct Drifting<'a>(pub(crate) &'a [Clocks]);
 
 impl fmt::Display for Drifting<'_> {

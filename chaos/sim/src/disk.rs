@@ -1,6 +1,6 @@
-//! A log device that lies as far as a real one may: nothing is durable before its sync, and a crash tears what is under way.
+//! Simulated log device: nothing is durable before its fsync, and a crash tears the write in progress.
 //!
-//! **What**  Executes the plans of [`GroupWriter`] one at a time, like the real device. A write becomes durable when
+//! Executes the plans of [`GroupWriter`] one at a time, like the real device. A write becomes durable when
 //! [`SimDisk::finish_write`] is called; a crash before leaves any part of it, sector by sector.
 //!
 //! **Invariants**
@@ -20,19 +20,19 @@ use std::collections::BTreeMap;
 /// Contents of log files by id.
 pub type Files = BTreeMap<FileId, Vec<u8>>;
 
-/// Written by a disk as one piece, or not at all.
+/// The unit of atomic writes.
 const SECTOR: usize = 512;
 
-/// What of a region's storage survives its process.
+/// The part of a node's storage that survives its process.
 #[derive(Clone, Debug, Default)]
 pub struct DiskImage {
     pub files: Files,
     nonce: u64,
-    /// Which start of its node it was last used in, as the passport says.
+    /// The node incarnation that last used it, as in the node's identity file.
     pub(crate) incarnation: u64,
 }
 
-/// One region's log device while its process lives.
+/// One node's log device while its process runs.
 pub struct SimDisk {
     image: DiskImage,
     options: LayoutOptions,
@@ -43,7 +43,7 @@ pub struct SimDisk {
 }
 
 impl SimDisk {
-    /// Opens what a platter holds.
+    /// Opens a disk image.
     ///
     /// # Errors
     /// When the log cannot be opened at all.
@@ -75,7 +75,7 @@ impl SimDisk {
         }
     }
 
-    /// Begins the next write when none is under way; the answer says that one began, and what may be reported already.
+    /// Starts the next write if none is in progress. Returns `Some` if one started, with any event to report early.
     pub fn begin_write(&mut self) -> Option<Option<DiskEvent>> {
         if self.writing.is_some() {
             return None;
@@ -104,7 +104,7 @@ impl SimDisk {
         }
     }
 
-    /// The write under way is durable.
+    /// Makes the write in progress durable.
     pub fn finish_write(&mut self) -> Option<DiskEvent> {
         let plan = self.writing.take()?;
         self.put(&plan, |_| true);
@@ -128,7 +128,7 @@ impl SimDisk {
         }
     }
 
-    /// What a read brings now.
+    /// Completes a read.
     pub fn read(&self, op: &DiskOp) -> Option<DiskEvent> {
         let DiskOp::Read { id, file, offset, len, only } = op else { return None };
         let outcome = self.image.files.get(file).ok_or(DiskReadError::NoSuchFile).map(|content| {
@@ -143,13 +143,13 @@ impl SimDisk {
         Some(DiskEvent::Read { id: *id, outcome })
     }
 
-    /// A read that the medium does not answer.
+    /// Fails a read with a media error.
     pub fn fail_read(op: &DiskOp) -> Option<DiskEvent> {
         let DiskOp::Read { id, .. } = op else { return None };
         Some(DiskEvent::Read { id: *id, outcome: Err(DiskReadError::Unreadable) })
     }
 
-    /// A copy of what is durable now.
+    /// A snapshot of the durable state.
     pub(crate) fn snapshot(&self) -> DiskImage {
         self.image.clone()
     }

@@ -1,7 +1,6 @@
-//! What clients saw, for the checkers to judge.
+//! The history of a run as clients saw it: the input of the checkers.
 //!
-//! **What**  Plain records. `step` counts what happened in the whole world: of two records the one with the smaller step left
-//! its server earlier.
+//! Plain records. `step` is the global event counter: of two records, the one with the smaller step left its server earlier.
 
 use crate::clocks::Drift;
 use crate::queue::Time;
@@ -55,17 +54,17 @@ pub struct Sent {
     pub message: Message,
 }
 
-/// A publish was answered.
+/// A publish got a receipt.
 #[derive(Clone, Debug)]
 pub struct Acked {
     pub producer: usize,
     pub first: u64,
     pub last: u64,
-    /// `None`: answered as a duplicate.
+    /// `None`: it was deduplicated.
     pub position: Option<Position>,
-    /// When the answer left the server.
+    /// When the receipt left the server.
     pub at: Time,
-    /// Which life of which server answered.
+    /// The server incarnation that sent the receipt.
     pub boot: u64,
 }
 
@@ -73,7 +72,7 @@ pub struct Acked {
 #[derive(Clone, Debug)]
 pub struct Delivered {
     pub sub: SubKey,
-    /// Tells one subscribing from the next.
+    /// Identifies one subscribe of one client.
     pub session: u64,
     pub position: Position,
     pub messages: Vec<Message>,
@@ -82,7 +81,7 @@ pub struct Delivered {
     pub absent: Vec<u32>,
     /// When it left the server.
     pub step: u64,
-    /// Which life of which server sent it.
+    /// The server incarnation that sent it.
     pub boot: u64,
 }
 
@@ -99,7 +98,7 @@ impl Delivered {
     }
 }
 
-/// A client let an entry go: it sent an acknowledgement or gave it back.
+/// A client released an entry with an ack or a nack.
 #[derive(Clone, Debug)]
 pub struct Released {
     pub client: u64,
@@ -117,34 +116,33 @@ pub struct Ended {
     pub step: u64,
 }
 
-/// A subscription was asked to go back.
+/// A seek request.
 #[derive(Clone, Debug)]
 pub struct Seek {
     pub sub: SubKey,
     pub to: Position,
     /// The oldest entry that was not acknowledged, or the newest one seen: it cannot be trimmed.
     pub kept: Position,
-    /// When the answer left the server; `None`: there was none, and nobody knows.
+    /// When the response left the server; `None`: there was none, and the outcome is unknown.
     pub step: Option<u64>,
 }
 
-/// A replicated subscription went on in another region: after everything it had got was acknowledged, or because its region
-/// was lost.
+/// A replicated subscription moved to another region: after it had acknowledged everything, or because its region was lost.
 #[derive(Clone, Debug)]
 pub struct Moved {
     pub from: SubKey,
     pub to: SubKey,
 }
 
-/// A region was lost for ever, with all that only it had.
+/// A region was lost permanently, with its unreplicated data.
 #[derive(Clone, Copy, Debug)]
 pub struct Lost {
     pub region: usize,
-    /// What was acknowledged there before this instant is known elsewhere. `None`: too much went wrong to say.
+    /// Acks before this instant have reached other regions. `None`: unknown, because of other faults.
     pub synced_until: Option<Time>,
 }
 
-/// A region was started from an old copy of its disk, and lost what happened between the copy and the restore.
+/// A region was restored from a disk snapshot, and lost what happened since the snapshot.
 #[derive(Clone, Debug)]
 pub struct Restored {
     pub region: usize,
@@ -152,7 +150,7 @@ pub struct Restored {
     pub times: Range<Time>,
 }
 
-/// A process was told whose home the namespace is.
+/// A process learned the namespace's primary region.
 #[derive(Clone, Copy, Debug)]
 pub struct PrimaryUpdate {
     pub region: usize,
@@ -171,26 +169,26 @@ pub struct AckSent {
     pub part: Option<u32>,
 }
 
-/// Acknowledgements that were answered.
+/// Acks that the server confirmed.
 #[derive(Clone, Debug)]
 pub struct AckConfirmed {
     pub sub: SubKey,
     pub positions: Vec<Position>,
     /// Single messages of batches.
     pub parts: Vec<(Position, u32)>,
-    /// When the answer left the server.
+    /// When the response left the server.
     pub step: u64,
     pub at: Time,
-    /// Which life of which server answered.
+    /// The server incarnation that responded.
     pub boot: u64,
 }
 
-/// A server began to open a topic's log: what it then does for the topic rests on what was durable at that moment.
+/// A server began to open a topic's log: its later actions depend on what was durable at that moment.
 #[derive(Clone, Debug)]
 pub struct Opened {
     pub region: usize,
     pub topic: String,
-    /// Which life of which server opens it, and as whom.
+    /// The server incarnation and the owner id that open it.
     pub boot: u64,
     pub owner: OwnerId,
     pub step: u64,
@@ -203,19 +201,19 @@ pub struct NodeIncarnation {
     pub incarnation: u64,
 }
 
-/// Whom the metadata names as a bundle's owner.
+/// A bundle's owner according to the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BundleOwner {
     pub holder: NodeIncarnation,
     pub epoch: u64,
 }
 
-/// Who serves a bundle was changed in a region's metadata.
+/// A bundle's owner was changed in a region's metadata.
 #[derive(Clone, Debug)]
 pub struct OwnerChanged {
     pub region: usize,
     pub bundle: String,
-    /// Who asked for the change.
+    /// The node that made the change.
     pub by: NodeIncarnation,
     pub before: Option<BundleOwner>,
     pub after: Option<BundleOwner>,
@@ -229,9 +227,9 @@ pub struct OwnerChanged {
 pub struct LogChanged {
     pub region: usize,
     pub topic: String,
-    /// Who asked for the change.
+    /// The node that made the change.
     pub by: NodeIncarnation,
-    /// Whom the metadata named as the owner of the topic's bundle just then.
+    /// The owner of the topic's bundle at that moment.
     pub owner: Option<NodeIncarnation>,
     pub step: u64,
 }
@@ -273,46 +271,46 @@ pub struct History {
     /// Acknowledgements of the subscriptions that move, in worlds that may lose a region.
     pub ack_sent: Vec<AckSent>,
     pub lost: Vec<Lost>,
-    /// The namespace has a home: producers, and consumers of subscriptions that move, are served there alone.
+    /// The namespace has a primary region, which alone serves producers and replicated subscriptions.
     pub has_primary: bool,
     pub primary_updates: Vec<PrimaryUpdate>,
-    /// Topics with a subscription whose consumers follow.
+    /// Topics with a subscription whose consumers follow the primary.
     pub followed: Vec<String>,
-    /// Nothing goes wrong but what options say: moves are planned ones.
+    /// No faults other than planned moves or the configured region loss.
     pub is_fault_free: bool,
-    /// Messages that a producer sent more than once, because it did not know what became of them.
+    /// Messages that a producer resent because their outcome was unknown.
     pub resent: BTreeSet<Message>,
-    /// Producers restart, or a region is restored: `check::recovery` judges the run.
+    /// Producers restart, or a region is restored: `check::recovery` checks the run.
     pub is_recovery: bool,
     pub restored: Option<Restored>,
     /// Messages that such a run may store twice.
     pub may_repeat: BTreeSet<Message>,
-    /// Topics keep all that they ever had.
+    /// Retention is unlimited.
     pub retains_all: bool,
-    /// Regions pass on what others published: all have the same in the end, also of one that is lost.
+    /// Regions backfill each other: in the end all have the same, including a lost region's messages.
     pub backfills: bool,
     /// Messages per second that the producers of one region may publish together.
     pub quota: Option<u32>,
-    /// Region → what the clock of its one node gains, which measures the quota; nothing: it shows the true time.
+    /// Region → the drift of its single node's clock, which measures the quota; absent: no drift.
     pub quota_clocks: Vec<Drift>,
-    /// Longest time between a publish's admission and its answer.
+    /// Longest time between a publish's admission and its receipt.
     pub receipt_delay: Time,
     /// Messages of one charge.
     pub charge_max: u64,
-    /// After this step everything was read once more from the beginning, when there was such a time.
+    /// The step at which the final read-back began, if there was one.
     pub read_back: Option<u64>,
-    /// Of each entry as it was sent, by its first message.
+    /// The size of each entry as it was sent, by its first message.
     pub entry_bytes: BTreeMap<Message, u64>,
-    /// What a region said was used, whenever that had changed.
+    /// Every change of a region's reported usage.
     pub usage: Vec<(usize, Usage)>,
-    /// Region and topic → up to where it was trimmed, when everything was to be counted; `None`: it did not come to that.
+    /// Region and topic → trim position at the final usage check; `None` if the run did not get there.
     pub trimmed: Option<BTreeMap<(usize, String), Position>>,
-    /// The run came to its end: everything was delivered and acknowledged in time.
+    /// Why the run did not finish in time, if it did not.
     pub unfinished: Option<String>,
 }
 
 impl History {
-    /// The region that stored a publish first; `None`: it was answered as a duplicate, and nobody knows.
+    /// The region that stored a publish first; `None` if unknown because it was deduplicated.
     pub fn origin_of(&self, acked: &Acked) -> Option<usize> {
         if !self.has_primary {
             return Some(self.producers[acked.producer].region);
@@ -331,11 +329,11 @@ impl History {
     }
 }
 
-/// The name of the subscription that goes on in another region.
+/// The name of the replicated subscription that moves to another region.
 pub const MOVER: &str = "shared-mover";
 /// The name of the subscription that seeks.
 pub const SEEKER: &str = "seeker";
-/// The name of the subscription that stands for the content of a topic.
+/// The name of the subscription that records the content of a topic.
 pub const AUDIT: &str = "audit";
 /// The name of the replicated subscription that is deleted and created again.
 pub const RECREATED: &str = "recreated";

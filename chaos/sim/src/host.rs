@@ -1,4 +1,4 @@
-//! One node: what survives its process, and the process, made as the server makes it.
+//! One simulated node: its durable state, and its process, built as the server builds it.
 
 use crate::bugs::Bug;
 use crate::clocks::Clocks;
@@ -20,9 +20,9 @@ use wire::commands::BrokerUrls;
 
 /// What the wall clocks show at the start.
 pub(crate) const WALL_START_MS: u64 = 1_800_000_000_000;
-/// How often nodes say what they serve; more often than in production, so that bundles move for balance too.
+/// Interval of load reports; shorter than in production, so that the balancer moves bundles too.
 const LOAD_REPORT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long an orphaned ledger stays on the disk of a node that has others beside it, as the server has it.
+/// How long an orphaned ledger stays on disk in a multi-node region, as in the server.
 const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 
 /// A node, running or not.
@@ -30,19 +30,19 @@ pub(crate) struct Host {
     pub(crate) region: usize,
     pub(crate) node: NodeId,
     image: DiskImage,
-    /// A copy that somebody made of it.
+    /// A snapshot of the disk.
     snapshot: Option<DiskImage>,
-    /// The disk that belongs here, while the copy is in its place.
+    /// The current disk, while the snapshot is installed instead.
     current_image: Option<DiskImage>,
-    /// When it last reached the metadata: what it knows by itself is at least so old, and not much older.
+    /// When it last reached the metadata store: about the age of its local view.
     pub(crate) last_synced_at: Time,
     /// How fast its clocks run.
     clocks: Clocks,
     /// What the wall clock has jumped, in milliseconds.
     wall_offset_ms: i64,
-    /// Until when the disk takes its time.
+    /// Until when the disk is slow.
     pub(crate) slow_until: Time,
-    /// Counts the lives of the process.
+    /// Counts the starts of the process.
     pub(crate) boot: u64,
     /// The process is there, but has no metadata yet.
     pub(crate) booting: bool,
@@ -52,7 +52,7 @@ pub(crate) struct Host {
 /// Why a process does not start.
 #[derive(Debug)]
 pub(crate) enum StartError {
-    /// The region has seen a later start of this node than this disk has: `server::cluster` refuses it.
+    /// The region has seen a later incarnation than this disk has: `server::cluster` refuses it.
     StaleDisk,
     Log(String),
 }
@@ -68,11 +68,11 @@ pub(crate) struct Process {
     pub(crate) inbox: VecDeque<Input>,
     /// The earliest timer that is planned.
     pub(crate) timer: Option<Time>,
-    /// Changes of the metadata that it was told of.
+    /// The number of metadata changes that it has received.
     pub(crate) watched: usize,
-    /// It is to hold the connection to the other region.
+    /// It is the gateway to other regions.
     pub(crate) active: bool,
-    /// Who leads the metadata, as it was told.
+    /// Its view of the metadata leader and term.
     pub(crate) leadership: (Option<NodeId>, u64),
     pub(crate) conns: BTreeSet<ConnId>,
 }
@@ -95,7 +95,7 @@ impl Host {
         }
     }
 
-    /// Whether its process runs and takes its turns.
+    /// Whether its process is running and not frozen.
     pub(crate) fn is_awake(&self) -> bool {
         self.process.as_ref().is_some_and(|process| !process.frozen)
     }
@@ -120,19 +120,19 @@ impl Host {
         self.wall_offset_ms += by_ms;
     }
 
-    /// Somebody copies the disk of a running process.
+    /// Takes a snapshot of the disk of a running process.
     pub(crate) fn snapshot_disk(&mut self) {
         self.snapshot = self.process.as_ref().map(|process| process.disk.snapshot());
     }
 
-    /// Somebody puts the copy, if there is one, in the place of the disk of a node that does not run.
+    /// Replaces the disk of a stopped node with the snapshot, if there is one.
     pub(crate) fn install_snapshot(&mut self) {
         if let Some(copy) = self.snapshot.take().filter(|_| self.process.is_none()) {
             self.current_image = Some(std::mem::replace(&mut self.image, copy));
         }
     }
 
-    /// The disk that belongs here is put back.
+    /// Undoes `install_snapshot`.
     fn restore_current_disk(&mut self) {
         if let Some(disk) = self.current_image.take() {
             self.image = disk;
@@ -232,7 +232,7 @@ impl Host {
         }
     }
 
-    /// The process dies; the connections that it had are given back.
+    /// Kills the process and returns its connections.
     pub(crate) fn crash(&mut self, rng: &mut Rng) -> BTreeSet<ConnId> {
         self.booting = false;
         let Some(process) = self.process.take() else { return BTreeSet::new() };

@@ -1,4 +1,4 @@
-//! The places where the shell makes the mistakes of [`Bug`].
+//! Injection points of the seeded [`Bug`]s in the I/O layer.
 
 use crate::bugs::Bug;
 use crate::queue::{SECOND, Time};
@@ -15,10 +15,10 @@ use wire::region::RegionFrame;
 
 /// How late [`Bug::AcksToldLate`] is.
 const ACK_SYNC_DELAY: Time = 2 * SECOND;
-/// How often a mistake happens: once in so many chances.
+/// An intermittent bug triggers once in this many chances.
 const ONE_IN: u64 = 20;
 
-/// What the mistakes have to remember.
+/// The active bug and its state.
 #[derive(Debug, Default)]
 pub(crate) struct BugInjector {
     pub(crate) bug: Option<Bug>,
@@ -38,7 +38,7 @@ impl BugInjector {
         self.bug == Some(bug)
     }
 
-    /// It happens now.
+    /// Whether an intermittent bug triggers now.
     pub(crate) fn triggers(&mut self, bug: Bug) -> bool {
         if self.bug != Some(bug) {
             return false;
@@ -86,7 +86,7 @@ impl BugInjector {
         frame
     }
 
-    /// What a receiver that does not wait for its disk answers at once.
+    /// The premature ack of a receiver that does not wait for its disk.
     pub(crate) fn early_ack(&self, frame: &RegionFrame) -> Option<RegionFrame> {
         match frame {
             RegionFrame::Entry { link, position, .. } if self.is(Bug::LinkAckBeforeDurable) => {
@@ -96,7 +96,7 @@ impl BugInjector {
         }
     }
 
-    /// What a server that does not wait for its disk answers at once; and whether the command still reaches it.
+    /// The premature response of a server that does not wait for its disk, and whether the command still reaches it.
     pub(crate) fn early_response(&self, command: &Command) -> (Option<Bytes>, bool) {
         let response: BaseCommand = match command {
             Command::Send(send) if self.is(Bug::ReceiptBeforeDurable) => {
@@ -151,7 +151,7 @@ impl BugInjector {
         request
     }
 
-    /// What is invented for a bookie that cannot be reached.
+    /// The fabricated response for an unreachable bookie.
     pub(crate) fn fake_response(&self, request: &BookieRequest) -> Option<BookieResponse> {
         match *request {
             BookieRequest::Add { id, ledger, entry, .. } if self.is(Bug::SilenceCountsAsCopy) => {
@@ -165,7 +165,7 @@ impl BugInjector {
     }
 }
 
-/// The write of a ledger's record, as one whose copies need no check.
+/// Removes the "replicas need a check" mark from a write of ledger metadata.
 fn without_mark(write: Write) -> Write {
     match write {
         Write::Put { key, value } if key.starts_with(keys::LEDGERS) => {

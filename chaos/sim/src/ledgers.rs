@@ -1,13 +1,13 @@
-//! One ledger over real bookies on simulated disks, from one seed.
+//! Simulation of one ledger over real bookies on simulated disks, from one seed.
 //!
-//! **What**  [`run`] plays one seed of the ledger crate's own simulator ([`ledger::testing`]). Its bookies are here: each is a
+//! [`run`] runs one seed of the ledger crate's own simulator ([`ledger::testing`]). This module supplies its bookies: each is a
 //! [`Bookie`] on a [`SimDisk`], crashes with torn writes, freezes, and may lose its disk and come back in limbo.
 //!
 //! **Invariants**  those of [`ledger::testing`]; besides, the same seed and bug give the same run.
 //!
-//! **Not here**  Whole regions (`world`), chains of ledgers (`managed`).
+//! **Out of scope**  Whole regions (`world`), chains of ledgers (`managed`).
 //!
-//! **Tests**  `tests/seeds.rs`: hundreds of seeds hold, each of the ledger crate's seeded bugs is caught.
+//! **Tests**  `tests/seeds.rs`: hundreds of seeds pass, each of the ledger crate's seeded bugs is caught.
 
 use crate::bugs::Bug;
 use crate::disk::{DiskImage, SimDisk};
@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome, ReadOutcome};
 
-/// Clients are nodes from here on.
+/// Node ids of clients start here.
 const CLIENTS_FROM: u64 = 100;
 /// A disk with room, and a full one.
 const FREE_BYTES: [u64; 2] = [100 << 30, 0];
@@ -38,15 +38,15 @@ pub fn run(seed: u64, bug: Option<SeededBug>) -> Result<(), String> {
     play(plan(seed, bug), None)
 }
 
-/// Whether a mistake between nodes is one that a single ledger can show.
+/// Whether a single ledger can expose this cluster bug.
 pub fn supports(bug: Bug) -> bool {
     matches!(bug, Bug::FenceLost | Bug::LedgerWithoutCompare)
 }
 
-/// Plays one seed with a mistake between nodes.
+/// Runs one seed with a cluster bug.
 ///
 /// # Errors
-/// What was broken.
+/// The violation.
 pub fn run_with_bug(seed: u64, bug: Bug) -> Result<(), String> {
     let plan = plan(seed, None);
     play(if bug == Bug::LedgerWithoutCompare { plan.with_unchecked_versions() } else { plan }, Some(bug))
@@ -65,7 +65,7 @@ fn play(plan: Plan, bug: Option<Bug>) -> Result<(), String> {
     }
 }
 
-/// What happens inside of a bookie, in the life of its process that the number says.
+/// An event inside a bookie, for the process with this boot number.
 #[derive(Clone, Debug)]
 enum Event {
     Written(u64),
@@ -77,27 +77,27 @@ enum Event {
 #[derive(Default)]
 struct Host {
     image: DiskImage,
-    /// The disk was lost, and does not say so by itself yet.
+    /// The disk was lost, and the bookie has not recorded that durably yet.
     wiped: bool,
     lost: bool,
     running: Option<(Bookie, SimDisk)>,
-    /// Counts the lives of the process.
+    /// Counts the starts of the process.
     boot: u64,
-    /// Requests that ask for a fence and are not answered.
+    /// Fencing requests without a response yet.
     fences: BTreeSet<RequestId>,
     /// Whether it answered one.
     is_fenced: bool,
     /// Entries that it was asked to add.
     adds: BTreeMap<EntryId, EntryData>,
-    /// From which entry on it was asked what it lacks.
+    /// The first entry of each `Missing` request.
     missing_from: BTreeMap<RequestId, EntryId>,
-    /// Those that it said it has.
+    /// Entries that it reported as stored.
     stored: BTreeMap<EntryId, EntryData>,
 }
 
 impl Host {
-    /// What is learned from an answer that leaves the bookie. One that died before it could say that an entry is stored shows it
-    /// to whoever reads or looks for it later.
+    /// Records what a response reveals. An entry whose add was never confirmed because of a crash shows up in later `Read` or
+    /// `Missing` responses.
     fn observe(&mut self, response: &BookieResponse) {
         let fences = self.fences.remove(&response.id());
         let answered = match response {
@@ -142,9 +142,9 @@ impl Host {
 /// The bookies of one ledger.
 struct Hosts {
     hosts: BTreeMap<NodeId, Host>,
-    /// Whether a bookie without its disk denies what it may have had.
+    /// Whether a wiped bookie responds "no such entry" for entries that it may have had.
     denies: bool,
-    /// A mistake of who carries requests, not of the machines.
+    /// A seeded bug in the transport, not in the state machines.
     bug: Option<Bug>,
 }
 

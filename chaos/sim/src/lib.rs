@@ -1,11 +1,11 @@
-//! Deterministic simulator of whole regions, checkers, seeded bugs.
+//! Deterministic simulator of whole regions, with checkers and seeded bugs.
 //!
-//! **What**  Two regions or more of one or three nodes, each a [`node::Node`] made as the server makes it, on a simulated clock, a
-//! metadata store (ideal for one node, with elections, unknown outcomes and late watchers for three), lying disks and networks
-//! that delay and cut, with simulated Pulsar clients that speak real frames. [`check`] judges what the clients saw. The same
-//! seed gives the same trace.
+//! Two or more regions of one or three nodes, each a [`node::Node`] built as the server builds it, run on a simulated clock, a
+//! metadata store (ideal for one node; with elections, unknown outcomes and lagging watches for three), disks with torn writes,
+//! and networks with delays and partitions. Simulated Pulsar clients send real frames, and [`check`] verifies their history. The
+//! same seed gives the same trace.
 //!
-//! **Not here**  Real sockets, disks and processes (`chaos/live`).
+//! **Out of scope**  Real sockets, disks and processes (`chaos/live`).
 
 pub mod bugs;
 pub mod campaign;

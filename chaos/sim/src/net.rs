@@ -1,12 +1,11 @@
-//! The connection between two regions.
+//! The simulated connection between two regions.
 //!
-//! **What**  One connection at a time. While it lives, frames of one group keep their order and may be late. A cut swallows
-//! frames without a word; each side notices by itself, later. A new connection is made only after both sides noticed. While
-//! one direction stalls its frames wait; the connection dies when that takes too long. While one direction is cut no new
-//! connection is made either.
+//! One connection at a time. While it is up, frames of one group keep their order and may be late. A cut drops frames silently;
+//! each side notices independently, later. A new connection is made only after both sides noticed. While one direction stalls its
+//! frames wait; the connection dies when that takes too long. While one direction is cut no new connection is made either.
 //!
 //! **Invariants**
-//! - I1  a frame arrives only in the connection in which it was sent, and after the receiving side was told that it is up.
+//! - I1  a frame arrives only on the connection on which it was sent, and after the receiving side got `Up`.
 
 use crate::queue::Time;
 use std::collections::BTreeMap;
@@ -20,7 +19,7 @@ pub(crate) struct RegionLink {
     pub(crate) conn: u64,
     /// Frames get through.
     pub(crate) alive: bool,
-    /// The way is cut: no connection can be made.
+    /// The link is cut: no connection can be made.
     pub(crate) cut: bool,
     /// Side → the node that holds it.
     pub(crate) ends: [usize; 2],
@@ -66,7 +65,7 @@ impl RegionLink {
         self.stalled_until[side] = self.stalled_until[side].max(until);
     }
 
-    /// The same, and nobody who needs both directions connects meanwhile.
+    /// Like `stall`, and also prevents new connections meanwhile.
     pub(crate) fn cut_one_way(&mut self, side: usize, until: Time) {
         self.stall(side, until);
         self.one_way_cut_until = self.one_way_cut_until.max(until);
@@ -80,7 +79,7 @@ impl RegionLink {
         Some(*free)
     }
 
-    /// The same for a frame that waits for none of its group.
+    /// Like `send`, for a frame that may overtake its group.
     pub(crate) fn send_unordered(&self, side: usize, now: Time, delay: Time) -> Option<Time> {
         let passes = self.up[side] && self.alive;
         passes.then(|| (now.max(self.stalled_until[side]) + delay).max(self.up_at[1 - side]))

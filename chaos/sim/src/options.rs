@@ -1,4 +1,4 @@
-//! What a seed decides before its run begins: how much, how fast, which faults.
+//! Run options derived from a seed: workload, delays and faults.
 
 mod geo;
 mod primary;
@@ -28,48 +28,48 @@ pub struct Options {
     /// Messages that one SEND may carry.
     pub batch_max: u64,
     pub payload_max: u64,
-    /// SENDs of one producer that are not answered.
+    /// Pending SENDs per producer.
     pub window: usize,
     /// Longest pause between two SENDs of a producer.
     pub pause_max: Time,
-    /// How long faults go on after everybody is connected.
+    /// How long faults are injected after all clients have connected.
     pub faults_for: Time,
     pub crashes: u64,
     pub freezes: u64,
     pub cuts: u64,
     pub kills: u64,
     pub unloads: u64,
-    /// Longest delay of a client's bytes, a sync, a metadata answer, a frame between regions.
+    /// Longest delay of a client's bytes, an fsync, a metadata response, a frame between regions.
     pub client_delay: Time,
     pub disk_delay: Time,
     pub meta_delay: Time,
     pub link_delay: Time,
     /// Publish quota of the namespace in each region, messages per second.
     pub quota: Option<u32>,
-    /// Every second topic is another tenant's, and the two share so many bytes on the way to the disks.
+    /// Every second topic belongs to another tenant, and the two share a write window of this many bytes.
     pub shared_window: Option<u64>,
     /// Bytes of one log file.
     pub file_bytes: u64,
-    /// Entries after which a topic's ledger rolls over, and after which what is derived from the log is saved.
+    /// Entries per ledger before a rollover, and entries between checkpoints.
     pub ledger_entries: u64,
     pub checkpoint_entries: u64,
     /// Bytes after which a topic's cursor ledger rolls over.
     pub cursor_log_bytes: u64,
-    /// Times that one direction between the regions stands still while the other does not.
+    /// Number of one-directional stalls between regions.
     pub stalls: u64,
     /// Times that a disk is slow for seconds.
     pub slow_disks: u64,
     /// Times that a wall clock jumps.
     pub clock_jumps: u64,
-    /// Of a hundred disk reads during the faults, so many fail.
+    /// Percentage of disk reads that fail during the faults.
     pub read_errors: u64,
-    /// Of a hundred frames of links, so many come twice, and so many overtake those before them.
+    /// Percentage of link frames that are duplicated, and of those that are reordered.
     pub scrambled: u64,
-    /// A topic comes into being while things go wrong.
+    /// A topic is created during the faults.
     pub late_topic: bool,
     /// One producer per topic and region publishes for its own region alone.
     pub local_messages: bool,
-    /// Of a hundred rounds of acknowledging, so many give entries back instead (Shared and Key_Shared).
+    /// Percentage of ack rounds that nack instead (Shared and Key_Shared).
     pub nacks: u64,
     /// Shared consumers acknowledge batches message by message.
     pub partial_acks: bool,
@@ -81,39 +81,39 @@ pub struct Options {
     pub recreations: u64,
     /// Node → its clocks; those of the first region come first.
     pub clocks: Vec<Clocks>,
-    /// What goes wrong between the nodes of regions; nothing where each has one.
+    /// Faults between the nodes of a region; none for single-node regions.
     pub cluster: ClusterOptions,
-    /// What goes wrong between more than two regions.
+    /// Faults between more than two regions.
     pub geo: GeoOptions,
 }
 
-/// What goes wrong between the nodes of a region.
+/// Faults between the nodes of a region.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClusterOptions {
     /// Longest delay of a frame between two nodes.
     pub peer_delay: Time,
-    /// Times that some nodes cannot reach some others.
+    /// Number of network partitions.
     pub partitions: u64,
-    /// Times that another node is elected for no reason.
+    /// Number of spurious leader elections.
     pub elections: u64,
     /// Times that connections to a node are reset, which may be dead or not.
     pub resets: u64,
-    /// Of a hundred writes to the metadata during the faults, so many have an outcome that nobody learns.
+    /// Percentage of metadata writes with an unknown outcome during the faults.
     pub meta_unknown: u64,
     /// Longest time that a node lags behind the changes of the metadata.
     pub watch_lag: Time,
-    /// Owners lose their bundles again and again, and go on.
+    /// Owners repeatedly lose their bundles and keep running.
     pub takeovers: Option<Takeovers>,
 }
 
-/// What makes a run one of takeovers.
+/// Options of a takeover run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Takeovers {
-    /// How often a story is told (`world::takeover`).
+    /// Number of takeover scenarios (`world::takeover`).
     pub scenarios: u64,
     /// Ensemble, write quorum and ack quorum of the namespace.
     pub quorums: (u32, u32, u32),
-    /// How long a ledger that nobody knows stays on a disk.
+    /// How long an orphaned ledger stays on a disk.
     pub orphan_grace: Time,
 }
 
@@ -172,7 +172,7 @@ impl Options {
         options
     }
 
-    /// The options of a seed for regions of three nodes. What one node can do to a quota is a matter of regions with one.
+    /// The options of a seed for regions of three nodes. Quotas are tested only with single-node regions.
     pub fn of_cluster_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("cluster options");
         let some = |rng: &mut Rng, chance: u64| if rng.percent(chance) { rng.range(1, 4) } else { 0 };
@@ -205,15 +205,15 @@ impl Options {
         }
     }
 
-    /// The options of a seed for regions of three nodes whose owners are taken over from again and again while their clients
-    /// go on publishing. What goes wrong between the regions is a matter of the others.
+    /// The options of a seed for regions of three nodes with repeated takeovers while clients keep publishing. Faults between
+    /// regions are left to other kinds of run.
     pub fn of_takeover_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("takeover options");
         let base = Self::of_cluster_seed(seed);
         let (faults_for, pause_max) = (rng.range(8, 20) * SECOND, rng.range(100, 400) * MS);
         Self {
             topics: rng.range(1, 2),
-            // Some publish as long as there are faults, others half as long: then what was done last is what is read.
+            // Some publish throughout the faults, others half as long, so that the read-back sees the last writes.
             messages: (rng.range(1, 2) * faults_for / pause_max).clamp(30, 120),
             pause_max,
             faults_for,
@@ -252,7 +252,7 @@ impl Options {
         Self { cluster: ClusterOptions { resets: rng.range(4, 12), takeovers, ..base.cluster }, ..base }
     }
 
-    /// The options of a seed for two tenants that take turns, on one node or on three.
+    /// The options of a seed for two tenants under fair scheduling, on one node or on three.
     pub fn of_tenants_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("tenants options");
         let base = if rng.percent(50) { Self::of_seed(seed) } else { Self::of_cluster_seed(seed) };
@@ -279,21 +279,21 @@ impl Options {
         if self.shared_window.is_some() && topic % 2 == 1 { OTHER_TENANT } else { NAMESPACE.0 }
     }
 
-    /// The same with clocks that show the true time, as all did before they could drift.
+    /// These options without clock drift.
     pub fn with_true_clocks(self) -> Self {
         Self { clocks: vec![Clocks::default(); self.clocks.len()], ..self }
     }
 
-    /// Messages that may pass on top of the quota: one charge; after a freeze the one that each connection was holding, because
-    /// all their turns came meanwhile.
+    /// Messages that may exceed the quota: one charge; after a freeze also the one that each connection was holding, because all
+    /// of their waits ended meanwhile.
     pub(crate) fn charge_max(&self) -> u64 {
         let topics = self.topics + u64::from(self.late_topic);
         let held = if self.freezes > 0 { topics * self.producers_per_topic } else { 0 };
         (1 + held) * self.batch_max
     }
 
-    /// Lets the producers of a region offer much more than the quota, for longer than a quota is measured. The checker sees
-    /// answers, not admissions: the log must not hold answers back, so ledgers are not rolled in these seeds.
+    /// Makes producers offer much more than the quota, for longer than its measuring span. The checker sees receipts, not
+    /// admissions, so the log must not delay receipts: these seeds have no ledger rollover.
     fn exceed_quota(&mut self, quota: u64, rng: &mut Rng) {
         let producers = self.topics * self.producers_per_topic;
         self.messages = (quota * rng.range(13, 18)).div_ceil(producers);

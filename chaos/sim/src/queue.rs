@@ -1,4 +1,4 @@
-//! Everything that is to happen, ordered by time, then by the order in which it was planned.
+//! The event queue, ordered by time, then by scheduling order.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -11,10 +11,10 @@ pub const MS: Time = 1_000_000;
 /// One second.
 pub const SECOND: Time = 1000 * MS;
 
-/// Events that are due in the future. They stay where they are put: only their instants are sorted.
+/// Future events. They stay in their slots: only their instants are sorted.
 #[derive(Debug)]
 pub struct Queue<E> {
-    /// Instant, number of the plan, place.
+    /// Instant, sequence number, slot.
     due: BinaryHeap<Reverse<(Time, u64, usize)>>,
     events: Vec<Option<E>>,
     free: Vec<usize>,
@@ -28,7 +28,7 @@ impl<E> Default for Queue<E> {
 }
 
 impl<E> Queue<E> {
-    /// Plans `event` for the instant `at`; of two events of one instant the one planned first happens first.
+    /// Schedules `event` for the instant `at`; events of the same instant run in scheduling order.
     pub fn schedule(&mut self, at: Time, event: E) {
         self.planned += 1;
         let slot = self.free.pop().unwrap_or(self.events.len());

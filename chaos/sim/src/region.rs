@@ -1,4 +1,4 @@
-//! One region: its metadata, and what a start of one of its nodes reads from there.
+//! One simulated region: its metadata, and what a starting node reads from it.
 
 use crate::bugs::Bug;
 use crate::history::{BundleOwner, NodeIncarnation};
@@ -20,7 +20,7 @@ pub(crate) const NAMESPACE: (&str, &str) = ("sim", "both");
 /// Has a namespace of the same name in some runs.
 pub(crate) const OTHER_TENANT: &str = "other";
 const SCHEME: &str = "pulsar://";
-/// What a topic was asked to keep for ever.
+/// Unlimited retention.
 const KEEP_ALL: Retention = Retention { minutes: -1, megabytes: -1 };
 /// Metadata states kept for the bug that loses them.
 const META_HISTORY: usize = 5;
@@ -32,7 +32,7 @@ pub(crate) struct Region {
     pub(crate) name: RegionName,
     pub(crate) number: RegionId,
     meta: MetaState,
-    /// Taken together with a copy of the disk.
+    /// Taken together with a disk snapshot.
     snapshot_state: Option<MetaState>,
     /// Earlier states, for [`Bug::MetadataNotDurable`].
     meta_before: VecDeque<MetaState>,
@@ -158,7 +158,7 @@ impl Region {
         })
     }
 
-    /// What all nodes have counted.
+    /// The usage recorded by all nodes.
     pub(crate) fn usage(&self) -> broker::accounting::Usage {
         let mut sum = broker::accounting::Usage::default();
         for (_, found) in self.meta.iter_prefix(keys::USAGE) {
@@ -175,7 +175,7 @@ impl Region {
         })
     }
 
-    /// Whom the metadata names as the owner under a key of [`keys::OWNERS`].
+    /// The owner recorded under a key of [`keys::OWNERS`].
     pub(crate) fn bundle_owner(&self, key: &str) -> Option<BundleOwner> {
         let record = self.meta.get(key).and_then(|found| OwnerRecord::decode(&found.value))?;
         let holder = NodeIncarnation { node: record.node, incarnation: record.incarnation };
@@ -188,7 +188,7 @@ impl Region {
         AliveRecord::decode(&found.value).map(|record| record.incarnation)
     }
 
-    /// Whom the metadata names as the owner of a topic's bundle.
+    /// The recorded owner of a topic's bundle.
     pub(crate) fn owner_of(&self, topic: &TopicName) -> Option<NodeIncarnation> {
         let holds = |key: &str| {
             matches!(Key::parse(key), Some(Key::Owner(namespace, range))
@@ -210,7 +210,7 @@ impl Region {
         self.meta.get(key).is_some()
     }
 
-    /// Whose home the namespace is here.
+    /// This region's record of the namespace's primary.
     pub(crate) fn primary_record(&self) -> PrimaryRecord {
         let namespace = NamespaceName::new(NAMESPACE.0, NAMESPACE.1).ok();
         let found = namespace.and_then(|namespace| self.meta.get(&keys::primary_key(&namespace)));
@@ -241,8 +241,8 @@ impl Region {
         self.as_of(at).apply(request).0
     }
 
-    /// Takes the next incarnation of a node, as `server::cluster` does; `on_disk` is the one that its disk was last used in.
-    /// `None`: the region has seen a later one, so the disk is an old copy.
+    /// Takes the next incarnation of a node, as `server::cluster` does; `on_disk` is the one that last used its disk. `None`: the
+    /// region has seen a later one, so the disk is stale.
     pub(crate) fn take_incarnation(&mut self, node: NodeId, on_disk: u64, bug: Option<Bug>) -> Option<u64> {
         let key = keys::node_key(node);
         let record = self.meta.get(&key).and_then(|found| NodeRecord::decode(&found.value))?;
@@ -289,7 +289,7 @@ impl Region {
         events
     }
 
-    /// Before a write: here [`Bug::StaleReads`] goes back to.
+    /// Saves the state before a write, for [`Bug::StaleReads`].
     pub(crate) fn keep_past(&mut self, now: Time) {
         self.past.push_back((now, self.meta.clone()));
         while self.past.front().is_some_and(|(at, _)| at + PAST < now) {
@@ -297,7 +297,7 @@ impl Region {
         }
     }
 
-    /// Before a write: here [`Bug::MetadataNotDurable`] goes back to.
+    /// Saves the state before a write, for [`Bug::MetadataNotDurable`].
     pub(crate) fn save_for_rollback(&mut self) {
         self.meta_before.push_back(self.meta.clone());
         if self.meta_before.len() > META_HISTORY {
@@ -309,14 +309,14 @@ impl Region {
         self.snapshot_state = Some(self.meta.clone());
     }
 
-    /// Puts the copy back, while no node runs.
+    /// Restores the snapshot, while no node runs.
     pub(crate) fn restore_metadata(&mut self) {
         if let Some(copy) = self.snapshot_state.take() {
             self.meta = copy;
         }
     }
 
-    /// What the bugs of the metadata do when a process dies.
+    /// Applies the seeded metadata bugs that trigger on a crash.
     pub(crate) fn crash(&mut self, bug: Option<Bug>) {
         if bug == Some(Bug::MetadataNotDurable)
             && let Some(before) = self.meta_before.pop_front()
@@ -329,7 +329,7 @@ impl Region {
         self.meta_before.clear();
     }
 
-    /// [`Bug::ForgottenCursor`]: no topic knows where its cursors stand.
+    /// [`Bug::ForgottenCursor`]: drops the cursor ledger of every topic.
     fn forget_cursors(&mut self) {
         let records: Vec<(String, serde_json::Value)> = self
             .meta

@@ -1,4 +1,4 @@
-//! What happened in a run, as one number, and as lines when somebody wants to read them.
+//! The trace of a run: a hash, and optionally its lines.
 
 use crate::queue::Time;
 use std::fmt::{self, Write};
@@ -14,7 +14,7 @@ pub struct Trace {
 /// What a run keeps of its trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TraceMode {
-    /// Writing it takes a fifth of the time.
+    /// No trace; writing one takes a fifth of the run time.
     Nothing,
     Hash,
     Lines,
@@ -48,12 +48,12 @@ impl Trace {
         self.keep != TraceMode::Nothing
     }
 
-    /// Takes one line in.
+    /// Adds one line.
     pub fn record(&mut self, at: Time, line: fmt::Arguments<'_>) {
         if !self.is_kept() {
             return;
         }
-        // A hasher takes everything.
+        // Writing to the hasher cannot fail.
         let _ = writeln!(Hasher(&mut self.hash), "{at} {line}");
         if self.keep == TraceMode::Lines {
             self.lines.push(format!("{:>6}.{:06} {line}", at / 1_000_000_000, at / 1000 % 1_000_000));

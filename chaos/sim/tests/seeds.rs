@@ -1,4 +1,4 @@
-//! Seeds of every kind, pinned seeds, the comparison of two runs, and that each seeded bug is caught.
+//! Simulation tests: seeds of every kind, pinned seeds, determinism, and detection of each seeded bug.
 
 use sim::bugs::Bug;
 use sim::campaign::{
@@ -8,7 +8,7 @@ use sim::campaign::{
 use sim::options::Options;
 use sim::trace::TraceMode;
 
-/// The seeds of a list, each as it is now and with the clocks of the time when it was found.
+/// The options of each listed seed, both with clock drift and without it (as when the seed was found).
 fn pinned(list: &str, of_seed: impl Fn(u64) -> Options) -> Vec<Options> {
     let lines = list.lines().filter(|line| !line.starts_with('#'));
     let seeds = lines.filter_map(|line| line.split_whitespace().next()?.parse().ok());

@@ -1,11 +1,11 @@
-//! What the environment and a `client.conf` of Apache Pulsar say.
+//! Client settings from environment variables and from an Apache Pulsar `client.conf`.
 
 use super::{AuthSettings, ClientSettings};
 use crate::exit::Failure;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Reads `MERIDIAN_SERVICE_URL` and its like: the names of the flags.
+/// Reads `MERIDIAN_SERVICE_URL` and the other variables, which are named after the flags.
 pub(super) fn environment(variable: impl Fn(&str) -> Option<String>) -> Result<ClientSettings, Failure> {
     let get = |name: &str| variable(&format!("MERIDIAN_{name}"));
     let flag = |name: &str| get(name).map(|value| flag(&format!("MERIDIAN_{name}"), &value)).transpose();
@@ -25,7 +25,7 @@ pub(super) fn environment(variable: impl Fn(&str) -> Option<String>) -> Result<C
     })
 }
 
-/// Reads a file of Pulsar's own command line. Its keys mean the same here; empty ones mean nothing.
+/// Reads a Pulsar `client.conf`. Keys have the same meaning as in Pulsar; empty values are ignored.
 pub(super) fn client_conf(path: &Path) -> Result<ClientSettings, Failure> {
     let location = path.display();
     let bytes = std::fs::read(path)

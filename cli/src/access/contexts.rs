@@ -1,8 +1,8 @@
-//! Named contexts: what a user would otherwise say with every command, in one file of their own.
+//! Named contexts: saved client settings in a per-user file.
 //!
 //! **Invariants**
-//! - I1  only its owner can read the file: it may hold tokens.
-//! - I2  it is replaced whole or not at all.
+//! - I1  only the owner can read the file: it may contain tokens.
+//! - I2  the file is replaced atomically.
 
 use super::ClientSettings;
 use crate::exit::Failure;
@@ -16,26 +16,26 @@ use std::path::PathBuf;
 /// The contexts of this user.
 #[derive(Debug)]
 pub(crate) struct Contexts {
-    /// `None`: this user has no home.
+    /// `None` if the user has no home directory.
     file: Option<PathBuf>,
     pub(crate) stored: ContextsFile,
 }
 
-/// What the file holds.
+/// Contents of the contexts file.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct ContextsFile {
-    /// The one in use.
+    /// Name of the current context.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) current: Option<String>,
     pub(crate) contexts: BTreeMap<String, ClientSettings>,
 }
 
 impl Contexts {
-    /// Reads `meridian/contexts.json` in the user's folder for configuration; without a file there are none.
+    /// Reads `meridian/contexts.json` in the user's configuration directory; a missing file means no contexts.
     ///
     /// # Errors
-    /// When the file is there and cannot be read.
+    /// If the file exists but cannot be read.
     pub(crate) fn open() -> Result<Self, Failure> {
         let dir = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
         let config = dir("XDG_CONFIG_HOME").or_else(|| Some(dir("HOME")?.join(".config")));
@@ -51,7 +51,7 @@ impl Contexts {
                     "{location} is damaged: {error}; mend it, or remove it and add your contexts again"
                 ))
             })?,
-            // No file, or none that this process may see: no contexts.
+            // A missing or inaccessible file means no contexts.
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied) => {
                 ContextsFile::default()
             }
@@ -60,10 +60,10 @@ impl Contexts {
         Ok(Self { file, stored })
     }
 
-    /// The words of a context.
+    /// The settings of a context.
     ///
     /// # Errors
-    /// When there is none of this name.
+    /// If the context does not exist.
     pub(crate) fn get(&self, name: &str) -> Result<ClientSettings, Failure> {
         self.stored.contexts.get(name).cloned().ok_or_else(|| {
             let known: Vec<&str> = self.stored.contexts.keys().map(String::as_str).collect();
@@ -72,7 +72,7 @@ impl Contexts {
         })
     }
 
-    /// The words of the context in use.
+    /// The settings of the current context.
     pub(super) fn current(&self) -> Result<Option<ClientSettings>, Failure> {
         self.stored.current.as_deref().map(|name| self.get(name)).transpose()
     }
@@ -80,7 +80,7 @@ impl Contexts {
     /// Writes the file.
     ///
     /// # Errors
-    /// When there is no place for it, or it cannot be written.
+    /// If there is no configuration directory or the write fails.
     pub(crate) fn save(&self) -> Result<(), Failure> {
         let missing = || Failure::config("there is no folder for contexts: set HOME or XDG_CONFIG_HOME");
         let path = self.file.as_ref().ok_or_else(missing)?;
@@ -90,7 +90,7 @@ impl Contexts {
             if let Some(dir) = path.parent() {
                 fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
             }
-            // A file that an interrupted run left behind may have other rights.
+            // A file left by an interrupted run may have other permissions.
             match fs::remove_file(&temp_path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => (),

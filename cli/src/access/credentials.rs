@@ -1,4 +1,4 @@
-//! Who a client says it is, in Pulsar's words.
+//! Client credentials, parsed from Pulsar's `authPlugin` and `authParams`.
 
 use crate::exit::Failure;
 use base64::Engine;
@@ -6,19 +6,19 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use std::fmt;
 
-/// A way to log in.
+/// An authentication method with its credentials.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum Credentials {
     Anonymous,
-    /// `token:…` or the place of a file, which is read anew for every connection: tokens are replaced before they end.
+    /// `token:…`, or a file path. The file is reread for every connection, since tokens are rotated before they expire.
     Token(String),
     Basic {
         user: String,
         password: String,
     },
-    /// The certificate that the connection shows.
+    /// The TLS client certificate.
     Certificate,
-    /// The `Authorization` header of somebody in whose name HTTP is spoken: it never names a file.
+    /// The forwarded `Authorization` header of another client. Never interpreted as a file name.
     Forwarded(String),
 }
 
@@ -28,7 +28,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// A login, and the files that Pulsar names beside it.
+/// Credentials, plus the certificate files named in `authParams`.
 pub(super) struct ParsedAuth {
     pub(super) credentials: Credentials,
     certificate: Option<(String, Option<String>)>,
@@ -41,12 +41,12 @@ impl ParsedAuth {
 }
 
 impl Credentials {
-    /// A token itself.
+    /// A literal token.
     pub(crate) fn token(token: &str) -> Self {
         Self::Token(format!("token:{token}"))
     }
 
-    /// What one source says about the login; `None` when it says nothing.
+    /// Parses the credentials of one source; `None` if it has none.
     pub(super) fn read(
         token: Option<&str>,
         plugin: Option<&str>,
@@ -78,7 +78,7 @@ impl Credentials {
         }
     }
 
-    /// What the protocol calls it.
+    /// The Pulsar protocol's `auth_method_name`.
     pub(crate) fn method(&self) -> Option<&'static str> {
         match self {
             Self::Anonymous | Self::Forwarded(_) => None,
@@ -88,10 +88,10 @@ impl Credentials {
         }
     }
 
-    /// What proves it.
+    /// The Pulsar protocol's `auth_data`.
     ///
     /// # Errors
-    /// When a token's file cannot be read.
+    /// If the token file cannot be read.
     pub(crate) fn data(&self) -> Result<String, String> {
         match self {
             Self::Anonymous | Self::Certificate | Self::Forwarded(_) => Ok(String::new()),
@@ -100,10 +100,10 @@ impl Credentials {
         }
     }
 
-    /// The value of HTTP's `Authorization`.
+    /// The value of the `Authorization` header.
     ///
     /// # Errors
-    /// When a token's file cannot be read.
+    /// If the token file cannot be read.
     pub(crate) fn header(&self) -> Result<Option<String>, String> {
         Ok(match self {
             Self::Anonymous | Self::Certificate => None,
@@ -126,7 +126,7 @@ fn read_token(source: &str) -> Result<String, String> {
     Ok(auth::trim_token(&text).to_owned())
 }
 
-/// `key:value,key:value`, JSON, or one text.
+/// `authParams`: `key:value,key:value`, JSON, or a plain string.
 enum Params {
     Json(Value),
     Text(String),

@@ -1,4 +1,4 @@
-//! What the sources come to together.
+//! Tests of merging the configuration sources.
 
 use super::contexts::{Contexts, ContextsFile};
 use super::{AuthSettings, Caller, ClientConfig, ClientSettings, Credentials, Security, ServiceUrl, WebUrl, conf};

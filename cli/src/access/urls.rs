@@ -1,16 +1,16 @@
-//! Addresses of servers.
+//! Parsing of service URLs and admin URLs.
 
 use crate::client::ClientError;
 use crate::exit::Failure;
 
-/// Whether what travels is encrypted.
+/// Whether a connection uses TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Security {
     Plaintext,
     Tls,
 }
 
-/// `pulsar://host:port[,host:port]` or `pulsar+ssl://…`: the servers to begin with, in the order in which they are tried.
+/// `pulsar://host:port[,host:port]` or `pulsar+ssl://…`: the bootstrap servers, tried in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ServiceUrl {
     pub(crate) security: Security,
@@ -36,7 +36,7 @@ impl ServiceUrl {
         Ok(Self { security, servers: servers(rest, port) })
     }
 
-    /// The servers one by one.
+    /// One URL per server.
     pub(crate) fn each(&self) -> impl Iterator<Item = Self> {
         self.servers.iter().map(|server| Self { security: self.security, servers: vec![server.clone()] })
     }
@@ -45,7 +45,7 @@ impl ServiceUrl {
         self.servers.len() > 1
     }
 
-    /// `host:port`, of several servers separated by commas.
+    /// `host:port`, comma-separated if there are several.
     pub(crate) fn authority(&self) -> String {
         self.servers.join(",")
     }
@@ -92,7 +92,7 @@ impl WebUrl {
 
 fn servers(text: &str, port: u16) -> Vec<String> {
     let with_port = |server: &str| {
-        // What follows the last bracket: an IPv6 address has colons of its own.
+        // Look after the last bracket, since an IPv6 address contains colons.
         let suffix = server.rsplit_once(']').map_or(server, |(_, suffix)| suffix);
         if suffix.contains(':') { server.to_owned() } else { format!("{server}:{port}") }
     };

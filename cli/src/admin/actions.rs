@@ -1,4 +1,4 @@
-//! Sends the request of a command, and does what some need before, beside or after it.
+//! Execution of admin commands: the main request, and any extra steps that a command needs.
 
 use super::api::{Api, strings};
 use super::request::{Request, argument, merge};
@@ -12,7 +12,7 @@ use crate::term;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// Between two questions about work that goes on.
+/// Interval between status polls of a long-running operation.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) async fn perform(
@@ -54,7 +54,7 @@ pub(super) async fn perform(
     show::print(&response, form)
 }
 
-/// `record` with the keys of `given` in place of its own.
+/// `record`, with the keys of `given` overriding its own.
 fn overlay(mut record: Value, given: Option<Value>) -> Value {
     merge(&mut record, given.unwrap_or_else(|| json!({})));
     record
@@ -66,7 +66,7 @@ fn read_body(file: &str) -> Result<Value, Failure> {
     if !body.is_object() {
         return Err(invalid("it holds no object with keys".to_owned()));
     }
-    // The API takes a definition as a text; people write it as what it is.
+    // The API takes a schema definition as a string; users write it as an object.
     if let Some(definition) = body.get_mut("schema").filter(|definition| definition.is_object()) {
         *definition = json!(definition.to_string());
     }
@@ -118,7 +118,7 @@ async fn offload_thresholds(api: &Api, request: &Request) -> Result<Value, Failu
     Ok(if request.method == "GET" { both } else { Value::Null })
 }
 
-/// `path` is that for persistent topics; an empty `only` is both kinds.
+/// `path` is the path for persistent topics; an empty `only` selects both domains.
 async fn list_topics(api: &Api, path: &str, only: &str) -> Result<Value, Failure> {
     let mut names = Vec::new();
     for domain in ["persistent", "non-persistent"].into_iter().filter(|domain| only.is_empty() || only == *domain) {

@@ -1,4 +1,4 @@
-//! The admin API in values and refusals, on kept connections.
+//! Admin API client: JSON values and errors over keep-alive connections.
 
 use super::request::Request;
 use super::show::escape_controls;
@@ -9,16 +9,15 @@ use serde_json::Value;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
-/// Most requests under way at once.
+/// Maximum concurrent requests.
 pub(super) const REQUESTS_MAX: usize = 16;
-/// Between two tries of a request.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
 pub(crate) struct Api {
     http: HttpClient,
     permits: Semaphore,
-    /// For how long a request is tried again.
+    /// How long a request is retried.
     retry_for: Duration,
 }
 
@@ -27,12 +26,12 @@ impl Api {
         Self { http: http.with_keep_alive(), permits: Semaphore::new(REQUESTS_MAX), retry_for: Duration::ZERO }
     }
 
-    /// Asks again for so long where a rate is exceeded, and where a request that changes nothing finds no server ready.
+    /// Retries for this long on 429, and for GET requests also on 503 or an unreachable server.
     pub(crate) fn with_retries(self, retry_for: Duration) -> Self {
         Self { retry_for, ..self }
     }
 
-    /// The answer, whatever it says. Its `Warning` headers are printed to standard error.
+    /// Returns the response whatever its status. Prints its `Warning` headers to standard error.
     pub(crate) async fn request(
         &self,
         method: &str,
@@ -65,7 +64,7 @@ impl Api {
         Ok(value(&ensure_success(self.request("GET", path, None).await?)?))
     }
 
-    /// Null for what is not there. A refusal names the path, which is one of many.
+    /// Returns null for 404. Errors include the path, since the caller makes many requests.
     pub(crate) async fn find(&self, path: &str) -> Result<Value, Failure> {
         match self.request("GET", path, None).await? {
             response if response.status == 404 => Ok(Value::Null),
@@ -74,7 +73,7 @@ impl Api {
         }
     }
 
-    /// The regions that a tenant can be given.
+    /// The regions that can be assigned to a tenant.
     pub(crate) async fn clusters(&self) -> Result<Value, Failure> {
         Ok(strings(&self.get("/admin/v2/clusters").await?).filter(|name| *name != "global").collect())
     }
@@ -84,7 +83,7 @@ pub(super) fn ensure_success(response: HttpResponse) -> Result<HttpResponse, Fai
     if response.is_success() { Ok(response) } else { Err(Failure::refused(response.reason())) }
 }
 
-/// What is no JSON is a text, and so is a bare `1.10`, which as a number would be another.
+/// A body that is not JSON becomes a string. So does a bare `1.10`, which parsing as a number would change.
 fn value(response: &HttpResponse) -> Value {
     let text = String::from_utf8_lossy(&response.body);
     match serde_json::from_str::<Value>(&text) {
@@ -94,7 +93,7 @@ fn value(response: &HttpResponse) -> Value {
     }
 }
 
-/// The texts of a list.
+/// The strings of a JSON array.
 pub(crate) fn strings(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }

@@ -1,4 +1,4 @@
-//! The command line: which words are about the connection, which name the verb, which are the verb's.
+//! Command-line parsing: separates connection flags, noun and verb, and the verb's arguments.
 
 use super::help::{self, suggestion};
 use super::show::OutputFormat;
@@ -13,12 +13,12 @@ use std::time::Duration;
 pub(crate) struct AdminArgs {
     #[command(flatten)]
     pub(super) common: CommonArgs,
-    /// A noun, a verb and what it takes
+    /// A noun, a verb and its arguments
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     pub(super) words: Vec<String>,
 }
 
-/// Flags that may also stand behind the verb.
+/// Flags that may also follow the verb.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct CommonArgs {
     /// Address of the admin API, http://host:port or https://host:port [default: http://127.0.0.1:8080]
@@ -26,18 +26,18 @@ pub(super) struct CommonArgs {
     pub(super) admin_url: Option<String>,
     #[command(flatten)]
     pub(super) connection: ConnectionArgs,
-    /// table, json or yaml
+    /// Output format: table, json or yaml
     #[arg(short, long, value_name = "FORM")]
     output: Option<String>,
-    /// Longest wait for an answer [default: 35s]
+    /// Request timeout [default: 35s]
     #[arg(long, value_name = "TIME", value_parser = crate::token::duration)]
     pub(super) request_timeout: Option<Duration>,
-    /// Chooses a library of Java's; makes no difference here
+    /// Ignored; accepted for compatibility with pulsar-admin
     #[arg(long = "tls-provider", value_name = "NAME", hide_short_help = true)]
     _tls_provider: Option<String>,
 }
 
-/// What the command line says, wherever its flags stand.
+/// The parsed command line, independent of flag order.
 #[derive(Debug)]
 pub(super) struct CommandLine {
     pub(super) common: CommonArgs,
@@ -51,7 +51,7 @@ pub(super) enum Invocation {
     Run { noun: &'static str, verb: Box<Verb>, words: Vec<String> },
 }
 
-/// Flags that both the connection and a cluster's record have: they are the record's beside the second one.
+/// Flags of both the connection and a cluster record. The first of a pair goes to the record if the second is present.
 const SHARED: [(&str, &str); 2] = [("--auth-plugin", "--auth-parameters"), ("--tls-allow-insecure", "--tls-enable")];
 
 fn flag_of(word: &str) -> &str {
@@ -74,7 +74,7 @@ impl CommandLine {
     }
 }
 
-/// The flags of every command with their values, and what the rest asks for.
+/// Returns the common flags with their values, and the invocation that the other arguments describe.
 fn split_args(known: &clap::Command, all: &[String]) -> Result<(Vec<String>, Invocation), Failure> {
     let (mut flags, mut words, mut wants_help) = (Vec::new(), Vec::new(), false);
     let (mut noun, mut verb) = (None::<&Noun>, None::<Verb>);

@@ -1,18 +1,18 @@
-//! Flags of admin commands: how they are written and what they become in a request.
+//! Flags of admin commands: their syntax and their mapping to a request.
 
 use serde_json::{Value, json};
 
-/// What a flag's text means.
+/// The type of a flag's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Text,
     /// Comma-separated, becomes a list.
     List,
-    /// One of these words, in any letter case; `word=value` where the server has another name for it.
+    /// One of these choices, case-insensitive; `choice=value` where the server uses another name.
     Choice(&'static str),
-    /// Some of these words.
+    /// Any number of these choices.
     Choices(&'static str),
-    /// `key=value`, once for each.
+    /// `key=value`, repeatable.
     Pair,
     /// `key=value,key=value`.
     Pairs,
@@ -21,29 +21,29 @@ pub(super) enum Kind {
     Number,
     Numbers,
     Fraction,
-    /// Takes no text; stands for this.
+    /// Takes no value; stands for this boolean.
     Is(bool),
-    /// Takes no text; stands for this word.
+    /// Takes no value; stands for this string.
     Means(&'static str),
-    /// `30s`, `10m`, `7d`; a number alone is seconds; −1 is without limit.
+    /// `30s`, `10m`, `7d`; a bare number is seconds; −1 is unlimited.
     Seconds,
-    /// As above, in milliseconds.
+    /// Like `Seconds`, sent as milliseconds.
     Millis,
-    /// As above, in whole minutes; a number alone is minutes.
+    /// Like `Seconds`, sent as whole minutes; a bare number is minutes.
     Minutes,
-    /// `10K`, `5M`, `2G`, `1T`; −1 is without limit.
+    /// `10K`, `5M`, `2G`, `1T`; −1 is unlimited.
     Bytes,
-    /// As above, in whole mebibytes; a number alone is mebibytes.
+    /// Like `Bytes`, sent as whole MiB; a bare number is MiB.
     Mebibytes,
-    /// So long ago, or a date with its offset, as Unix milliseconds.
+    /// A duration before now, or a date with an offset; sent as Unix milliseconds.
     Ago,
-    /// So long from now, as Unix milliseconds.
+    /// A duration after now; sent as Unix milliseconds.
     Ahead,
     /// `ledger:entry`, `earliest` or `latest`.
     MessageId,
 }
 
-/// Where the value goes.
+/// The part of the request that receives the value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
     /// Replaces `{key}` in the path.
@@ -53,25 +53,25 @@ pub(super) enum Target {
     Key,
     /// The body itself.
     Body,
-    /// Is not sent: it tells the command what to do.
+    /// Not sent; controls the command itself.
     Local,
 }
 
-/// Whether it must be given.
+/// Whether a flag is required.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Presence {
     Required,
     Optional,
-    /// Exactly one of the flags of a verb that are marked so.
+    /// Exactly one of the verb's `Either` flags is required.
     Either,
-    /// Taken when it is not given.
+    /// The value used if the flag is absent.
     Default(&'static str),
 }
 
 /// One flag.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Field {
-    /// All its spellings, separated by spaces; pulsar-admin's own among them.
+    /// All spellings, including pulsar-admin's, separated by spaces.
     pub(super) flags: &'static str,
     pub(super) key: &'static str,
     pub(super) kind: Kind,
@@ -85,12 +85,12 @@ pub(super) const fn key(flags: &'static str, key: &'static str, kind: Kind, help
     Field { flags, key, kind, target: Target::Key, presence: Presence::Optional, help }
 }
 
-/// An optional part of the query.
+/// An optional query parameter.
 pub(super) const fn query(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
     Field { flags, key, kind, target: Target::Query, presence: Presence::Optional, help }
 }
 
-/// A required part of the path.
+/// A required path parameter.
 pub(super) const fn path(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
     Field { flags, key, kind, target: Target::Path, presence: Presence::Required, help }
 }
@@ -100,7 +100,7 @@ pub(super) const fn body(flags: &'static str, kind: Kind, help: &'static str) ->
     Field { flags, key: "", kind, target: Target::Body, presence: Presence::Required, help }
 }
 
-/// An optional word to the command itself.
+/// An optional flag that is not sent to the server.
 pub(super) const fn local(flags: &'static str, key: &'static str, kind: Kind, help: &'static str) -> Field {
     Field { flags, key, kind, target: Target::Local, presence: Presence::Optional, help }
 }
@@ -142,7 +142,7 @@ impl Field {
         !matches!(self.kind, Kind::Is(_) | Kind::Means(_))
     }
 
-    /// What stands behind the flag in the help.
+    /// The value placeholder in the help.
     pub(super) fn placeholder(&self) -> &'static str {
         match self.kind {
             Kind::Is(_) | Kind::Means(_) => "",
@@ -166,14 +166,14 @@ impl Field {
         if self.presence == Presence::Required { text } else { format!("[{text}]") }
     }
 
-    /// The value of a text.
+    /// Parses the flag's value.
     pub(super) fn value(&self, text: &str, now_ms: u64) -> Result<Value, String> {
         read(self.kind, text, now_ms).map_err(|rule| format!("{} {text}: {rule}", self.name()))
     }
 }
 
 impl Kind {
-    /// The words to choose from, if there is a choice.
+    /// The allowed values; empty for kinds without a fixed set.
     pub(super) fn choices(self) -> Vec<&'static str> {
         let (Self::Choice(words) | Self::Choices(words)) = self else { return Vec::new() };
         words.split(' ').filter_map(|word| word.split('=').next()).collect()

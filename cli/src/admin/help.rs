@@ -1,4 +1,4 @@
-//! Help pages, made from the tables.
+//! Help pages, generated from the command tables.
 
 use super::field::{Field, Presence};
 use super::verbs::{Action, NOUNS, Noun, Permission, Verb, files, first};
@@ -22,7 +22,7 @@ fn command<'a>(noun: &'a str, words: impl Iterator<Item = &'a str>) -> String {
     ["meridian admin", noun].into_iter().chain(words).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// One line with all that a verb takes.
+/// The usage line of a verb.
 pub(super) fn usage(noun: &str, verb: &Verb) -> String {
     let arguments = verb.arguments().map(|name| match name {
         "ns" => "TENANT/NAMESPACE".to_owned(),
@@ -81,7 +81,7 @@ fn permission(who: Permission) -> &'static str {
     }
 }
 
-/// An argument in an example.
+/// A sample value for an argument in an example.
 fn sample(noun: &str, verb: &Verb, name: &str) -> &'static str {
     match name {
         "tenant" => "acme",
@@ -97,7 +97,7 @@ fn sample(noun: &str, verb: &Verb, name: &str) -> &'static str {
     }
 }
 
-/// ` (did you mean …?)` if one of `known` is near.
+/// ` (did you mean …?)` if one of `known` is similar.
 pub(super) fn suggestion<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
     let word = word.chars().take(100).collect::<String>().to_lowercase();
     let rated = known.map(|own| (strsim::jaro(&word, &own.to_lowercase()), own));

@@ -1,12 +1,12 @@
-//! `meridian admin export` and `apply`: what a region is set up to be, as one file.
+//! `meridian admin export` and `apply`: a region's declarative configuration as one file.
 //!
-//! **What**  `layout` and `stored` say what a file may hold and `shape` reads it. `survey` reads a region into the same form, `plan` makes steps
-//! of the difference, `steps` takes them. `setup` is the same for other commands.
+//! `layout` and `stored` define the file format and `shape` parses it. `fetch` reads a region into the same form, `plan` turns
+//! the difference into steps, and `steps` executes them. `setup` offers this to other commands.
 //!
 //! **Invariants**
-//! - I1  nothing is changed before the whole file is read, held against the region, and the steps are shown.
-//! - I2  what a file does not name stays; no step deletes a tenant, a namespace, a topic or a schema.
-//! - I3  a file that was applied makes no steps.
+//! - I1  nothing changes until the whole file is parsed and compared with the region, and the steps are shown.
+//! - I2  anything the file omits is unchanged; no step deletes a tenant, a namespace, a topic or a schema.
+//! - I3  applying a file again produces no steps.
 
 mod fetch;
 mod layout;
@@ -29,9 +29,8 @@ use serde_json::{Map, Value, json};
 use std::time::Duration;
 use steps::{Outcome, Step};
 
-/// Pauses for a node that lags double up to this: five seconds in all.
+/// The backoff for a lagging node doubles up to this: five seconds in total.
 const BACKOFF_MAX: Duration = Duration::from_secs(3);
-/// Most faults of a file that are listed.
 const ERRORS_SHOWN_MAX: usize = 20;
 
 pub(super) async fn export(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
@@ -84,7 +83,7 @@ pub(super) async fn apply(api: &Api, request: &Request, form: OutputFormat) -> R
     report(&steps, form)
 }
 
-/// What one node has just made, another may not know yet. A 404 has changed nothing, so the request is repeated.
+/// Retries on 404, which changes nothing: a node may not yet see an object that another node just created.
 async fn send(api: &Api, request: &Request) -> Outcome {
     let mut backoff = Duration::from_millis(5);
     loop {
@@ -106,7 +105,7 @@ async fn plan_steps(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Step>, 
     let actual = fetch::region(api, &names(&wanted["resourceGroups"]), &scope).await?;
     let mut plan = plan::plan(wanted, &actual, api.clusters().await?);
     for group in plan.groups.iter().filter(|group| wanted["resourceGroups"].get(group).is_none()) {
-        // Whoever may not read groups hears it from the step.
+        // If the caller may not read groups, the step reports the error instead.
         if api.request("GET", &format!("/admin/v2/resourcegroups/{}", encode(group)), None).await?.status == 404 {
             plan.errors.push(format!("there is no resource group {group}: add it to resourceGroups"));
         }

@@ -1,4 +1,4 @@
-//! Entries as the admin API sends them, unpacked and with their metadata in headers, shown message by message.
+//! Per-message display of entries from the admin API, which sends them decompressed with metadata in headers.
 
 use super::api::{Api, ensure_success};
 use super::request::Request;
@@ -12,7 +12,7 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 use wire::payload::BatchView;
 
-/// What is shown of the headers, and their names behind `X-Pulsar-`.
+/// Displayed fields, and their header names after `X-Pulsar-`.
 const DETAILS: [(&str, &str); 11] = [
     ("messageId", "message-id"),
     ("publishTime", "publish-time"),
@@ -26,7 +26,7 @@ const DETAILS: [(&str, &str); 11] = [
     ("chunks", "num-chunks-from-msg"),
     ("marker", "marker-type"),
 ];
-/// The API's answer for a position behind the end of the backlog.
+/// The status for a position past the end of the backlog.
 const NO_MORE: u16 = 404;
 
 #[derive(Debug)]
@@ -56,7 +56,7 @@ pub(super) async fn peek(api: &Api, request: &Request, form: OutputFormat) -> Re
     if request.is("details") || (form == OutputFormat::Table && term::is_terminal()) {
         return print(&messages, form);
     }
-    // For programs: the contents alone, and JSON as such.
+    // For scripts: only the payloads, with JSON payloads printed as JSON.
     for message in &messages {
         let parsed = serde_json::from_slice(&message.payload)
             .ok()
@@ -73,7 +73,7 @@ pub(super) async fn entry(api: &Api, request: &Request, form: OutputFormat) -> R
     print(&unpack(ensure_success(api.request("GET", &request.path, None).await?)?), form)
 }
 
-/// The messages of an entry. One that cannot be taken apart is shown whole, with the reason.
+/// Splits an entry into messages. If that fails, the entry is shown whole, with the reason.
 fn unpack(mut response: HttpResponse) -> Vec<Message> {
     let payload = Bytes::from(std::mem::take(&mut response.body));
     let header = |name: &str| response.header(&format!("x-pulsar-{name}"));

@@ -1,7 +1,7 @@
-//! `meridian admin`: pulsar-admin's nouns and verbs over HTTP, in milliseconds.
+//! `meridian admin`: a fast HTTP client with pulsar-admin's nouns and verbs.
 //!
-//! **What**  `line` finds the verb in the tables of `verbs`, `request` reads its flags, `deeds` asks the server, `show` prints.
-//! `help` and `completions` are made from the same tables. `manifest` is `export` and `apply`.
+//! `command_line` finds the verb in the `verbs` tables, `request` parses its flags, `actions` calls the server, `show` prints.
+//! `help` and `completions` use the same tables. `manifest` implements `export` and `apply`.
 
 mod actions;
 mod api;

@@ -4,7 +4,6 @@ use serde_json::Value;
 
 const HEADERS: [&str; 9] = ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version"];
 
-/// The lines.
 pub(super) fn table(status: &Value) -> Vec<String> {
     let nodes = status["nodes"].as_array().map(Vec::as_slice).unwrap_or_default();
     let mut lines = vec![HEADERS.map(str::to_owned)];

@@ -1,4 +1,4 @@
-//! From the words of a command to a request.
+//! Conversion of a command's arguments to an HTTP request.
 
 use super::field::{Field, Kind, Presence, Target};
 use super::help::suggestion;
@@ -10,13 +10,13 @@ use base::TopicName;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// What to send.
+/// An admin API request.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Request {
     pub(super) method: &'static str,
     pub(super) path: String,
     pub(super) body: Option<Value>,
-    /// A file with what the body does not say.
+    /// A file with defaults for the body.
     pub(super) file: Option<String>,
     /// The arguments and the flags outside of the body, by their keys.
     pub(super) local: Value,
@@ -36,12 +36,12 @@ impl Request {
     }
 }
 
-/// Why words are no command; the text for the user.
+/// A usage error message.
 pub(super) type UsageError = String;
 
 type FlagValues<'a> = Vec<(&'a Field, Value)>;
 
-/// Reads the words behind noun and verb.
+/// Parses the arguments after the noun and verb.
 pub(super) fn read(verb: &Verb, words: &[String], now_ms: u64) -> Result<Request, UsageError> {
     let (mut arguments, mut given) = (Vec::new(), FlagValues::new());
     let mut words = words.iter().map(String::as_str);
@@ -70,7 +70,7 @@ pub(super) fn read(verb: &Verb, words: &[String], now_ms: u64) -> Result<Request
     build(verb, &arguments, given)
 }
 
-/// Lists and objects grow; of anything else the later counts.
+/// Merges arrays and objects; for other values the later one wins.
 pub(super) fn merge(into: &mut Value, more: Value) {
     match (into, more) {
         (Value::Array(items), Value::Array(more)) => items.extend(more),
@@ -79,7 +79,7 @@ pub(super) fn merge(into: &mut Value, more: Value) {
     }
 }
 
-/// Adds the defaults, and misses what has none.
+/// Adds default values and checks that required flags are present.
 fn apply_defaults<'a>(verb: &'a Verb, given: &mut FlagValues<'a>, now_ms: u64) -> Result<(), UsageError> {
     let either: Vec<&str> =
         verb.fields.iter().filter(|field| field.presence == Presence::Either).map(Field::name).collect();
@@ -94,7 +94,7 @@ fn apply_defaults<'a>(verb: &'a Verb, given: &mut FlagValues<'a>, now_ms: u64) -
             Presence::Optional | Presence::Either => (),
         }
     }
-    // For pulsar-admin no bundles are the default number.
+    // In pulsar-admin, 0 bundles means the default number.
     given.retain(|(field, value)| field.key != "bundles.numBundles" || *value != 0);
     let has = |key: &str| given.iter().any(|(field, _)| field.key == key);
     if has("destinationBroker") && !has("bundle") {
@@ -137,7 +137,7 @@ fn build(verb: &Verb, arguments: &[&str], given: FlagValues<'_>) -> Result<Reque
             Target::Local => (),
         }
     }
-    // What names a list of topics is no topic itself.
+    // The argument names a file of topics, not a topic.
     if !request.is("list") {
         request.path = path(verb, &parts)?;
     }
@@ -147,7 +147,7 @@ fn build(verb: &Verb, arguments: &[&str], given: FlagValues<'_>) -> Result<Reque
     Ok(request)
 }
 
-/// The verb's path that has just these parts.
+/// Selects the verb's path that has exactly these parameters, and fills them in.
 fn path(verb: &Verb, parts: &BTreeMap<&str, String>) -> Result<String, UsageError> {
     let fits = |path: &&str| {
         placeholders(path).count() == parts.len() && placeholders(path).all(|name| parts.contains_key(name))
@@ -161,7 +161,7 @@ fn path(verb: &Verb, parts: &BTreeMap<&str, String>) -> Result<String, UsageErro
     parts.iter().try_fold(path, |path, (name, text)| Ok(path.replace(&format!("{{{name}}}"), &argument(name, text)?)))
 }
 
-/// A part of a path. An empty one is refused: the path would be that of something larger.
+/// Encodes a path parameter. An empty one is rejected, since the path would then address the parent resource.
 pub(crate) fn argument(name: &str, text: &str) -> Result<String, UsageError> {
     let joined = |parts: Vec<&str>, count: usize| {
         let is_whole = parts.len() == count && !parts.contains(&"");

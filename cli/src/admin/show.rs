@@ -1,11 +1,10 @@
-//! Answers as text: tables for people, JSON and YAML for programs. No control character of anybody's gets through.
+//! Output formatting: tables, JSON and YAML. Control characters are always escaped.
 
 use super::yaml;
 use crate::exit::Failure;
 use crate::term;
 use serde_json::Value;
 
-/// How to print.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OutputFormat {
     Table,
@@ -13,7 +12,7 @@ pub(super) enum OutputFormat {
     Yaml,
 }
 
-/// Prints a value. In a table, nothing and an empty list are no line.
+/// Prints a value. As a table, null and an empty list print nothing.
 pub(super) fn print(value: &Value, form: OutputFormat) -> Result<(), Failure> {
     match form {
         OutputFormat::Json => lines(&[format!("{value:#}")]),
@@ -27,7 +26,7 @@ pub(super) fn lines(lines: &[String]) -> Result<(), Failure> {
     if lines.is_empty() { Ok(()) } else { term::output(&escape_controls(&lines.join("\n"))) }
 }
 
-/// Spells control characters as JSON does, but for the ends of lines and tabs.
+/// Escapes control characters as JSON does, except newlines and tabs.
 pub(crate) fn escape_controls(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {

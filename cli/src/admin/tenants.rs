@@ -1,4 +1,4 @@
-//! Writing a tenant: its quotas in short words, and for a new team a namespace and a token.
+//! Tenant creation and update: short quota names, and an optional first namespace and token.
 
 use super::api::{Api, entries};
 use super::field::{self, Kind};
@@ -15,7 +15,7 @@ pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. A second: pu
     burst (seconds), topics, producers, consumers, connections, stored-bytes, message-size, subscriptions-per-topic, unacked. Beside others: weight. \
     Shared with the other regions: regions=all";
 
-/// The word, the field of the record, the field within that if it is a rate, and how the value is written.
+/// Quota name, record field, nested field for a rate, and value type.
 const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
     ("publish-messages", "publishRate", Some("publishThrottlingRateInMsg"), Kind::Number),
     ("publish-bytes", "publishRate", Some("publishThrottlingRateInByte"), Kind::Bytes),
@@ -41,9 +41,9 @@ const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
     ("regions", "quotasOverAllRegions", None, Kind::Choice("all=true own=false")),
 ];
 
-/// A tenant's record is written whole: what the user leaves out comes from the server.
+/// The tenant record is written whole, so omitted fields are first read from the server.
 pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure> {
-    set_quotas(&mut json!({}), &request.local["quota"]).map_err(Failure::usage)?; // Before a server is asked.
+    set_quotas(&mut json!({}), &request.local["quota"]).map_err(Failure::usage)?; // Before any request.
     let mut given = request.body.clone().unwrap_or_else(|| json!({}));
     let team = onboarding(&request, &mut given)?;
     let mut record = match request.method {
@@ -62,7 +62,7 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
     Ok(team)
 }
 
-/// What a new team is told, if a token is wanted; a record without admins gets one.
+/// With `--token`, the namespace, role and token to print. Adds an admin role if the record has none.
 fn onboarding(request: &Request, given: &mut Value) -> Result<Option<Value>, Failure> {
     let word = |key: &str| request.local[key].as_str().map(str::to_owned);
     let (secret_key, private_key) = (word("secret-key"), word("private-key"));
@@ -109,7 +109,7 @@ fn set_quotas(record: &mut Value, words: &Value) -> Result<(), String> {
         } else {
             field::read(*kind, text, 0).map_err(invalid)?
         };
-        // Of the others the server takes 0 for no limit, which is the opposite of what it seems to say.
+        // For the other quotas the server treats 0 as unlimited, the opposite of what the user would expect.
         let is_count = ["maxTopics", "maxProducers", "maxConsumers", "maxConnections"].contains(name);
         if value.as_i64().is_some_and(|number| number < i64::from(!is_count)) {
             return Err(invalid("it is too small; `none` lifts a limit".to_owned()));

@@ -1,4 +1,4 @@
-//! Command lines, and the tables that they are read by.
+//! Tests of command-line parsing and the command tables.
 
 use super::command_line::{AdminArgs, CommandLine, Invocation};
 use super::request::{Request, read};

@@ -1,10 +1,10 @@
-//! The tables of admin commands: pulsar-admin's nouns and verbs, and the request that each one is.
+//! Admin command tables: pulsar-admin's nouns and verbs, and the request for each.
 //!
-//! **What**  `{…}` in a path is an argument of the command or the key of a flag. `{ns}` is `tenant/namespace`; `{topic}` and
-//! `{subject}` are a topic in any of its spellings, the second sent without its domain. Of paths separated by `|` the one is
-//! taken that has just the names that were given. Only the verbs of the noun that is asked for are built.
+//! `{…}` in a path is a command argument or a flag's key. `{ns}` is `tenant/namespace`; `{topic}` and `{subject}` are a topic
+//! name in any form, the latter sent without its domain. Among paths separated by `|`, the one with exactly the given parameters
+//! is used. Only the verbs of the requested noun are built.
 
-/// A row: names, request, flags, who may, purpose, the flags of an example, `->` what it prints, `=>` what it does beyond one request.
+/// A row: names, request, flags, permission, help, example flags, `->` output, `=>` action if more than one plain request.
 macro_rules! verbs {
     ($($names:literal $method:ident $path:literal $fields:tt $permission:ident $help:literal $($example:literal)?
         $(-> $prints:literal)? $(=> $action:expr)?;)*) => {
@@ -69,7 +69,7 @@ fn tenants() -> Vec<Verb> {
     region::tenants().into_iter().chain(encryption::of_tenants()).collect()
 }
 
-/// Nouns of pulsar-admin for what Meridian does not have.
+/// pulsar-admin nouns for features that Meridian does not have.
 pub(super) const UNSUPPORTED_NOUNS: &str =
     "functions|functions-worker|sinks|sink|sources|source|packages|transactions|proxy-stats";
 
@@ -84,14 +84,14 @@ pub(super) struct Verb {
     pub(super) fields: Vec<Field>,
     pub(super) permission: Permission,
     pub(super) help: String,
-    /// What follows the arguments in the example.
+    /// The flags in the example.
     pub(super) example: &'static str,
     /// Empty when it prints nothing.
     pub(super) prints: String,
     pub(super) action: Action,
 }
 
-/// The least that the server asks of the caller.
+/// The minimum permission that the server requires.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Permission {
     Anybody,
@@ -101,7 +101,7 @@ pub(super) enum Permission {
     Consumer,
     Admin,
     Super,
-    /// Depends on how much a file is about.
+    /// Depends on the scope of the file.
     Owner,
 }
 
@@ -109,11 +109,11 @@ pub(super) enum Permission {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Send,
-    /// Prints this key of the answer.
+    /// Prints this key of the response.
     Pick(&'static str),
     /// Sends this as the body.
     Switch(bool),
-    /// Cannot be done here, for this reason.
+    /// Not supported, for this reason.
     Unsupported(&'static str),
     WriteTenant,
     Suspend(bool),
@@ -151,13 +151,13 @@ pub(super) fn placeholders(path: &str) -> impl Iterator<Item = &str> {
 }
 
 impl Verb {
-    /// The names in braces that are arguments and no flags.
+    /// The placeholders that are positional arguments, not flags.
     pub(super) fn arguments(&self) -> impl Iterator<Item = &str> {
         let is_flag = |name: &str| self.fields.iter().any(|field| field.target == Target::Path && field.key == name);
         placeholders(first(&self.path)).filter(move |name| !is_flag(name))
     }
 
-    /// Whether there is no request without this argument.
+    /// Whether every path of the verb needs this argument.
     pub(super) fn needs(&self, argument: &str) -> bool {
         self.path.split('|').all(|path| placeholders(path).any(|name| name == argument))
     }

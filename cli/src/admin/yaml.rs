@@ -1,19 +1,19 @@
-//! Files that people write, and YAML both ways. JSON is YAML too.
+//! Reading of user-written files, and YAML parsing and output. JSON is valid YAML.
 
 use crate::exit::Failure;
 use serde::de::DeserializeSeed;
 use serde_json::Value;
 use std::io::{self, Read};
 
-/// Largest file, and the most text that its aliases may stand for.
+/// Maximum size of a file, also after alias expansion.
 const FILE_BYTES_MAX: usize = 64 << 20;
-/// Deepest nesting.
+/// Maximum nesting depth.
 const DEPTH_MAX: usize = 32;
-/// Most keys and values: some hundred thousand topics with policies.
+/// Maximum keys and values: enough for several hundred thousand topics with policies.
 const NODES_MAX: usize = 4_000_000;
-/// Most keys and values under all anchors together; it ends aliases of aliases early.
+/// Maximum keys and values under all anchors; stops nested alias expansion early.
 const ANCHORED_MAX: usize = 50_000;
-/// Most keys and values that all aliases together stand for.
+/// Maximum keys and values that all aliases expand to.
 const REPEATED_MAX: usize = 1_000_000;
 
 /// The text of a file, or of standard input for `-`.
@@ -44,7 +44,7 @@ pub(super) fn read<'a, S: DeserializeSeed<'a>>(text: &'a str, seed: S) -> Result
             max_recorded_anchor_events: ANCHORED_MAX,
             max_aliases: REPEATED_MAX,
             max_merge_keys: REPEATED_MAX,
-            // One anchor for a thousand namespaces is what anchors are for.
+            // Using one anchor for a thousand namespaces is legitimate.
             enforce_alias_anchor_ratio: false,
         },
         alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: REPEATED_MAX },
@@ -55,7 +55,7 @@ pub(super) fn read<'a, S: DeserializeSeed<'a>>(text: &'a str, seed: S) -> Result
         .map_err(|error| error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
 }
 
-/// One document without the end of its last line. Each text is on one line, so that files compare well.
+/// One document without a trailing newline. Each string stays on one line, so that files diff well.
 pub(super) fn write(value: &Value) -> Result<String, Failure> {
     let text = serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false });
     text.map(|text| text.trim_end_matches('\n').to_owned()).map_err(|error| Failure::io("cannot write YAML", error))

@@ -21,26 +21,26 @@ pub(crate) struct BackupArgs {
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum BackupCommand {
-    /// Show the backups of a place, the oldest first
+    /// List the backups in a repository, oldest first
     List(ListArgs),
-    /// Read a backup whole and compare every checksum; no region is asked
+    /// Read a whole backup and verify every checksum; no region is contacted
     Verify(VerifyArgs),
-    /// Delete old backups, and the pieces that no other one needs
+    /// Delete old backups, and the segments that no other backup needs
     Prune(PruneArgs),
 }
 
 #[derive(Debug, clap::Args)]
 pub(super) struct CreateArgs {
-    /// A folder, or s3://BUCKET/PREFIX
+    /// Backup repository: a directory, or s3://BUCKET/PREFIX
     #[arg(long, value_name = "PLACE", required = true)]
     pub(super) to: Option<String>,
     /// One tenant [default: the whole region]
     #[arg(long, value_parser = TenantName::parse)]
     pub(super) tenant: Option<TenantName>,
-    /// Keep only the settings of TENANT, TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC; may be repeated
+    /// Back up only the settings of TENANT, TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC; may be repeated
     #[arg(long, value_name = "NAME", value_parser = Selector::parse)]
     pub(super) without: Vec<Selector>,
-    /// Copy every message again, also those that the last backup has
+    /// Copy every message, including those already in the last backup
     #[arg(long)]
     pub(super) full: bool,
     /// Print JSON
@@ -72,16 +72,16 @@ pub(super) struct VerifyArgs {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct PruneArgs {
-    /// How many of the newest backups stay, of the region and of each tenant
+    /// Number of newest backups to keep, for the region and for each tenant
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) keep: u32,
-    /// Those that are younger stay too: 12h, 30d
+    /// Also keep backups younger than this: 12h, 30d
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "0s", hide_default_value = true)]
     pub(super) keep_within: Duration,
-    /// A backup that has given no sign of life for so long counts as dead
+    /// Treat a running backup as dead after this long without a heartbeat
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10m")]
     pub(super) dead_after: Duration,
-    /// Say what would go, and delete nothing
+    /// Show what would be deleted, and delete nothing
     #[arg(long)]
     pub(super) dry_run: bool,
     #[command(flatten)]
@@ -93,28 +93,28 @@ pub(crate) struct RestoreArgs {
     /// This backup [default: the newest]
     #[arg(long, value_name = "ID", value_parser = BackupId::parse, conflicts_with = "at")]
     pub(super) backup: Option<BackupId>,
-    /// What was published until then: 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for so long ago
+    /// Restore to a point in time: 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for two hours ago
     #[arg(long, value_name = "TIME", value_parser = time::parse_time)]
     pub(super) at: Option<u64>,
     /// One tenant of the backup [default: all]
     #[arg(long, value_parser = TenantName::parse)]
     pub(super) tenant: Option<TenantName>,
-    /// Only TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC, as the backup calls it; may be repeated
+    /// Only TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC, as named in the backup; may be repeated
     #[arg(long, value_name = "NAME", value_parser = Selector::parse)]
     pub(super) only: Vec<Selector>,
-    /// The name that the tenant gets
+    /// Restore the tenant under this name
     #[arg(long, value_name = "TENANT", value_parser = TenantName::parse)]
     pub(super) into: Option<TenantName>,
-    /// What holds where a tenant, namespace or resource group exists with other settings [default: nothing is restored]
+    /// Which settings win if a tenant, namespace or resource group exists with different ones [default: nothing is restored]
     #[arg(long, value_name = "WHICH", ignore_case = true)]
     pub(super) existing: Option<Existing>,
-    /// Replicate as the settings say: other regions get the restored messages as new ones
+    /// Keep replication enabled: other regions receive the restored messages as new ones
     #[arg(long)]
     pub(super) replicate: bool,
-    /// Restore a tenant that was encrypted at rest also where it is not
+    /// Allow restoring a tenant that was encrypted at rest without encryption
     #[arg(long)]
     pub(super) in_clear: bool,
-    /// Say what would be restored, and change nothing
+    /// Show what would be restored, and change nothing
     #[arg(long)]
     pub(super) dry_run: bool,
     /// Change nothing, and compare the region with what these flags restore
@@ -134,10 +134,10 @@ pub(super) enum Existing {
     Replace,
 }
 
-/// Where backups are read.
+/// The repository to read backups from.
 #[derive(Debug, clap::Args)]
 pub(super) struct SourceArgs {
-    /// A folder, or s3://BUCKET/PREFIX
+    /// Backup repository: a directory, or s3://BUCKET/PREFIX
     #[arg(long, value_name = "PLACE")]
     pub(super) from: String,
     #[command(flatten)]
@@ -150,10 +150,10 @@ pub(super) struct RegionArgs {
     /// Address of the admin API, http://host:port[,host:port] [default: http://127.0.0.1:8080]
     #[arg(long, value_name = "URL")]
     pub(super) admin_url: Option<String>,
-    /// Where messages go through, for a proxy [default: the server that the admin API names for each topic]
+    /// Service URL of a proxy for message traffic [default: the owner of each topic, by lookup]
     #[arg(long, value_name = "URL")]
     pub(super) service_url: Option<String>,
-    /// Topics at once
+    /// Number of topics processed concurrently
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
     pub(super) jobs: u8,
     /// Read as an ordinary consumer: the tenants' dispatch rates and limits apply, and they are billed
@@ -178,7 +178,7 @@ pub(super) struct S3Args {
     /// File with the secret of that key
     #[arg(long, value_name = "FILE", requires = "s3_access_key_id")]
     pub(super) s3_secret_file: Option<PathBuf>,
-    /// Certificates of the authorities that vouch for the endpoint [default: AWS_CA_BUNDLE, else this machine's]
+    /// CA certificates for verifying the endpoint [default: AWS_CA_BUNDLE, else the system trust store]
     #[arg(long, value_name = "FILE")]
     pub(super) s3_trust_certs: Option<PathBuf>,
     /// Without a key or web identity, get credentials from the metadata service of this EC2 instance, ECS task or EKS pod

@@ -1,5 +1,5 @@
-//! The backups of a place: `backups/ID` is a manifest, `pieces/ID/N` a piece, `running/ID` the sign of life of one under way,
-//! `progress/ID` the checkpoint of an unfinished one. Files of other names are somebody else's.
+//! Backup repository layout: `backups/ID` is a manifest, `pieces/ID/N` a segment, `running/ID` the heartbeat of a running backup,
+//! `progress/ID` the checkpoint of an unfinished one. Other files are ignored.
 
 use super::manifest::{Contents, Manifest, Segment};
 use super::names::BackupId;
@@ -13,7 +13,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object::Tier;
 
-/// Requests to the place that are under way at once, where each is small.
+/// Maximum concurrent small requests to the store.
 const REQUESTS_MAX: usize = 16;
 
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub(super) struct Catalog {
     pub(super) store: ObjectStore,
 }
 
-/// What is read, or what is wrong with it. A place that fails says nothing about that.
+/// The outer error is a failure of the store; the inner one describes a missing or invalid file.
 pub(super) type Checked<T> = Result<Result<T, String>, Failure>;
 
 impl Catalog {
@@ -30,7 +30,7 @@ impl Catalog {
         self.ids_in("backups").await
     }
 
-    /// The same where there has to be one.
+    /// Like `ids`, but fails if there is no backup.
     pub(super) async fn nonempty_ids(&self) -> Result<Vec<BackupId>, Failure> {
         let ids = self.ids().await?;
         if ids.is_empty() {
@@ -59,7 +59,7 @@ impl Catalog {
         Ok(read.map_err(|problem| format!("the manifest {}/backups/{id} {problem}", self.store)))
     }
 
-    /// Makes a backup exist.
+    /// Commits a backup by writing its manifest.
     pub(super) async fn publish(&self, manifest: &Manifest) -> Result<(), Failure> {
         self.store.put(&format!("backups/{}", manifest.id), manifest.encode().into()).await
     }
@@ -71,10 +71,10 @@ impl Catalog {
             .map_err(|problem| self.describe_problem(topic, segment, &problem)))
     }
 
-    /// Looks at names and sizes, and reads one byte of each piece in a tier that `probes` selects.
+    /// Checks names and sizes, and reads one byte of each segment in a tier that `probes` selects.
     ///
     /// # Errors
-    /// The pieces that are missing, cut or archived.
+    /// Lists the segments that are missing, truncated or archived.
     pub(super) async fn check_presence(&self, contents: &Contents, probes: fn(Tier) -> bool) -> Result<(), Failure> {
         let listing = self.store.list("pieces").await?;
         let missing = contents.pieces().filter(|(_, segment)| !is_present(segment, &listing));
@@ -103,7 +103,7 @@ impl Catalog {
         format!("{}/{} with {} messages of {topic} {problem}", self.store, segment.key(), segment.messages)
     }
 
-    /// Says that a backup is under way.
+    /// Records that a backup is still running.
     pub(super) async fn heartbeat(&self, id: &BackupId) -> Result<(), Failure> {
         self.store.put(&format!("running/{id}"), clock::wall_ms().to_string().into()).await
     }
@@ -112,7 +112,7 @@ impl Catalog {
         self.store.delete(&format!("running/{id}")).await
     }
 
-    /// The backups that have begun and not ended, each with its last sign of life.
+    /// The unfinished backups, each with the time of its last heartbeat.
     pub(super) async fn unfinished(&self) -> Result<Vec<(BackupId, u64)>, Failure> {
         let mut found = Vec::new();
         for id in self.ids_in("running").await? {
@@ -128,7 +128,7 @@ impl Catalog {
         self.ids_in("progress").await
     }
 
-    /// `None` if it is gone or unusable, which only costs copying its pieces again.
+    /// `None` if the checkpoint is missing or unusable, which only costs copying its segments again.
     pub(super) async fn progress(&self, id: &BackupId) -> Result<Option<Progress>, Failure> {
         let Ok(file) = self.store.get(&format!("progress/{id}")).await? else { return Ok(None) };
         let ignore =
@@ -165,7 +165,7 @@ pub(super) fn tier(segment: &Segment, listing: &Listing) -> Tier {
     listing.get(&segment.key()).map(|stored| stored.tier).unwrap_or_default()
 }
 
-/// The backup that has written a file, or has begun to.
+/// The backup that wrote, or started to write, a file.
 pub(super) fn writer_of(key: &str) -> Option<BackupId> {
     match key.strip_suffix(".part").unwrap_or(key).split('/').collect::<Vec<_>>()[..] {
         ["backups" | "running" | "progress", id] => BackupId::parse(id).ok(),

@@ -1,8 +1,8 @@
-//! Makes one backup.
+//! Backup creation.
 //!
-//! **What**  A round looks at all logs twice (`cut`) and copies what no piece holds yet. Where the region has trimmed entries
-//! that the backup's subscriptions still needed, another round follows, with newer acknowledgements and less to copy.
-//! Stored pieces are recorded in a checkpoint (`progress`), from which the next backup resumes if this one does not finish.
+//! A round snapshots all logs twice (`cut`) and copies entries that no segment has yet. If the region trimmed entries that the
+//! backup's subscriptions still needed, another round follows, with newer acknowledgements and less to copy. Stored segments are
+//! recorded in a checkpoint (`progress`), from which the next backup resumes if this one fails.
 
 use super::args::CreateArgs;
 use super::catalog::{Catalog, is_present, tier};
@@ -30,11 +30,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const ROUNDS_MAX: u32 = 3;
-/// Between two signs of life.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
-/// The time between checkpoints doubles from this up to [`HEARTBEAT_INTERVAL`].
+/// The checkpoint interval doubles from this up to [`HEARTBEAT_INTERVAL`].
 const FIRST_CHECKPOINT: Duration = Duration::from_secs(1);
-/// For each cleanup step after a failure, when the place itself may be down.
+/// Timeout of each cleanup step after a failure, since the store itself may be down.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(15);
 
 struct BackupJob<'a> {
@@ -62,7 +61,7 @@ pub(super) async fn run(args: &CreateArgs) -> Result<(), Failure> {
     let (superseded, finished_before) = (vec![id.clone()].into(), catalog.ids().await?);
     let job =
         BackupJob { args, region, catalog, id, next_segment: Cell::new(0), progress, superseded, finished_before };
-    // Before any manifest is read: a prune that begins later leaves everything alone.
+    // Before reading any manifest, so that a prune that starts later deletes nothing.
     job.catalog.heartbeat(&job.id).await?;
     let copied = tokio::select! {
         copied = Box::pin(job.copy()) => copied,
@@ -73,7 +72,7 @@ pub(super) async fn run(args: &CreateArgs) -> Result<(), Failure> {
         Ok(manifest) => manifest,
         Err(failure) => return Err(job.abort(failure).await),
     };
-    // Whether a write that fails has arrived is not known, so the pieces stay.
+    // A failed write may still have succeeded, so the segments are kept.
     let published = job.catalog.publish(&manifest).await;
     if published.is_ok()
         && let Err(failure) = job.catalog.delete_progress(&job.superseded.take()).await
@@ -129,7 +128,7 @@ impl BackupJob<'_> {
         self.catalog.save_progress(&self.id, file).await
     }
 
-    /// Leaves the pieces for the next backup, unless they fill the disk.
+    /// Keeps the segments for the next backup, unless the disk is full.
     async fn abort(&self, failure: Failure) -> Failure {
         let mut failure = failure.hint("No backup was made; the earlier ones are as they were");
         if self.catalog.store.is_full() {
@@ -142,7 +141,7 @@ impl BackupJob<'_> {
         failure
     }
 
-    /// A backup that overlaps this one may have resumed from its checkpoint; then the pieces are left to a prune.
+    /// An overlapping backup may have resumed from this one's checkpoint; then the segments are left for a prune.
     async fn delete_segments(&self) -> Result<(), Failure> {
         let had_checkpoint = self.progress.borrow().revision > 0;
         self.catalog.delete_progress(std::slice::from_ref(&self.id)).await?;
@@ -153,7 +152,7 @@ impl BackupJob<'_> {
         self.catalog.delete_all(self.catalog.store.list(&format!("pieces/{}", self.id)).await?.keys()).await
     }
 
-    /// Everything but the writing of the manifest.
+    /// All steps except writing the manifest.
     async fn copy(&self) -> Result<Manifest, Failure> {
         let mut before = self.base().await?;
         let mut round = 1;
@@ -170,7 +169,7 @@ impl BackupJob<'_> {
         }
     }
 
-    /// The logs whose pieces may be reused: those of the last backup, and of the interrupted ones since.
+    /// The logs whose segments may be reused: those of the last backup and of later interrupted ones.
     async fn base(&self) -> Result<BTreeMap<TopicName, Log>, Failure> {
         let (last_id, mut logs) =
             self.last().await?.map(|last| (Some(last.id), last.contents.logs)).unwrap_or_default();
@@ -186,7 +185,7 @@ impl BackupJob<'_> {
         Ok(if self.args.full { BTreeMap::new() } else { logs })
     }
 
-    /// The newest backup of the same.
+    /// The newest backup with the same scope.
     async fn last(&self) -> Result<Option<Manifest>, Failure> {
         for id in self.catalog.ids().await?.iter().rev() {
             match self.catalog.manifest(id).await? {
@@ -204,7 +203,7 @@ impl BackupJob<'_> {
         Ok(None)
     }
 
-    /// Also gives the topics that the region has trimmed too early.
+    /// Also returns the topics that were trimmed before they were copied.
     async fn round(&self, before: &BTreeMap<TopicName, Log>) -> Result<(Manifest, Vec<TopicName>), Failure> {
         let stored = self.catalog.store.list("pieces").await?;
         let archived =
@@ -297,8 +296,8 @@ impl BackupJob<'_> {
         })
     }
 
-    /// Whether what is new in a log follows this piece. A server whose data folder was put back from a copy gives the same
-    /// positions to other entries. A log with nothing new is not read: that would count as a use of its topic.
+    /// Whether the log still continues from this segment: a server restored from a disk copy reuses positions for other entries.
+    /// A log with nothing new is not read, since that would count as topic activity.
     async fn continues_after(
         &self,
         name: &TopicName,
@@ -313,7 +312,7 @@ impl BackupJob<'_> {
         Ok(entry.is_none_or(|entry| crc32c::crc32c(&entry.body) == segment.last_crc32c))
     }
 
-    /// One piece is filled while the one before it is stored.
+    /// Fills one segment while the previous one is being stored.
     async fn copy_entries(
         &self,
         reader: &mut Reader<'_>,
@@ -336,7 +335,7 @@ impl BackupJob<'_> {
         Ok(())
     }
 
-    /// Begins a piece with `next`, and leaves there the entry that begins the following one.
+    /// Starts a segment with `next`, and leaves the first entry of the following segment in `next`.
     async fn fill(
         &self,
         reader: &mut Reader<'_>,
@@ -346,7 +345,7 @@ impl BackupJob<'_> {
         let Some(start) = next.as_ref().map(|entry| entry.position) else { return Ok(None) };
         let mut builder =
             SegmentBuilder::new(self.id.clone(), self.next_segment.replace(self.next_segment.get() + 1), start, spare);
-        // Each entry is let go of before the next is read, so that the socket's buffer is used again.
+        // Drop each entry before reading the next, so that the socket buffer is reused.
         while next
             .take_if(|entry| builder.accepts(entry.position))
             .map(|entry| builder.push(&entry.body, &entry.summary))
@@ -357,7 +356,7 @@ impl BackupJob<'_> {
         Ok(Some(builder.finish()))
     }
 
-    /// Those in force, and the deleted ones that messages name. `file` shows which topics have some.
+    /// Active schemas, and deleted ones that messages refer to. `file` shows which topics have schemas.
     async fn schemas(&self, contents: &Contents, file: &Value) -> Result<BTreeMap<TopicName, Vec<Schema>>, Failure> {
         let mut named = contents.referenced_versions();
         for name in contents.settings.namespaces.keys() {

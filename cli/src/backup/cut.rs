@@ -1,11 +1,11 @@
-//! What a backup takes of one log. Asks nobody.
+//! Consistent cut: the part of one log that a backup copies. No I/O.
 //!
-//! **What**  Every log is looked at twice: all of them for their acknowledgements, then all of them for their ends. So whatever
-//! was published before an acknowledgement that the backup holds lies before the end of its own log, in whichever topic.
+//! Every log is snapshotted twice: first all logs for their acknowledgements, then all for their ends. So any message published
+//! before an acknowledgement in the backup, in any topic, lies before the end of its own log.
 //!
 //! **Invariants**
-//! - I1  no acknowledgement is from the second look, and so none is beyond the end.
-//! - I2  a piece of an earlier backup is used again only for the same topic, and only while the region has its ledger.
+//! - I1  no acknowledgement comes from the second snapshot, so none is past the end.
+//! - I2  a segment of an earlier backup is reused only for the same topic, and only while the region has its ledger.
 
 use super::manifest::{Acks, Log, Segment};
 use base::{LedgerId, Position};
@@ -17,13 +17,13 @@ pub(super) struct LogSnapshot {
     pub(super) created_ms: u64,
     pub(super) properties: BTreeMap<String, String>,
     pub(super) terminated: bool,
-    /// The entries of each ledger that has some.
+    /// The entry count of each non-empty ledger.
     pub(super) ledgers: BTreeMap<LedgerId, i64>,
-    /// The last entry that the log has let go of.
+    /// The last trimmed entry.
     pub(super) trimmed: Option<Position>,
-    /// Of durable subscriptions, compaction and other regions.
+    /// Cursors of durable subscriptions, compaction and replication.
     pub(super) cursors: BTreeMap<String, Acks>,
-    /// The server has told acknowledgements beyond the first hole.
+    /// The server also reported acknowledgements past the first hole.
     pub(super) has_all_acks: bool,
 }
 
@@ -34,12 +34,12 @@ pub(super) struct Span {
     pub(super) last: Position,
 }
 
-/// Both looks as one.
+/// The two snapshots combined.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Cut {
     /// The ledgers of both, and the acknowledgements of the first.
     pub(super) shape: LogSnapshot,
-    /// Whole ledgers came and went between the two.
+    /// Whole ledgers were created and trimmed between the two snapshots.
     missed_ledgers: bool,
 }
 
@@ -53,7 +53,7 @@ impl LogSnapshot {
         self.ledgers.values().map(|entries| entries.cast_unsigned()).sum()
     }
 
-    /// The entries behind a place; all of them behind none.
+    /// The entries after a position; all entries for `None`.
     pub(super) fn spans_after(&self, after: Option<Position>) -> VecDeque<Span> {
         let spans = self.ledgers.iter().map(|(ledger, entries)| Span {
             next: Position::new(*ledger, 0).max(after.unwrap_or(Position::EARLIEST).next()),
@@ -64,14 +64,14 @@ impl LogSnapshot {
 }
 
 impl Cut {
-    /// `first` is absent for a topic that was made between the looks.
+    /// `first` is `None` for a topic created between the snapshots.
     pub(super) fn of(first: Option<LogSnapshot>, second: LogSnapshot) -> Self {
         let first = first.filter(|first| first.created_ms == second.created_ms).unwrap_or_default();
         let seen = first.end();
         let missed_ledgers = second.trimmed > seen;
         let mut shape = second;
         for (name, acks) in &mut shape.cursors {
-            // I1. A subscription that is new has passed at most what was there at the first look.
+            // I1. A new subscription's position is capped at the end of the first snapshot.
             let new = || Acks { up_to: acks.up_to.min(seen), ..Acks::default() };
             *acks = first.cursors.get(name).cloned().unwrap_or_else(new);
         }
@@ -81,14 +81,14 @@ impl Cut {
         Self { shape, missed_ledgers }
     }
 
-    /// The pieces of an earlier backup that need not be copied again (I2).
+    /// The segments of an earlier backup that need not be copied again (I2).
     pub(super) fn reusable(&self, before: Option<&Log>, is_present: impl Fn(&Segment) -> bool) -> Vec<Segment> {
         let segments =
             before.filter(|log| log.created_ms == self.shape.created_ms).into_iter().flat_map(|log| &log.pieces);
         let mut wanted = self.shape.spans_after(None);
         let mut kept = Vec::new();
         for segment in segments.filter(|segment| self.shape.ledgers.contains_key(&segment.ledger)) {
-            // A ledger that is trimmed cannot be read again: a piece behind it still counts.
+            // A trimmed ledger cannot be read again, so segments after it are still reusable.
             while wanted
                 .front()
                 .is_some_and(|span| span.last < segment.start() && Some(span.last) <= self.shape.trimmed)
@@ -112,7 +112,7 @@ impl Cut {
         kept
     }
 
-    /// Whether the region has let go of entries that a subscription of `log` had before it, and that were not copied by then.
+    /// Whether entries in the backlog of a subscription of `log` were trimmed before they were copied.
     pub(super) fn lost_backlog(&self, log: &Log) -> bool {
         let Some(passed) = log.subscriptions.values().map(|one| one.acknowledged.up_to).min() else { return false };
         let mut copied = BTreeMap::new();

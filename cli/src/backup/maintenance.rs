@@ -1,4 +1,4 @@
-//! `meridian backup list`, `verify` and `prune`: what needs no region.
+//! `meridian backup list`, `verify` and `prune`: commands that need no region.
 
 use super::args::{ListArgs, PruneArgs, SourceArgs, VerifyArgs};
 use super::catalog::{Catalog, writer_of};
@@ -14,10 +14,10 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Pieces that are read at once.
+/// Maximum concurrent segment reads.
 const READS_MAX: usize = 8;
 
-/// What pruning goes by.
+/// The inputs of the pruning decision.
 #[derive(Debug)]
 struct BackupAge {
     id: BackupId,
@@ -78,7 +78,7 @@ pub(super) async fn verify(args: &VerifyArgs) -> Result<(), Failure> {
         Some(id) => vec![id.clone()],
         None => catalog.nonempty_ids().await?,
     };
-    // A piece that several backups share is read once.
+    // A segment shared by several backups is read once.
     let (mut results, mut broken) = (BTreeMap::<(String, u32), Option<String>>::new(), 0);
     let mark = |segment: &Segment| (segment.key(), segment.crc32c);
     for id in &ids {
@@ -108,7 +108,7 @@ pub(super) async fn verify(args: &VerifyArgs) -> Result<(), Failure> {
     Err(Failure::refused(format!("{broken} of {} backups are damaged: {remedy}", ids.len())))
 }
 
-/// The messages' own checksums are their producers': they cover the way from there to the piece.
+/// Also checks the producers' message checksums, which cover the whole path from producer to segment.
 async fn verify_segment(catalog: &Catalog, topic: &TopicName, segment: &Segment) -> Result<Option<String>, Failure> {
     Ok(match catalog.entries(topic, segment).await? {
         Ok(bodies) => {
@@ -119,9 +119,9 @@ async fn verify_segment(catalog: &Catalog, topic: &TopicName, segment: &Segment)
     })
 }
 
-/// Takes no lock. Only what was listed before the look for running backups can go, and a backup that begins after that look
-/// builds on the newest one, which stays. It could also resume from a checkpoint, so those are deleted first, and the look is
-/// repeated.
+/// Takes no lock. Only files listed before the check for running backups can be deleted, and a backup that starts after that
+/// check builds on the newest backup, which is kept. It could also resume from a checkpoint, so checkpoints are deleted first and
+/// the check is repeated.
 pub(super) async fn prune(args: &PruneArgs) -> Result<(), Failure> {
     let (catalog, now_ms) = (catalog(&args.source)?, clock::wall_ms());
     let mut files = catalog.store.list("pieces").await?;
@@ -191,7 +191,7 @@ async fn delete_checkpoints(catalog: &Catalog, now_ms: u64, args: &PruneArgs) ->
     }
 }
 
-/// Of backups that stand oldest first: those that are neither among the `keep` newest of their kind nor younger than `since_ms`.
+/// The backups that are neither among the `keep` newest of their scope nor newer than `since_ms`. `ages` is oldest first.
 fn outdated(ages: &[BackupAge], keep: u32, since_ms: u64) -> BTreeSet<&BackupId> {
     let mut newer = BTreeMap::<_, u32>::new();
     let old = ages.iter().rev().filter(|age| {

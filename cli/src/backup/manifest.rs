@@ -1,7 +1,7 @@
-//! The file that says what a backup holds. docs/backup.md describes it for readers without this program.
+//! Backup manifest. docs/backup.md describes the format for other tools.
 //!
-//! **What**  A first line with the format and a checksum, then JSON. Each manifest is whole: it names every piece that its
-//! backup needs, also those that earlier backups wrote.
+//! A header line with the format version and a checksum, then JSON. Each manifest is self-contained: it lists every segment that
+//! its backup needs, including those written by earlier backups.
 
 use super::names::BackupId;
 use super::settings::Settings;
@@ -21,11 +21,11 @@ pub(super) struct Manifest {
     pub(super) region: String,
     /// `None`: the whole region.
     pub(super) tenant: Option<TenantName>,
-    /// Every message that had its receipt by then lies before the ends of the logs.
+    /// Every publish acknowledged by this time lies before the end of its log.
     pub(super) begun_ms: u64,
-    /// Nothing in it happened later.
+    /// Nothing in the backup is later than this.
     pub(super) cut_ms: u64,
-    /// What a user has to know of it.
+    /// Warnings for the user.
     pub(super) notes: Vec<String>,
     #[serde(flatten)]
     pub(super) contents: Contents,
@@ -36,9 +36,9 @@ pub(super) struct Contents {
     pub(super) settings: Settings,
     /// The tenants that the region encrypts at rest.
     pub(super) encrypted: BTreeSet<TenantName>,
-    /// Of topics, which stand for their partitions; by version.
+    /// By topic (not by partition), in version order.
     pub(super) schemas: BTreeMap<TopicName, Vec<Schema>>,
-    /// Of topics without partitions, and of each partition.
+    /// By non-partitioned topic or partition.
     pub(super) logs: BTreeMap<TopicName, Log>,
 }
 
@@ -47,16 +47,16 @@ pub(super) struct Contents {
 pub(super) struct Schema {
     pub(super) version: u64,
     pub(super) registered_ms: u64,
-    /// Otherwise it was deleted, and messages still name it.
+    /// False if it was deleted but messages still refer to it.
     pub(super) in_force: bool,
-    /// As the admin API takes it.
+    /// In the admin API's format.
     pub(super) definition: Value,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Log {
-    /// Tells it from a topic of the same name that was deleted.
+    /// Distinguishes it from a deleted topic of the same name.
     pub(super) created_ms: u64,
     pub(super) properties: BTreeMap<String, String>,
     pub(super) terminated: bool,
@@ -66,7 +66,7 @@ pub(super) struct Log {
     pub(super) subscriptions: BTreeMap<SubscriptionName, Subscription>,
 }
 
-/// Entries that follow each other in one ledger, and their file.
+/// A file with consecutive entries of one ledger.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Segment {
@@ -79,12 +79,12 @@ pub(super) struct Segment {
     pub(super) messages: u32,
     pub(super) bytes: u32,
     pub(super) crc32c: u32,
-    /// Of its last entry alone.
+    /// Checksum of the last entry alone.
     pub(super) last_crc32c: u32,
     /// The lowest publish time.
     pub(super) earliest_ms: u64,
     pub(super) schema_versions: BTreeSet<u64>,
-    /// In a restore to a moment: entries with a later publish time are left out.
+    /// In a point-in-time restore, entries with a later publish time are skipped.
     #[serde(skip)]
     pub(super) until_ms: Option<u64>,
 }
@@ -99,15 +99,15 @@ pub(super) struct Subscription {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Acks {
-    /// Everything up to and including this entry.
+    /// The mark-delete position.
     pub(super) up_to: Option<Position>,
-    /// Beyond it: ledger, first and last entry.
+    /// Individually acknowledged ranges: ledger, first and last entry.
     pub(super) ranges: Vec<(LedgerId, i64, i64)>,
-    /// Ledger, entry, and a bit for each message of that batch that is left.
+    /// Ledger, entry, and a bit for each unacknowledged message of that batch.
     pub(super) batches: Vec<(LedgerId, i64, Vec<i64>)>,
 }
 
-/// Sums over pieces.
+/// Totals over segments.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Size {
     pub(super) messages: u64,
@@ -116,7 +116,7 @@ pub(super) struct Size {
 
 /// A line with `magic`, the format and a checksum, then `value` as JSON.
 pub(super) fn seal(magic: &str, value: &impl Serialize) -> Vec<u8> {
-    // Texts, numbers and maps with texts for keys always serialise.
+    // Strings, numbers and maps with string keys always serialize.
     let json = serde_json::to_vec(value).unwrap_or_default();
     let mut file = format!("{magic} {FORMAT} {:08x}\n", crc32c::crc32c(&json)).into_bytes();
     file.extend(json);
@@ -142,7 +142,7 @@ pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T,
 }
 
 impl Log {
-    /// Its pieces are in order.
+    /// Checks that the segments are in order.
     pub(super) fn check(&self, topic: &TopicName) -> Result<(), String> {
         let is_valid = |segment: &Segment| segment.entries > 0 && (0..1 << 48).contains(&segment.first);
         if !self.pieces.iter().all(is_valid) || !self.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
@@ -158,13 +158,13 @@ impl Manifest {
     }
 
     /// # Errors
-    /// What is wrong with the file, as the end of a sentence about it.
+    /// The problem, phrased to follow the file's name.
     pub(super) fn decode(file: &[u8]) -> Result<Self, String> {
         let manifest: Self = unseal(MAGIC, file)?;
         manifest.check().map(|()| manifest)
     }
 
-    /// Nothing in it reaches beyond what it says that it is a backup of, and pieces are in order.
+    /// Checks that nothing lies outside the backup's scope and that segments are in order.
     fn check(&self) -> Result<(), String> {
         let Contents { settings, schemas, logs, .. } = &self.contents;
         let foreign = settings.tenants.keys().find(|name| self.tenant.as_ref().is_some_and(|own| own != *name));
@@ -179,12 +179,12 @@ impl Manifest {
         logs.iter().try_for_each(|(topic, log)| log.check(topic))
     }
 
-    /// What it is a backup of.
+    /// The region or tenant that is backed up, for display.
     pub(super) fn scope(&self) -> String {
         self.tenant.as_ref().map_or_else(|| format!("region {}", self.region), |tenant| format!("tenant {tenant}"))
     }
 
-    /// What it has written itself.
+    /// The size of the segments that this backup wrote itself.
     pub(super) fn added(&self) -> Size {
         Size::of(self.contents.pieces().map(|(_, segment)| segment).filter(|segment| segment.backup == self.id))
     }
@@ -199,7 +199,7 @@ impl Contents {
         Size::of(self.pieces().map(|(_, segment)| segment))
     }
 
-    /// The versions that the messages of a topic name.
+    /// The schema versions that each topic's messages refer to.
     pub(super) fn referenced_versions(&self) -> BTreeMap<TopicName, BTreeSet<u64>> {
         let mut named = BTreeMap::<_, BTreeSet<u64>>::new();
         for (topic, segment) in self.pieces().filter(|(_, segment)| !segment.schema_versions.is_empty()) {
@@ -218,7 +218,7 @@ impl Segment {
         Position::new(self.ledger, self.first)
     }
 
-    /// Its last entry.
+    /// Position of the last entry.
     pub(super) fn end(&self) -> Position {
         Position::new(self.ledger, self.first + i64::from(self.entries) - 1)
     }

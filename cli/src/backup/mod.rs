@@ -1,13 +1,13 @@
-//! `meridian backup` and `meridian restore`: a region or a tenant in a folder or a bucket, and back.
+//! `meridian backup` and `meridian restore`: a region or a tenant, to and from a directory or an S3 bucket.
 //!
-//! **What**  A *backup* is a `manifest` and the `piece`s that it names, in a `place`; the `catalog` knows the backups of a place.
-//! `take` makes one: `region` and `reader` ask the servers as any client does, `cut` decides what is copied. `upkeep` lists,
-//! verifies and prunes; `progress` lets a backup resume an interrupted one. `restore` goes the other way.
+//! A *backup* is a `manifest` and the `segment`s that it lists, in a `store`; the `catalog` lists a store's backups. `create`
+//! makes one: `region` and `reader` act as ordinary clients, and `cut` decides what is copied. `maintenance` lists, verifies and
+//! prunes; `progress` lets a backup resume an interrupted one. `restore` restores one.
 //!
-//! A manifest is written after all of its pieces, and deleted before any of them. No name of a user is part of a path: keys are
-//! made of ids and numbers. A backup leaves nothing in the region, however it ends.
+//! A manifest is written after all of its segments and deleted before any of them. Keys consist of ids and numbers, never of
+//! user-chosen names. A backup leaves nothing behind in the region, even if it fails.
 //!
-//! **Tests**  beside the pure parts; `chaos/live/python/backup_restore.py` and the scenarios beside it.
+//! **Tests**  unit tests beside the pure parts; `chaos/live/python/backup_restore.py` and the scenarios beside it.
 
 mod args;
 mod catalog;
@@ -51,12 +51,12 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     block_on(Box::pin(restore::run(args))).map_err(|failure| failure.map_reason(escape_controls))
 }
 
-/// Tells the user what a result does not show.
+/// Prints a note to standard error.
 fn note(text: &str) {
     term::error_line(&escape_controls(&format!("meridian: note: {text}")));
 }
 
-/// The first lines of many.
+/// The first lines of a list, and a count of the rest.
 fn first_lines(lines: &[String]) -> String {
     const SHOWN_MAX: usize = 20;
     let shown: String = lines.iter().take(SHOWN_MAX).map(|line| format!("  {line:.1000}\n")).collect();

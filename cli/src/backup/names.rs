@@ -1,11 +1,11 @@
-//! What backups are called, and the parts of a region that flags name.
+//! Backup ids, and the selectors that flags use to name part of a region.
 
 use super::time;
 use base::{NamespaceName, TenantName, TopicName};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// `20260628T165308Z-5f3a09c1`: when it began, and chance. It can be a part of any path.
+/// `20260628T165308Z-5f3a09c1`: the start time and a random suffix. Safe to use in a path.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub(super) struct BackupId(String);
@@ -19,7 +19,7 @@ pub(super) enum Selector {
 }
 
 impl BackupId {
-    /// The milliseconds stand in front of the chance, so that ids sort by time.
+    /// The milliseconds precede the random part, so that ids sort by time.
     pub(super) fn new(now_ms: u64, random: u32) -> Self {
         let second = time::format_ms(now_ms / 1000 * 1000).replace(['-', ':'], "");
         Self(format!("{second}-{:03x}{:05x}", now_ms % 1000, random & 0xf_ffff))
@@ -82,7 +82,7 @@ impl Selector {
         }
     }
 
-    /// Whether it is this namespace, lies in it, or holds it.
+    /// Whether it is this namespace, is inside it, or contains it.
     pub(super) fn overlaps(&self, namespace: &NamespaceName) -> bool {
         match self {
             Self::Tenant(tenant) => namespace.tenant() == tenant,

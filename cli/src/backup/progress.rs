@@ -1,7 +1,7 @@
-//! The checkpoint of an unfinished backup: the pieces that it has stored, so that the next backup need not copy them again.
+//! Checkpoint of an unfinished backup: its stored segments, which the next backup need not copy again.
 //!
-//! **What**  The next backup treats these pieces like those of a finished backup, with the same checks (`cut`). A checkpoint is
-//! never restored.
+//! The next backup treats these segments like those of a finished backup, with the same checks (`cut`). A checkpoint is never
+//! restored.
 
 use super::manifest::{Log, Segment, seal, unseal};
 use base::{TenantName, TopicName};
@@ -15,7 +15,7 @@ pub(super) struct Progress {
     pub(super) region: String,
     /// `None`: the whole region.
     pub(super) tenant: Option<TenantName>,
-    /// The logs to which the backup has added a piece, each with all its pieces up to that one.
+    /// The logs to which the backup has added a segment, each with all its segments up to that one.
     pub(super) logs: BTreeMap<TopicName, Log>,
     /// Counts changes, so that an unchanged checkpoint is not written again.
     #[serde(skip)]
@@ -23,7 +23,7 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Records a stored piece that follows `earlier` in its log.
+    /// Records a stored segment that follows `earlier` in its log.
     pub(super) fn record(&mut self, topic: &TopicName, created_ms: u64, earlier: &[Segment], segment: &Segment) {
         let log = self.logs.entry(topic.clone()).or_default();
         if log.pieces.len() != earlier.len() || log.pieces.last() != earlier.last() {
@@ -39,7 +39,7 @@ impl Progress {
     }
 
     /// # Errors
-    /// What is wrong with the file, as the end of a sentence about it.
+    /// The problem, phrased to follow the file's name.
     pub(super) fn decode(file: &[u8]) -> Result<Self, String> {
         let progress: Self = unseal(MAGIC, file)?;
         progress.logs.iter().try_for_each(|(topic, log)| log.check(topic)).map(|()| progress)

@@ -1,8 +1,8 @@
-//! Reads given entries of one log as they are stored, by a subscription that ends with its connection.
+//! Reader for ranges of raw entries of one log, using a non-durable subscription.
 //!
 //! **Invariants**
-//! - I1  entries come in order, each once, over lost connections too.
-//! - I2  an entry is left out only when the region says that it has let go of its ledger, or of the topic.
+//! - I1  entries are returned in order and exactly once, also across reconnects.
+//! - I2  an entry is skipped only if the region reports that its ledger or the topic was deleted.
 
 use super::cut::Span;
 use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region, classify_error};
@@ -19,9 +19,9 @@ use wire::commands;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandFlow, CommandSubscribe, KeyValue};
 
-/// Messages that may be under way; it is the socket that bounds their bytes.
+/// Flow permits, in messages; the socket bounds the bytes in flight.
 const PERMITS: u32 = 200_000;
-/// After so long without an entry the region is asked whether it still has it.
+/// After this long without an entry, check whether the region still has it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub(super) struct Reader<'a> {
     created_ms: u64,
     wanted: VecDeque<Span>,
     connection: Option<Connection>,
-    /// Permits that are used up.
+    /// Permits used since the last flow command.
     spent: u32,
 }
 
@@ -43,7 +43,7 @@ pub(super) struct Entry {
 }
 
 impl<'a> Reader<'a> {
-    /// Connects when the first entry is asked for.
+    /// Connects lazily, on the first read.
     pub(super) fn new(region: &'a Region, topic: &'a TopicName, created_ms: u64, wanted: VecDeque<Span>) -> Self {
         Self { region, topic, created_ms, wanted, connection: None, spent: 0 }
     }
@@ -62,7 +62,7 @@ impl<'a> Reader<'a> {
                 }
                 Ok(Some(entry)) => {
                     self.connection = None;
-                    // An admin may have skipped this reader forward, as by clearing the backlog: a new one starts over.
+                    // An admin may have moved this reader forward, e.g. by clearing the backlog; resubscribe.
                     Failure::unreachable(format!("the server sent entry {} in place of {}", entry.position, span.next))
                 }
                 Ok(None) => {
@@ -87,7 +87,7 @@ impl<'a> Reader<'a> {
         Ok(None)
     }
 
-    /// `None`: nothing came for a while.
+    /// `None` on an idle timeout.
     async fn receive(&mut self, next: Position) -> Result<Option<Entry>, Failure> {
         let connection = match &mut self.connection {
             Some(connection) => connection,
@@ -114,7 +114,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// I2. Says whether there was any such entry.
+    /// I2. Returns whether any entries were skipped.
     async fn skip_deleted(&mut self) -> Result<bool, Failure> {
         let snapshot =
             self.region.snapshot(self.topic).await?.filter(|snapshot| snapshot.created_ms == self.created_ms);
@@ -140,7 +140,7 @@ async fn subscribe(region: &Region, topic: &TopicName, from: Position) -> Result
     Ok(connection)
 }
 
-/// Subscribes as consumer 1, by a type that gets every entry in order. Creates no topic.
+/// Subscribes as consumer 1, with a subscription type that delivers every entry in order. Creates no topic.
 pub(super) async fn join(connection: &mut Connection, command: CommandSubscribe) -> Result<(), Failure> {
     let mut subscribe_as = async |kind: SubType| {
         let (request_id, force_topic_creation) = (connection.next_request(), Some(false));

@@ -1,4 +1,4 @@
-//! What backup and restore ask of a region, with the rights of whoever runs them, and with patience for a node that is lost.
+//! Region client for backup and restore. Uses the caller's permissions and retries when a node is lost.
 
 use super::args::RegionArgs;
 use super::cut::LogSnapshot;
@@ -18,19 +18,19 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// For how long the region may make no progress.
+/// How long to retry without progress.
 pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(250);
-/// Small requests that are under way at once.
+/// Maximum concurrent small requests.
 pub(super) const REQUESTS_MAX: usize = 16;
 
 #[derive(Debug)]
 pub(super) struct Region {
     pub(super) name: String,
     pub(super) api: Api,
-    /// Topics that are copied at once.
+    /// Topics copied concurrently.
     pub(super) jobs: usize,
-    /// Readers do not ask for the exemption of a super user's backup.
+    /// Readers do not request the super user's backup exemption from tenant limits.
     pub(super) apply_tenant_limits: bool,
     proxy: Option<ServiceUrl>,
     security: Security,
@@ -38,7 +38,7 @@ pub(super) struct Region {
 }
 
 impl Region {
-    /// Asks once: a wrong address or login is told at once. `tenant` is one that the caller may be an admin of.
+    /// No retries, so that a wrong address or credential fails at once. `tenant` is one that the caller may administer.
     pub(super) async fn discover(args: &RegionArgs, tenant: Option<&TenantName>) -> Result<Self, Failure> {
         let access = args
             .connection
@@ -60,7 +60,7 @@ impl Region {
         Ok(Self { name, api: api.with_retries(RETRY_TIMEOUT), jobs, apply_tenant_limits, proxy, security, caller })
     }
 
-    /// Those of all tenants with all groups, or of some tenants, as far as they exist, with the groups that they use.
+    /// Settings of all tenants and groups, or of those given tenants that exist and the groups that they use.
     pub(super) async fn settings(&self, tenants: Option<Vec<&TenantName>>) -> Result<(Settings, Value), Failure> {
         let scope = tenants.map(|names| names.iter().map(|name| (name.to_string(), Value::Null)).collect::<Keys>());
         let groups = json!(scope.as_ref().map(|_| Keys::new()));
@@ -68,7 +68,7 @@ impl Region {
         let mut settings = Settings::of_file(file.clone())?;
         if scope.is_some() {
             for (name, _) in settings.groups_in_use() {
-                // The admin of a tenant may not read them.
+                // A tenant admin may not read resource groups.
                 if let Some(response) = Some(self.group(&name).await?).filter(HttpResponse::is_success) {
                     settings.resource_groups.insert(name, response.json());
                 }
@@ -81,12 +81,12 @@ impl Region {
         self.api.request("GET", &format!("/admin/v2/resourcegroups/{}", encode(name)), None).await
     }
 
-    /// Whether new messages of a tenant are never stored in clear.
+    /// Whether a tenant's new messages are always encrypted at rest.
     pub(super) async fn is_encrypted(&self, tenant: &TenantName) -> Result<bool, Failure> {
         Ok(self.api.find(&encryption_of(tenant)).await?["state"].as_str().is_some_and(|state| state != "off"))
     }
 
-    /// The persistent topics without partitions, and the partitions, of one tenant or of all.
+    /// The non-partitioned persistent topics and the partitions, of one tenant or of all.
     pub(super) async fn logs(&self, tenant: Option<&TenantName>) -> Result<Vec<TopicName>, Failure> {
         let tenants = match tenant {
             Some(tenant) => vec![tenant.clone()],
@@ -143,14 +143,14 @@ impl Region {
         durable.map(info).collect()
     }
 
-    /// The versions in force, the oldest first.
+    /// The active schema versions, oldest first.
     pub(super) async fn schemas(&self, topic: &TopicName) -> Result<Vec<Schema>, Failure> {
         let all = self.api.find(&format!("{}/schemas", schemas_of(topic))).await?;
         let all = all["getSchemaResponses"].as_array().into_iter().flatten().filter_map(schema_of);
         Ok(all.map(|schema| Schema { in_force: true, ..schema }).collect())
     }
 
-    /// Also one that was deleted.
+    /// One schema version, even if it was deleted.
     pub(super) async fn schema(&self, topic: &TopicName, version: u64) -> Result<Option<Schema>, Failure> {
         if i64::try_from(version).is_err() {
             return Ok(None);
@@ -158,7 +158,7 @@ impl Region {
         Ok(schema_of(&self.api.find(&format!("{}/schema/{version}", schemas_of(topic))).await?))
     }
 
-    /// Changes something. `None`: it is there already.
+    /// Sends a modifying request. `None` if the object already exists.
     pub(super) async fn change(
         &self,
         method: &str,
@@ -170,13 +170,13 @@ impl Region {
         match response.status {
             200..300 => Ok(Some(response.json())),
             409 if method == "PUT" => Ok(None),
-            // What one node has just made, another may not know yet.
+            // A node may not yet see an object that another node just created.
             404 | 503 => Err(Failure::unreachable(message())),
             _ => Err(Failure::refused(message())),
         }
     }
 
-    /// A connection to the server of a topic. It is the admin API that says where that is, so both are of one region.
+    /// Connects to the topic's owner. The lookup uses the admin API, so that both connections go to the same region.
     pub(super) async fn connect(&self, topic: &TopicName) -> Result<Connection, Failure> {
         if let Some(proxy) = &self.proxy {
             return Box::pin(Connection::open_for_topic(proxy, &self.caller, &topic.to_string()))
@@ -185,7 +185,7 @@ impl Region {
         }
         let path = format!("/lookup/v2/topic/{}?local=true", argument("topic", &topic.to_string()).unwrap_or_default());
         let owner = self.api.find(&path).await?;
-        // Whoever came under TLS goes on under TLS.
+        // Never downgrade from TLS to plaintext.
         let url = owner["brokerUrl"]
             .as_str()
             .filter(|_| self.security == Security::Plaintext)
@@ -200,12 +200,12 @@ impl Region {
     }
 }
 
-/// The cursor that hides what compaction has replaced.
+/// The name of the compaction cursor.
 pub(super) const COMPACTION: &str = "__compaction";
 
 pub(super) type SubscriptionInfo = (BTreeMap<String, String>, bool);
 
-/// Does something again while the region cannot be reached or is not ready.
+/// Retries while the region is unreachable or not ready.
 pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
     let mut since = None;
     loop {
@@ -215,7 +215,7 @@ pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failu
             done => return done,
         };
         let now = clock::now();
-        // A try that took much longer than any wait in it has got somewhere.
+        // An attempt that lasted much longer than any of its timeouts has made progress.
         let first = since.filter(|_| now - began < 3 * RETRY_TIMEOUT).unwrap_or(now);
         if now - first >= RETRY_TIMEOUT {
             return Err(failure);
@@ -225,7 +225,7 @@ pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failu
     }
 }
 
-/// As everywhere, but a refusal that passes counts as a server that cannot be reached.
+/// The usual conversion, except that a transient rejection counts as unreachable and is thus retried.
 pub(super) fn classify_error(error: ClientError) -> Failure {
     match &error {
         ClientError::Refused { code, .. } if matches!(code.as_str(), "ServiceNotReady" | "TooManyRequests") => {
@@ -235,7 +235,7 @@ pub(super) fn classify_error(error: ClientError) -> Failure {
     }
 }
 
-/// Says which topic a failure is of.
+/// Prefixes a failure with the topic's name.
 pub(super) fn in_topic(topic: &TopicName) -> impl FnOnce(Failure) -> Failure {
     move |failure| failure.map_reason(|message| format!("{topic}: {message}"))
 }
@@ -266,8 +266,8 @@ fn schema_of(shown: &Value) -> Option<Schema> {
     })
 }
 
-/// Adds a later page of acknowledgements. Ranges that the mark-delete has passed since the first page are in no page, so the
-/// later mark-delete counts.
+/// Adds a later page of acknowledgements. Ranges that the mark-delete position has passed since the first page are in no page, so
+/// the later position is used.
 fn add_page(cursors: &mut BTreeMap<String, Acks>, page: BTreeMap<String, Acks>) {
     for (name, more) in page {
         if let Some(acks) = cursors.get_mut(&name) {

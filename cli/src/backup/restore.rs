@@ -1,15 +1,15 @@
-//! `meridian restore`: a backup becomes tenants, topics, messages and subscriptions again.
+//! `meridian restore`: recreates tenants, topics, messages and subscriptions from a backup.
 //!
-//! **What**  `choice` finds the backups, `moment` and `image` make of them what is to be there, `claim` holds that against
-//! the region. `keys`, `schemas` and `fill` act, `compare` verifies.
+//! `selection` picks the backups, `point_in_time` and `image` derive the desired state, `claim` checks it against the region.
+//! `keys`, `schemas` and `fill` write, `compare` verifies.
 //!
-//! **States**  of the namespaces, in a property of each: unmarked → filling → filled → unmarked. While they are filled,
-//! policies hold everything still that could drop or refuse a message; the backup's own come last.
+//! **States**  of each namespace, kept in a property: unmarked → filling → filled → unmarked. During filling, temporary policies
+//! disable everything that could drop or reject a message; the backup's own policies are set last.
 //!
 //! **Invariants**
-//! - I1  nothing is changed before the pieces are seen to be there and the region has no obstacle.
-//! - I2  no message, topic or schema is ever deleted; a topic is written to only behind the backup's own first entries.
-//! - I3  the same command goes on from wherever it was stopped.
+//! - I1  nothing changes until all segments are known to be present and the region has no conflict.
+//! - I2  no message, topic or schema is ever deleted; a topic is appended to only if it holds a prefix of the backup.
+//! - I3  rerunning the same command resumes an interrupted restore.
 
 mod claim;
 mod compare;
@@ -40,7 +40,7 @@ use image::Image;
 use schemas::Versions;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What every step works with.
+/// State shared by all steps.
 struct Restorer {
     region: Region,
     catalog: Catalog,
@@ -82,7 +82,7 @@ pub(super) async fn run(args: &RestoreArgs) -> Result<(), Failure> {
     term::output(&escape_controls(&format!("restored {from} {flags}: {what}, {sent} {messages} in {seconds:.1} s")))
 }
 
-/// What the region has of the image's tenants and groups. Groups that the caller may not see are not theirs to restore.
+/// The region's settings for the image's tenants and groups. Groups that the caller may not read are not restored.
 async fn existing_settings(region: &Region, image: &mut Image) -> Result<Settings, Failure> {
     let wanted = &mut image.contents.settings;
     let (mut found, _) = region.settings(Some(wanted.tenants.keys().collect())).await?;
@@ -129,15 +129,15 @@ impl Restorer {
             }
         }
         keys::check(&self.region, &claim, &self.contents.encrypted).await?;
-        // What the region cannot be given is said now, and not at the end.
+        // Report settings that cannot be applied now rather than at the end.
         setup::differences(&self.region.api, &self.finished(&claim, args).file()).await?;
         Ok(claim)
     }
 
-    /// Gives the number of messages that it has published.
+    /// Returns the number of messages published.
     async fn execute(&self, claim: &Claim, args: &RestoreArgs) -> Result<u64, Failure> {
         let (wanted, mut sent) = (&self.contents.settings, 0);
-        // I3: each step looks at what is there first.
+        // I3: each step first checks what already exists.
         if claim.stage != Stage::Filled {
             self.set(claim.marked(wanted, Stage::Filling)).await?;
             keys::create(&self.region, claim, &self.contents.encrypted).await?;
@@ -166,7 +166,7 @@ impl Restorer {
         with_retry(async || setup::apply(&self.region.api, &file).await).await
     }
 
-    /// Which version in the region each version of the backup is, as `find` says.
+    /// Maps each schema version of the backup to the region's, using `find`.
     async fn versions(
         &self,
         find: impl AsyncFn(&Region, &TopicName, &[Schema]) -> Result<Versions, Failure>,

@@ -1,4 +1,4 @@
-//! Manifests for tests: of tenant `acme`, with topics in `acme/orders`.
+//! Test manifests for tenant `acme`, with topics in `acme/orders`.
 
 use super::manifest::{Contents, Log, Manifest, Segment};
 use super::names::BackupId;
@@ -33,7 +33,7 @@ pub(super) fn log(created_ms: u64, segments: impl IntoIterator<Item = Segment>) 
     Log { created_ms, pieces: segments.into_iter().collect(), ..Log::default() }
 }
 
-/// One whose cut took 10 ms.
+/// A manifest whose cut took 10 ms.
 pub(super) fn manifest(begun_ms: u64, logs: impl IntoIterator<Item = (&'static str, Log)>) -> Manifest {
     let mut contents = Contents::default();
     contents.settings.tenants.entry(namespace().tenant().clone()).or_default();

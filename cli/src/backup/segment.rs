@@ -1,4 +1,4 @@
-//! The files that hold messages: [`MAGIC`], then each entry as its length and the bytes that a consumer gets.
+//! Segment files: [`MAGIC`], then each entry as its length and the bytes that a consumer receives.
 
 use super::manifest::Segment;
 use super::names::BackupId;
@@ -7,12 +7,12 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 
 const MAGIC: &[u8; 8] = b"MRDNPC1\n";
-/// A piece ends with the entry that makes it so large.
+/// A segment ends with the entry that reaches this size.
 const SEGMENT_BYTES: usize = 8 << 20;
-/// A file that begins at such an address can go to the disk without a copy.
+/// Buffer alignment for direct I/O.
 pub(super) const ALIGNMENT: usize = 4096;
 
-/// What a backup looks at of an entry's metadata; the rest is skipped, and the payload not touched.
+/// The entry metadata that a backup needs. Other fields and the payload are not decoded.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct EntrySummary {
     #[prost(uint64, tag = "3")]
@@ -23,17 +23,16 @@ pub(super) struct EntrySummary {
     schema_version: Bytes,
 }
 
-/// A piece that is being filled.
 #[derive(Debug)]
 pub(super) struct SegmentBuilder {
     segment: Segment,
     file: BytesMut,
-    /// Where the last entry begins.
+    /// Offset of the last entry.
     last: usize,
 }
 
 impl EntrySummary {
-    /// What cannot be read counts as one message without a time: it is copied all the same.
+    /// An unparsable entry counts as one message without a time, and is still copied.
     pub(super) fn of(body: &[u8]) -> Self {
         let mut rest = body.strip_prefix(&[0x0e, 0x01]).and_then(|rest| rest.get(4..)).unwrap_or(body);
         let metadata = rest.try_get_u32().ok().and_then(|size| rest.get(..size as usize));
@@ -45,13 +44,13 @@ impl EntrySummary {
     }
 
     pub(super) fn schema_version(&self) -> Option<u64> {
-        // The largest is what clients name for bytes without a schema.
+        // Clients use the maximum for bytes without a schema.
         Some(u64::from_be_bytes(self.schema_version.as_ref().try_into().ok()?)).filter(|version| *version != u64::MAX)
     }
 }
 
 impl SegmentBuilder {
-    /// `spare`: the file of a piece that is stored, whose memory is used again.
+    /// `spare` is the buffer of an already stored segment, for reuse.
     pub(super) fn new(backup: BackupId, number: u64, start: Position, spare: Option<Bytes>) -> Self {
         let mut file = spare.and_then(|spare| spare.try_into_mut().ok()).unwrap_or_default();
         file.clear();
@@ -99,10 +98,10 @@ impl SegmentBuilder {
     }
 }
 
-/// The entries of a file.
+/// Splits a segment file into entries.
 ///
 /// # Errors
-/// How it differs from what the manifest says, as the end of a sentence about it.
+/// How the file differs from the manifest, phrased to follow the file's name.
 pub(super) fn entries(segment: &Segment, mut file: Bytes) -> Result<Vec<Bytes>, String> {
     if file.len() != segment.bytes as usize {
         return Err(format!("has {} bytes instead of {}", file.len(), segment.bytes));

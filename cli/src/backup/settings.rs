@@ -1,6 +1,6 @@
-//! What a region is set up to be, in the form of `meridian admin export`, without schemas.
+//! A region's configuration in the form of `meridian admin export`, without schemas.
 //!
-//! **Not here**  What a policy may be (`admin::manifest`): keys that are not named here pass through.
+//! **Out of scope**  Policy validation (`admin::manifest`): unknown keys pass through.
 
 use crate::exit::Failure;
 use base::{NamespaceName, TenantName, TopicName};
@@ -16,7 +16,7 @@ pub(super) struct Settings {
     pub(super) resource_groups: Keys,
     pub(super) tenants: BTreeMap<TenantName, Keys>,
     pub(super) namespaces: BTreeMap<NamespaceName, Namespace>,
-    /// Partitioned ones stand for their partitions.
+    /// Partitioned topics are listed once, not per partition.
     pub(super) topics: BTreeMap<TopicName, Topic>,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct Topic {
     pub(super) global_policies: Keys,
 }
 
-/// The same as a file nests it.
+/// The settings in the file's nested form.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct File {
@@ -87,7 +87,7 @@ impl Settings {
         Ok(settings)
     }
 
-    /// A tenant or namespace that is only the way to something is in it without settings.
+    /// The nested form. A tenant or namespace that is only a parent appears without settings.
     pub(super) fn file(&self) -> Value {
         let mut file = serde_json::json!({ "resourceGroups": self.resource_groups });
         for (name, record) in &self.tenants {
@@ -116,7 +116,7 @@ impl Settings {
     }
 }
 
-/// The topic that a file calls `new` or `non-persistent://new`.
+/// The topic whose key in the file is `new` or `non-persistent://new`.
 pub(super) fn topic_of(namespace: &NamespaceName, key: &str) -> Option<TopicName> {
     let (domain, local) = key.split_once("://").unwrap_or(("persistent", key));
     TopicName::parse(&format!("{domain}://{namespace}/{local}")).ok()

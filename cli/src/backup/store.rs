@@ -1,4 +1,4 @@
-//! Where backups are kept: files under keys, in a folder or a bucket. A file is there whole and durably, or not at all.
+//! Object store for backups: a directory or an S3 bucket. Writes are atomic and durable.
 
 mod directory;
 mod s3;
@@ -20,7 +20,7 @@ pub(super) struct ObjectInfo {
     pub(super) tier: Tier,
 }
 
-/// Why a working place cannot return a file. Displayed as the end of a sentence about the file.
+/// Why a healthy store cannot return a file. The text is phrased to follow the file's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Unreadable {
     #[error("is missing")]
@@ -36,7 +36,7 @@ pub(super) enum ObjectStore {
 }
 
 impl ObjectStore {
-    /// Touches nothing.
+    /// Parses a location; does no I/O.
     pub(super) fn of(text: &str, s3: &S3Args) -> Result<Self, Failure> {
         let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
         match text.split_once("://") {
@@ -83,7 +83,7 @@ impl ObjectStore {
         matches!(self, Self::S3(s3) if s3.bucket.is_versioned())
     }
 
-    /// Everything below `folder`, which is a key without its last slash.
+    /// Lists all files under a key prefix, given without its trailing slash.
     pub(super) async fn list(&self, dir: &str) -> Result<Listing, Failure> {
         match self {
             Self::Directory(own) => own.list(dir).await,
@@ -91,7 +91,7 @@ impl ObjectStore {
         }
     }
 
-    /// What is not there is as good as deleted.
+    /// Succeeds if the file does not exist.
     pub(super) async fn delete(&self, key: &str) -> Result<(), Failure> {
         match self {
             Self::Directory(dir) => dir.delete(key).await,

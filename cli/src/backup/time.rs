@@ -1,4 +1,4 @@
-//! Moments as people write and read them.
+//! Parsing and formatting of timestamps.
 
 use crate::clock;
 use chrono::DateTime;

@@ -1,4 +1,4 @@
-//! `meridian bench all`: every row with the load that its goal is stated for, one table, one file of raw data.
+//! `meridian bench all`: every benchmark at the load its goal is defined for, with one table and one raw data file.
 
 use super::args::{AllArgs, ConsumerLoad, RowName};
 use super::harness::Harness;
@@ -12,16 +12,16 @@ use crate::exit::Failure;
 use clap::ValueEnum;
 use serde_json::{Map, json};
 
-/// A leg that goes by time ends early when all copies together have so many bytes.
+/// A timed run ends early once all replicas together reach this size.
 const STORED_BYTES_MAX: u64 = 6 << 30;
 const SUBSCRIPTIONS: u32 = 10;
-/// Messages per second whose latency is measured.
+/// Message rate of the latency benchmark, per second.
 const LATENCY_RATE: f64 = 500.0;
 
-/// Measures the chosen rows and tells them.
+/// Runs the selected benchmarks and reports them.
 ///
 /// # Errors
-/// When a server, the disk or the report fails. A goal that is not met is no error.
+/// If a server, the disk or the report fails. A missed goal is not an error.
 pub(super) fn run(args: &AllArgs) -> Result<(), Failure> {
     let chosen = RowName::value_variants().iter().filter(|name| args.rows.is_empty() || args.rows.contains(name));
     let rows = chosen.map(|name| row(*name, args)).collect::<Result<Vec<_>, _>>()?;
@@ -56,7 +56,7 @@ fn row(name: RowName, args: &AllArgs) -> Result<Row, Failure> {
     })
 }
 
-/// Only flags name a server that runs: gigabytes go to no region just because it is the context in use.
+/// Only flags select a running server, so that gigabytes never go to a region just because it is the current context.
 fn first_sides(args: &AllArgs) -> Result<Vec<Side>, Failure> {
     let servers = &args.servers;
     let mut sides = Vec::new();

@@ -19,29 +19,29 @@ pub(crate) struct BenchArgs {
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Scenario {
-    /// Every row beside its floor and its goal, on servers that are started for it
+    /// All benchmarks with baselines and goals, on servers started for the run
     All(AllArgs),
-    /// Durable publishing as fast as it goes, beside the sink and the disk
+    /// Maximum durable publish throughput, compared with a raw sink and the disk
     Publish(PublishArgs),
-    /// The same with one write for each message of 1 KiB: CPU time per million
+    /// Publish throughput with one write per 1 KiB message: CPU time per million
     Unbatched(UnbatchedArgs),
-    /// Publish latency at a fixed rate, beside raw syncs in a loop and at the same rate
+    /// Publish latency at a fixed rate, compared with raw fsyncs in a loop and at the same rate
     Latency(LatencyArgs),
-    /// Reading a stored backlog beside a raw read, and what a publisher feels of it
+    /// Backlog read throughput compared with a raw read, and its effect on a publisher
     CatchUp(CatchUpArgs),
-    /// One topic's tail to many subscriptions, beside loopback TCP
+    /// Tailing one topic with many subscriptions, compared with loopback TCP
     FanOut(FanOutArgs),
-    /// What a quiet tenant feels of a noisy one, with quotas and shares and without, on servers that are started for it
+    /// Effect of a noisy tenant on a quiet one, with and without quotas and shares, on servers started for the run
     Isolation(IsolationArgs),
-    /// Topics created one by one, and many in flight
+    /// Topic creation rate, sequential and concurrent
     Topics(TopicsArgs),
-    /// Clients that are let in at a fixed rate, and what they cost while they say nothing
+    /// Connection setup at a fixed rate, and the cost of idle connections
     Connections(ConnectionsArgs),
-    /// Lag between two regions at a fixed rate
+    /// Replication lag between two regions at a fixed rate
     Geo(GeoArgs),
-    /// Only the disk and the sink
+    /// Only the disk and sink baselines
     Probe(ProbeArgs),
-    /// One process of the floor below three nodes; started by `meridian bench all`
+    /// One process of the three-node baseline; started by `meridian bench all`
     #[command(hide = true)]
     BareNode { folder: PathBuf, others: Vec<std::net::SocketAddr> },
 }
@@ -50,41 +50,41 @@ pub(super) enum Scenario {
 pub(super) struct Common {
     #[command(flatten)]
     pub(super) service: ServiceArgs,
-    /// Topics begin with this name
+    /// Prefix of the topic names
     #[arg(long, value_name = "NAME", default_value = "bench")]
     pub(super) topic: String,
-    /// Processes of the servers, with commas between them, for their CPU time, memory and bytes written
+    /// Server process ids, comma-separated, for measuring CPU time, memory and bytes written
     #[arg(long, value_name = "PID", value_delimiter = ',')]
     pub(super) server_pid: Vec<u32>,
-    /// Where raw data goes
+    /// Output file for the raw data
     #[arg(long, value_name = "FILE", default_value = "bench.json")]
     pub(super) out: PathBuf,
-    /// Where the scratch folder is made: on the disk that the server writes to
+    /// Parent of the scratch directory; should be on the server's disk
     #[arg(long, value_name = "DIR", default_value = ".")]
     pub(super) disk: PathBuf,
-    /// Seconds after which a server that takes or answers nothing ends the run
+    /// Fail if a server stalls for this many seconds
     #[arg(long, value_name = "N", default_value_t = 30, value_parser = within(1..=3600_u64))]
     pub(super) timeout: u64,
 }
 
-/// The servers of a scenario that can compare.
+/// The servers of a scenario that supports comparison.
 #[derive(Debug, clap::Args)]
 pub(super) struct Compared {
     #[command(flatten)]
     pub(super) common: Common,
-    /// The server's data folder: catch-up reads its files raw and drops them from the page cache
+    /// The server's data directory: catch-up reads its files raw and evicts them from the page cache
     #[arg(long, value_name = "DIR")]
     pub(super) server_data: Option<PathBuf>,
-    /// Another server of Pulsar's protocol that gets the same load in turn; may be repeated
+    /// Another Pulsar-protocol server to run the same load against; may be repeated
     #[arg(long, value_name = "[NAME=]URL")]
     pub(super) peer: Vec<String>,
-    /// As --server-pid, of a peer
+    /// Like --server-pid, for a peer
     #[arg(long, value_name = "[NAME=]PID,…")]
     pub(super) peer_pid: Vec<String>,
-    /// As --server-data, of a peer
+    /// Like --server-data, for a peer
     #[arg(long, value_name = "[NAME=]DIR")]
     pub(super) peer_data: Vec<String>,
-    /// Login and trust for a peer (see `meridian context`) [default: no login]
+    /// Credentials and TLS trust for a peer (see `meridian context`) [default: no credentials]
     #[arg(long, value_name = "[NAME=]CONTEXT")]
     pub(super) peer_context: Vec<String>,
 }
@@ -105,15 +105,15 @@ pub(super) enum RowName {
 Examples:\n  meridian bench all\n  meridian bench all --rows catch-up,fan-out --program new=./meridian --program old=./old\n  \
 meridian bench all --peer pulsar=pulsar://127.0.0.1:6650 --peer-pid 4711")]
 pub(super) struct AllArgs {
-    /// Rows, with commas between them [default: all]
+    /// Benchmarks to run, comma-separated [default: all]
     #[arg(long, value_name = "ROW", value_delimiter = ',')]
     pub(super) rows: Vec<RowName>,
-    /// The meridian program whose servers are measured; several are measured in turn [default: this one]
+    /// The meridian binary to measure; several are measured in turn [default: this one]
     #[arg(long, value_name = "[NAME=]FILE")]
     pub(super) program: Vec<String>,
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = rounds)]
     pub(super) rounds: u32,
-    /// Length of a leg that goes by time
+    /// Duration of each timed run
     #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
     pub(super) seconds: Duration,
     /// MiB that catch-up stores and reads
@@ -122,7 +122,7 @@ pub(super) struct AllArgs {
     /// MiB that each subscription of fan-out gets
     #[arg(long, value_name = "N", default_value_t = 512, value_parser = mebibytes)]
     pub(super) volume_mib: u64,
-    /// Topics of many-topics
+    /// Number of topics for many-topics
     #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = count)]
     pub(super) topics: u64,
     #[command(flatten)]
@@ -140,14 +140,14 @@ pub(super) struct PublishArgs {
     /// Messages per batch
     #[arg(long, value_name = "N", default_value_t = 128, value_parser = messages)]
     pub(super) batch: u32,
-    /// Batches without a receipt, per connection
+    /// Maximum batches awaiting a receipt, per connection
     #[arg(long, value_name = "N", default_value_t = 32, value_parser = window)]
     pub(super) window: usize,
     #[arg(long, value_name = "N", default_value = "5", value_parser = seconds)]
     pub(super) seconds: Duration,
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
-    /// Messages per second; 0 = as fast as it goes
+    /// Messages per second; 0 = unlimited
     #[arg(long, value_name = "N", default_value_t = 0.0, value_parser = rate_or_none)]
     pub(super) rate: f64,
 }
@@ -182,7 +182,7 @@ pub(super) struct LatencyArgs {
     pub(super) rounds: u32,
 }
 
-/// What consumers get, and how they ask for it.
+/// Message size, batch size and flow control of consumer benchmarks.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(super) struct ConsumerLoad {
     #[arg(long, value_name = "BYTES", default_value_t = Self::DEFAULT.message_size, value_parser = bytes)]
@@ -190,7 +190,7 @@ pub(super) struct ConsumerLoad {
     /// Messages per batch; 1 = no batch
     #[arg(long, value_name = "N", default_value_t = Self::DEFAULT.batch, value_parser = messages)]
     pub(super) batch: u32,
-    /// Messages that a consumer asks for ahead
+    /// Consumer flow permits (receiver queue size)
     #[arg(long, value_name = "N", default_value_t = Self::DEFAULT.permits, value_parser = messages)]
     pub(super) permits: u32,
 }
@@ -208,7 +208,7 @@ pub(super) struct CatchUpArgs {
     /// MiB that are stored and read: several times the server's caches
     #[arg(long, value_name = "N", default_value_t = 1024, value_parser = mebibytes)]
     pub(super) backlog_mib: u64,
-    /// How long the publisher is measured alone, each of two times
+    /// Duration of each of the two runs of the publisher alone
     #[arg(long, value_name = "N", default_value = "2", value_parser = seconds)]
     pub(super) seconds: Duration,
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
@@ -234,22 +234,22 @@ pub(super) struct FanOutArgs {
 pub(super) struct IsolationArgs {
     #[command(flatten)]
     pub(super) common: Common,
-    /// Aggressors, with commas between them [default: all]
+    /// Aggressors, comma-separated [default: all]
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub(super) aggressors: Vec<super::isolation::Aggressor>,
-    /// With --service-url: the admin API of a server that runs, Apache Pulsar too. It gets the tenants victim and aggressor, and the
-    /// publish flood with Pulsar's rate for each topic
+    /// With --service-url: the admin API of a running server, which may be Apache Pulsar. Creates the tenants victim and
+    /// aggressor there, and runs the publish flood with Pulsar's per-topic rate limit
     #[arg(long, value_name = "URL")]
     pub(super) admin_url: Option<String>,
-    /// Length of each of the four legs
+    /// Duration of each of the four runs
     #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
     pub(super) seconds: Duration,
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = rounds)]
     pub(super) rounds: u32,
-    /// MiB that the cold catch-up reads: several times the server's caches. Three times as many wait for the other region
+    /// MiB that the cold catch-up reads: several times the server's caches. The replication backlog is three times this
     #[arg(long, value_name = "N", default_value_t = 512, value_parser = mebibytes)]
     pub(super) backlog_mib: u64,
-    /// Also draws the medians, as SVG
+    /// Also draw the medians as an SVG chart
     #[arg(long, value_name = "FILE")]
     pub(super) chart: Option<PathBuf>,
 }
@@ -276,7 +276,7 @@ pub(super) struct ConnectionsArgs {
     /// Connections per second
     #[arg(long, value_name = "N", default_value_t = 100.0, value_parser = within(RATES))]
     pub(super) rate: f64,
-    /// Seconds that all stay open before the server's memory is looked at
+    /// Seconds to keep all connections open before measuring the server's memory
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = within(0..=86_400_u64))]
     pub(super) hold: u64,
 }
@@ -298,15 +298,15 @@ pub(super) struct GeoArgs {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ProbeArgs {
-    /// Folder for the probe's file
+    /// Directory for the probe's file
     #[arg(long, value_name = "DIR", default_value = ".")]
     pub(super) disk: PathBuf,
-    /// Bytes per write and sync
+    /// Bytes per write and fsync
     #[arg(long, value_name = "BYTES", default_value_t = 128 << 10, value_parser = bytes)]
     pub(super) size: usize,
 }
 
-/// Reads a number of a range; NaN is in none.
+/// Parses a number within a range; rejects NaN.
 fn within<T: FromStr + PartialOrd + Display + Clone>(
     range: RangeInclusive<T>,
 ) -> impl Fn(&str) -> Result<T, String> + Clone {

@@ -1,8 +1,7 @@
-//! What three copies cost when nothing else is done: the floor below a region of three nodes.
+//! Baseline for a three-node region: the cost of three replicas and nothing else.
 //!
-//! **What**  Bare processes that take blocks from sockets, write them past the page cache and sync, as a node does, and
-//! nothing more: no protocol, no checksums, no encryption. The owner forwards each block to the others and answers when two of
-//! three have synced it.
+//! Bare processes read blocks from sockets, write them with direct I/O and fsync, as a node does, but without protocol, checksums
+//! or encryption. The owner forwards each block to the others and acknowledges it once two of the three have fsynced it.
 
 use super::child::{Child, this_binary};
 use super::harness::Harness;
@@ -25,13 +24,13 @@ use std::time::{Duration, Instant};
 
 /// One batch of messages.
 const BLOCK_BYTES: usize = 128 << 10;
-/// Blocks that one sync covers, at most.
+/// Maximum blocks per fsync.
 const GROUP_BLOCKS: usize = 32;
 /// One write, in bytes.
 const WRITE_BYTES: usize = 1 << 20;
 const REPLICAS: usize = 3;
 
-/// What was answered, and what all processes used for it.
+/// The bytes acknowledged, and the resources that all processes used.
 #[derive(Debug)]
 pub(super) struct BareResult {
     pub(super) bytes: u64,
@@ -39,20 +38,20 @@ pub(super) struct BareResult {
     pub(super) used: Option<UsageDelta>,
 }
 
-/// A block on its way to the disks.
+/// A block being replicated.
 struct Block {
     bytes: Vec<u8>,
-    /// Syncs until it is answered.
+    /// Fsyncs still needed before it is acknowledged.
     missing: AtomicU8,
     from: Arc<TcpStream>,
-    /// Takes the memory back.
+    /// Returns the buffer for reuse.
     spare: SyncSender<Vec<u8>>,
 }
 
 impl Block {
     fn record_fsync(&self) {
         if self.missing.fetch_sub(1, Ordering::AcqRel) == 1 {
-            // Whoever has gone wants no answer.
+            // The sender may have disconnected.
             let _ = (&*self.from).write_all(&[1]);
         }
     }
@@ -64,7 +63,7 @@ impl Drop for Block {
     }
 }
 
-/// Starts the processes and gives them the connections, the window and the time of `load`.
+/// Starts the processes and drives them with the connections, window and duration of `load`.
 pub(super) fn run(harness: &Harness, load: Load) -> Result<BareResult, Failure> {
     assert_eq!(load.batch_bytes(), BLOCK_BYTES, "bare copies: a block is a batch");
     let (mut nodes, mut addresses) = (Vec::new(), Vec::<String>::new());
@@ -90,7 +89,7 @@ pub(super) fn run(harness: &Harness, load: Load) -> Result<BareResult, Failure> 
     Ok(BareResult { bytes: load.payload_bytes(blocks), took: start.elapsed(), used })
 }
 
-/// Keeps a window of blocks on their way; answers how many were answered.
+/// Keeps a window of blocks in flight; returns how many were acknowledged.
 fn send(address: &str, load: Load, start: Instant, timeout: Duration) -> io::Result<u64> {
     let mut stream = TcpStream::connect(address)?;
     stream.set_nodelay(true)?;
@@ -114,12 +113,12 @@ fn send(address: &str, load: Load, start: Instant, timeout: Duration) -> io::Res
     }
 }
 
-/// A file that was written before, as a log's is; writes go round in it. It serves all rounds.
+/// A preallocated file, like a node's log; writes wrap around. Reused by all rounds.
 fn log_file(path: &Path) -> io::Result<File> {
     let file = File::options().create(true).truncate(false).write(true).open(path)?;
     if file.metadata()?.len() < FILE_BYTES {
         write_through(&file, FILE_BYTES)?;
-        // Else the first writes past the page cache would pay for emptying it.
+        // Otherwise the first direct writes would pay for the eviction.
         evict(&file)?;
     }
     match open_direct(File::options().write(true), path) {
@@ -131,7 +130,7 @@ fn log_file(path: &Path) -> io::Result<File> {
 /// Serves until standard input ends; `others` get a copy of each block.
 pub(super) fn node(dir: &Path, others: &[SocketAddr]) -> io::Result<()> {
     std::thread::spawn(|| {
-        // Whether it ends or fails, the parent is gone.
+        // EOF and an error both mean that the parent is gone.
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         std::process::exit(0);
     });
@@ -154,7 +153,7 @@ pub(super) fn node(dir: &Path, others: &[SocketAddr]) -> io::Result<()> {
     write_groups(&file, &queued)
 }
 
-/// Hands every block that comes to all `ways`, until the connection ends.
+/// Passes every received block to all `queues`, until the connection ends.
 fn take_blocks(stream: TcpStream, queues: &[SyncSender<Arc<Block>>], quorum: u8) {
     let (from, (spare, spares)) = (Arc::new(stream), sync_channel::<Vec<u8>>(256));
     loop {
@@ -171,7 +170,7 @@ fn take_blocks(stream: TcpStream, queues: &[SyncSender<Arc<Block>>], quorum: u8)
     }
 }
 
-/// Sends blocks to another node, and takes its answers, which come in order.
+/// Sends blocks to another node and reads its acknowledgements, which arrive in order.
 fn forward(mut to: TcpStream) -> io::Result<SyncSender<Arc<Block>>> {
     to.set_nodelay(true)?;
     let (queue, queued) = sync_channel::<Arc<Block>>(4096);
@@ -195,7 +194,7 @@ fn forward(mut to: TcpStream) -> io::Result<SyncSender<Arc<Block>>> {
     Ok(queue)
 }
 
-/// Writes and syncs what is there, one group after the other.
+/// Group commit: writes and fsyncs the queued blocks.
 fn write_groups(file: &File, queued: &Receiver<Arc<Block>>) -> io::Result<()> {
     let mut memory = Aligned::new(WRITE_BYTES);
     let buffer = memory.bytes();

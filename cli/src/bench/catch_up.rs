@@ -1,6 +1,6 @@
-//! The row `catch-up`: one consumer reads a stored backlog, beside a raw read; a publisher of another topic feels it.
+//! `catch-up` benchmark: one consumer reads a backlog, compared with a raw read, while another topic is published to.
 //!
-//! **What**  The subscription is made before the backlog, because a server may drop what nobody has subscribed to.
+//! The subscription is created before the backlog, because a server may drop messages without a subscription.
 
 use super::args::ConsumerLoad;
 use super::drain::Drain;
@@ -19,7 +19,7 @@ use std::sync::mpsc::sync_channel;
 use std::time::Duration;
 
 const SUBSCRIPTION: &str = "bench";
-/// Messages per second of the publisher beside the consumer.
+/// Messages per second of the concurrent publisher.
 const LIVE_RATE: f64 = 1000.0;
 const NO_DATA_DIR_NOTE: &str = "the floor is a file of the same size, and the server may have read from the page cache: \
                               name its folder with --server-data or --peer-data";
@@ -63,9 +63,9 @@ fn round(harness: &Harness, target: &Target, load: Load, permits: u32, alone: Du
     let raw = stored.and_then(|stored| stored.read_cold(payload_bytes));
     let raw = raw.map_err(|error| Failure::io("the raw read failed", error))?;
     let second = publish_alone(target, &live, alone)?;
-    // What storing and reading leave the machine to do must not pass for the publisher's usual lot.
+    // Use the better run, so that background work left by storing and reading does not inflate the baseline.
     let alone = std::cmp::min_by_key(&first, &second, |outcome| outcome.sent.at(0.99));
-    // From the subscription on: a server may read ahead before it has permits.
+    // Timed from the subscribe: a server may read ahead before it has permits.
     let read = || {
         let start = clock::now();
         let mut drain = harness.block_on(Drain::open(target, &topic, SUBSCRIPTION))?;
@@ -99,7 +99,7 @@ fn publish_alone(target: &Target, topic: &str, duration: Duration) -> Result<Out
     beside_publisher(target, topic, rest).map(|((), outcome)| outcome)
 }
 
-/// Publishes for as long as `work` takes, on a thread of its own: no receipt waits for the consumer's turn to end.
+/// Publishes while `work` runs, on a separate thread so that the consumer never delays a receipt.
 fn beside_publisher<T>(
     target: &Target,
     topic: &str,
@@ -110,7 +110,7 @@ fn beside_publisher<T>(
         let publishing = scope.spawn(move || {
             runtime::block_on(async {
                 let load = Load::paced(LIVE_RATE, UNTIL_DONE);
-                // The first message of a topic pays for its ledger.
+                // Warm up: a topic's first message pays for creating its ledger.
                 Publisher::open(target, topic, load.up_to(1), 1).await?.run(clock::now()).await?;
                 let publisher = Publisher::open(target, topic, load, 1).await?;
                 // The other end outlives this thread.

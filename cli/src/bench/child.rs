@@ -1,4 +1,4 @@
-//! A process that a run has started. It is killed when dropped, and holds a pipe by which it ends when the run is killed.
+//! A child process of a benchmark. It is killed on drop, and exits when its stdin pipe closes if the parent is killed.
 
 use super::process::Usage;
 use crate::exit::Failure;
@@ -11,10 +11,10 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Longest wait for the line that says `ready`.
+/// Timeout for the `ready` line.
 const START_MAX: Duration = Duration::from_secs(120);
 
-/// Children that were not waited for, so that their numbers are nobody else's.
+/// Children not yet reaped, whose pids therefore cannot have been reused.
 static CHILDREN: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 
 #[derive(Debug)]
@@ -25,13 +25,13 @@ pub(super) struct Child {
 }
 
 impl Child {
-    /// Starts it, with its log in `folder`, and does not wait.
+    /// Starts the process with its log in `dir`, without waiting for it.
     pub(super) fn launch(command: &mut Command, dir: &Path) -> Result<Self, Failure> {
         let mut running = children();
         let log = dir.join("server.log");
         let file = std::fs::create_dir_all(dir).and_then(|()| std::fs::File::create(&log));
         let file = file.map_err(|error| Failure::io(format!("cannot write {}", log.display()), error))?;
-        // Settings of the user's own server, its data folder for one, are not meant for this one.
+        // Do not inherit the settings of the user's own server, such as its data directory.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MERIDIAN_")) {
             command.env_remove(name);
         }
@@ -48,7 +48,7 @@ impl Child {
         Ok(Self { process, ready, log })
     }
 
-    /// What it says behind `ready`.
+    /// Waits for the `ready` line and returns the rest of it.
     pub(super) fn until_ready(&self) -> Result<String, Failure> {
         let ready_line = self.ready.recv_timeout(START_MAX);
         ready_line.map_err(|_| Failure::refused(format!("a server did not get ready: {}", self.last_log_line())))
@@ -58,7 +58,7 @@ impl Child {
         self.process.id()
     }
 
-    /// Whether it has ended, and how its log ends.
+    /// Whether the process has exited, and the last line of its log.
     pub(super) fn last_log_line(&self) -> String {
         let log = std::fs::read_to_string(&self.log).unwrap_or_default();
         let last_line = log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("nothing");
@@ -72,21 +72,21 @@ impl Drop for Child {
     fn drop(&mut self) {
         let mut running = children();
         running.retain(|pid| *pid != Pid::from_child(&self.process));
-        // It may have ended by itself.
+        // It may have exited already.
         let _ = (self.process.kill(), self.process.wait());
     }
 }
 
-/// Held while a child or a folder is made. An interruption keeps it for good, so nothing is made after it has cleaned up.
+/// Held while creating a child or a directory. The signal handler never releases it, so nothing appears after cleanup.
 pub(super) fn children() -> MutexGuard<'static, Vec<Pid>> {
     CHILDREN.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Kills all children, and lets none start while the answer is kept.
+/// Kills all children. None can start while the returned guard is held.
 pub(super) fn kill_all() -> MutexGuard<'static, Vec<Pid>> {
     let running = children();
     for pid in running.iter() {
-        // It may have ended by itself.
+        // It may have exited already.
         let _ = kill_process(*pid, Signal::KILL);
     }
     running

@@ -1,7 +1,7 @@
-//! How fast clients are let in, and what they cost while they say nothing.
+//! `connections` benchmark: connection setup latency and the cost of idle connections.
 //!
-//! **What**  Connections are opened at a fixed rate, whatever the server does with those before, and stay open until all are
-//! there. The latency is from the intended moment to the answer to CONNECT: TCP, TLS and login.
+//! Connections are opened at a fixed rate (open loop) and stay open until all are established. Latency runs from the scheduled
+//! time to the CONNECT response, and so covers TCP, TLS and authentication.
 
 use super::args::ConnectionsArgs;
 use super::harness::Harness;
@@ -15,10 +15,10 @@ use serde_json::json;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// Opens all connections, and tells what that took.
+/// Opens all connections and reports the result.
 ///
 /// # Errors
-/// When one is refused, or the report cannot be written.
+/// If a connection is rejected or the report cannot be written.
 pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
     let common = &args.common;
     let (harness, target) = (Harness::new(common)?, Target::from_args(common)?);
@@ -32,7 +32,7 @@ pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
         Ok((latencies, held, took))
     })?;
     let count = held.len();
-    // Their places are free again, in case the server has no more.
+    // Close them first, in case the server is at its connection limit.
     held.clear();
     harness.block_on(target.check_alive())?;
     let memory = used.map_or_else(String::new, |used| format!("  server {:.0} MiB", mib(used.rss_bytes)));

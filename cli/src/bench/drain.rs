@@ -1,4 +1,4 @@
-//! A consumer that costs little: it gives permits and acknowledges as a stock client does, and opens no entry.
+//! A lightweight consumer: sends permits and acknowledgements like a stock client, but does not parse entries.
 
 use super::publish::Load;
 use super::sides::Target;
@@ -11,7 +11,7 @@ use wire::pulsar::{CommandAck, CommandFlow, CommandSubscribe, CommandUnsubscribe
 
 /// There is one consumer on a connection.
 const CONSUMER_ID: u64 = 1;
-/// Acknowledgements are gathered for so long, or until they are so many: the defaults of the Java client.
+/// Acknowledgements are grouped up to this time or count, the Java client's defaults.
 const ACK_TIME: Duration = Duration::from_millis(100);
 const ACKS_MAX: usize = 1000;
 
@@ -24,7 +24,7 @@ pub(super) struct Drain {
 }
 
 impl Drain {
-    /// Subscribes to a topic that exists, from its beginning, and asks for nothing yet.
+    /// Subscribes to an existing topic at its start, without sending permits.
     pub(super) async fn open(target: &Target, topic: &str, subscription: &str) -> Result<Self, Failure> {
         let failed = |error| target.failed(&format!("while subscribing to {topic}"), error);
         let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await.map_err(failed)?;
@@ -43,10 +43,10 @@ impl Drain {
         Ok(Self { target: target.clone(), connection, unacked: Vec::new() })
     }
 
-    /// Takes all entries of `load`, and calls `taken` for each.
+    /// Receives all entries of `load`, and calls `taken` for each.
     ///
     /// # Errors
-    /// When one does not come, comes twice or out of order, or is too short.
+    /// If an entry is missing, duplicated, out of order or too short.
     pub(super) async fn take(&mut self, load: Load, permits: u32, taken: impl Fn()) -> Result<(), Failure> {
         let mut count = 0;
         let each = || {
@@ -59,7 +59,7 @@ impl Drain {
         })
     }
 
-    /// Takes so many entries of one message each and acknowledges every second one, each by a command of its own.
+    /// Receives this many single-message entries and acknowledges every second one, with one command each.
     pub(super) async fn leave_holes(&mut self, entries: u32) -> Result<(), ClientError> {
         self.flow(entries).await?;
         for number in 0..entries {
@@ -72,7 +72,7 @@ impl Drain {
         Ok(())
     }
 
-    /// Leaves, and the subscription stays.
+    /// Closes the consumer and keeps the subscription.
     pub(super) async fn close(mut self) -> Result<(), Failure> {
         let request_id = self.connection.next_request();
         let close = wire::pulsar::CommandCloseConsumer { consumer_id: CONSUMER_ID, request_id, ..Default::default() };

@@ -1,7 +1,7 @@
-//! The row `fan-out`: the tail of one topic to many subscriptions, beside as many bare loopback connections.
+//! `fan-out` benchmark: many subscriptions tail one topic, compared with as many raw loopback connections.
 //!
-//! **What**  The publisher stays one window ahead of the slowest subscription at most. Without that it would run away from
-//! them, and the row would measure catching up.
+//! The publisher stays at most one window ahead of the slowest subscription. Otherwise it would outrun them, and the benchmark
+//! would measure catch-up reads.
 
 use super::args::ConsumerLoad;
 use super::drain::Drain;
@@ -68,7 +68,7 @@ fn round(harness: &Harness, target: &Target, load: Load, permits: u32, subscript
     }))
 }
 
-/// From the first send until everybody has everything.
+/// Times from the first send until every subscription has received everything.
 async fn deliver(
     publisher: Publisher,
     drains: Vec<Drain>,

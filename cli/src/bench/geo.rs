@@ -1,4 +1,4 @@
-//! How late messages are in another region: published here at a fixed rate, read there.
+//! `geo` benchmark: replication lag of messages published in one region at a fixed rate and read in another.
 
 use super::args::GeoArgs;
 use super::harness::Harness;
@@ -14,10 +14,10 @@ use std::time::Duration;
 use tokio::time::MissedTickBehavior;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 
-/// Publishes and reads at the same time, and tells the lag.
+/// Publishes and reads concurrently, and reports the lag.
 ///
 /// # Errors
-/// When either side fails, or messages do not arrive.
+/// If either side fails or messages do not arrive.
 pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
     let (harness, from) = (Harness::new(&args.common)?, Target::from_args(&args.common)?);
     let to = Target { url: ServiceUrl::parse(&args.to_url)?, ..from.clone() };
@@ -36,7 +36,7 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
     let consumer = harness.block_on(Consumer::open(&to.url, &to.caller, &options));
     let consumer = consumer.map_err(|error| to.failed("while subscribing", error))?;
     let wanted = u64::from(args.rate) * args.seconds;
-    // At a low rate nothing is owed between two messages.
+    // At a low rate, allow for the gap between two messages.
     let timeout = harness.timeout + Duration::from_secs(1) / args.rate;
     let publishing = async {
         publish(&mut producer, args, wanted, timeout).await.map_err(|error| from.failed("while publishing", error))
@@ -57,10 +57,10 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
     )
 }
 
-/// The moment of sending stands in the first eight bytes.
+/// The first eight bytes of each payload hold the send time.
 async fn publish(producer: &mut Producer, args: &GeoArgs, wanted: u64, timeout: Duration) -> Result<u64, ClientError> {
     let mut ticks = tokio::time::interval(Duration::from_secs(1) / args.rate);
-    // Late ticks are made up for: the load is open.
+    // Open loop: missed ticks are made up.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
     let mut sent = 0;
     let (mut confirmed, mut last_receipt) = (0, clock::now());

@@ -1,4 +1,4 @@
-//! What all legs of a run share: threads, names of topics, and a scratch folder that goes with the run.
+//! Benchmark harness: the runtime, topic names, and a scratch directory that is removed at the end.
 
 use super::args::Common;
 use super::child;
@@ -13,24 +13,24 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// A server that is being killed may make a file while its folder is removed.
+/// Removal is retried, since a dying server may still create a file in its directory.
 const REMOVALS_MAX: usize = 5;
 
 #[derive(Debug)]
 pub(super) struct Harness {
     runtime: Runtime,
     probe: Option<ProbeFile>,
-    /// Made when something is put there.
+    /// Created on first use.
     pub(super) scratch: PathBuf,
     /// A name that no earlier run used.
     pub(super) topic: String,
-    /// How long a server may take or answer nothing.
+    /// How long a server may stall.
     pub(super) timeout: Duration,
 }
 
 impl Harness {
     /// # Errors
-    /// When the raw data would have no place in the end, or threads cannot be started.
+    /// If the output file could not be written later, or threads cannot be started.
     pub(super) fn new(common: &Common) -> Result<Self, Failure> {
         let out = &common.out;
         let is_dir = |path: &Path| path.as_os_str().is_empty() || path.is_dir() || common.disk.starts_with(path);
@@ -62,7 +62,7 @@ impl Harness {
         format!("{}-{}", self.topic, clock::wall_us())
     }
 
-    /// Measures with the probe's file, which is made for the first who needs it.
+    /// Measures with the probe file, which is created on first use.
     pub(super) fn probe<T>(&mut self, measure: impl FnOnce(&mut ProbeFile) -> io::Result<T>) -> Result<T, Failure> {
         let file = self.probe.take().map_or_else(
             || {
@@ -75,7 +75,7 @@ impl Harness {
         measured.map_err(|error| Failure::io(format!("cannot write the probe in {}", self.scratch.display()), error))
     }
 
-    /// Lets a signal end the run, its children and its scratch folder.
+    /// On this signal, kills the children, removes the scratch directory and exits.
     fn exit_on(&self, kind: SignalKind) -> io::Result<()> {
         let _inside = self.runtime.enter();
         let (mut signals, scratch) = (signal(kind)?, self.scratch.clone());
@@ -98,18 +98,18 @@ impl Drop for Harness {
     }
 }
 
-/// Removes a folder durably, so that the next leg does not pay for it.
+/// Removes a directory and fsyncs, so that the next run does not pay for the removal.
 pub(super) fn remove(dir: &Path) {
     if !(0..REMOVALS_MAX).any(|_| !dir.exists() || std::fs::remove_dir_all(dir).is_ok()) {
         term::error_line(&format!("meridian: warning: cannot remove {}: remove it by hand", dir.display()));
     }
-    // Without the sync the next leg is a little slower.
+    // Best effort: without the fsync the next run is slightly slower.
     let _ = dir.parent().map(|parent| std::fs::File::open(parent)?.sync_all());
 }
 
-/// Each connection is an open file here, too.
+/// Each connection needs a file descriptor in the client, too.
 fn raise_open_file_limit() {
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    // If it stays low, the connection that fails says so.
+    // If this fails, the connection that hits the limit reports it.
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }

@@ -1,7 +1,8 @@
-//! `meridian bench isolation`: a quiet tenant's latency beside a noisy one.
+//! `meridian bench isolation`: a quiet tenant's latency next to a noisy neighbor.
 //!
-//! **What**  Each round has a new server and four legs: the victim alone; alone again, which shows the noise; beside the aggressor, which
-//! has its quota; and the *control*, without quota and shares. An aggressor that does no harm in the control proves nothing, and the table says so.
+//! Each round has a new server and four runs: the victim alone; alone again, to show the noise; with the aggressor under its
+//! quota; and the *control*, without quota and shares. An aggressor that does no harm in the control proves nothing, and the
+//! table says so.
 
 mod aggressor;
 mod chart;
@@ -28,10 +29,10 @@ use serde_json::{Map, Value, json};
 use std::time::Duration;
 use victim::VictimStats;
 
-/// The aggressor is at work for so long before the victim is measured, or as long as a shorter leg.
+/// The aggressor runs this long before the victim is measured, or for one run's duration if that is shorter.
 const WARMUP: Duration = Duration::from_secs(1);
 const CONTROL_MIN: f64 = 3.0;
-/// The aggressor's clients stand for other machines: their threads give way to the victim's and the server's.
+/// The aggressor's clients simulate other machines, so their threads yield to the victim's and the server's.
 const NICENESS: i32 = 19;
 
 const fn metrics(ratio_max: f64) -> [Metric; 7] {
@@ -49,10 +50,10 @@ const fn metrics(ratio_max: f64) -> [Metric; 7] {
 const METRICS: &[Metric] = &metrics(1.5);
 const ON_ONE_CONNECTION: &[Metric] = &metrics(2.0);
 
-/// Measures the aggressors, and tells of all in the end.
+/// Measures each aggressor and reports all results at the end.
 ///
 /// # Errors
-/// When a server, an aggressor or the report fails.
+/// If a server, an aggressor or the report fails.
 pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
     let (side, rows) = match (args.common.service.names_a_server(), &args.admin_url) {
         (false, None) => {
@@ -97,7 +98,7 @@ fn bars(measured: &Measured<'_>) -> chart::Bars {
     }
 }
 
-/// What all legs of a row have in common.
+/// Parameters shared by all runs of one aggressor.
 #[derive(Clone, Copy)]
 struct RunSpec {
     aggressor: Aggressor,
@@ -157,14 +158,14 @@ impl RunSpec {
         }))
     }
 
-    /// The victim has this thread to itself, so that no receipt waits for an aggressor's turn to end.
+    /// The victim has this thread to itself, so that the aggressor never delays a receipt.
     fn measure_victim(self, fixture: &Fixture, run: &str, companion: Option<&str>) -> Result<VictimStats, Failure> {
         runtime::block_on(victim::measure(fixture, run, self.duration, companion))
     }
 
     fn measure_under_load(self, fixture: &Fixture, run: &str) -> Result<VictimStats, Failure> {
         let mut threads = tokio::runtime::Builder::new_multi_thread();
-        // On Linux this is a matter of each thread. Where it fails, the victim only feels more.
+        // On Linux, niceness is per thread. If this fails, the victim only sees more interference.
         threads.worker_threads(2).enable_all().on_thread_start(|| _ = rustix::process::nice(NICENESS));
         let threads = threads.build().map_err(|error| Failure::io("cannot start threads", error))?;
         let mut attackers = threads.block_on(async { self.aggressor.attack(&fixture.target, run, self.backlog_mib) });

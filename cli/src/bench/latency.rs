@@ -1,12 +1,11 @@
-//! Publish latency at a fixed rate, beside two baselines of a raw write and sync.
+//! `latency` benchmark: publish latency at a fixed rate, compared with two baselines of a raw write and fsync.
 //!
-//! **What**  The first baseline is a tight loop: the disk and the processor never rest. The second writes at the rate of the
-//! messages, as the server must, and rests in between. Both run right before and right after every leg, on a file that was
-//! written before.
+//! The first baseline is a tight loop, so the disk and CPU never idle. The second writes at the message rate, as the server must,
+//! and sleeps in between. Both run immediately before and after every run, on a preallocated file.
 //!
 //! **Invariants**
-//! - I1  ratios are of latencies with the same beginning: tight and `able` beside the latency from the send, the paced one
-//!   from the intended moment beside the publisher's from the intended moment.
+//! - I1  ratios compare latencies with the same start point: tight and `from_ready` with the latency from the send,
+//!   and the paced latency from the scheduled time with the publisher's from the scheduled time.
 
 use super::harness::Harness;
 use super::probe::{self, SYNC_BYTES, disk_probe, is_steady, paced_probe};
@@ -19,7 +18,7 @@ use crate::runtime;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// A paced probe lasts half as long as its leg, and so long at most.
+/// A paced probe lasts half as long as its run, up to this limit.
 const PACED_TIME_MAX: Duration = Duration::from_secs(2);
 const METRICS: &[Metric] = &[
     Metric::new("receipt p50, µs", "/latency_from_send/p50"),

@@ -1,4 +1,4 @@
-//! A region that lives for one round: default settings, free loopback ports, its data in the scratch folder.
+//! A temporary region for one round: default settings, free loopback ports, data in the scratch directory.
 
 use super::child::{self, Child};
 use super::harness::{self, Harness};
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 pub(super) const REGION: &str = "bench";
 pub(super) const REMOTE_REGION: &str = "far";
-/// Founders know each other's ports before they listen. These lie below the ports that the system hands out meanwhile.
+/// Seed nodes need each other's ports before they listen. This range is below the system's ephemeral ports.
 const PEER_PORTS: Range<u16> = 10_000..21_000;
 
 #[derive(Debug)]
@@ -26,7 +26,6 @@ pub(super) struct LocalRegion {
     number: u8,
     binary: PathBuf,
     dir: PathBuf,
-    /// One folder for each node.
     node_dirs: Vec<PathBuf>,
     nodes: Vec<Child>,
     /// `host:port` of each node, for clients.
@@ -42,7 +41,7 @@ impl LocalRegion {
         Self::start_as((REGION, 1), harness, binary, count)
     }
 
-    /// Another region of one node, which the two know nothing of yet.
+    /// Starts a second, single-node region that is not yet peered with this one.
     pub(super) fn start_remote(&self, harness: &Harness) -> Result<Self, Failure> {
         Self::start_as((REMOTE_REGION, 2), harness, &self.binary, 1)
     }
@@ -79,7 +78,7 @@ impl LocalRegion {
         self.admin_addresses.clear();
     }
 
-    /// Starts all nodes and waits until they say that they are ready.
+    /// Starts all nodes and waits until they are ready.
     pub(super) fn launch(&mut self) -> Result<(), Failure> {
         for node_dir in &self.node_dirs {
             let mut command = Command::new(&self.binary);
@@ -133,7 +132,7 @@ impl LocalRegion {
         Ok(())
     }
 
-    /// The section `[node]` of each founder.
+    /// The `[node]` section of each seed node.
     fn seed_sections(&self) -> Result<Vec<String>, Failure> {
         let identity = self.dir.join("identity");
         let region = base::RegionName::parse(self.name).map_err(Failure::config)?;

@@ -1,6 +1,6 @@
-//! The row `many-topics`: what topics with a subscription each cost one node in memory, and in its start after `kill -9`.
+//! `many-topics` benchmark: one node's memory and restart time after `kill -9`, with many subscribed topics.
 //!
-//! **What**  The floor is the same server before it has them.
+//! The baseline is the same server before the topics are created.
 
 use super::drain::Drain;
 use super::harness::Harness;
@@ -51,7 +51,7 @@ fn round(harness: &Harness, region: &mut LocalRegion, count: u64) -> Result<Valu
     })?;
     let took = start.elapsed();
     let restarted = restart(harness, region, &name(count / 2))?;
-    // A start that has forgotten the newest topic is none.
+    // The restart only counts if the newest topic survived it.
     harness.block_on(Drain::open(&region.target()?, &name(count - 1), SUBSCRIPTION))?;
     Ok(json!({
         "topics": count, "create_s": took.as_secs_f64(), "creates_per_s": to_f64(count) / took.as_secs_f64(),

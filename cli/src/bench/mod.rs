@@ -1,7 +1,7 @@
-//! `meridian bench`: loads for any server of Pulsar's protocol, each beside what the machine could do in the same minute.
+//! `meridian bench`: benchmarks for any Pulsar-protocol server, each compared with a baseline from the same minute.
 //!
-//! **What**  A *row* is one load with its *floor*, the same work done raw. A *side* is a server that gets it. A *round* measures
-//! floor and load once for one side. `series` takes the sides in turn, and tells nothing before all rounds are whole.
+//! A *row* is one workload with its *baseline*, the same work done raw. A *side* is a server under test. A *round* measures
+//! baseline and workload once for one side. `series` alternates the sides and reports only after all rounds.
 //!
 //! **Tests**  `cli/tests/bench.rs`.
 

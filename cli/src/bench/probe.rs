@@ -1,8 +1,8 @@
-//! What the disk and the loopback can do at the moment: the denominators of the ratios.
+//! Disk and loopback baselines: the denominators of the reported ratios.
 //!
-//! **What**  [`disk_probe`] writes and syncs in a loop, [`paced_probe`] at a fixed rate; [`sink`] is four loopback connections
-//! into one writer that writes and syncs what is there. All use a file that was written before, because growing files cost
-//! several times as much. [`loopback`] needs no disk.
+//! [`disk_probe`] writes and fsyncs in a loop, [`paced_probe`] at a fixed rate; [`sink`] feeds four loopback connections into one
+//! group-committing writer. All use a preallocated file, because growing a file costs several times as much. [`loopback`] needs
+//! no disk.
 
 use super::args::ProbeArgs;
 use super::report::{Latencies, machine, mb_per_s};
@@ -20,22 +20,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
-/// Size of the file, in bytes; writes go round in it.
+/// File size in bytes; writes wrap around.
 pub(super) const FILE_BYTES: u64 = 256 << 20;
-/// Most that the sink writes before a sync, in bytes.
+/// Maximum bytes that the sink writes per fsync.
 const GROUP_BYTES: usize = 4 << 20;
 /// One read of the sink from a socket, in bytes.
 const READ_BYTES: usize = 256 << 10;
 const SINK_CONNECTIONS: usize = 4;
-/// What one small message costs a raw file.
+/// The raw write size for one small message.
 pub(super) const SYNC_BYTES: usize = 4096;
-/// A probe of the disk lasts so long, unless its leg is short.
+/// Duration of a disk probe, unless the run is short.
 pub(super) const PROBE_TIME: Duration = Duration::from_secs(1);
-/// When the probes before and after a leg differ by more than this share, the disk has drifted.
+/// The disk has drifted if the probes before and after a run differ by more than this fraction.
 const PROBE_DRIFT_MAX: f64 = 0.25;
-/// A paced probe ends so late at most, at a rate that the disk cannot follow.
+/// Maximum overrun of a paced probe whose rate the disk cannot sustain.
 const PACED_DELAY_MAX: Duration = Duration::from_secs(10);
-/// What a block device asks of memory at most.
+/// The largest memory alignment that a block device requires.
 const ALIGN: usize = 4096;
 
 /// `meridian bench probe`.
@@ -54,36 +54,36 @@ pub(super) fn run(args: &ProbeArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// How long the disk is probed before and after a leg.
+/// How long the disk is probed before and after a run.
 pub(super) fn probe_time(run: Duration) -> Duration {
     PROBE_TIME.min(run / 5)
 }
 
-/// Whether the disk stayed the same around a leg.
+/// Whether disk performance was stable across a run.
 pub(super) fn is_steady(before: &DiskProbe, after: &DiskProbe) -> bool {
     let (low, high) = (before.mb_per_s.min(after.mb_per_s), before.mb_per_s.max(after.mb_per_s));
     low >= high * (1.0 - PROBE_DRIFT_MAX)
 }
 
-/// Fills a file with so many bytes, in whole MiB, and syncs it.
+/// Fills a file with this many bytes, in whole MiB, and fsyncs it.
 pub(super) fn write_through(file: &File, bytes: u64) -> io::Result<()> {
     let block = vec![0x5a; 1 << 20];
     (0..bytes).step_by(block.len()).try_for_each(|at| file.write_all_at(&block, at))?;
     file.sync_all()
 }
 
-/// Drops a file from the page cache, which keeps what is not synced.
+/// Evicts a file from the page cache. Fsyncs first, since dirty pages are not evicted.
 pub(super) fn evict(file: &File) -> io::Result<()> {
     file.sync_data()?;
     Ok(fadvise(file, 0, None, Advice::DontNeed)?)
 }
 
-/// Opens a file past the page cache; [`io::ErrorKind::InvalidInput`] where the volume cannot do that.
+/// Opens a file for direct I/O; [`io::ErrorKind::InvalidInput`] if the volume does not support it.
 pub(super) fn open_direct(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     options.custom_flags(OFlags::DIRECT.bits().cast_signed()).open(path)
 }
 
-/// Memory for reading and writing past the page cache.
+/// An aligned buffer for direct I/O.
 #[derive(Debug)]
 pub(super) struct Aligned(Vec<u8>);
 
@@ -98,7 +98,7 @@ impl Aligned {
     }
 }
 
-/// A file that was written once, and is removed at the end.
+/// A preallocated file, removed on drop.
 #[derive(Debug)]
 pub(super) struct ProbeFile {
     file: File,
@@ -129,7 +129,7 @@ impl ProbeFile {
 
 impl Drop for ProbeFile {
     fn drop(&mut self) {
-        // It is only a file of benchmark noise.
+        // Best effort: the file holds no data of value.
         let _ = std::fs::remove_file(&self.path);
     }
 }
@@ -148,7 +148,7 @@ impl DiskProbe {
     }
 }
 
-/// Writes and syncs blocks of `size` bytes for a while.
+/// Writes and fsyncs blocks of `size` bytes for the given duration.
 pub(super) fn disk_probe(file: &mut ProbeFile, size: usize, duration: Duration) -> io::Result<DiskProbe> {
     let block = vec![0xa5; size];
     let mut syncs = Latencies::new();
@@ -164,7 +164,7 @@ pub(super) fn disk_probe(file: &mut ProbeFile, size: usize, duration: Duration) 
     Ok(DiskProbe { size, mb_per_s: mb_per_s(bytes, start.elapsed()), syncs })
 }
 
-/// What the same disk does at a server's pace, one write and sync after the other.
+/// Latency of sequential writes and fsyncs at a server's pace.
 #[derive(Debug)]
 pub(super) struct PacedProbe {
     /// From when a write was due.
@@ -189,8 +189,8 @@ impl PacedProbe {
     }
 }
 
-/// Writes and syncs a block of `size` bytes `rate` times per second. Between two of them the thread sleeps, so the processor
-/// and the disk come out of their rest for every one, as they do for a server at this rate.
+/// Writes and fsyncs a block of `size` bytes `rate` times per second. The thread sleeps in between, so the CPU and the disk wake
+/// from idle for each write, as they do for a server at this rate.
 pub(super) fn paced_probe(file: &mut ProbeFile, size: usize, rate: f64, duration: Duration) -> io::Result<PacedProbe> {
     let block = vec![0xa5; size];
     let mut paced = PacedProbe::new();

@@ -1,4 +1,4 @@
-//! What the processes of servers used, from /proc: CPU time, memory, bytes to and from the block device.
+//! Resource usage of server processes, from /proc: CPU time, memory, block device I/O.
 
 use super::report::to_f64;
 use crate::clock;
@@ -9,13 +9,13 @@ use std::time::Duration;
 /// Linux counts CPU time in hundredths of a second, whatever the kernel's own tick.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-/// Servers are at rest when they write less than so many bytes in this time.
+/// Servers count as idle if they write less than this many bytes in this time.
 const IDLE_BYTES: u64 = 1 << 20;
 const IDLE_TIME: Duration = Duration::from_millis(200);
-/// Servers that somebody else keeps busy are measured as they are after so many looks.
+/// Servers that other clients keep busy are measured anyway after this many checks.
 const IDLE_CHECKS_MAX: usize = 25;
 
-/// One look at processes, added up.
+/// One sample, summed over processes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Usage {
     cpu_s: f64,
@@ -24,7 +24,7 @@ pub(super) struct Usage {
     written_bytes: u64,
 }
 
-/// What was used between two looks.
+/// The usage between two samples.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct UsageDelta {
     pub(super) cpu_s: f64,
@@ -33,10 +33,10 @@ pub(super) struct UsageDelta {
     pub(super) rss_bytes: u64,
 }
 
-/// Runs a leg, and gives what the processes used meanwhile, if any are named.
+/// Calls `run` and returns the processes' usage meanwhile, if any pids are given.
 ///
 /// # Errors
-/// That of the leg; and when a process has ended or stands still, though the others of its region answered everything.
+/// The error of `run`; also if a process exited or is stopped, even though the other nodes served all requests.
 pub(super) fn measure_usage<T>(
     pids: &[u32],
     run: impl FnOnce() -> Result<T, Failure>,
@@ -53,7 +53,7 @@ pub(super) fn measure_usage<T>(
     Ok((done, (!pids.is_empty()).then_some(used)))
 }
 
-/// Waits until servers have written what they write in the background: a floor that shares the disk with it is too low.
+/// Waits for background writes to finish, since they would lower a baseline measured on the same disk.
 pub(super) fn wait_until_idle(pids: &[u32]) -> Result<(), Failure> {
     for _ in 0..IDLE_CHECKS_MAX {
         let before = Usage::of(pids)?;
@@ -67,7 +67,7 @@ pub(super) fn wait_until_idle(pids: &[u32]) -> Result<(), Failure> {
 
 impl Usage {
     /// # Errors
-    /// When one of them does not run.
+    /// If a process is not running.
     pub(super) fn of(pids: &[u32]) -> Result<Self, Failure> {
         let mut sum = Self::default();
         for pid in pids {
@@ -106,7 +106,7 @@ impl UsageDelta {
     }
 }
 
-/// User and system time; the name in the second field may hold anything, so counting starts behind its last bracket.
+/// User and system time. The name in the second field is arbitrary, so fields are counted after its last parenthesis.
 fn cpu_seconds(stat: &str) -> Option<f64> {
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
     let ticks = |at: usize| fields.get(at)?.parse::<u64>().ok();

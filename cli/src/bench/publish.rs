@@ -1,8 +1,8 @@
-//! Publishing as fast as it goes, or at a fixed rate, with batches that were encoded before.
+//! Load generator: publishes pre-encoded batches at maximum speed or at a fixed rate.
 //!
 //! **Invariants**
-//! - I1  at a fixed rate the delayed latency counts from when a message should have been sent, not from when there was room
-//!   for it; the plain latency, from when it was sent, stands beside it.
+//! - I1  at a fixed rate, the `intended` latency counts from the scheduled send time, not from when the window had room
+//!   (no coordinated omission); the latency from the actual send is reported beside it.
 
 use super::args::{BLOCK_BYTES_MAX, ConsumerLoad};
 use super::process::UsageDelta;
@@ -24,14 +24,14 @@ use wire::frame::encode_send_start;
 use wire::payload::{BatchBuilder, build_body};
 use wire::pulsar::{CommandSend, MessageMetadata, SingleMessageMetadata};
 
-/// Different batches per connection: payloads that repeat too soon would flatter caches and compressing disks.
+/// Distinct batches per connection: payloads that repeat too soon would favor caches and compressing disks.
 const BODIES: usize = 16;
 /// Memory for the batches of all connections, in bytes.
 const BODIES_BYTES_MAX: usize = 8 << 30;
-/// What a publisher for consumers has under way: so many bytes, in so many batches at most.
+/// In-flight limits, in bytes and batches, of a publisher that feeds consumers.
 const AHEAD_BYTES: usize = 8 << 20;
 const AHEAD_BATCHES_MAX: usize = 1000;
-/// The time of a load that something else ends.
+/// Duration of a load that ends on another condition.
 pub(super) const UNTIL_DONE: Duration = Duration::from_secs(365 * 86_400);
 
 /// What to publish.
@@ -41,12 +41,12 @@ pub(super) struct Load {
     pub(super) message_bytes: usize,
     /// 1 publishes single messages without a batch.
     pub(super) batch: u32,
-    /// Batches without a receipt, per connection.
+    /// Maximum batches awaiting a receipt, per connection.
     pub(super) window: usize,
     pub(super) duration: Duration,
-    /// A connection ends early after so many.
+    /// A connection stops early after this many batches.
     pub(super) batches_max: u64,
-    /// Messages per second over all connections; 0 as fast as the window allows.
+    /// Messages per second over all connections; 0 is unlimited.
     pub(super) rate: f64,
 }
 
@@ -64,20 +64,20 @@ impl Load {
         Self { connections: 1, window: 10_000, rate, ..Self::unbatched(duration) }
     }
 
-    /// So many MiB on one connection.
+    /// A load of `mib` MiB on one connection.
     pub(super) fn for_consumers(reading: ConsumerLoad, mib: u64) -> Result<Self, Failure> {
         let ConsumerLoad { message_size: message_bytes, batch, .. } = reading;
         let load = Self { connections: 1, message_bytes, batch, ..Self::batched(UNTIL_DONE) }.checked()?;
         Ok(Self { window: (AHEAD_BYTES / load.batch_bytes()).clamp(2, AHEAD_BATCHES_MAX), ..load.up_to(mib << 20) })
     }
 
-    /// Ends with the batches that make so many bytes of payload full.
+    /// Limits the load to `bytes` of payload, rounded up to whole batches.
     pub(super) fn up_to(self, bytes: u64) -> Self {
         Self { batches_max: bytes.div_ceil(self.payload_bytes(u64::from(self.connections))), ..self }
     }
 
     /// # Errors
-    /// When numbers that make sense one by one make none together.
+    /// If the values are valid individually but too large in combination.
     pub(super) fn checked(self) -> Result<Self, Failure> {
         let (bytes, most) =
             (self.batch_bytes(), BLOCK_BYTES_MAX.min(BODIES_BYTES_MAX / BODIES / self.connections as usize));
@@ -108,7 +108,7 @@ impl Load {
     }
 }
 
-/// What has got a receipt.
+/// Totals of the acknowledged messages.
 #[derive(Debug)]
 pub(super) struct Outcome {
     pub(super) messages: u64,
@@ -142,7 +142,7 @@ impl Outcome {
     }
 }
 
-/// Runs one leg. The topic of connection `k` is `{topic}-{k}`.
+/// One run. The topic of connection `k` is `{topic}-{k}`.
 ///
 /// # Errors
 /// The first error of any connection.
@@ -163,7 +163,7 @@ pub(super) async fn run(target: &Target, topic: &str, load: Load) -> Result<Outc
     Ok(sum)
 }
 
-/// What all tasks give; the first that fails ends the others.
+/// Collects all results; the first failure aborts the other tasks.
 pub(super) async fn join_all<T: 'static>(mut tasks: JoinSet<Result<T, Failure>>) -> Result<Vec<T>, Failure> {
     let mut all = Vec::new();
     while let Some(done) = tasks.join_next().await {
@@ -178,9 +178,9 @@ pub(super) struct Publisher {
     connection: Connection,
     bodies: Vec<Bytes>,
     load: Load,
-    /// Each batch takes a permit of each.
+    /// Each batch takes one permit from every semaphore.
     windows: Vec<Arc<Semaphore>>,
-    /// When the batches without a receipt should have been sent, and were.
+    /// Scheduled and actual send times of the batches awaiting a receipt.
     pending: VecDeque<(Instant, Instant)>,
     sent: u64,
     head: BytesMut,
@@ -216,7 +216,7 @@ impl Publisher {
         self.run_until(start, &AtomicBool::new(false)).await
     }
 
-    /// The same, but sends no more once `stop` is set.
+    /// Like `run`, but stops sending once `stop` is set.
     pub(super) async fn run_until(mut self, start: Instant, stop: &AtomicBool) -> Result<Outcome, Failure> {
         match self.publish(start, stop).await {
             Ok(()) => Ok(self.outcome),
@@ -247,7 +247,7 @@ impl Publisher {
                 self.send(due).await?; // I1
                 continue;
             }
-            // A receipt is owed since its send or since the receipt before it, whichever is later.
+            // The receipt timeout starts at the send or at the previous receipt, whichever is later.
             let since = self.pending.front().map_or(due, |(_, sent)| (*sent).max(start + self.outcome.took));
             let incoming = if may_send {
                 tokio::select! {

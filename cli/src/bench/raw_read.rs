@@ -1,7 +1,7 @@
-//! The floor of catching up: one thread reads the files of a backlog from front to back, with none of them in the page cache.
+//! Catch-up baseline: one thread reads a backlog's files sequentially with a cold page cache.
 //!
-//! **What**  Once through the page cache and once past it, because a server may do either. The files are left out of the page
-//! cache, so that the server finds them as the floor did. They are never written.
+//! It reads once buffered and once with direct I/O, because a server may do either. The files are then evicted, so that the
+//! server also finds them cold. They are never written.
 
 use super::child;
 use super::probe::{Aligned, evict, open_direct, write_through};
@@ -14,7 +14,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// One read, in bytes. Smaller files hold no backlog.
 const READ_BYTES: usize = 1 << 20;
-/// Times of files come from a clock that may be so far behind, in milliseconds.
+/// File timestamps may lag the clock by this many milliseconds.
 const FILE_CLOCK_LAG_MS: u64 = 20;
 
 /// The files of a backlog, oldest first.
@@ -25,13 +25,13 @@ pub(super) struct BacklogFiles(Vec<PathBuf>);
 #[derive(Debug)]
 pub(super) struct RawRead {
     pub(super) buffered: f64,
-    /// `None` where the volume cannot do that.
+    /// `None` if the volume does not support direct I/O.
     pub(super) direct: Option<f64>,
     pub(super) bytes: u64,
 }
 
 impl BacklogFiles {
-    /// The large files below `folder` that were written from a moment on.
+    /// The large files under `dir` that were modified since `unix_ms`.
     pub(super) fn written_since(dir: &Path, unix_ms: u64) -> io::Result<Self> {
         let mut files = Vec::new();
         find(dir, UNIX_EPOCH + Duration::from_millis(unix_ms.saturating_sub(FILE_CLOCK_LAG_MS)), &mut files)?;
@@ -45,7 +45,7 @@ impl BacklogFiles {
         Ok(Self(files.into_iter().map(|(_, path)| path).collect()))
     }
 
-    /// A file of so many bytes, for a server whose own are not known.
+    /// A file of this size, for a server whose data files are unknown.
     pub(super) fn substitute(dir: &Path, bytes: u64) -> io::Result<Self> {
         let uninterrupted = child::children();
         std::fs::create_dir_all(dir)?;
@@ -55,7 +55,7 @@ impl BacklogFiles {
         Ok(Self(vec![path]))
     }
 
-    /// Reads up to `wanted` bytes both ways.
+    /// Reads up to `wanted` bytes, buffered and then direct.
     pub(super) fn read_cold(&self, wanted: u64) -> io::Result<RawRead> {
         self.evict()?;
         let (bytes, buffered) = self.read(wanted, |path| File::open(path))?;
@@ -80,14 +80,14 @@ impl BacklogFiles {
             while read == READ_BYTES && bytes < wanted {
                 let start = clock::now();
                 read = file.read(buffer)?;
-                // Room that a server has set aside is no backlog, and may be read without asking the disk.
+                // Preallocated space is not backlog, and reading it may not touch the disk.
                 if buffer.iter().take(read).all(|byte| *byte == 0) {
                     break;
                 }
                 took += start.elapsed();
                 bytes += read as u64;
             }
-            // File by file: a virtual machine that frees a gigabyte at once stalls while it hands that back to its host.
+            // Evict file by file: a VM that frees a gigabyte at once stalls while returning it to its host.
             evict(&file)?;
         }
         if bytes == 0 {

@@ -1,4 +1,4 @@
-//! What a benchmark leaves behind: latencies as whole histograms, everything else as it was measured, in one JSON file.
+//! Benchmark output: one JSON file with full latency histograms and all raw measurements.
 
 use crate::exit::Failure;
 use crate::{clock, term};
@@ -39,7 +39,7 @@ impl Latencies {
         to_f64(self.at(quantile)) / to_f64(others.at(quantile).max(1))
     }
 
-    /// Quantiles for people, and every bucket for machines.
+    /// Quantiles and all recorded buckets.
     pub(super) fn json(&self) -> Value {
         let buckets: Vec<[u64; 2]> =
             self.0.iter_recorded().map(|at| [at.value_iterated_to(), at.count_at_value()]).collect();
@@ -65,7 +65,7 @@ impl Latencies {
     }
 }
 
-/// Counts become floats for ratios; what is lost beyond 2^53 is not measured here.
+/// Converts a count for use in ratios; counts stay below 2^53.
 #[expect(clippy::cast_precision_loss, reason = "benchmarks count less than 2^53")]
 pub(super) fn to_f64(count: u64) -> f64 {
     count as f64
@@ -80,7 +80,6 @@ pub(super) fn mib(bytes: u64) -> f64 {
     to_f64(bytes) / 1_048_576.0
 }
 
-/// The middle of some measurements.
 pub(super) fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
@@ -92,17 +91,17 @@ pub(super) fn median(values: &[f64]) -> f64 {
     }
 }
 
-/// What the machine was doing.
+/// Core count, load average and time of the host.
 pub(super) fn machine() -> Value {
     let load = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
     json!({ "cores": cores, "loadavg": load.trim(), "at": crate::template::rfc3339(clock::wall_ms()) })
 }
 
-/// Prints the figures of a whole run and writes its raw data. No figure of a server leaves in another way.
+/// Prints the summary of a complete run and writes its raw data. This is the only output of server results.
 ///
 /// # Errors
-/// When the file cannot be written.
+/// If the file cannot be written.
 pub(super) fn emit_report(summary: &str, out: &Path, report: &Value) -> Result<(), Failure> {
     term::print_lossy(summary);
     let text = serde_json::to_string_pretty(report).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! A row: a load beside its floor, and the figures that are told of it.
+//! A benchmark definition: a workload, its baseline and the reported metrics.
 
 use super::harness::Harness;
 use super::local_region::LocalRegion;
@@ -6,9 +6,9 @@ use super::sides::Target;
 use crate::exit::Failure;
 use serde_json::Value;
 
-/// One round against a server, whoever has started it. It gives its raw data.
+/// One round against any running server. Returns the raw data.
 type Round = Box<dyn Fn(&mut Harness, &Target) -> Result<Value, Failure>>;
-/// One round that ends and starts its server.
+/// One round that kills and restarts its server.
 type OwnRound = Box<dyn Fn(&Harness, &mut LocalRegion) -> Result<Value, Failure>>;
 
 pub(super) struct Row {
@@ -18,18 +18,18 @@ pub(super) struct Row {
     pub(super) measure: Measure,
 }
 
-/// A round, by what it needs.
+/// A round, by the kind of server that it needs.
 pub(super) enum Measure {
     AnyServer(Round),
     ThreeNodes(Round),
     OwnNode(OwnRound),
 }
 
-/// A number of each round's raw data whose median is told.
+/// A value in each round's raw data whose median is reported.
 #[derive(Debug)]
 pub(super) struct Metric {
     pub(super) label: &'static str,
-    /// Where it stands, as a JSON pointer.
+    /// JSON pointer into the raw data.
     pub(super) pointer: &'static str,
     pub(super) goal: Option<Goal>,
 }

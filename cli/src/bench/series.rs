@@ -1,4 +1,4 @@
-//! The rounds of one row: all sides in turn, and every second round the other way round, so that drift favours nobody.
+//! Round scheduling for one benchmark: sides alternate, in reverse order every other round, to cancel out drift.
 
 use super::args::Compared;
 use super::harness::Harness;
@@ -11,10 +11,10 @@ use crate::exit::Failure;
 use crate::term;
 use serde_json::Value;
 
-/// Measures one row on servers that run already, and tells it.
+/// Runs one benchmark on already running servers and reports it.
 ///
 /// # Errors
-/// When a server, the disk or the report fails.
+/// If a server, the disk or the report fails.
 pub(super) fn run_one(row: &Row, servers: &Compared, rounds: u32) -> Result<(), Failure> {
     let mut harness = Harness::new(&servers.common)?;
     let sides = sides::with_peers(vec![Side::from_args(servers)?], servers, &harness)?;
@@ -33,10 +33,10 @@ pub(super) fn skip_reason(row: &Row, side: &Side) -> Option<&'static str> {
     }
 }
 
-/// Runs all rounds. Standard error is told how far they are, without figures.
+/// Runs all rounds and prints progress, but no results, to standard error.
 ///
 /// # Errors
-/// That of the first round that fails.
+/// The error of the first round that fails.
 pub(super) fn measure<'a>(
     harness: &mut Harness,
     row: &'a Row,
@@ -50,7 +50,7 @@ pub(super) fn measure<'a>(
             term::error_line(&format!("{}, {}: left out: {reason}", row.name, side.name));
             continue;
         }
-        // A server that compiles while it runs would be compared at its worst.
+        // Warm up, so that a JIT-compiled server is not measured cold.
         if sides.len() > 1 && matches!(side.servers, Servers::Running(_)) {
             logged_round(harness, row, side, "warming up")?;
         }

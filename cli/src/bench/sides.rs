@@ -1,4 +1,4 @@
-//! Who is measured: servers that run, peers among them, and programs whose servers are started for each round.
+//! Servers under test: running servers, including peers, and binaries that are started for each round.
 
 use super::args::{Common, Compared};
 use super::child::this_binary;
@@ -21,11 +21,11 @@ pub(super) struct Side {
 #[derive(Debug)]
 pub(super) enum Servers {
     Running(Target),
-    /// Started from this program.
+    /// Started from this binary.
     Own(PathBuf),
 }
 
-/// A server, or the nodes of a region, while it runs.
+/// A running server, or the nodes of a running region.
 #[derive(Clone, Debug)]
 pub(super) struct Target {
     pub(super) url: ServiceUrl,
@@ -35,7 +35,7 @@ pub(super) struct Target {
 }
 
 impl Side {
-    /// The server of `--service-url` and its like.
+    /// The server selected by `--service-url` or its equivalents.
     pub(super) fn from_args(servers: &Compared) -> Result<Self, Failure> {
         let target = Target { data: servers.server_data.clone(), ..Target::from_args(&servers.common)? };
         Ok(Self { name: "server".to_owned(), servers: Servers::Running(target) })
@@ -45,7 +45,7 @@ impl Side {
         Ok(Self { name: "meridian".to_owned(), servers: Servers::Own(this_binary()?) })
     }
 
-    /// Of `[NAME=]FILE`.
+    /// Parses `[NAME=]FILE`.
     pub(super) fn of_binary(arg: &str) -> Result<Self, Failure> {
         let (name, file) = named(arg);
         let binary = std::fs::canonicalize(file).map_err(|error| {
@@ -62,10 +62,10 @@ impl Target {
         Ok(Self { url: service, caller, pids: common.server_pid.clone(), data: None })
     }
 
-    /// The first contact, and the only one at which a server counts as unreachable.
+    /// The first connection, and the only one whose failure counts as unreachable.
     ///
     /// # Errors
-    /// When it lets nobody in, or its processes or its folder are not there.
+    /// If the server rejects the connection, or its processes or data directory do not exist.
     pub(super) async fn reach(&self) -> Result<(), Failure> {
         match Connection::open(&self.url, &self.caller).await {
             Ok(_) => (),
@@ -83,12 +83,12 @@ impl Target {
         Usage::of(&self.pids).map(drop).map_err(remedy)
     }
 
-    /// After a leg: a server that has not lived through it has no figure.
+    /// Checked after a run: results of a server that did not survive it are discarded.
     pub(super) async fn check_alive(&self) -> Result<(), Failure> {
         Connection::open(&self.url, &self.caller).await.map(drop).map_err(|error| self.failed("after the load", error))
     }
 
-    /// What was seen of a server that refused, stalled or died.
+    /// The failure for a server that rejected a request, stalled or died.
     pub(super) fn failed(&self, when: &str, error: ClientError) -> Failure {
         match error {
             ClientError::Config(_) => error.into(),
@@ -97,10 +97,10 @@ impl Target {
     }
 }
 
-/// Adds the peers, and reaches everybody who runs.
+/// Adds the peers and connects to every running server.
 ///
 /// # Errors
-/// When the flags contradict each other, or a server is not there.
+/// If the flags conflict or a server is unreachable.
 pub(super) fn with_peers(mut sides: Vec<Side>, servers: &Compared, harness: &Harness) -> Result<Vec<Side>, Failure> {
     let peers = peers(servers, harness.timeout)?;
     sides.extend(peers.into_iter().map(|(name, target)| Side { name, servers: Servers::Running(target) }));
@@ -116,7 +116,7 @@ pub(super) fn with_peers(mut sides: Vec<Side>, servers: &Compared, harness: &Har
     Ok(sides)
 }
 
-/// A peer is somebody else's server: it is never shown the login of the first one.
+/// A peer may belong to a third party, so it never receives the first server's credentials.
 fn peers(servers: &Compared, timeout: Duration) -> Result<Vec<(String, Target)>, Failure> {
     let mut peers = Vec::new();
     for arg in &servers.peer {
@@ -147,7 +147,7 @@ fn peers(servers: &Compared, timeout: Duration) -> Result<Vec<(String, Target)>,
     Ok(peers)
 }
 
-/// The peer that `[NAME=]VALUE` speaks of, and the value. The only peer needs no name.
+/// Splits `[NAME=]VALUE` into the peer and the value. With a single peer, the name is optional.
 fn select_peer<'a>(
     peers: &'a mut [(String, Target)],
     flag: &str,

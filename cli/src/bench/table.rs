@@ -1,4 +1,4 @@
-//! The medians of rows that were measured, as a table and as JSON.
+//! Medians of the benchmark results, as a table and as JSON.
 
 use super::report::median;
 use super::row::{Metric, Row};
@@ -12,7 +12,7 @@ pub(super) struct Measured<'a> {
 }
 
 impl Measured<'_> {
-    /// The first side's rounds stand on top, those of the others under `peers`.
+    /// The first side's rounds are at the top level, the others' under `peers`.
     pub(super) fn json(&self) -> Value {
         let peers: Map<_, _> =
             self.sides.iter().skip(1).map(|(name, rounds)| ((*name).to_owned(), json!({ "rounds": rounds }))).collect();
@@ -44,7 +44,7 @@ impl Measured<'_> {
         cells
     }
 
-    /// What a reader has to know of the rounds.
+    /// Caveats about the rounds.
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         for (name, rounds) in &self.sides {
@@ -61,7 +61,7 @@ impl Measured<'_> {
     }
 }
 
-/// One line for each figure, one column for each side.
+/// One line per metric, one column per side.
 pub(super) fn render(rows: &[Measured<'_>]) -> String {
     let names = rows.iter().take(1).flat_map(|first| &first.sides).map(|(name, _)| *name);
     let head = ["row", "median (least–most)"].into_iter().chain(names).chain(["goal"]);

@@ -1,4 +1,4 @@
-//! The row `three-nodes`: publishing to a region of three, beside bare processes that keep three copies.
+//! `three-nodes` benchmark: publishing to a three-node region, compared with bare processes that keep three replicas.
 
 use super::bare_replicas;
 use super::harness::Harness;

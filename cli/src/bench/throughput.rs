@@ -1,4 +1,4 @@
-//! The rows `publish` and `unbatched`: durable publishing beside the sink, which gets writes of the same size.
+//! `publish` and `unbatched` benchmarks: durable publishing, compared with a sink that gets writes of the same size.
 
 use super::harness::Harness;
 use super::probe::{self, disk_probe, is_steady};

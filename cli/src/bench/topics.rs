@@ -1,4 +1,4 @@
-//! How fast topics come into being: producers on topics that do not exist yet.
+//! `topics` benchmark: topic creation rate, using producers on topics that do not exist yet.
 
 use super::args::TopicsArgs;
 use super::harness::Harness;
@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{CommandCloseProducer, ServerError};
 
-/// How often topics are looked up again because they moved; each round follows from a move of a bundle.
+/// Maximum lookup rounds; each extra round is caused by a bundle move.
 const ROUNDS_MAX: u32 = 100;
 
 /// What to create.
@@ -27,13 +27,13 @@ struct Plan<'a> {
     /// Topics are named `{prefix}-{n}`.
     prefix: &'a str,
     count: u64,
-    /// At most so many are unanswered.
+    /// Maximum concurrent requests.
     in_flight: usize,
     /// A durable subscription for each.
     subscription: Option<&'a str>,
 }
 
-/// What one leg took.
+/// The result of one run.
 #[derive(Debug)]
 struct Created {
     nodes: usize,
@@ -41,14 +41,14 @@ struct Created {
     latencies: Latencies,
 }
 
-/// What becomes of the producer that has made a topic.
+/// What happens to the producer that created a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Producers {
     KeepOpen,
     Close,
 }
 
-/// `meridian bench topics`. Each leg stands beside raw syncs of small writes on the same disk right before and after it.
+/// `meridian bench topics`. Each run is compared with small raw fsyncs on the same disk, just before and after it.
 pub(super) fn run(args: &TopicsArgs) -> Result<(), Failure> {
     let (mut harness, target) = (Harness::new(&args.common)?, Target::from_args(&args.common)?);
     harness.block_on(target.reach())?;
@@ -79,7 +79,7 @@ pub(super) fn run(args: &TopicsArgs) -> Result<(), Failure> {
     emit_report(&lines.join("\n"), &args.common.out, &json!({ "scenario": "topics", "legs": runs }))
 }
 
-/// Creates topics with a subscription each on a server that is alone in its region, and leaves them without clients.
+/// Creates topics with one subscription each on a single-node region, and leaves them without clients.
 pub(super) async fn create_subscribed(
     target: &Target,
     topics: Vec<String>,
@@ -96,17 +96,17 @@ pub(super) async fn create_subscribed(
     }
 }
 
-/// Small writes that the disk makes durable per second, one after the other.
+/// Sequential small fsynced writes per second.
 fn raw_syncs(harness: &mut Harness) -> Result<f64, Failure> {
     let probe = harness.probe(|file| disk_probe(file, SYNC_BYTES, PROBE_TIME))?;
     Ok(probe.mb_per_s * 1e6 / to_f64(SYNC_BYTES as u64))
 }
 
-/// Creates topics, on one connection to each node that serves some of them. Who serves which is asked before the time counts;
-/// of topics that move meanwhile it is asked again, while it does.
+/// Creates topics, with one connection per owning node. The initial lookups are not timed; repeated lookups of topics that move
+/// meanwhile are.
 ///
 /// # Errors
-/// When one is refused, or moves again and again.
+/// If a topic is rejected or keeps moving.
 async fn create(url: &ServiceUrl, plan: &Plan<'_>) -> Result<Created, ClientError> {
     let mut lookup = Connection::open(url, plan.caller).await?;
     let topics = (0..plan.count).map(|number| format!("{}-{number}", plan.prefix)).collect();
@@ -127,7 +127,7 @@ async fn create(url: &ServiceUrl, plan: &Plan<'_>) -> Result<Created, ClientErro
     ))
 }
 
-/// A connection to each node that serves some of the topics, with those.
+/// A connection to each owning node, with its topics.
 async fn find(
     lookup: &mut Connection,
     plan: &Plan<'_>,
@@ -145,7 +145,7 @@ async fn find(
     Ok(connections)
 }
 
-/// Creates topics where they were found; those that were not there any more come back.
+/// Creates topics on their owners; returns those that have moved.
 async fn create_round(
     owners: Vec<(Connection, Vec<String>)>,
     plan: &Plan<'_>,
@@ -163,7 +163,7 @@ async fn create_round(
             Producers::KeepOpen,
         ));
         if in_flight == 0 {
-            gather(&mut tasks, latencies, &mut moved).await?; // Fewer than one for each node: one node after the other.
+            gather(&mut tasks, latencies, &mut moved).await?; // Less than one request per node: one node at a time.
         }
     }
     gather(&mut tasks, latencies, &mut moved).await?;
@@ -183,7 +183,7 @@ async fn gather(
     Ok(())
 }
 
-/// Creates topics that one server serves; those that it serves no longer come back.
+/// Creates topics on one server; returns those that it no longer owns.
 async fn create_at(
     mut connection: Connection,
     topics: Vec<String>,

@@ -1,8 +1,8 @@
-//! One socket: handshake, requests with answers, and what the server sends on its own.
+//! A Pulsar client connection: handshake, requests and responses, and server-initiated commands.
 //!
 //! **Invariants**
-//! - I1  [`Connection::next`] may be dropped at any await without losing bytes: frames leave the buffer whole.
-//! - I2  pings are answered wherever the client reads.
+//! - I1  [`Connection::next`] is cancel-safe: only whole frames leave the buffer.
+//! - I2  pings are answered on every read path.
 
 use super::ClientError;
 use crate::access::{Caller, Credentials, Security, ServiceUrl};
@@ -20,19 +20,18 @@ use wire::pulsar::{
     command_lookup_topic_response::LookupType,
 };
 
-/// Longest wait for an answer.
+/// Default timeout for a response.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// What this client speaks.
 const PROTOCOL_VERSION: i32 = 20;
 /// Most redirects that a lookup follows.
 const REDIRECTS_MAX: usize = 5;
-/// Socket reads are at least so large, in bytes.
+/// Minimum socket read buffer, in bytes.
 const READ_BYTES: usize = 256 * 1024;
 
-/// Longest that one of several servers may take to let a client in, before the next is tried.
+/// With several servers, the connect timeout before the next one is tried.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// What arrives on its own, or as the answer to a request.
+/// A command from the server.
 #[derive(Debug)]
 pub(crate) enum Incoming {
     Receipt {
@@ -52,7 +51,7 @@ pub(crate) enum Incoming {
     },
     /// The server closed the producer or consumer of this connection.
     Closed,
-    /// Whatever else: answers of requests among them.
+    /// Any other command, including responses.
     Other(Command),
 }
 
@@ -70,17 +69,17 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Connects to the first server that lets the client in.
+    /// Connects to the first server that accepts the connection.
     ///
     /// # Errors
-    /// [`ClientError`] of any kind: that of the last server.
+    /// The [`ClientError`] of the last server tried.
     pub(crate) async fn open(url: &ServiceUrl, caller: &Caller) -> Result<Self, ClientError> {
         let limit = if url.has_several() { FAILOVER_TIMEOUT } else { caller.timeout.unwrap_or(REQUEST_TIMEOUT) };
         let mut last = timed_out(limit);
         for server in url.each() {
             match tokio::time::timeout(limit, Self::open_one(&server, caller)).await {
                 Ok(Ok(connection)) => return Ok(connection),
-                // The others would say the same.
+                // The other servers would fail the same way.
                 Ok(Err(error @ (ClientError::Refused { .. } | ClientError::Config(_)))) => return Err(error),
                 Ok(Err(error)) => last = error,
                 Err(_) => last = timed_out(limit),
@@ -154,16 +153,16 @@ impl Connection {
         Err(ClientError::Unsupported(format!("a lookup of {topic} with more than {REDIRECTS_MAX} redirects")))
     }
 
-    /// The server to ask for `topic`, as this one says.
+    /// Looks up `topic` on this server, without following redirects.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] when it does not say.
+    /// [`ClientError::Refused`] if the lookup fails.
     pub(crate) async fn server_of(&mut self, topic: &str) -> Result<ServiceUrl, ClientError> {
         let response = self.look_up(topic, false).await?;
         self.owner(&response)
     }
 
-    /// The server that a lookup names. Whoever came under TLS goes on under TLS: in clear a token would be everybody's.
+    /// The server in a lookup response. Never downgrades from TLS to plaintext, which would expose the token.
     fn owner(&self, response: &CommandLookupTopicResponse) -> Result<ServiceUrl, ClientError> {
         if response.proxy_through_service_url == Some(true) {
             return Ok(self.url.clone());
@@ -201,16 +200,16 @@ impl Connection {
         Ok(response)
     }
 
-    /// The number for the next request.
+    /// Allocates a request id.
     pub(crate) fn next_request(&mut self) -> u64 {
         self.last_request += 1;
         self.last_request
     }
 
-    /// Sends a command and waits for its answer; what arrives meanwhile is kept for [`Self::next`].
+    /// Sends a command and waits for its response; other commands are buffered for [`Self::next`].
     ///
     /// # Errors
-    /// [`ClientError::Refused`] when the answer is an error.
+    /// [`ClientError::Refused`] if the response is an error.
     pub(crate) async fn call(&mut self, request: &BaseCommand, request_id: u64) -> Result<Command, ClientError> {
         self.send(request).await?;
         let limit = self.timeout();
@@ -251,15 +250,15 @@ impl Connection {
         tokio::time::timeout(limit, write).await.map_err(|_| ClientError::WriteTimeout(limit.as_secs()))?
     }
 
-    /// Longest wait for an answer.
+    /// The response timeout.
     pub(crate) fn timeout(&self) -> Duration {
         self.timeout.unwrap_or(REQUEST_TIMEOUT)
     }
 
-    /// Creates a producer and gives its name and the last sequence id that the server has of it, −1 for none.
+    /// Creates a producer and returns its name and the server's last sequence id for it, or −1.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] when the server does not allow it.
+    /// [`ClientError::Refused`] if the server rejects it.
     pub(crate) async fn create_producer(
         &mut self,
         producer_id: u64,
@@ -274,10 +273,10 @@ impl Connection {
         }
     }
 
-    /// What the server sent next. May be dropped while it waits (I1).
+    /// The next command from the server. Cancel-safe (I1).
     ///
     /// # Errors
-    /// [`ClientError::Closed`] and its like when the connection is over.
+    /// [`ClientError::Closed`] or an I/O error if the connection is closed.
     pub(crate) async fn next(&mut self) -> Result<Incoming, ClientError> {
         match self.buffered.pop_front() {
             Some(kept) => Ok(kept),
@@ -285,7 +284,7 @@ impl Connection {
         }
     }
 
-    /// As [`Self::next`], when the server has owed something `since` a moment.
+    /// Like [`Self::next`], with the response timeout counted from `since`.
     ///
     /// # Errors
     /// Also [`ClientError::Timeout`].
@@ -312,7 +311,7 @@ impl Connection {
         }
     }
 
-    /// The server asks again who this is: what proved it may have ended, and its file may hold something newer.
+    /// Responds to an auth challenge. The credentials may have expired, so the token file is reread.
     async fn reauthenticate(&mut self) -> Result<(), ClientError> {
         let auth_data = self.auth.data().map_err(ClientError::Config)?;
         let method = self.auth.method().map(str::to_owned);
@@ -357,7 +356,7 @@ impl Connection {
     }
 }
 
-/// Asks for a producer.
+/// Builds a `CommandProducer`.
 pub(crate) fn producer_command(producer_id: u64, request_id: u64, topic: &str, name: Option<&str>) -> BaseCommand {
     let producer = CommandProducer {
         topic: topic.to_owned(),
@@ -374,7 +373,7 @@ fn client_version() -> String {
     format!("Meridian-CLI-v{}", env!("CARGO_PKG_VERSION"))
 }
 
-/// The request that a command answers.
+/// The request id of a response.
 fn request_id_of(command: &Command) -> Option<u64> {
     match command {
         Command::Success(response) => Some(response.request_id),

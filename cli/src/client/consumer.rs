@@ -1,4 +1,4 @@
-//! One consumer: permits out, messages in, acks out.
+//! A Pulsar consumer: flow permits, message delivery and acknowledgements.
 
 use super::connection::unexpected;
 use super::{ClientError, Connection, Incoming};
@@ -22,7 +22,7 @@ pub(crate) struct ConsumerOptions {
     pub(crate) kind: command_subscribe::SubType,
     pub(crate) from: command_subscribe::InitialPosition,
     pub(crate) durable: bool,
-    /// Messages that may be under way.
+    /// Receiver queue size, in messages.
     pub(crate) permits: u32,
 }
 
@@ -90,10 +90,10 @@ impl Consumer {
         self.connection.send(&flow.into()).await
     }
 
-    /// The next message. May be dropped while it waits for one.
+    /// The next message. Cancel-safe while waiting.
     ///
     /// # Errors
-    /// [`ClientError::Closed`] when the server closes the consumer; a message that cannot be read.
+    /// [`ClientError::Closed`] if the server closes the consumer; also if a message cannot be parsed.
     pub(crate) async fn next(&mut self) -> Result<Received, ClientError> {
         if self.taken >= self.permits / 2 {
             let taken = std::mem::take(&mut self.taken);
@@ -118,10 +118,10 @@ impl Consumer {
         }
     }
 
-    /// Acknowledges a message and everything before it, without waiting for the answer.
+    /// Acknowledges cumulatively, without waiting for a response.
     ///
     /// # Errors
-    /// When the connection is lost.
+    /// If the connection is lost.
     pub(crate) async fn ack_up_to(&mut self, message: &Received) -> Result<(), ClientError> {
         self.ack(message, command_ack::AckType::Cumulative).await
     }

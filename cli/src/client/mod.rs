@@ -1,9 +1,9 @@
 //! A small Pulsar client for the playground's load, `produce`, `consume` and `bench`.
 //!
-//! **What**  [`Connection`] is one socket with a finished handshake; [`Producer`] and [`Consumer`] use one each. One task
-//! drives one of them: there is no background work, no shared state, and nothing is sent again without being asked.
+//! [`Connection`] is one socket after the handshake; [`Producer`] and [`Consumer`] use one each. A single task drives each: there
+//! is no background work, no shared state and no automatic resend.
 //!
-//! **Not here**  Compression, encryption, chunks, partitioned topics, schemas: this is no client library.
+//! **Out of scope**  Compression, encryption, chunking, partitioned topics, schemas: this is not a client library.
 
 mod connection;
 mod consumer;
@@ -16,7 +16,6 @@ pub(crate) use producer::{Batch, Producer};
 use wire::frame::FrameError;
 use wire::payload::PayloadError;
 
-/// Why something did not work.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ClientError {
     #[error("cannot reach {url}: {source}")]
@@ -37,14 +36,14 @@ pub(crate) enum ClientError {
     Payload(#[from] PayloadError),
     #[error("{0}")]
     Unsupported(String),
-    /// Something of this machine, not of the server.
+    /// A local configuration problem, not a server error.
     #[error("{0}")]
     Config(String),
     #[error("no answer within {0} s")]
     Timeout(u64),
     #[error("the server did not take what was sent within {0} s")]
     WriteTimeout(u64),
-    /// The server answers, but not as it must.
+    /// The server responds, but incorrectly.
     #[error("{0}")]
     Misbehaved(String),
 }
@@ -65,7 +64,7 @@ impl From<ClientError> for crate::exit::Failure {
     }
 }
 
-/// A full topic name of what people write: `orders` is `persistent://public/default/orders`.
+/// Expands a short topic name: `orders` is `persistent://public/default/orders`.
 pub(crate) fn full_topic(text: &str) -> String {
     if text.contains("://") {
         text.to_owned()

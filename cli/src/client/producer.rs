@@ -1,8 +1,8 @@
-//! One producer: batches out, receipts in.
+//! A Pulsar producer: sends batches and tracks receipts.
 //!
 //! **Invariants**
-//! - I1  what is unconfirmed stays in `pending`, in order, until its receipt; [`Producer::reopen`] sends it again with the same
-//!   sequence ids under the same name, so that a topic with deduplication keeps one copy.
+//! - I1  unconfirmed batches stay in `pending`, in order, until their receipt; [`Producer::reopen`] resends them with
+//!   the same sequence ids and producer name, so that a topic with deduplication stores them once.
 
 use super::{ClientError, Connection, Incoming};
 use crate::access::{Caller, ServiceUrl};
@@ -13,7 +13,7 @@ use wire::frame::encode_send_start;
 use wire::payload::{BatchBuilder, build_body};
 use wire::pulsar::{CommandSend, KeyValue, MessageMetadata, SingleMessageMetadata};
 
-/// Messages that travel together.
+/// Messages sent as one entry.
 #[derive(Debug, Default)]
 pub(crate) struct Batch {
     messages: Vec<(Option<String>, Vec<KeyValue>, Bytes)>,
@@ -33,7 +33,7 @@ impl Batch {
         self.messages.is_empty()
     }
 
-    /// Checksum, metadata and payload. One message travels as itself, several as a batch.
+    /// Checksum, metadata and payload. A single message is sent unbatched.
     fn body(&self, producer_name: &str, first: u64) -> Bytes {
         let metadata = MessageMetadata {
             producer_name: producer_name.to_owned(),
@@ -83,7 +83,7 @@ pub(crate) struct Producer {
 }
 
 impl Producer {
-    /// Finds the topic's server, connects and creates the producer. Numbering goes on behind what the server knows of `name`.
+    /// Connects to the topic's owner and creates the producer. Sequence ids continue from the server's last for `name`.
     ///
     /// # Errors
     /// [`ClientError`] of any kind.
@@ -113,10 +113,10 @@ impl Producer {
         Ok(())
     }
 
-    /// Sends a batch; its receipt comes out of [`Self::confirmed`].
+    /// Sends a batch; [`Self::confirmed`] reports its receipt.
     ///
     /// # Errors
-    /// When the connection is lost. The batch counts as sent all the same: it is among those that are sent again.
+    /// If the connection is lost. The batch stays pending and is resent by `reopen`.
     pub(crate) async fn send(&mut self, batch: &Batch) -> Result<(), ClientError> {
         let (first, count) = (self.next_sequence, batch.len());
         let body = batch.body(&self.name, first);
@@ -136,15 +136,15 @@ impl Producer {
         self.connection.send_bytes(&frame).await
     }
 
-    /// Waits until more is confirmed and gives the number of messages. May be dropped while it waits.
+    /// Waits for the next receipt and returns its message count. Cancel-safe.
     ///
     /// # Errors
-    /// [`ClientError::Refused`] for a message that the server does not take; it is not sent again.
+    /// [`ClientError::Refused`] if the server rejects a message; it is not resent.
     pub(crate) async fn confirmed(&mut self) -> Result<u64, ClientError> {
         loop {
             match self.connection.next().await? {
                 Incoming::Receipt { sequence_id, .. } => {
-                    // Receipts come in order; a receipt of something that was confirmed before is a repetition.
+                    // Receipts arrive in order; a receipt for an already confirmed batch is a duplicate.
                     if self.pending.front().is_some_and(|front| front.first == sequence_id)
                         && let Some(done) = self.pending.pop_front()
                     {

@@ -1,4 +1,4 @@
-//! The files of the console, which are part of the program.
+//! The console's static files, embedded in the binary.
 
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -11,7 +11,7 @@ macro_rules! files {
 
 const FILES: &[(&str, &[u8])] = files!["index.html", "app.js", "style.css", "icon.svg", "LICENSES.txt"];
 
-/// Differs between programs whose files differ.
+/// A hash of the embedded files, used as their ETag.
 pub(super) fn build() -> &'static str {
     static BUILD: LazyLock<String> = LazyLock::new(|| {
         let mut hasher = DefaultHasher::new();
@@ -21,7 +21,7 @@ pub(super) fn build() -> &'static str {
     &BUILD
 }
 
-/// `known`: the build of which the browser has this file.
+/// `known` is the ETag of the browser's cached copy.
 pub(super) fn serve(name: &str, known: Option<&str>) -> Option<Response> {
     let name = if name.is_empty() { "index.html" } else { name };
     let (_, bytes) = FILES.iter().find(|(own, _)| *own == name)?;

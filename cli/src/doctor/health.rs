@@ -1,4 +1,4 @@
-//! Whether a running region is well. A *problem* refuses clients, or leaves data one more loss from being gone.
+//! Health checks of a running region. A *problem* means that clients are rejected, or that one more failure loses data.
 
 use super::certificate;
 use super::region::{Facts, Member, NodeReport, UnusedPolicy};
@@ -8,13 +8,13 @@ use crate::finding::{Finding, Level, short_list};
 use parity::{GeoStatus, format_duration, pluralize};
 use std::collections::BTreeMap;
 
-/// The oldest message that another region may lack, as in the alerts.
+/// Maximum replication lag, as in the alerts.
 const LAG_MAX_MS: u64 = 60_000;
-/// What the clocks of nodes may differ by, and what they may from this machine's.
+/// Maximum clock skew between nodes, and maximum offset from this machine.
 const SKEW_MAX_MS: i64 = 1_000;
 const OFFSET_MAX_MS: i64 = 5_000;
 
-/// Metrics that are 0 while all copies are there, and what it means when they are not.
+/// Metrics that are 0 while all replicas exist, with the finding for a nonzero value.
 #[rustfmt::skip]
 const REPLICA_METRICS: [(&str, Level, &str, &str); 5] = [
     ("meridian_ledgers_without_copies", Problem, "ledgers have entries that no copy gives", "start the node that has them: the leader's log names them"),
@@ -42,7 +42,7 @@ fn reports(facts: &Facts) -> impl Iterator<Item = (u64, &NodeReport)> {
     facts.reports.iter().filter_map(|(id, report)| Some((*id, report.as_ref().ok()?)))
 }
 
-/// The labels and values of one name, with the node that has them.
+/// The node, labels and value of each sample of a metric.
 fn samples<'a>(facts: &'a Facts, name: &'a str) -> impl Iterator<Item = (u64, &'a str, u64)> {
     let pages = reports(facts).filter_map(|(id, report)| Some((id, report.metrics.as_ref().ok()?)));
     pages.flat_map(move |(id, page)| {
@@ -82,7 +82,7 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
     found
 }
 
-/// Without a majority nobody can write down that a node is gone: who answers counts, not who is said to be up.
+/// Counts the voters that respond, not those recorded as up: without a majority, a node's failure cannot be recorded.
 fn quorum(facts: &Facts) -> Finding {
     let voters: Vec<&Member> =
         facts.status.nodes.iter().filter(|one| ["leader", "voter"].contains(&one.metadata.as_str())).collect();
@@ -123,7 +123,7 @@ fn storage(facts: &Facts) -> Vec<Finding> {
     found
 }
 
-/// Those that are short of room, or else the one with the least.
+/// The volumes that are low on space, or else the one with the least free space.
 fn volumes(facts: &Facts) -> Vec<Finding> {
     let sizes: BTreeMap<u64, u64> =
         samples(facts, "meridian_volume_size_bytes").map(|(id, _, bytes)| (id, bytes)).collect();
@@ -149,7 +149,7 @@ fn metadata(facts: &Facts) -> Option<Finding> {
     })
 }
 
-/// Only the leader counts copies.
+/// Only the leader reports replica counts.
 fn repair(facts: &Facts) -> Vec<Finding> {
     let lacks = REPLICA_METRICS.iter().filter_map(|(name, level, what, remedy)| {
         let most = samples(facts, name).map(|(.., value)| value).max().filter(|most| *most > 0)?;
@@ -200,7 +200,7 @@ fn lag(facts: &Facts) -> Vec<Finding> {
     total.into_iter().flat_map(|total| total.regions).map(judge).collect()
 }
 
-/// A node's clock is ahead of this machine's by something between two bounds: only what the time of an answer cannot explain counts.
+/// A node's clock offset is known only within the round-trip time, so only skew beyond those bounds counts.
 fn clocks(facts: &Facts) -> Option<Finding> {
     let bounds = reports(facts).filter_map(|(id, report)| {
         let (taken_at, (before, after)) = (report.survey.as_ref().ok()?.taken_at, report.sampled_ms);
@@ -225,7 +225,7 @@ fn clocks(facts: &Facts) -> Option<Finding> {
     })
 }
 
-/// Of each kind those that end soon, or else the one that ends first.
+/// Per kind, the certificates that expire soon, or else the one that expires first.
 fn certificates(facts: &Facts) -> Vec<Finding> {
     let mut ends: BTreeMap<(&str, u64), Vec<u64>> = BTreeMap::new();
     for (id, labels, ends_s) in samples(facts, "meridian_certificate_end_seconds") {

@@ -1,4 +1,4 @@
-//! What this machine is like, as far as a server cares. It leaves nothing behind: no folder is made, and its one file is removed.
+//! Inspection of the local machine. Leaves nothing behind: it creates no directory and removes its one file.
 
 use crate::clock;
 use rustix::process::{Resource, getrlimit};
@@ -10,41 +10,41 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-/// Syncs that are timed, unless they take this long together.
+/// Number of fsyncs to time, and the limit on their total duration.
 const FSYNC_SAMPLES: usize = 5;
 const FSYNC_TIME_MAX: Duration = Duration::from_millis(60);
 
-/// Everything that `start` judges.
+/// The input of the checks in `start`.
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) data: PathBuf,
-    /// Settings that are permitted and probably not meant.
+    /// Settings that are allowed but probably unintended.
     pub(super) warnings: Vec<String>,
-    /// Keys of Pulsar's file that mean nothing here.
+    /// Ignored keys of Pulsar's `broker.conf`.
     pub(super) ignored: Vec<String>,
     pub(super) keys: Result<(), String>,
     pub(super) directories: Result<(), String>,
     pub(super) is_running: bool,
     pub(super) volume: io::Result<Volume>,
-    /// The median of some.
+    /// Median fsync latency.
     pub(super) fsync: io::Result<Duration>,
     /// `None`: no limit.
     pub(super) open_files_max: Option<u64>,
     pub(super) file_bytes_max: Option<u64>,
     pub(super) now_ms: u64,
-    /// When the data folder was written last.
+    /// When the data directory was last written.
     pub(super) written_ms: Option<u64>,
     pub(super) clock_source: Option<String>,
     pub(super) ports: Vec<Port>,
     pub(super) certificates: Vec<Certificate>,
 }
 
-/// Where the data folder is, or will be.
+/// The volume that holds, or will hold, the data directory.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Volume {
     pub(super) free_bytes: u64,
     pub(super) bytes: u64,
-    /// The number of its file system, as statfs(2) lists them.
+    /// The file system type, as in statfs(2).
     pub(super) kind: u32,
 }
 
@@ -76,14 +76,14 @@ pub(super) fn inspect(config: &ServerConfig, ignored: Vec<String>, now_ms: u64) 
 fn volume(dir: &Path) -> io::Result<Volume> {
     let (space, kind) = (rustix::fs::statvfs(dir)?, rustix::fs::statfs(dir)?.f_type);
     let bytes = |blocks: u64| blocks.saturating_mul(space.f_frsize);
-    // The type is as wide as the machine's words; the numbers have 32 bits.
+    // `f_type` is word-sized, but its values have 32 bits.
     Ok(Volume { free_bytes: bytes(space.f_bavail), bytes: bytes(space.f_blocks), kind: kind as u32 })
 }
 
-/// As the log writes: into room that the file has already.
+/// Overwrites allocated space, as the log does.
 fn time_fsyncs(dir: &Path) -> io::Result<Duration> {
     const BLOCK: [u8; 4096] = [1; 4096];
-    // Beyond that limit a write ends the process.
+    // A write beyond that limit would kill the process (SIGXFSZ).
     if getrlimit(Resource::Fsize).current.is_some_and(|limit| limit < BLOCK.len() as u64) {
         return Err(io::ErrorKind::FileTooLarge.into());
     }

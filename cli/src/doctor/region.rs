@@ -1,4 +1,4 @@
-//! What the nodes of a running region say of themselves. All are asked at once, and one that is silent hides nothing of the rest.
+//! Collection of status from all nodes of a running region, concurrently; an unresponsive node does not hide the others.
 
 use crate::access::Security;
 use crate::clock;
@@ -19,7 +19,7 @@ pub(crate) struct Status {
     pub(crate) nodes: Vec<Member>,
 }
 
-/// A node as the one that was asked first sees it.
+/// A node, as seen by the first node contacted.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(crate) struct Member {
@@ -33,14 +33,14 @@ pub(crate) struct Member {
     pub(super) https_url: Option<String>,
 }
 
-/// What one node said, or why it did not.
+/// One node's responses, or their errors.
 #[derive(Clone, Debug)]
 pub(super) struct NodeReport {
     /// Whether it stored a message and read it back.
     pub(super) probe: Result<(), String>,
     pub(super) metrics: Result<String, String>,
     pub(super) survey: Result<GeoStatus, String>,
-    /// Between these two readings of this machine's clock the survey was taken.
+    /// This machine's clock before and after the survey request.
     pub(super) sampled_ms: (u64, u64),
 }
 
@@ -53,11 +53,11 @@ pub(super) struct UnusedPolicy {
     pub(super) examples: Vec<String>,
 }
 
-/// Everything that `health` judges.
+/// The input of the checks in `health`.
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
     pub(crate) status: Status,
-    /// Of the nodes that count as up; an error where one gave no answer at all.
+    /// For each node recorded as up; an error if it did not respond at all.
     pub(super) reports: BTreeMap<u64, Result<NodeReport, String>>,
     /// An error from a node of an older version, for example.
     pub(super) unused_policies: Result<Vec<UnusedPolicy>, String>,
@@ -65,7 +65,7 @@ pub(crate) struct Facts {
 }
 
 impl Status {
-    /// How a node is asked. One that is alone may be known by a name that only its own network has.
+    /// The client for a node. A single node is reached at the given address, since its own may be internal.
     pub(crate) fn client_for(&self, member: &Member, first: &NodeClient) -> Result<NodeClient, Failure> {
         match (self.nodes.len(), first.security, &member.https_url) {
             (1, ..) => Ok(first.clone()),
@@ -76,7 +76,7 @@ impl Status {
 }
 
 impl Facts {
-    /// Why a node gave no answer.
+    /// Why a node did not respond.
     pub(crate) fn unreachable_reason(&self, member: &Member) -> Option<String> {
         self.reports
             .get(&member.id)

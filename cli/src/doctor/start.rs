@@ -1,4 +1,4 @@
-//! Whether a server can start, and run well, on a machine. A *problem* ends the start or refuses publishing.
+//! Preflight checks of a machine. A *problem* prevents the start or causes publishes to be rejected.
 
 use super::certificate;
 use super::machine::Machine;
@@ -13,19 +13,19 @@ use std::time::Duration;
 /// Less free space than this is soon used up.
 const SPACE_LOW: u64 = 1 << 30;
 const SPACE_LOW_PERCENT: u64 = 5;
-/// Every receipt waits for a sync.
+/// Every publish acknowledgement waits for an fsync.
 const SYNC_SLOW: Duration = Duration::from_millis(20);
 const OPEN_FILES_LOW: u64 = 8192;
-/// 2026-01-01: this program is younger.
+/// 2026-01-01, which is before this binary was built.
 const EARLIEST_MS: u64 = 1_767_225_600_000;
-/// What clocks of a file system and of a machine may differ by.
+/// Allowed difference between file timestamps and the system clock.
 const AHEAD_MAX_MS: u64 = 60_000;
 const CLOCK_REMEDY: &str = "set the clock, and keep it by NTP: tokens, certificates, expiry and retention go by it";
 
 const MEMORY: &str = "it is memory: everything is lost with a restart of the machine";
 const REMOTE: &str = "its syncs and locks depend on another program, or on the network";
 const COPY_ON_WRITE: &str = "it copies on write, so a start on a full disk cannot be promised";
-/// By the numbers of statfs(2).
+/// By the type numbers of statfs(2).
 const FILE_SYSTEMS: [(u32, &str, Level, &str); 13] = [
     (0xef53, "ext4", Level::Ok, ""),
     (0x5846_5342, "XFS", Level::Ok, ""),
@@ -63,7 +63,7 @@ pub(super) fn evaluate(machine: &Machine) -> Vec<Finding> {
     found
 }
 
-/// The server's own words have their remedies in them.
+/// The server's messages already include remedies.
 fn config(machine: &Machine) -> Vec<Finding> {
     let mut found = vec![match &machine.keys {
         Ok(()) => Level::Ok.of("config", "the settings can be used"),
@@ -95,7 +95,7 @@ fn data_dir(machine: &Machine) -> Finding {
     }
 }
 
-/// `whose` says where the volume is.
+/// `location` says where the volume is.
 pub(super) fn space(location: &str, free_bytes: u64, bytes: u64) -> Finding {
     let (cause, reserve) = (
         format!("{} of {} are free{location}", format_bytes(free_bytes), format_bytes(bytes)),

@@ -1,10 +1,10 @@
-//! Why nothing arrives at a subscription, decided from what the admin API says of one topic. A *problem* holds messages
-//! back until somebody acts; what passes by itself is less.
+//! Diagnosis of why a subscription receives no messages, from the admin API's data for one topic. A *problem* holds messages back
+//! until a user acts; transient causes have a lower level.
 //!
 //! **Invariants**
-//! - I1  there is always a finding, and the gravest comes first.
+//! - I1  there is always a finding, and the most severe comes first.
 //!
-//! **Not here**  Asking (`subscription`); what holds back messages that wait for connected consumers (`held`).
+//! **Out of scope**  Requests (`subscription`); causes for subscriptions with connected consumers (`held`).
 
 mod held;
 #[cfg(test)]
@@ -20,7 +20,7 @@ use parity::{format_bytes, format_duration, pluralize};
 use serde::Deserialize;
 use std::cmp::Reverse;
 
-/// What the topic's node says beyond stats.
+/// Dispatcher state from the topic's owner, beyond the stats.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct DispatchState {
@@ -29,11 +29,11 @@ pub(super) struct DispatchState {
     pub(super) rates: Vec<RateLimit>,
     pub(super) suspended: bool,
     pub(super) region: String,
-    /// By its clock, as all times of stats are.
+    /// By the node's clock, like all times in the stats.
     pub(super) now: u64,
 }
 
-/// A dispatch rate that has just held the topic back.
+/// A dispatch rate limit that recently throttled the topic.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct RateLimit {
@@ -43,17 +43,17 @@ pub(super) struct RateLimit {
     remedy: String,
 }
 
-/// Who may consume the subscription.
+/// The roles that may consume the subscription.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct ConsumePermissions {
     enforced: bool,
     roles: Vec<String>,
-    /// Of the role that was named.
+    /// Why the role given with `--role` is denied, if it is.
     refusal: Option<String>,
 }
 
-/// Everything that is known.
+/// The input of the diagnosis.
 #[derive(Debug)]
 pub(super) struct Evidence<'a> {
     pub(super) topic: &'a TopicName,
@@ -61,7 +61,7 @@ pub(super) struct Evidence<'a> {
     pub(super) stats: &'a TopicStats,
     pub(super) state: Option<&'a DispatchState>,
     pub(super) permissions: &'a ConsumePermissions,
-    /// Why the asker may not consume it.
+    /// Why the caller may not consume it.
     pub(super) denied: Option<String>,
     pub(super) now_ms: u64,
 }
@@ -75,7 +75,7 @@ impl Evidence<'_> {
         }
     }
 
-    /// At the end of a terminated topic none is needed.
+    /// A fully consumed, terminated topic needs no consumer.
     fn lacks_consumer(&self, own: &SubscriptionStats) -> bool {
         own.consumers.is_empty() && !(own.backlog.msg_backlog == 0 && self.is(|state| state.dispatch.terminated))
     }
@@ -85,7 +85,7 @@ impl Evidence<'_> {
     }
 }
 
-/// What it means that the stats of a topic are refused; `None` when it says nothing of the subscription.
+/// The finding for a failed stats request; `None` if the error says nothing about the subscription.
 pub(super) fn of_error(topic: &TopicName, status: u16, reason: &str) -> Option<Finding> {
     Some(match status {
         403 if reason.contains("is suspended") => suspended(topic),
@@ -101,7 +101,7 @@ pub(super) fn of_error(topic: &TopicName, status: u16, reason: &str) -> Option<F
     })
 }
 
-/// All that keeps messages from arriving.
+/// All causes that keep messages from arriving.
 pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
     let own = evidence.stats.subscriptions.get(evidence.name);
     let mut found = Vec::new();
@@ -134,7 +134,7 @@ fn suspended(topic: &TopicName) -> Finding {
         .remedy(format!("a super user ends that: meridian admin tenants resume {}", quoted(tenant)))
 }
 
-/// A refusal has its remedy behind the last semicolon.
+/// The error text has its remedy after the last semicolon.
 fn no_permission(level: Level, error: &str) -> Finding {
     match error.rsplit_once("; ") {
         Some((cause, remedy)) => level.of("no-right", cause).remedy(remedy.trim_end_matches(" (HTTP 403)")),
@@ -146,7 +146,7 @@ fn permissions(evidence: &Evidence<'_>, is_served: bool) -> Option<Finding> {
     let ConsumePermissions { enforced, roles, refusal: error } = evidence.permissions;
     match (error, &evidence.denied) {
         (Some(error), _) => Some(no_permission(Problem, error)),
-        // Others have the right, if they are connected.
+        // If consumers are connected, other roles have the permission.
         (None, Some(denied)) => Some(no_permission(if is_served { Note } else { Problem }, denied)),
         _ if is_served || !enforced => None,
         _ if roles.is_empty() => {
@@ -176,7 +176,7 @@ fn no_subscription(evidence: &Evidence<'_>) -> Finding {
         .remedy(remedy)
 }
 
-/// Whether it is served here, and to anybody.
+/// Whether it is served in this region and has a consumer.
 fn availability(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<Finding> {
     let primary = evidence.stats.home.as_ref().filter(|primary| evidence.is(|state| state.region != **primary));
     if evidence.is(|state| state.dispatch.paused) || (own.is_replicated && primary.is_some()) {
@@ -204,7 +204,7 @@ fn availability(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<Find
     })
 }
 
-/// What goes without being delivered.
+/// Messages that were filtered, expired or dropped without delivery.
 fn discarded(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     let mut found = Vec::new();
     if let Some(rule) = active_selector(&own.subscription_properties) {
@@ -234,7 +234,7 @@ fn discarded(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     found
 }
 
-/// Nothing waits: why nothing new comes.
+/// With an empty backlog: why no new messages arrive.
 fn idle_causes(evidence: &Evidence<'_>) -> Vec<Finding> {
     let (stats, mut found) = (evidence.stats, Vec::new());
     let last = evidence.ago(stats.last_publish_time_stamp);
@@ -275,7 +275,7 @@ fn idle_causes(evidence: &Evidence<'_>) -> Vec<Finding> {
     found
 }
 
-/// A link that rests has no state, and is not down.
+/// An idle link has no state and is not down.
 fn is_down(link: &broker::stats::ReplicatorStats) -> bool {
     !link.connected
         && link.watch.as_ref().is_some_and(|watch| watch.replicator_state.as_deref() == Some("DISCONNECTED"))

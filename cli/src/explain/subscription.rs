@@ -1,6 +1,6 @@
-//! `meridian explain subscription`: asks a region what it knows of a subscription, and says why nothing arrives.
+//! `meridian explain subscription`: fetches a subscription's state and reports why it receives no messages.
 //!
-//! **Not here**  What the answers mean (`causes`).
+//! **Out of scope**  The diagnosis itself (`causes`).
 
 use super::causes::{self, ConsumePermissions, DispatchState, Evidence};
 use crate::exit::Failure;
@@ -17,9 +17,9 @@ use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Partitions that are asked at once.
+/// Partitions queried concurrently.
 const REQUESTS_MAX: usize = 16;
-/// Partitions that people read of, the gravest.
+/// Maximum partitions in the text output, most severe first.
 const SHOWN_MAX: usize = 8;
 
 #[derive(Debug, clap::Args)]
@@ -31,12 +31,12 @@ pub(crate) struct SubscriptionArgs {
     /// The topic, with or without partitions, or one partition
     topic: String,
     subscription: String,
-    /// Also see whether this role may consume it
+    /// Also check whether this role may consume it
     #[arg(long, value_name = "ROLE")]
     role: Option<String>,
     #[command(flatten)]
     region: RegionArgs,
-    /// Print JSON for programs
+    /// Print JSON
     #[arg(long)]
     json: bool,
 }
@@ -45,7 +45,7 @@ pub(crate) struct SubscriptionArgs {
 #[derive(Debug, Serialize)]
 struct TopicResult {
     topic: TopicName,
-    /// Neither is known of a subscription that is not there, or not shown.
+    /// Both are `None` if the subscription does not exist or is not visible.
     backlog: Option<u64>,
     consumers: Option<usize>,
     findings: Vec<Finding>,
@@ -87,7 +87,7 @@ async fn diagnose(
     let stats = match stats? {
         Ok(stats) => stats,
         Err(error) => {
-            // The refusal of stats would have the asker granted `produce`.
+            // The stats error would advise granting `produce`, so prefer the dispatcher's error.
             let denied = if error.status == 403 { dispatch_state(node, topic, name).await.1 } else { None };
             let finding = causes::of_error(topic, error.status, &denied.unwrap_or_else(|| error.reason()));
             let findings = vec![finding.ok_or_else(|| Failure::refused(error.reason()))?];
@@ -107,7 +107,7 @@ async fn diagnose(
     Ok(stream::iter(stats).map(evaluate).buffered(REQUESTS_MAX).collect().await)
 }
 
-/// Of the topic, or of each of its partitions; else the answer that refuses them.
+/// Stats of the topic or of each partition, or the error response.
 async fn stats(
     node: &NodeClient,
     topic: &TopicName,
@@ -125,11 +125,11 @@ async fn stats(
         return Ok(Err(response));
     }
     let Partitioned { partitions } = read(response)?;
-    // A partition that nobody has used yet has no stats.
+    // A partition that was never used has no stats.
     Ok(Ok(if partitions.is_empty() { BTreeMap::from([(topic.clone(), TopicStats::default())]) } else { partitions }))
 }
 
-/// Only admins are told; that matters when a role was named.
+/// Needs admin permission; a failure only matters if `--role` was given.
 async fn permissions(
     node: &NodeClient,
     topic: &TopicName,
@@ -145,7 +145,7 @@ async fn permissions(
     }
 }
 
-/// What the dispatcher says, or why the asker may not consume. Of an older node there is neither, and stats have to do.
+/// The dispatcher state, or why the caller may not consume. An older node gives neither, leaving only the stats.
 async fn dispatch_state(node: &NodeClient, topic: &TopicName, name: &str) -> (Option<DispatchState>, Option<String>) {
     match node.request(&format!("/admin/v2/meridian/dispatch/{}/{}", topic_path(topic), encode(name))).await {
         Ok(response) if response.status == 403 => {

@@ -1,4 +1,4 @@
-//! Topics that were deleted in one region on purpose: the others have them, and are compared without it.
+//! Topics deliberately deleted in one region; they are compared among the other regions only.
 
 use super::regions::send_with_retry;
 use super::scope::namespace_path;
@@ -7,14 +7,14 @@ use crate::http::HttpClient;
 use base::{NamespaceName, RegionName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What each region has deleted of a namespace.
+/// The topics of a namespace that each region has deleted.
 #[derive(Debug, Default)]
 pub(super) struct DeletedTopics {
     by_region: BTreeMap<RegionName, BTreeSet<TopicName>>,
 }
 
 impl DeletedTopics {
-    /// Asks the regions; those of an older version have nothing to say.
+    /// Queries the regions; older versions report nothing.
     pub(super) async fn fetch(
         regions: &[(RegionName, HttpClient)],
         namespace: &NamespaceName,
@@ -31,7 +31,7 @@ impl DeletedTopics {
         Ok(Self { by_region })
     }
 
-    /// The regions that are to have a topic.
+    /// The regions that should have the topic.
     pub(super) fn others(
         &self,
         regions: &[(RegionName, HttpClient)],

@@ -21,7 +21,7 @@ pub(super) enum Task {
     Conflict { partitioned: RegionName, plain: RegionName },
 }
 
-/// Lists the replicated topics in `scope`, sorted. `places` are the regions of the namespace and those that its topics add.
+/// Lists the replicated topics in `scope`, sorted. `places` has the namespace's regions and those that its topics add.
 pub(super) async fn tasks(
     places: &RegionClients,
     namespace: &NamespaceName,

@@ -1,10 +1,10 @@
-//! `meridian geo switchover`, `failover` and `failback`: many namespaces at once, each driven by a [`PrimaryMove`].
+//! `meridian geo switchover`, `failover` and `failback`: many namespaces concurrently, each driven by a [`PrimaryMove`].
 //!
 //! **Invariants**
-//! - V1  nothing has to be kept: an interrupted command is run again and goes on where the regions' records say that it is.
-//! - V2  one namespace that stays holds up no other; the last line names the first.
+//! - V1  there is no local state: an interrupted command resumes from the regions' records when it is run again.
+//! - V2  a blocked namespace does not delay the others; the last line names the first one.
 //!
-//! **Not here**  What to ask and when to give up (`parity::PrimaryMove`), requests (`courier`), the words (`moved`).
+//! **Out of scope**  Decisions and timeouts (`parity::PrimaryMove`), requests (`rpc`), output (`migration_report`).
 
 use super::CommonArgs;
 use super::migration_report::{MoveReport, MoveTally, to_json};
@@ -32,12 +32,12 @@ meridian geo failback --to east --all";
 const FAILOVER_HELP: &str = "Ask a region that is well: --admin-url, --context or --region NAME=URL.\n\nExit code 0: all of them are there; 1: \
 one is not.\n\nExamples:\n  meridian geo failover --to west --dry-run --admin-url http://west:8080\n  meridian geo failover --to west --tenant acme";
 
-/// What is common to the three.
+/// Flags shared by the three commands.
 #[derive(Debug, clap::Args)]
 pub(crate) struct MoveArgs {
     #[command(flatten)]
     common: CommonArgs,
-    /// The region that is to be the home
+    /// The new primary region
     #[arg(long, value_name = "REGION")]
     to: String,
     /// Only this namespace
@@ -49,27 +49,27 @@ pub(crate) struct MoveArgs {
     /// Every namespace that is replicated there [default]
     #[arg(long)]
     all: bool,
-    /// Only say what would be done, and what stands in the way
+    /// Only show what would be done and what blocks it
     #[arg(long)]
     dry_run: bool,
-    /// Where a region is, or the context with which it is asked; may be given more than once
+    /// Address or context of a region; may be repeated
     #[arg(long, value_name = "NAME=URL")]
     region: Vec<String>,
-    /// Namespaces that move at the same time
+    /// Number of namespaces moved concurrently
     #[arg(long, value_name = "N", default_value_t = 32, value_parser = clap::value_parser!(u16).range(1..=256))]
     parallel: u16,
 }
 
-/// Of what leaves a home in order.
+/// Flags of the planned moves, `switchover` and `failback`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = SWITCHOVER_HELP)]
 pub(crate) struct SwitchoverArgs {
     #[command(flatten)]
     moving: MoveArgs,
-    /// How long publishers and consumers may have to wait; a namespace that needs longer stays where it is
+    /// Maximum pause for producers and consumers; a namespace that needs longer is not moved
     #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=9))]
     pause: u64,
-    /// Leave although messages were delivered and not acknowledged: they are delivered again in the new home
+    /// Move despite unacknowledged messages; they are redelivered in the new primary region
     #[arg(long)]
     redeliver: bool,
 }
@@ -79,7 +79,7 @@ pub(crate) struct SwitchoverArgs {
 pub(crate) struct FailoverArgs {
     #[command(flatten)]
     moving: MoveArgs,
-    /// Take over although messages are known to be missing there until the old home is back
+    /// Fail over even though messages are known to be missing until the old primary region is back
     #[arg(long)]
     accept_loss: bool,
 }
@@ -132,10 +132,10 @@ fn run(args: &MoveArgs, plan: MovePlan) -> Result<(), Failure> {
     tally.finish(clock::now() - began)
 }
 
-/// Moves one namespace, and answers what `--json` prints of it.
+/// Moves one namespace and returns its `--json` output.
 ///
 /// # Errors
-/// When the first region does not say where the namespace and the others are.
+/// If the first region cannot list the namespace's regions.
 pub(crate) async fn one(
     first: ClientConfig,
     namespace: NamespaceName,
@@ -148,20 +148,19 @@ pub(crate) async fn one(
     Ok(report.map(|report| to_json(&namespace, &report)).unwrap_or_default())
 }
 
-/// What the moves of one command share.
+/// State shared by all moves of one command.
 struct Migration {
     topology: Topology,
     plan: MovePlan,
-    /// The user named the namespace: it is told why it stays, whatever that is.
+    /// The user named the namespace, so it is reported even if it is not replicated to the target.
     is_one: bool,
     began: Instant,
 }
 
 type ProgressUpdate = (NamespaceName, MoveProgress);
 
-/// How often people are told how far it is.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
-/// Words about progress that nobody has read yet; more are not kept.
+/// Capacity of the progress channel; further updates are dropped.
 const UPDATES_MAX: usize = 256;
 
 impl Migration {
@@ -209,7 +208,7 @@ impl Migration {
         }
     }
 
-    /// Moves one namespace; `None`: it does not concern it.
+    /// Moves one namespace; `None` if it is not replicated to the target.
     async fn drive(
         self: &Arc<Self>,
         namespace: &NamespaceName,
@@ -220,13 +219,13 @@ impl Migration {
         if !self.is_one && !is_there {
             return Ok(None);
         }
-        // V1: it begins with what the regions say.
+        // V1: starts from the regions' records.
         let mut moving = PrimaryMove::new(self.now(), self.plan.clone(), regions);
         loop {
             if let Some(outcome) = moving.outcome().cloned() {
                 return Ok(Some(MoveReport { warnings: self.warnings(namespace, &outcome).await, outcome }));
             }
-            // When nobody has time to read it, the next word will do.
+            // If the channel is full, the next update replaces this one.
             let _ = progress_tx.try_send((namespace.clone(), moving.progress()));
             let delay = moving.delay(self.now().mono);
             if !delay.is_zero() {

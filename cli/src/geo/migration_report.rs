@@ -1,4 +1,4 @@
-//! What people and programs read of homes that move.
+//! Text and JSON output of switchover, failover and failback.
 
 use crate::clock;
 use crate::exit::Failure;
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Topics of which people read where they end; programs get all.
+/// Topics whose last entry the text output shows; JSON has all.
 const TOPICS_SHOWN: usize = 10;
 
 /// The result for one namespace.
@@ -21,7 +21,7 @@ pub(super) struct MoveReport {
     pub(super) warnings: Vec<String>,
 }
 
-/// What came of all namespaces so far.
+/// The results of all namespaces so far.
 pub(super) struct MoveTally {
     plan: MovePlan,
     is_json: bool,
@@ -31,10 +31,10 @@ pub(super) struct MoveTally {
     skipped: u64,
     blocked: u64,
     longest_pause: Duration,
-    /// The first that stays, and why.
+    /// The first namespace that could not move, and why.
     first: Option<(NamespaceName, String)>,
     in_progress: BTreeMap<NamespaceName, MoveProgress>,
-    /// By region, since when nothing was heard of it, and the topics that came last.
+    /// By lost region: when it was last heard from, and the last entries received per topic.
     missing: BTreeMap<RegionName, PossibleLoss>,
 }
 
@@ -70,12 +70,12 @@ impl MoveTally {
         self.expected = namespaces;
     }
 
-    /// One of them is on its way.
+    /// Records the progress of a running move.
     pub(super) fn record_progress(&mut self, namespace: NamespaceName, progress: MoveProgress) {
         self.in_progress.insert(namespace, progress);
     }
 
-    /// Shows how far it is, where somebody looks at it.
+    /// Updates the status line on a terminal.
     pub(super) fn show(&self) {
         if self.is_json || !term::is_terminal() {
             return;
@@ -91,7 +91,7 @@ impl MoveTally {
         term::status_line(&line.chars().take(150).collect::<String>());
     }
 
-    /// One of them has ended; `None`: it does not concern it.
+    /// Records a finished move; `None` if the namespace is not replicated to the target.
     pub(super) fn record_result(
         &mut self,
         namespace: &NamespaceName,
@@ -202,7 +202,7 @@ impl MoveTally {
         }
     }
 
-    /// Says what may be missing, and how it ended.
+    /// Prints what may be missing and the summary.
     pub(super) fn finish(&self, took: Duration) -> Result<(), Failure> {
         if !self.is_json {
             if term::is_terminal() {
@@ -238,7 +238,7 @@ impl MoveTally {
     }
 }
 
-/// What a lost region may have that nobody else has.
+/// Describes the data that may exist only in a lost region.
 fn missing_lines(missing: &PossibleLoss) -> Vec<String> {
     let from = &missing.from;
     let mut lines = vec![match missing.since_ms {

@@ -1,9 +1,8 @@
-//! `meridian geo`: how regions stand to each other.
+//! `meridian geo`: geo-replication status, verification, switchover and failover.
 //!
-//! **What**  `status` asks one region how far the others are behind; `verify` asks all of them for proofs of what they hold;
-//! `switchover`, `failover` and `failback` move the homes of namespaces, `set-primary` and `remove-primary` create and remove them.
-//! What the answers mean, and what to do next, is decided in
-//! `parity`; here questions are carried and answers shown.
+//! `status` asks one region how far the others lag; `verify` compares digests from all of them; `switchover`, `failover` and
+//! `failback` move the primary regions of namespaces, and `set-primary` and `remove-primary` create and remove them. The
+//! decisions are made in `parity`; this module only sends the requests and displays the results.
 
 mod deleted;
 mod inventory;
@@ -28,15 +27,15 @@ use parity::MoveKind;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GeoCommand {
-    /// How far other regions are behind, what would be lost without this one, and how the ways to them are
+    /// Show replication lag, link health, and what would be lost with this region (RPO)
     Status(status::StatusArgs),
-    /// Prove that regions hold the same messages, or name the first difference
+    /// Verify that regions have the same messages, or show the first difference
     Verify(verify::VerifyArgs),
-    /// Move the home of namespaces to another region, planned: nothing is lost, nothing comes twice
+    /// Planned move of namespaces to another primary region, without loss or duplicates
     Switchover(migration::SwitchoverArgs),
-    /// Go on in another region when this one is lost, and say what may be missing
+    /// Make another region the primary when the current one is lost, and report what may be missing
     Failover(migration::FailoverArgs),
-    /// Come back to a region that was lost: it gets what it lacks, is compared with the others, and is the home again
+    /// Return to a recovered region: it catches up, is verified, and becomes the primary again
     Failback(migration::SwitchoverArgs),
     /// Give a namespace a primary region: other regions redirect its clients there
     SetPrimary(primary::SetArgs),
@@ -44,7 +43,7 @@ pub(crate) enum GeoCommand {
     RemovePrimary(primary::NamespaceArgs),
 }
 
-/// Where the region is that is asked first, and what of it.
+/// Connection to the first region contacted, and the output format.
 #[derive(Debug, clap::Args)]
 struct CommonArgs {
     /// Address of the admin API, http://host:port or https://host:port [default: http://127.0.0.1:8080]
@@ -52,7 +51,7 @@ struct CommonArgs {
     admin_url: Option<String>,
     #[command(flatten)]
     connection: ConnectionArgs,
-    /// Print JSON for programs
+    /// Print JSON
     #[arg(long)]
     json: bool,
 }

@@ -1,6 +1,6 @@
 //! `meridian geo set-primary` and `remove-primary`: give a namespace a primary region, or let every region serve it again.
 //!
-//! **Not here**  Moving an existing primary (`moving`).
+//! **Out of scope**  Moving an existing primary (`migration`).
 
 use super::CommonArgs;
 use super::regions::{parse_region_arg, send_with_retry};
@@ -22,7 +22,7 @@ pub(crate) struct NamespaceArgs {
     /// The namespace
     #[arg(long, value_name = "TENANT/NAMESPACE")]
     namespace: String,
-    /// Where a region is, or the context with which it is asked; may be given more than once
+    /// Address or context of a region; may be repeated
     #[arg(long, value_name = "NAME=URL")]
     region: Vec<String>,
 }

@@ -1,7 +1,7 @@
-//! Where the regions are that are compared, and asking them.
+//! Region addresses and HTTP clients for the `geo` commands.
 //!
 //! **Invariants**
-//! - R1  a login that came over TLS is sent in clear only where the user named that address.
+//! - R1  credentials used over TLS are sent in plaintext only to an address that the user gave.
 
 use super::scope::namespace_path;
 use crate::access::{ClientConfig, Security, WebUrl};
@@ -12,11 +12,11 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How often a region is asked that says "try again", and how long it is left in peace before the second time.
+/// Attempts on 503, and the delay before the second one.
 const TRIES_MAX: u32 = 6;
 const BACKOFF_START: Duration = Duration::from_millis(200);
 
-/// The region that was asked first, and all that it or the user names.
+/// The first region contacted, and all regions that it or the user names.
 #[derive(Debug)]
 pub(super) struct Regions {
     pub(super) own: RegionName,
@@ -43,7 +43,7 @@ fn client(first: &ClientConfig, location: &str) -> Result<HttpClient, Failure> {
 }
 
 impl Regions {
-    /// `places`: what the user said of regions.
+    /// `overrides` holds the user's `--region` flags.
     pub(super) async fn find(
         first: ClientConfig,
         path: &str,
@@ -62,7 +62,7 @@ impl Regions {
         Ok(Self { own, first, known })
     }
 
-    /// As [`Regions::find`]; when the first region is lost, the next one is asked that the user named.
+    /// Like [`Regions::find`], but tries the regions that the user named if the first is unreachable.
     pub(super) async fn find_any(
         first: ClientConfig,
         path: &str,
@@ -114,7 +114,7 @@ impl Regions {
         Ok(regions)
     }
 
-    /// Takes the address with which a region is registered.
+    /// Looks up a region's registered address.
     async fn look_up(&mut self, name: &RegionName) -> Result<HttpClient, Failure> {
         let cluster = read(self.own()?, &format!("/admin/v2/clusters/{name}")).await;
         let http = self.client_for(name, &cluster.map_err(|error| unknown(name, &error))?)?;
@@ -122,7 +122,7 @@ impl Regions {
         Ok(http)
     }
 
-    /// Where a region is asked: as the user said, or as it is registered.
+    /// The client for a region: at the user's address if given, otherwise at the registered one.
     pub(super) fn client_for(&self, name: &RegionName, cluster: &Value) -> Result<HttpClient, Failure> {
         if let Some(http) = self.known.get(name) {
             return Ok(http.clone());
@@ -141,18 +141,18 @@ fn unknown(name: &RegionName, reason: &dyn std::fmt::Display) -> Failure {
     Failure::refused(format!("region {name} has to be asked, and {reason}: say where it is with --region {name}=URL"))
 }
 
-/// The texts of a list.
+/// The strings of a JSON array.
 pub(super) fn strings(value: &Value) -> Vec<String> {
     value.as_array().into_iter().flatten().filter_map(|item| item.as_str().map(str::to_owned)).collect()
 }
 
-/// Asks something that must be answered.
+/// A GET that must succeed.
 pub(super) async fn read(http: &HttpClient, path: &str) -> Result<Value, Failure> {
     let response = send_with_retry(http, "GET", path, None).await?;
     if response.is_success() { Ok(response.json()) } else { Err(Failure::refused(response.reason())) }
 }
 
-/// Asks again while the region says that it cannot answer just now, which ends when a topic or a node has found its place.
+/// Retries on 503, which a region returns while a topic or a node is moving or starting.
 pub(super) async fn send_with_retry(
     http: &HttpClient,
     method: &str,

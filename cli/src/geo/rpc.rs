@@ -1,4 +1,4 @@
-//! Carries the questions of a move to regions, and their answers back.
+//! HTTP transport for the requests of a switchover or failover.
 
 use super::scope::namespace_path;
 use super::topology::Topology;
@@ -10,10 +10,10 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// A region that takes longer is asked again, or given up.
+/// After this timeout, the request is retried or the region counts as unreachable.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Asks one question.
+/// Sends one request.
 pub(super) async fn send(topology: &Topology, namespace: &NamespaceName, query: &MoveQuery) -> MoveResponse {
     if query.request == MoveRequest::Verify {
         return verify_namespace(topology, namespace).await;
@@ -32,7 +32,7 @@ pub(super) async fn send(topology: &Topology, namespace: &NamespaceName, query: 
     }
 }
 
-/// The path, and what is posted there.
+/// The path and the POST body.
 fn request(operation: &MoveRequest) -> (&'static str, Option<Value>) {
     let update = |mut update: Value, (term, step): (u64, u64)| {
         (update["term"], update["step"]) = (json!(term), json!(step));
@@ -59,7 +59,7 @@ fn parse_response(operation: &MoveRequest, response: &HttpResponse) -> MoveRespo
             _ => read(response, MoveResponse::Record),
         },
         409 => read(response, MoveResponse::Conflict),
-        // It says itself that it may be asked again.
+        // 503 means that the request may be retried.
         503 => MoveResponse::Unreachable(response.reason()),
         _ => MoveResponse::Rejected(response.reason()),
     }

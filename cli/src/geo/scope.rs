@@ -1,10 +1,10 @@
-//! Which topics are meant: all, or those of a tenant, a namespace, or one by its name.
+//! Topic selection: all topics, or one tenant, namespace or topic.
 
 use crate::exit::Failure;
 use crate::http::encode;
 use base::{NamespaceName, TenantName, TopicName};
 
-/// What flags name, read.
+/// The parsed selection flags.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Scope {
     All,
@@ -14,10 +14,10 @@ pub(super) enum Scope {
 }
 
 impl Scope {
-    /// At most one of them is given.
+    /// At most one argument is given.
     ///
     /// # Errors
-    /// For what is no name.
+    /// If the name is invalid.
     pub(super) fn read(tenant: Option<&str>, namespace: Option<&str>, topic: Option<&str>) -> Result<Self, Failure> {
         let scope = match (tenant, namespace, topic) {
             (Some(tenant), _, _) => Self::Tenant(TenantName::parse(tenant).map_err(Failure::usage)?),
@@ -28,7 +28,7 @@ impl Scope {
         Ok(scope)
     }
 
-    /// The namespace of a topic, which may be missing in one region; anything else as it is.
+    /// Widens a topic, which may be missing in one region, to its namespace.
     pub(super) fn wider(&self) -> Self {
         match self {
             Self::Topic(topic) => Self::Namespace(topic.namespace().clone()),
@@ -36,7 +36,7 @@ impl Scope {
         }
     }
 
-    /// Whether a namespace is meant, or has what is meant.
+    /// Whether the namespace is in the scope or contains it.
     pub(super) fn covers(&self, namespace: &NamespaceName) -> bool {
         match self {
             Self::All => true,
@@ -46,7 +46,7 @@ impl Scope {
         }
     }
 
-    /// Behind the path of the status of a whole region.
+    /// The suffix for the geo status path.
     pub(super) fn path(&self) -> String {
         match self {
             Self::All => String::new(),

@@ -1,4 +1,4 @@
-//! `meridian geo status`: the survey of every node, added up and told.
+//! `meridian geo status`: replication lag and link health, summed over all nodes.
 
 use super::CommonArgs;
 use super::scope::Scope;
@@ -38,10 +38,10 @@ pub(crate) struct StatusArgs {
     /// Only this topic, with its partitions
     #[arg(long, value_name = "TOPIC")]
     topic: Option<String>,
-    /// Lines of tenants, of namespaces and of topics; those that lag most come first
+    /// Maximum rows each for tenants, namespaces and topics; the highest lag comes first
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(..=1000))]
     limit: u16,
-    /// Which such lines of topics, from 1
+    /// Page of the topic rows, from 1
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=10))]
     page: u16,
 }
@@ -58,7 +58,7 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
             tokio::time::sleep(LOAD_POLL).await;
             (survey, node_error) = gather(&access, &scope, limit * page).await?;
         }
-        // A region of an older version has no homes, and whoever manages one tenant does not see all: then nothing is said of them.
+        // Omitted on error: older regions have no primary regions, and a tenant admin may not list them.
         let primaries = topology::primaries(&HttpClient::new(access.web.clone(), access.caller.clone())).await.ok();
         let covered =
             |primaries: Primaries| primaries.into_iter().filter(|(name, _)| scope.covers(name)).collect::<Primaries>();
@@ -95,8 +95,8 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     }
 }
 
-/// Asks a node, then the others that it names, and adds their surveys up. One that does not answer hides nothing of the rest: why
-/// comes with the survey.
+/// Queries one node, then the others that it lists, and sums their surveys. If one of the others fails, its error is returned
+/// with the rest.
 async fn gather(access: &ClientConfig, scope: &Scope, topics: usize) -> Result<(GeoStatus, Option<Failure>), Failure> {
     let path = format!("{PATH}{}?topics={topics}", scope.path());
     let mut survey = fetch_survey(&HttpClient::new(access.web.clone(), access.caller.clone()), &path).await?;
@@ -114,7 +114,7 @@ async fn gather(access: &ClientConfig, scope: &Scope, topics: usize) -> Result<(
     Ok((survey, node_error))
 }
 
-/// Where another node is asked: never in clear when the first one was asked under TLS.
+/// Another node's address; never plaintext if the first node was contacted over TLS.
 fn address(node: &NodeAddress, security: Security) -> Result<WebUrl, Failure> {
     let url = if security == Security::Tls { node.https_url.as_ref() } else { Some(&node.http_url) };
     let url = url.filter(|url| !url.is_empty()).ok_or_else(|| {
@@ -133,7 +133,7 @@ async fn fetch_survey(http: &HttpClient, path: &str) -> Result<GeoStatus, Failur
         .map_err(|error| Failure::refused(format!("{path}: the answer is none of this version ({error})")))
 }
 
-/// What people read.
+/// The text output.
 fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
     let mut lines = Vec::new();
     if survey.regions.is_empty() {
@@ -169,7 +169,7 @@ fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
     lines
 }
 
-/// Where namespaces are at home; those without a home are not listed.
+/// The primary region of each namespace that has one.
 fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, now_ms: u64) -> Vec<String> {
     let primaries: Vec<_> =
         primaries.iter().filter_map(|(name, record)| Some((name.to_string(), record.home.as_ref()?, record))).collect();
@@ -209,7 +209,7 @@ fn ago(at: Option<u64>, now_ms: u64) -> String {
     at.map_or_else(|| "-".to_owned(), |at| format!("{} ago", format_duration(now_ms.saturating_sub(at))))
 }
 
-/// Where producers wait for a region, as geoDurability wants it.
+/// The line for topics whose producers wait for a region because of geoDurability.
 fn held(region: &str, topics: u64, first: &str) -> String {
     format!(
         "  publishing to {} waits for {region}, {first} first: `meridian admin topics stats` tells why; to go on without {region}, \
@@ -222,7 +222,7 @@ fn of_region(own: &str, name: &str, remote: &RemoteStatus, now_ms: u64, skipped:
     let colour = if remote.is_well { "32" } else { "31" };
     let mut lines = vec![format!("{own} -> {name}: {}", paint(colour, &remote.state))];
     lines.extend(remote.advice.iter().map(|advice| format!("  what to do: {advice}")));
-    // Without a connection, every topic has the same trouble.
+    // Without a connection, every topic has the same problem.
     let troubled = remote.lagging_topics.iter().filter(|_| remote.connection.is_up);
     let troubles = troubled.filter_map(|topic| Some(format!("{}: {}", topic.row.name, topic.trouble.as_ref()?)));
     lines.extend(troubles.filter(|text| Some(text) != remote.advice.as_ref()).map(|text| format!("  also: {text}")));
@@ -261,7 +261,7 @@ fn of_region(own: &str, name: &str, remote: &RemoteStatus, now_ms: u64, skipped:
     lines
 }
 
-/// Columns of equal width; numbers stand to the right.
+/// Aligns columns, with numbers to the right.
 fn aligned(table: &[[String; 5]]) -> Vec<String> {
     let width = |column: usize| table.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..5).map(width).collect();

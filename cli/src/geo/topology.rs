@@ -1,7 +1,7 @@
-//! All regions at once: where they are, whether they answer, and where they say that namespaces are at home.
+//! Region topology: each region's address, reachability, and view of the namespaces' primary regions.
 //!
 //! **Invariants**
-//! - A1  a region that does not answer is waited for once, and not once for each namespace.
+//! - A1  an unresponsive region is waited for once, not once per namespace.
 
 use super::regions::{Regions, read, strings};
 use super::scope::namespace_path;
@@ -16,9 +16,9 @@ use std::time::Duration;
 use tenancy::PrimaryRecord;
 use tokio::task::JoinSet;
 
-/// How long a region may take to say that it is there.
+/// Timeout of the first request to a region.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Records of homes in one answer.
+/// Primary-region records per page.
 const PAGE_SIZE: usize = 1_000;
 
 const PRIMARIES_PATH: &str = "/admin/v2/meridian/geo/homes";
@@ -29,13 +29,13 @@ pub(super) type Primaries = BTreeMap<NamespaceName, PrimaryRecord>;
 #[derive(Clone, Debug)]
 pub(super) struct KnownRegion {
     number: RegionId,
-    /// How it is asked, and the homes that it knows if it tells all of them at once; or why it does not answer.
+    /// Its client, with all its primary-region records if it lists them; or why it is unreachable.
     client: Result<(HttpClient, Option<Primaries>), String>,
 }
 
 #[derive(Debug)]
 pub(super) struct Topology {
-    /// The region that is asked about policies, and where others are.
+    /// The region queried for policies and for the other regions' addresses.
     pub(super) regions: Regions,
     pub(super) known: BTreeMap<RegionName, KnownRegion>,
 }
@@ -47,7 +47,7 @@ struct ListedRecord {
     record: PrimaryRecord,
 }
 
-/// Where namespaces are at home, as one region has it.
+/// One region's view of the namespaces' primary regions.
 pub(super) async fn primaries(http: &HttpClient) -> Result<Primaries, Failure> {
     let mut records = Primaries::new();
     loop {
@@ -64,7 +64,7 @@ pub(super) async fn primaries(http: &HttpClient) -> Result<Primaries, Failure> {
 }
 
 impl Topology {
-    /// Asks the first region, or when it is lost the next one that the user named, and through it finds all others.
+    /// Discovers all regions through the first one or, if that is unreachable, the next one that the user named.
     pub(super) async fn discover(
         first: ClientConfig,
         path: &str,
@@ -134,7 +134,7 @@ async fn primary_record(http: &HttpClient, namespace: &NamespaceName) -> Result<
 async fn probe(http: HttpClient) -> Result<(HttpClient, Option<Primaries>), String> {
     match tokio::time::timeout(PROBE_TIMEOUT, primaries(&http)).await {
         Ok(Ok(records)) => Ok((http, Some(records))),
-        // It is there, and tells each by itself: who manages one tenant may not see all.
+        // Reachable, but records must be read one by one: a tenant admin may not list all of them.
         Ok(Err(failure)) if !failure.is_unreachable() => Ok((http, None)),
         Ok(Err(failure)) => Err(failure.reason().to_owned()),
         Err(_) => Err(format!("no answer within {} s", PROBE_TIMEOUT.as_secs())),

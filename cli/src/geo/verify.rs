@@ -1,10 +1,10 @@
-//! `meridian geo verify`: asks all regions of a namespace for proofs of their logs, topic by topic.
+//! `meridian geo verify`: compares log digests from all regions of a namespace, topic by topic.
 //!
 //! **Invariants**
-//! - V1  topics are told in the order of their names, so that an interrupted run goes on with `--after`.
-//! - V2  every topic is looked at, whatever was found before; the last line names the first difference.
+//! - V1  topics are reported in name order, so that an interrupted run can resume with `--after`.
+//! - V2  every topic is checked, even after a difference; the last line names the first difference.
 //!
-//! **Not here**  What to ask and what follows from it (`parity::LogCheck`), the words (`told`).
+//! **Out of scope**  The comparison protocol (`parity::LogCheck`), output (`verify_report`).
 
 use super::CommonArgs;
 use super::inventory::{self, Task};
@@ -39,10 +39,10 @@ pub(crate) struct VerifyArgs {
     /// Only this topic, with its partitions
     #[arg(long, value_name = "TOPIC")]
     topic: Option<String>,
-    /// Where a region is, or the context with which it is asked; may be given more than once
+    /// Address or context of a region; may be repeated
     #[arg(long, value_name = "NAME=URL")]
     region: Vec<String>,
-    /// Go on behind this topic
+    /// Resume after this topic
     #[arg(long, value_name = "TOPIC")]
     after: Option<String>,
     /// Topics that are compared at the same time
@@ -52,7 +52,7 @@ pub(crate) struct VerifyArgs {
 
 /// Topics that are compared at the same time before a namespace moves.
 const PARALLEL: usize = 8;
-/// Topics that were compared and wait for one before them.
+/// Maximum finished results buffered behind an unfinished topic.
 const DONE_MAX: usize = 1_000;
 
 pub(super) type RegionClients = Vec<(RegionName, HttpClient)>;
@@ -98,7 +98,7 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
     }
 }
 
-/// The namespaces that are meant, in order (V1).
+/// The namespaces in the scope, in order (V1).
 pub(super) async fn namespaces(regions: &Regions, scope: &Scope) -> Result<BTreeSet<NamespaceName>, Failure> {
     let tenants = match scope {
         Scope::Namespace(namespace) => return Ok([namespace.clone()].into()),
@@ -116,10 +116,10 @@ pub(super) async fn namespaces(regions: &Regions, scope: &Scope) -> Result<BTree
     Ok(all)
 }
 
-/// Proves that all regions hold the same of a namespace.
+/// Verifies that all regions have the same data for a namespace; the inner error is the first difference.
 ///
 /// # Errors
-/// With the first difference, or why regions cannot be compared.
+/// If the regions cannot be compared.
 pub(super) async fn verify_namespace(
     clients: &RegionClients,
     namespace: &NamespaceName,
@@ -141,7 +141,7 @@ pub(super) async fn verify_namespace(
     })
 }
 
-/// What is proven of one topic: of its log, and of what its replicated subscriptions have acknowledged, where that can be asked.
+/// The comparison of a topic's log and, where supported, of its replicated subscriptions' acknowledgements.
 pub(super) type Comparison = (LogCheckResult, Option<AckCheckResult>);
 
 /// The result for one topic.
@@ -151,7 +151,7 @@ pub(super) enum TopicOutcome {
     Diverged(String, String),
 }
 
-/// Compares some topics at a time and tells of them in order (V1).
+/// Compares topics concurrently and reports them in order (V1).
 async fn compare(
     tasks: Vec<(TopicName, Task)>,
     parallel: usize,
@@ -161,7 +161,7 @@ async fn compare(
     let mut queued = tasks.into_iter().enumerate();
     for turn in 0..queued.len() {
         while !done.contains_key(&turn) {
-            // What is done waits for one that takes long, but not in any number.
+            // Bound the results that queue up behind a slow topic.
             while running.len() < parallel
                 && done.len() < DONE_MAX
                 && let Some((index, (topic, task))) = queued.next()
@@ -191,7 +191,7 @@ async fn examine(topic: &TopicName, task: Task) -> Result<TopicOutcome, Failure>
     Ok(TopicOutcome::Diverged(format!("{topic}: {divergence}"), divergence.remedy(topic)))
 }
 
-/// Asks the regions until it is clear whether they have the same of a topic.
+/// Requests digests until it is clear whether the regions' logs are equal.
 async fn compare_logs(clients: &RegionClients, topic: &TopicName) -> Result<LogCheckResult, Failure> {
     let mut check = LogCheck::new(clients.iter().map(|(name, _)| name.clone()).collect());
     loop {
@@ -211,7 +211,7 @@ async fn compare_logs(clients: &RegionClients, topic: &TopicName) -> Result<LogC
     }
 }
 
-/// The same of what replicated subscriptions have acknowledged; `None` when a region is of a version that does not tell.
+/// Compares replicated subscriptions' acknowledgements; `None` if a region's version does not support it.
 async fn compare_acks(clients: &RegionClients, topic: &TopicName) -> Result<Option<AckCheckResult>, Failure> {
     let mut check = AckCheck::new(clients.iter().map(|(name, _)| name.clone()).collect());
     let path = format!("/admin/v2/meridian/geo/acked/{}", topic_path(topic));
@@ -233,7 +233,6 @@ async fn compare_acks(clients: &RegionClients, topic: &TopicName) -> Result<Opti
     }
 }
 
-/// What a region has answered.
 fn parse_response<T: DeserializeOwned>(
     name: &RegionName,
     topic: &TopicName,
@@ -246,7 +245,7 @@ fn parse_response<T: DeserializeOwned>(
         .map_err(|error| Failure::refused(format!("region {name} answers as no Meridian of this version: {error}")))
 }
 
-/// One question, and the rest that the region wants after it. `None`: it has no such topic.
+/// Sends one request, then pauses as long as the region asks. `None` if it has no such topic.
 async fn fetch_digest(
     name: RegionName,
     http: HttpClient,

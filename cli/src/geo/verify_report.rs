@@ -1,4 +1,4 @@
-//! What `meridian geo verify` says of a topic: a line when regions hold the same, the first difference and what helps when not.
+//! Output of `meridian geo verify`: a line for an equal topic, or its first difference and the remedy.
 
 use super::verify::{Comparison, TopicOutcome};
 use crate::exit::Failure;
@@ -10,7 +10,7 @@ use parity::{
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Digits of a chain that people are shown.
+/// Digits of a digest in the text output.
 const DIGEST_CHARS_SHOWN: usize = 12;
 
 /// What was found so far.
@@ -23,7 +23,7 @@ pub(super) struct VerifyTally {
 }
 
 impl VerifyTally {
-    /// Counts a topic; answers the words about its difference.
+    /// Counts a topic; returns its difference and remedy, if any.
     pub(super) fn record(&mut self, topic: &TopicName, finding: &TopicOutcome) -> Option<(String, String)> {
         let difference = match finding {
             TopicOutcome::Compared(proof) => {
@@ -92,7 +92,7 @@ pub(super) fn print_result(
     })
 }
 
-/// What is wrong, and what helps.
+/// Describes a difference between logs and its remedy.
 fn explain(difference: &Difference, topic: &TopicName, names: &RegionNames<'_>) -> (String, String) {
     let Difference { mismatch, position, .. } = difference;
     let (region, other) = (names.of(difference.region), names.of(difference.other));
@@ -118,7 +118,7 @@ fn explain(difference: &Difference, topic: &TopicName, names: &RegionNames<'_>) 
     }
 }
 
-/// The same of a subscription.
+/// Describes a difference between subscriptions and its remedy.
 fn explain_acked(difference: &AckDifference, topic: &TopicName, names: &RegionNames<'_>) -> (String, String) {
     let AckDifference { subscription, region, other, mismatch } = difference;
     match mismatch {

@@ -1,4 +1,4 @@
-//! Answers as servers send them, in clear and under TLS.
+//! HTTP client tests against scripted responses, in plaintext and over TLS.
 
 use super::{HttpClient, encode, split};
 use crate::access::{Caller, WebUrl};
@@ -32,7 +32,7 @@ fn segments_are_percent_encoded() {
     assert_eq!(encode("a b/c~ü"), "a%20b%2Fc~%C3%BC");
 }
 
-/// A server under TLS: its settings, and the file that vouches for it.
+/// A TLS server's settings, and its CA file.
 fn server(dir: &Path) -> (ServerTls, PathBuf) {
     let names: BTreeSet<String> = ["localhost", "127.0.0.1"].map(str::to_owned).into();
     let own = ensure_certificates(dir, &names).unwrap();
@@ -40,7 +40,7 @@ fn server(dir: &Path) -> (ServerTls, PathBuf) {
     (ServerTls::load(options, &mut Vec::new()).unwrap(), own.trust)
 }
 
-/// Reads one request and gives one answer; the request.
+/// Reads one request, sends one response, and returns the request.
 async fn reply(mut stream: impl AsyncRead + AsyncWrite + Unpin, response: String) -> String {
     let mut request = Vec::new();
     while !request.ends_with(b"\r\n\r\n") {

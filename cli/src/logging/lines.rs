@@ -1,16 +1,15 @@
-//! Lines on their way out: whoever says something never waits for whoever reads it.
+//! Non-blocking log writer.
 //!
-//! **What**  Lines gather in a buffer; one thread writes them. Nobody may read a pipe any more, or read too slowly; a disk may be
-//! full: then lines are lost, and counted, and the process goes on. When lines can be written again, the log says how many are
-//! missing.
+//! Lines are buffered, and one thread writes them. If the pipe is closed or read too slowly, or the disk is full, lines are
+//! dropped and counted, and the process continues. Once writing works again, the log reports how many were lost.
 //!
 //! **Invariants**
-//! - I1  the lock is never held while something is written, so that [`LogWriter::push`] takes as long as copying the line.
-//! - I2  at most [`BUFFER_BYTES_MAX`] wait, and as many are being written.
-//! - I3  what is written at once is whole lines, as many as a pipe takes in one piece, so that they do not mix with the lines of
-//!   another process; a longer line goes alone.
+//! - I1  the lock is never held during a write, so [`LogWriter::push`] only takes as long as copying the line.
+//! - I2  at most [`BUFFER_BYTES_MAX`] are buffered, and at most as many are being written.
+//! - I3  each write is whole lines up to the pipe's atomic write size, so that they do not interleave with the lines of
+//!   another process; a longer line is written alone.
 //!
-//! **Not here**  What a line looks like (`tracing-subscriber`).
+//! **Out of scope**  Line formatting (`tracing-subscriber`).
 
 use rustix::event::{PollFd, PollFlags, poll};
 use std::fs::File;
@@ -18,12 +17,12 @@ use std::io::{self, Write};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Some thousand lines: a reader may be away for a moment.
+/// A few thousand lines, to ride out a briefly stalled reader.
 const BUFFER_BYTES_MAX: usize = 1 << 20;
-/// What a pipe takes in one piece (`PIPE_BUF`).
+/// The atomic write size of a pipe (`PIPE_BUF`).
 const CHUNK_BYTES: usize = 4096;
 
-/// The lines that wait, shared by all who say something and the thread that writes.
+/// The buffer shared by the logging threads and the writer thread.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogWriter {
     shared: Arc<(Mutex<Buffer>, Condvar)>,
@@ -39,10 +38,10 @@ struct Buffer {
 }
 
 impl LogWriter {
-    /// Starts the thread. It calls `tell` with the number of lost lines, all since the start, when lines can be written again.
+    /// Starts the thread. When writing works again, it calls `on_lost` with the total number of lost lines.
     ///
     /// # Errors
-    /// When the system gives no thread.
+    /// If the thread cannot be started.
     pub(super) fn start(out: File, on_lost: impl Fn(u64) + Send + 'static) -> io::Result<Self> {
         let lines = Self::default();
         let writer = Writer { lines: lines.clone(), out, torn: false };
@@ -50,7 +49,7 @@ impl LogWriter {
         Ok(lines)
     }
 
-    /// Takes a whole line, with its end.
+    /// Queues a whole line, including its newline.
     pub(super) fn push(&self, line: &[u8]) {
         let mut buffer = self.lock();
         if buffer.bytes.len() + line.len() > BUFFER_BYTES_MAX {
@@ -62,10 +61,10 @@ impl LogWriter {
         self.shared.1.notify_all();
     }
 
-    /// Waits until everything is written or lost, at most for so long.
+    /// Waits until everything is written or lost, or until the timeout.
     pub(super) fn flush(&self, timeout: Duration) {
         let busy = |buffer: &mut Buffer| buffer.writing || !buffer.bytes.is_empty();
-        // What is left when the time is over is left to the thread.
+        // After the timeout, the thread keeps writing the rest.
         drop(self.shared.1.wait_timeout_while(self.lock(), timeout, busy));
     }
 
@@ -73,7 +72,7 @@ impl LogWriter {
         self.shared.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Exchanges what was written for what waits, as soon as something does.
+    /// Swaps the written buffer for the pending one, waiting until there are lines.
     fn take(&self, written: &mut Vec<u8>, lost: u64) -> u64 {
         written.clear();
         let mut buffer = self.lock();
@@ -100,15 +99,15 @@ impl Writer {
         loop {
             let all = self.lines.take(&mut taken, lost);
             if lost == 0 && all > reported {
-                // Now, because there is room for it, and it comes where the lines are missing.
+                // Report now: there is room again, and the report appears where the lines are missing.
                 on_lost(all);
                 reported = all;
             }
-            lost = self.write(&taken); // I1: the lock was given back by `take`.
+            lost = self.write(&taken); // I1: `take` has released the lock.
         }
     }
 
-    /// Writes whole lines; the number of those that could not be written.
+    /// Writes whole lines; returns how many could not be written.
     fn write(&mut self, mut lines: &[u8]) -> u64 {
         let mut lost = 0;
         while !lines.is_empty() {
@@ -139,9 +138,9 @@ impl Writer {
             match self.out.write(bytes) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => (),
-                // Somebody who shares it has told it not to wait.
+                // Another process sharing the descriptor has made it non-blocking.
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    // Whatever keeps it from waiting, the next attempt to write says.
+                    // If the poll fails, the next write reports the error.
                     let _ = poll(&mut [PollFd::new(&self.out, PollFlags::OUT)], None);
                 }
                 done => return done,
@@ -150,7 +149,7 @@ impl Writer {
     }
 }
 
-/// Bytes of the first lines that are written at once (I3).
+/// Length of the leading lines to write in one call (I3).
 fn chunk_len(lines: &[u8]) -> usize {
     let end_of_line = |bytes: &[u8]| bytes.iter().position(|byte| *byte == b'\n').map(|at| at + 1);
     let short = &lines[..lines.len().min(CHUNK_BYTES)];
@@ -167,7 +166,7 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(30);
 
-    /// Lines into a pipe, and what is told about lost ones.
+    /// A writer into a pipe, with its reports of lost lines.
     fn into_pipe() -> (LogWriter, PipeReader, Receiver<u64>) {
         let (reader, writer) = pipe().unwrap();
         let (reported, reports) = sync_channel(64);

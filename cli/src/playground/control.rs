@@ -52,7 +52,7 @@ async fn node(State(world): State<Arc<World>>, Path(id): Path<String>, body: Byt
         Ok(change) => change,
         Err(reason) => return reject(&reason),
     };
-    // On a task of its own: a client that hangs up must not leave a start or a stop half done.
+    // A separate task, so that a client disconnect cannot leave a start or stop half done.
     let work = tokio::runtime::Handle::current().spawn(async move { world.act(&id, change.action).await });
     match work.await {
         Ok(Ok(())) => respond(StatusCode::OK, &json!({ "done": true })),

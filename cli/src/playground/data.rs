@@ -1,7 +1,7 @@
-//! The playground's folder: taken by one playground at a time, emptied unless it is kept.
+//! The playground's data directory: locked by one playground at a time, and emptied unless it is kept.
 //!
 //! **Invariants**
-//! - I1  a folder that is not a playground's is never emptied: the marker file says whose it is.
+//! - I1  a directory without the playground's marker file is never emptied.
 
 use crate::exit::Failure;
 use rustix::fs::{FlockOperation, flock};
@@ -9,7 +9,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Says that a folder belongs to a playground.
+/// Marks a directory as a playground's.
 const MARKER: &str = ".meridian-playground";
 
 /// What happens to the content.
@@ -19,7 +19,7 @@ pub(super) enum Keep {
     Nothing,
 }
 
-/// The folder, locked.
+/// The locked directory.
 #[derive(Debug)]
 pub(super) struct DataDir {
     path: PathBuf,
@@ -28,10 +28,10 @@ pub(super) struct DataDir {
 }
 
 impl DataDir {
-    /// Takes a folder, which is made when missing and emptied when nothing is to be kept.
+    /// Locks a directory, creating it if missing and emptying it unless it is kept.
     ///
     /// # Errors
-    /// When it belongs to something else, or another playground runs on it.
+    /// If it contains other files, or another playground is using it.
     pub(super) fn acquire(path: &Path, keep: Keep) -> Result<Self, Failure> {
         let failed = |error: io::Error| Failure::io(format!("cannot use the folder {}", path.display()), error);
         fs::create_dir_all(path).map_err(failed)?;
@@ -71,12 +71,12 @@ impl DataDir {
         Ok(())
     }
 
-    /// Removes what is not to be kept.
+    /// Removes the contents unless they are kept.
     pub(super) fn release(self) {
         if self.keep == Keep::All {
             return;
         }
-        // The marker goes last; the folder itself only if it is empty then. What cannot be removed is found by the next run.
+        // Remove the marker last, then the directory if it is empty. The next run cleans up any leftovers.
         let _ = self
             .empty()
             .and_then(|()| fs::remove_file(self.path.join(MARKER)))

@@ -1,11 +1,11 @@
-//! What must hold for the playground's load: nothing missing, nothing twice, nothing out of order, and how late it is.
+//! Checker for the playground's load: no loss, no duplicates, no reordering; it also measures lag.
 //!
-//! **What**  Every region publishes the numbers 1, 2, 3 … and every other region reads them. A reader's topic has one order of
-//! positions; a message at a position that was seen before is a redelivery and proves nothing.
+//! Every region publishes the numbers 1, 2, 3 … and every other region reads them. Positions in a reader's topic are ordered; a
+//! message at a position that was already seen is a redelivery and is ignored.
 //!
 //! **Invariants** (of the service, counted here)
-//! - I1  at new positions, the numbers of one origin are 1, 2, 3 … : a jump counts as missing, a number behind the jump that
-//!   comes later counts as reordered (and is missing no more), any other repetition counts as duplicated.
+//! - I1  at new positions, the numbers of one origin are 1, 2, 3 … : a jump counts as missing, a skipped number that
+//!   arrives later counts as reordered (and no longer as missing), any other repetition counts as duplicated.
 
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -15,10 +15,10 @@ const GAPS_MAX: usize = 100_000;
 /// Publish times that are kept per origin.
 const TIMES_MAX: usize = 4_000_000;
 
-/// Where a message stands in a reader's topic.
+/// Ledger, entry and batch index in a reader's topic.
 pub(super) type MessagePosition = (u64, u64, u32);
 
-/// The numbers of `GET /status`.
+/// The counters in `GET /status`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Totals {
     /// Messages with a receipt.
@@ -28,7 +28,7 @@ pub(super) struct Totals {
     pub(super) missing: u64,
     pub(super) duplicated: u64,
     pub(super) reordered: u64,
-    /// The worst pair of regions: age of the oldest message that should be there, or time of the last delivery.
+    /// For the worst pair of regions: age of the oldest undelivered message, or else the last delivery's delay.
     pub(super) lag_ms: u64,
 }
 
@@ -83,7 +83,7 @@ impl Invariants {
         }
     }
 
-    /// `reader` got number `n` of `origin` at `place`.
+    /// Records that `reader` received number `n` of `origin` at `position`.
     pub(super) fn delivered(
         &mut self,
         reader: &str,

@@ -18,16 +18,16 @@ use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 
-/// Messages without a receipt before the load waits.
+/// Maximum messages awaiting a receipt.
 const UNCONFIRMED_MAX: u64 = 2_000;
 /// Pause before a lost connection is opened again.
 const RETRY_AFTER: Duration = Duration::from_millis(300);
-/// Messages under way to a reader.
+/// A reader's flow permits.
 const PERMITS: u32 = 1_000;
-/// A connection over which nothing came for so long is opened again: the server may have been frozen for good.
+/// Reconnect after this long without traffic, since the server may be frozen permanently.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 
-/// What a message of the load says.
+/// The payload of a load message.
 #[derive(Debug, Deserialize, Serialize)]
 struct Numbered {
     region: String,

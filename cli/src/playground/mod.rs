@@ -1,9 +1,9 @@
-//! `meridian playground`: regions as real child processes, joined through a relay that delays, drops and cuts.
+//! `meridian playground`: regions as real child processes, joined by a relay that delays, drops and cuts traffic.
 //!
-//! **What**  Makes the files, starts the children and the relays between them, furnishes tenants and namespaces, runs a steady
-//! load whose invariants are shown live, and takes orders on a control port and as words on the command line.
+//! Writes the files, starts the children and the relays between them, creates tenants and namespaces, runs a steady load whose
+//! invariants are shown live, and takes commands on a control port or from the command line.
 //!
-//! **Not here**  Assertions about the service: `chaos/live` drives this through the control port.
+//! **Out of scope**  Assertions about the service: `chaos/live` drives this through the control port.
 
 mod control;
 mod data;
@@ -39,7 +39,7 @@ const CONTROL_PORT: u16 = 7070;
 pub(crate) struct PlaygroundArgs {
     #[command(subcommand)]
     command: Option<remote::ControlCommand>,
-    /// Folder for tokens, logs and data
+    /// Directory for tokens, logs and data
     #[arg(long, value_name = "DIR", default_value = "./playground")]
     data: PathBuf,
     /// Regions: east, west, south, north
@@ -51,7 +51,7 @@ pub(crate) struct PlaygroundArgs {
     /// Port of the control API [default: 7070]
     #[arg(long, value_name = "PORT")]
     control_port: Option<u16>,
-    /// Put all ports behind N: for node n of region k pulsar N+100k+10n, http N+30+…, quic N+60+…; control N+90
+    /// Base for all ports: for node n of region k pulsar N+100k+10n, http N+30+…, quic N+60+…; control N+90
     #[arg(long, value_name = "N")]
     port_base: Option<u16>,
     /// Do not run the steady load
@@ -60,7 +60,7 @@ pub(crate) struct PlaygroundArgs {
     /// Messages per second that the load publishes in every region
     #[arg(long, value_name = "N", default_value_t = 100)]
     load_rate: u32,
-    /// Give every node ports for TLS beside the others, and let the load use them
+    /// Add TLS ports to every node, and use them for the load
     #[arg(long)]
     tls: bool,
     /// Keep the data at the end, and use what an earlier run kept
@@ -68,7 +68,7 @@ pub(crate) struct PlaygroundArgs {
     keep: bool,
 }
 
-/// Runs a playground until Ctrl-C, or sends a word to one that runs.
+/// Runs a playground until Ctrl-C, or sends a command to a running one.
 pub(crate) fn run(args: PlaygroundArgs) -> Result<(), Failure> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
@@ -84,7 +84,7 @@ pub(crate) fn run(args: PlaygroundArgs) -> Result<(), Failure> {
     done
 }
 
-/// Where everything listens.
+/// The base ports.
 struct Ports {
     pulsar: u16,
     http: u16,
@@ -174,7 +174,7 @@ fn announce(world: &World, data: &DataDir, control: SocketAddr, args: &Playgroun
     term::output(&ready)
 }
 
-/// Ends with Ctrl-C or SIGTERM.
+/// Resolves on Ctrl-C or SIGTERM.
 fn shutdown_signal() -> Result<impl Future<Output = ()>, Failure> {
     use tokio::signal::unix::{SignalKind, signal};
     let failed = |error| Failure::io("cannot wait for signals", error);

@@ -1,9 +1,9 @@
-//! One server of the playground: a real child process of the same program.
+//! One playground server: a child process running the same binary.
 //!
 //! **States**  stopped → running ⇄ frozen → killed | stopped | crashed → running …
 //!
 //! **Invariants**
-//! - I1  a child holds the reading end of a pipe from us and ends when we do, however we end.
+//! - I1  a child holds the read end of a pipe from the parent, and exits whenever and however the parent does.
 
 use crate::exit::Failure;
 use rustix::process::{Pid, Signal, kill_process};
@@ -15,14 +15,13 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, ChildStdin, Command};
 
-/// Longest start; builds without optimisation on a busy machine included.
+/// Start timeout; allows for debug builds on a busy machine.
 const START_MAX: Duration = Duration::from_secs(60);
-/// Longest orderly stop.
+/// Timeout of a graceful stop.
 const STOP_MAX: Duration = Duration::from_secs(12);
-/// Longest wait until a signal shows.
+/// How long a signal may take to have an effect.
 const SIGNAL_MAX: Duration = Duration::from_secs(5);
 
-/// How a node is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum NodeState {
@@ -30,7 +29,7 @@ pub(super) enum NodeState {
     Frozen,
     Killed,
     Stopped,
-    /// Ended by itself.
+    /// Exited unexpectedly.
     Crashed,
 }
 
@@ -46,7 +45,7 @@ impl NodeState {
     }
 }
 
-/// Fixed at the start of the playground.
+/// A node's name, ports and directory, fixed when the playground starts.
 #[derive(Clone, Debug)]
 pub(super) struct NodeSpec {
     /// `east-0`.
@@ -64,7 +63,7 @@ pub(super) struct NodeSpec {
     pub(super) dir: PathBuf,
 }
 
-/// Where a node speaks TLS.
+/// A node's TLS ports.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TlsPorts {
     pub(super) pulsar: u16,
@@ -72,12 +71,12 @@ pub(super) struct TlsPorts {
 }
 
 impl NodeSpec {
-    /// What the playground's own clients use.
+    /// The service URL for the playground's own clients.
     pub(super) fn client_url(&self) -> String {
         self.tls_ports.map_or_else(|| self.pulsar_url(), |ports| format!("pulsar+ssl://127.0.0.1:{}", ports.pulsar))
     }
 
-    /// The same for the admin API.
+    /// The admin URL for the playground's own clients.
     pub(super) fn admin_url(&self) -> String {
         self.tls_ports.map_or_else(|| self.http_url(), |ports| format!("https://127.0.0.1:{}", ports.https))
     }
@@ -91,7 +90,7 @@ impl NodeSpec {
     }
 }
 
-/// What others see of a node without waiting for it.
+/// A node's state and pid, readable without waiting for the node's lock.
 pub(super) type SharedState = Arc<Mutex<(NodeState, Option<u32>)>>;
 
 /// A node and its process.
@@ -119,7 +118,7 @@ impl Node {
         self.shared.lock().unwrap_or_else(PoisonError::into_inner).0
     }
 
-    /// Notices a process that ended by itself.
+    /// Detects a process that has exited unexpectedly.
     pub(super) fn refresh(&mut self) {
         if let Some((child, _)) = &mut self.process
             && let Ok(Some(status)) = child.try_wait()
@@ -134,10 +133,10 @@ impl Node {
         self.spec.dir.join("server.log")
     }
 
-    /// Starts the process and waits until it answers.
+    /// Starts the process and waits until it is ready.
     ///
     /// # Errors
-    /// When it is running already, or does not get ready; the end of its log is in the reason.
+    /// If it is already running or does not become ready; the error includes its last log line.
     pub(super) async fn start(&mut self) -> Result<(), Failure> {
         self.refresh();
         if self.process.is_some() {
@@ -153,7 +152,7 @@ impl Node {
             command.env_remove(name);
         }
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
-        // A group of its own: Ctrl-C reaches the parent, which stops the children in order.
+        // A separate process group: Ctrl-C reaches only the parent, which stops the children gracefully.
         command.process_group(0).kill_on_drop(true);
         let mut child =
             command.spawn().map_err(|error| Failure::io(format!("cannot start {}", self.spec.id), error))?;
@@ -215,7 +214,7 @@ impl Node {
         let Some((mut child, stdin)) = self.process.take() else { return Err(self.wrong_state(verb)) };
         if tokio::time::timeout(timeout, child.wait()).await.is_err() {
             tracing::warn!("{} did not end within {} s and is killed", self.spec.id, timeout.as_secs());
-            // It is waited for: an error means that it just ended.
+            // `kill` also waits; an error means that the process has just exited.
             let _ = child.kill().await;
         }
         drop(stdin);
@@ -250,7 +249,7 @@ impl Node {
         Ok(())
     }
 
-    /// A stop takes effect thread by thread: the kernel's word for it is what counts.
+    /// SIGSTOP takes effect thread by thread, so wait until /proc reports the process as stopped.
     async fn until_stopped(&mut self) -> Result<(), Failure> {
         let pid = self.pid();
         let file = format!("/proc/{}/stat", pid.unwrap_or(0));

@@ -1,11 +1,11 @@
-//! The WAN between regions: UDP relays in the parent process that delay, drop, slow down and cut.
+//! WAN emulation: UDP relays in the parent process that delay, drop, rate-limit and cut traffic between regions.
 //!
-//! **What**  For every ordered pair (dialer, target) one socket that the dialer is told as the target's address. A packet from
-//! the target goes back to whoever dialed. Settings belong to a direction of traffic, not to a socket: both relays of a pair
-//! share the two directions.
+//! Every ordered pair (dialer, target) has one socket, which the dialer uses as the target's address. Packets from the target go
+//! back to the last dialer. Settings belong to a direction of traffic, not to a socket: both relays of a pair share the two
+//! directions.
 //!
 //! **Invariants**
-//! - I1  a direction never reorders: what is delayed leaves in the order in which it came.
+//! - I1  a direction never reorders: delayed packets leave in arrival order.
 //! - I2  a direction holds at most [`QUEUE_PACKETS`] packets; more are dropped, as in a router.
 
 use crate::clock;
@@ -23,7 +23,7 @@ use tokio::task::JoinSet;
 
 /// Packets that a direction holds.
 const QUEUE_PACKETS: usize = 65_536;
-/// A slow link queues so much before it drops.
+/// Maximum queueing delay of a rate-limited link before it drops.
 const RATE_QUEUE_MAX: Duration = Duration::from_millis(200);
 /// Socket buffers, in bytes: small ones drop bursts and look like a bad link.
 const SOCKET_BYTES: usize = 16 << 20;
@@ -58,7 +58,7 @@ pub(super) struct Direction {
 struct State {
     settings: LinkSettings,
     rng: Rng,
-    /// When a slow link has sent all that it took.
+    /// When a rate-limited link will have sent everything it has accepted.
     free_at: Instant,
     last_due: Instant,
 }
@@ -78,7 +78,7 @@ enum Disposition {
 }
 
 impl Direction {
-    /// A clear direction; its queue is worked off by a task of `tasks`.
+    /// An unimpaired direction; a task in `tasks` drains its queue.
     pub(super) fn new(from: &str, to: &str, seed: u64, tasks: &mut JoinSet<()>) -> Arc<Self> {
         let (queue, delayed) = mpsc::channel(QUEUE_PACKETS);
         let queued = Arc::new(AtomicUsize::new(0));
@@ -157,10 +157,10 @@ async fn send_delayed(mut delayed: mpsc::Receiver<Delayed>, queued: Arc<AtomicUs
     }
 }
 
-/// Opens the relay through which `there.from` reaches `target`, and gives its address.
+/// Opens the relay through which `forward.from` reaches `target`, and returns its address.
 ///
 /// # Errors
-/// When no socket can be had.
+/// If the socket cannot be bound.
 pub(super) async fn open(
     target: SocketAddr,
     forward: Arc<Direction>,
@@ -191,7 +191,7 @@ async fn run(socket: Arc<UdpSocket>, target: SocketAddr, forward: Arc<Direction>
     let mut buffer = vec![0; PACKET_BYTES_MAX];
     let mut dialer = None;
     loop {
-        // An error here is a packet that came back from a closed port: the target is down for now.
+        // An error here is an ICMP reply from a closed port: the target is currently down.
         let Ok((length, from)) = socket.recv_from(&mut buffer).await else { continue };
         let Some(packet) = buffer.get(..length) else { continue };
         if from == target {

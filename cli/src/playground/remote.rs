@@ -1,4 +1,4 @@
-//! The words of `meridian playground`: clients of the control port of a playground that runs.
+//! Subcommands of `meridian playground`: clients of a running playground's control port.
 
 use super::show;
 use super::world::{LinkChange, NodeAction};
@@ -29,14 +29,14 @@ pub(crate) enum ControlCommand {
         /// Milliseconds one way
         ms: u64,
     },
-    /// Lose a share of the packets
+    /// Drop a fraction of the packets
     Loss {
         #[command(flatten)]
         link: Link,
         /// 0.0 to 1.0
         share: f64,
     },
-    /// Limit a link to megabits per second; 0 takes the limit away
+    /// Limit a link to megabits per second; 0 removes the limit
     Rate {
         #[command(flatten)]
         link: Link,
@@ -83,7 +83,7 @@ pub(crate) struct Node {
     id: String,
 }
 
-/// Sends one word.
+/// Sends one command.
 pub(super) async fn run(command: ControlCommand) -> Result<(), Failure> {
     match command {
         ControlCommand::Status { control, output } => status(&control, &output).await,

@@ -1,4 +1,4 @@
-//! What a fresh playground consists of: files for the children, then tenants, namespaces and peers over the admin API.
+//! Playground provisioning: files for the children, then tenants, namespaces and peers through the admin API.
 
 use super::node::NodeSpec;
 use super::world::World;
@@ -14,12 +14,12 @@ use tls::{GeneratedCertificates, ensure_certificates};
 
 /// Roles with a token.
 pub(super) const ROLES: [&str; 3] = ["admin", "acme", "globex"];
-/// Moves between regions, while the load stays where it is.
+/// The namespace for the failover tutorial; the steady load is not affected.
 pub(super) const FAILOVER_NAMESPACE: &str = "acme/payments";
 /// The topic of the steady load.
 pub(super) const LOAD_TOPIC: &str = "persistent://acme/orders/playground";
 
-/// Who the playground itself is in its regions.
+/// The playground's own credentials.
 #[derive(Clone, Debug)]
 pub(super) struct Callers {
     pub(super) admin: Caller,
@@ -30,12 +30,12 @@ pub(super) fn token_file(data: &Path, role: &str) -> PathBuf {
     data.join("tokens").join(format!("{role}.jwt"))
 }
 
-/// The authority of `--tls`.
+/// The CA certificate for `--tls`.
 pub(super) fn trust_file(data: &Path) -> PathBuf {
     data.join("tls").join("ca.pem")
 }
 
-/// Writes the secret, the tokens and one configuration per node. What is there from an earlier run stays valid.
+/// Writes the secret, the tokens and one configuration per node. Credentials from an earlier run stay valid.
 pub(super) fn write_files(data: &Path, specs: &[NodeSpec]) -> Result<Callers, Failure> {
     let make =
         |dir: &Path| fs::create_dir_all(dir).map_err(|e| Failure::io(format!("cannot make {}", dir.display()), e));
@@ -76,7 +76,7 @@ pub(super) fn write_files(data: &Path, specs: &[NodeSpec]) -> Result<Callers, Fa
     }
 }
 
-/// One certificate for all nodes, under an authority that lives as long as the playground's folder.
+/// One certificate for all nodes, from a CA stored in the playground's directory.
 fn certificates(data: &Path) -> Result<GeneratedCertificates, Failure> {
     let names = ["localhost", "127.0.0.1"].map(str::to_owned).into();
     ensure_certificates(&data.join("tls"), &names).map_err(Failure::config)
@@ -88,8 +88,8 @@ fn tls_toml(spec: &NodeSpec, own: Option<&GeneratedCertificates>) -> String {
     format!("\n[tls]\npulsar_port = {}\nhttps_port = {}\ncertificate_file = {file}\n", ports.pulsar, ports.https)
 }
 
-/// The section of a node that has others beside it: all of a region's nodes found it, under one identity. To freeze a node
-/// and to see it wake up is part of the show, so nobody kills it meanwhile.
+/// The `[node]` section in a multi-node region: all nodes are seed nodes and share one identity. The watchdog is off, because
+/// freezing and thawing a node is part of the demo.
 fn cluster_toml(data: &Path, spec: &NodeSpec, specs: &[NodeSpec]) -> Result<String, Failure> {
     let nodes: Vec<String> = specs
         .iter()
@@ -134,7 +134,7 @@ impl Region<'_> {
         self.http.send(method, &format!("/admin/v2/{path}"), Some(body)).await
     }
 
-    /// Sends what must succeed.
+    /// Sends a request that must succeed.
     async fn set(&self, method: &str, path: &str, body: &Value) -> Result<(), Failure> {
         let response = self.call(method, path, body).await?;
         if response.is_success() { Ok(()) } else { Err(self.refused(method, path, &response)) }
@@ -162,7 +162,7 @@ impl Region<'_> {
     }
 }
 
-/// Makes every region know the others, and the tenants and namespaces that the load uses.
+/// Registers the regions with each other, and creates the tenants and namespaces.
 pub(super) async fn provision(world: &World, callers: &Callers) -> Result<(), Failure> {
     let mut regions = Vec::new();
     for region in world.regions() {
@@ -211,7 +211,7 @@ async fn provision_region(region: &Region<'_>, names: &[&str]) -> Result<(), Fai
     let replicated = json!({ "replication_clusters": names });
     let orders = ("namespaces/acme/orders/replication", &json!(names));
     region.ensure("namespaces/acme/orders", &replicated, Some(orders)).await?;
-    // The load sends again after a lost connection: only deduplication makes that one copy.
+    // The load resends after a lost connection, so it needs deduplication.
     region.set("POST", "namespaces/acme/orders/deduplication", &json!(true)).await?;
     region.set("POST", "namespaces/acme/orders/permissions/acme", &use_topics).await?;
     let payments = format!("namespaces/{FAILOVER_NAMESPACE}");

@@ -1,4 +1,4 @@
-//! What a person sees: where things listen, what to try, and one line that lives.
+//! Terminal output of the playground: addresses, suggested commands, and a live status line.
 
 use super::node::NodeState;
 use super::setup::{FAILOVER_NAMESPACE, LOAD_TOPIC, ROLES, token_file, trust_file};
@@ -46,12 +46,12 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
     lines
 }
 
-/// How the control port is named on the command line.
+/// The `--control` flag, if the port is not the default.
 fn control_flag(control: SocketAddr) -> String {
     if control.port() == super::CONTROL_PORT { String::new() } else { format!(" --control http://{control}") }
 }
 
-/// Commands that lose a region and get it back, to be typed as they are.
+/// Copy-and-paste commands for a failover and failback.
 fn tutorial(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
     let regions = world.regions();
     let [lost, other, ..] = regions.as_slice() else { return Vec::new() };
@@ -136,7 +136,7 @@ fn suggestions(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
     lines
 }
 
-/// Keeps the last line of a terminal up to date. Elsewhere it only looks after the children.
+/// Updates the status line on a terminal. Otherwise only checks for exited children.
 pub(super) async fn live(world: Arc<World>) {
     let mut seconds = tokio::time::interval(Duration::from_secs(1));
     loop {

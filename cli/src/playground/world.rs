@@ -1,4 +1,4 @@
-//! The regions, their nodes and the links between them, with what the control port may do to them.
+//! The playground's regions, nodes and links, and the control port's operations on them.
 
 use super::invariants::{Invariants, Totals};
 use super::node::{Node, NodeSpec, NodeState, SharedState};
@@ -47,7 +47,7 @@ pub(super) struct LinkStatus {
     pub(super) lag_ms: u64,
 }
 
-/// The answer of `GET /status`.
+/// The response of `GET /status`.
 #[derive(Debug, Serialize)]
 pub(super) struct Status {
     pub(super) nodes: Vec<NodeStatus>,
@@ -69,7 +69,7 @@ pub(super) struct LinkChange {
     pub(super) delay_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) loss: Option<f64>,
-    /// 0 takes the limit away.
+    /// 0 removes the limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) rate_mbit: Option<f64>,
 }
@@ -135,7 +135,7 @@ impl World {
         self.specs().filter(move |spec| spec.region == region)
     }
 
-    /// Where clients of a region begin: all of its nodes.
+    /// The service URL of a region, listing all its nodes.
     pub(super) fn pulsar_urls(&self, region: &str) -> String {
         let urls: Vec<String> = self.specs_of(region).map(NodeSpec::client_url).collect();
         let servers: Vec<&str> = urls.iter().filter_map(|url| url.split("://").nth(1)).collect();
@@ -143,7 +143,7 @@ impl World {
         format!("{scheme}://{}", servers.join(","))
     }
 
-    /// What `dialer` is told as the addresses of `target`.
+    /// The relay addresses through which `dialer` reaches `target`.
     pub(super) fn replicator_url(&self, dialer: &str, target: &str) -> String {
         let relay = |spec: &NodeSpec| self.relays.get(&(dialer.to_owned(), spec.id.clone()));
         let nodes: Vec<String> = self.specs_of(target).filter_map(relay).map(SocketAddr::to_string).collect();
@@ -176,12 +176,12 @@ impl World {
     pub(super) async fn stop(&self) {
         for (_, _, node) in &self.nodes {
             let mut node = node.lock().await;
-            // What is not running needs no stop.
+            // Fails only if the node is not running.
             let _ = node.stop().await;
         }
     }
 
-    /// Notices nodes that ended by themselves.
+    /// Detects nodes that have exited unexpectedly.
     pub(super) fn refresh(&self) {
         for (_, _, node) in &self.nodes {
             if let Ok(mut node) = node.try_lock() {
@@ -190,7 +190,7 @@ impl World {
         }
     }
 
-    /// Does something to a node, or to all nodes of a region, and returns when it took effect.
+    /// Applies an action to a node or to all nodes of a region, and waits until it has taken effect.
     pub(super) async fn act(self: &Arc<Self>, id: &str, action: NodeAction) -> Result<(), Failure> {
         let is_selected = |spec: &NodeSpec| spec.id == id || spec.region == id;
         let selected: Vec<usize> =
@@ -202,7 +202,7 @@ impl World {
                 "there is no node '{id}': take one of {known}, or all of a region: {regions}"
             )));
         }
-        // All at once: nodes of a region start together or not at all.
+        // Concurrently: a region's nodes only become ready together.
         let mut acts = JoinSet::new();
         for index in selected {
             let world = Arc::clone(self);

@@ -1,6 +1,6 @@
-//! A `.tar.gz` of texts with short names in ASCII: POSIX's ustar inside RFC 1952.
+//! Minimal `.tar.gz` writer (POSIX ustar in RFC 1952 gzip) for text files with short ASCII names.
 //!
-//! **Tests**  A live scenario opens it with Python's `gzip` and `tarfile`, which compare both checksums.
+//! **Tests**  A live scenario opens it with Python's `gzip` and `tarfile`, which verify both checksums.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ const NAME_BYTES_MAX: usize = 100;
 const GZIP_HEAD: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3];
 const LEVEL: u8 = 3;
 
-/// All files inside of one folder.
+/// Packs all files under one directory.
 pub(super) fn pack(dir: &str, files: &BTreeMap<String, String>, now_s: u64) -> Vec<u8> {
     let mut tar = Vec::new();
     for (name, text) in files {
@@ -37,7 +37,7 @@ fn header(name: &str, bytes: usize, now_s: u64) -> [u8; BLOCK] {
     head
 }
 
-/// That of IEEE 802.3, which is not the one of Pulsar's payloads.
+/// The IEEE 802.3 CRC, not the CRC32C of Pulsar payloads.
 fn crc32(bytes: &[u8]) -> u32 {
     let of_byte = |byte: usize| (0..8).fold(byte as u32, |crc, _| (crc >> 1) ^ ((crc & 1) * 0xedb8_8320));
     let table: [u32; 256] = std::array::from_fn(of_byte);

@@ -1,4 +1,4 @@
-//! What a bundle takes from this machine. Configurations become names and values: their comments, where old secrets rest, stay out.
+//! Local files for a support bundle. Configuration files are parsed, which drops comments that may hold old secrets.
 
 use super::{BundleArgs, Collected, Content};
 use crate::exit::Failure;
@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
-/// Of the end of each file.
+/// Maximum bytes read from the end of each file.
 const BYTES_MAX: u64 = 4 << 20;
 
 /// # Errors
@@ -27,7 +27,7 @@ pub(super) fn gather(args: &BundleArgs) -> Result<Collected, Failure> {
     Ok(found)
 }
 
-/// From the beginning of a line on: half a secret would not be known for one.
+/// Starts at a line boundary, since a partial secret would not be recognized.
 fn tail(path: &Path) -> io::Result<String> {
     let mut file = File::open(path)?;
     let skipped = file.metadata()?.len().saturating_sub(BYTES_MAX);
@@ -40,7 +40,7 @@ fn tail(path: &Path) -> io::Result<String> {
     Ok(if skipped > 0 { text.split_once('\n').map_or("", |(_, rest)| rest).to_owned() } else { text })
 }
 
-/// The words of a parser quote the file, so they are not passed on.
+/// Parser errors quote the file, so they are not passed on.
 fn from_toml(text: &str) -> Result<Value, String> {
     toml::from_str(text).map_err(|error: toml::de::Error| {
         let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
@@ -65,7 +65,7 @@ fn machine() -> Value {
     let line = |path: &str| std::fs::read_to_string(path).ok().and_then(|text| text.lines().next().map(str::to_owned));
     let variables =
         std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    // Those of the server; the others are this command's own login.
+    // Only the server's variables; the others are this command's own credentials.
     let settings = variables
         .filter(|(name, _)| name.starts_with("OTEL_") || (name.starts_with("MERIDIAN_") && name.contains("__")));
     json!({

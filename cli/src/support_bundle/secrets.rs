@@ -1,17 +1,17 @@
-//! Takes secrets out of what goes into a bundle.
+//! Secret redaction for support bundles.
 //!
-//! **What**  Three nets: the value of whatever is named like a secret, and of everything that clients have attached; such a value
-//! wherever else it stands; and whatever has the shape of a secret. In doubt it goes.
+//! Removes three things: values of keys with secret-like names and of client-supplied maps; named secrets wherever else they
+//! occur; and anything matching a secret pattern. If in doubt, it redacts.
 
 use regex::Regex;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
 const REMOVED: &str = "[removed]";
-/// Shorter values would be found in every other word.
+/// Shorter values would match too much unrelated text.
 const KNOWN_BYTES_MIN: usize = 6;
 
-/// Parts of names, in small letters and without separators; and their ends.
+/// Substrings and suffixes of secret key names, in lower case without separators.
 const NAME_PARTS: [&str; 11] = [
     "secret",
     "passw",
@@ -26,10 +26,10 @@ const NAME_PARTS: [&str; 11] = [
     "masterkey",
 ];
 const NAME_SUFFIXES: [&str; 6] = ["key", "token", "headers", "authorization", "pwd", "pin"];
-/// Maps that clients fill as they like.
+/// Maps with arbitrary client-supplied content.
 const ATTACHED: [&str; 3] = ["metadata", "properties", "subscriptionproperties"];
 
-/// Each shape, and what is left of it.
+/// Each pattern and its replacement.
 const PATTERNS: [(&str, &str); 7] = [
     (r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(-----END [A-Z ]*-----|\z)", REMOVED),
     (r"(?m)(^[A-Za-z0-9+/=]+\r?\n)+-----END [A-Z ]*PRIVATE KEY-----", REMOVED),
@@ -63,12 +63,12 @@ impl Redactor {
         Ok(Self { known: BTreeSet::new(), patterns: patterns.collect::<Result<_, _>>()? })
     }
 
-    /// This goes wherever it stands, and so does what follows its `token:`, `user:` or `name=`.
+    /// Registers a value to redact everywhere, along with the part after its `token:`, `user:` or `name=`.
     pub(super) fn learn(&mut self, secret: &str) {
         let ends =
             secret.split([',', '\n']).filter_map(|part| part.trim_end_matches('=').rsplit([':', '=', ' ']).next());
         let parts = ends.chain([secret]).map(|part| part.trim_matches(['"', '{', '}', ' ']));
-        // The path of a key is none, and the log's complaint about it is worth reading.
+        // A key file's path is not secret, and log messages about it are useful.
         self.known.extend(
             parts
                 .filter(|part| part.len() >= KNOWN_BYTES_MIN && !std::path::Path::new(part).is_file())
@@ -76,7 +76,7 @@ impl Redactor {
         );
     }
 
-    /// Takes out the values of what is named like a secret, and learns them.
+    /// Redacts the values of keys with secret-like names, and registers them.
     pub(super) fn remove_named(&mut self, value: &mut Value) {
         match value {
             Value::Array(items) => items.iter_mut().for_each(|item| self.remove_named(item)),
@@ -89,7 +89,7 @@ impl Redactor {
                                 .filter(|value| !value.is_number())
                                 .for_each(|value| *value = REMOVED.into());
                         }
-                        // Subscriptions, roles and topics have any names.
+                        // Subscriptions, roles and topics can have any name.
                         (_, field @ Value::Object(_)) => self.remove_named(field),
                         (name, field) if is_secret(&name) => self.remove(field),
                         (_, field) => self.remove_named(field),
@@ -118,12 +118,12 @@ impl Redactor {
             text = pattern.replace_all(&text, *left).into_owned();
         }
         let mut known: Vec<&String> = self.known.iter().collect();
-        // A short one must not cut a longer one in two.
+        // Longest first, so that a short secret does not split a longer one.
         known.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
         known.into_iter().fold(text, |text, secret| text.replace(secret, REMOVED))
     }
 
-    /// Text by text, so that it stays JSON.
+    /// Redacts string by string, so that the result stays valid JSON.
     pub(super) fn scrub_json(&self, value: Value) -> Value {
         match value {
             Value::String(text) => self.scrub(&text).into(),

@@ -1,4 +1,4 @@
-//! `meridian token show` and `meridian token validate`: what a token says, and whether a key vouches for it.
+//! `meridian token show` and `meridian token validate`: decoding and verification of tokens.
 
 use crate::access::Credentials;
 use crate::exit::Failure;
@@ -7,10 +7,10 @@ use auth::{PublicAlg, TokenKey, TokenVerifier, TokenVerifierConfig, token_parts}
 use server::config::read_key;
 use std::io::Read;
 
-/// Longest text that is read from standard input, in bytes.
+/// Maximum bytes read from standard input.
 const INPUT_BYTES_MAX: u64 = 1 << 20;
 
-/// Where a token is.
+/// Where to read the token from.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TokenSource {
     /// The token, or a file with it
@@ -51,7 +51,7 @@ pub(crate) struct ValidateArgs {
     /// Shared secret: a file, file://…, data:;base64,… or base64
     #[arg(long, value_name = "KEY", conflicts_with = "public_key", required_unless_present = "public_key")]
     secret_key: Option<String>,
-    /// Public key, in the same ways
+    /// Public key, in the same formats
     #[arg(long, value_name = "KEY")]
     public_key: Option<String>,
     /// Algorithm of the public key: RS256, RS384, RS512, ES256, ES384, …
@@ -59,13 +59,13 @@ pub(crate) struct ValidateArgs {
     alg: String,
 }
 
-/// Prints header and claims as they are, whoever signed them.
+/// Prints header and claims without verifying the signature.
 pub(crate) fn show(args: &ShowArgs) -> Result<(), Failure> {
     let (header, claims) = token_parts(&args.source.read()?).map_err(Failure::config)?;
     print(&format!("{header}\n---\n{claims}"))
 }
 
-/// Prints the claims if a server with this key would believe them now.
+/// Prints the claims if a server with this key would accept the token now.
 pub(crate) fn validate(args: &ValidateArgs) -> Result<(), Failure> {
     let key = match (&args.secret_key, &args.public_key) {
         (Some(source), _) => TokenKey::Hmac(read_key("--secret-key", source).map_err(Failure::config)?),

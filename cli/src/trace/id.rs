@@ -10,16 +10,16 @@ use wire::pulsar::MessageIdData;
 pub(super) struct MessageId {
     pub(super) position: Position,
     pub(super) partition: Option<u32>,
-    /// In its batch.
+    /// The index in its batch.
     pub(super) index: Option<u32>,
 }
 
 impl MessageId {
     /// # Errors
-    /// What an id looks like.
+    /// A message that lists the accepted formats.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let bare = text.trim_matches(|letter: char| letter.is_whitespace() || "\u{feff}\"'".contains(letter));
-        // Of a message in chunks the first and the last are printed; it is delivered with the last.
+        // For a chunked message, clients print the first and last chunk ids; it is delivered with the last.
         let last = bare.rsplit([';', '>']).next().unwrap_or(bare).trim_matches(['(', ')']);
         let numbers = if last.contains([':', ',']) { printed(last) } else { serialized(last) };
         let found = numbers.and_then(|[ledger, entry, partition, index]| {

@@ -1,4 +1,4 @@
-//! What regions know of a message, in words.
+//! Text output of `meridian trace`.
 
 use super::RemoteTraces;
 use crate::finding::quoted;
@@ -7,7 +7,7 @@ use broker::insight::{DeliveryStage, DeliveryStatus, MessageTrace, PublishInfo, 
 use parity::{format_bytes, pluralize};
 use serde::{Deserialize, Serialize};
 
-/// The answer of one region.
+/// One region's response.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct RegionTrace {
     topic: String,

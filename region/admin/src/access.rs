@@ -1,9 +1,9 @@
-//! The door: who asks, which route, which objects, and whether it is allowed. Nothing is done before.
+//! Access control: authentication, routing and authorization, before any handler runs.
 //!
 //! **Invariants**
-//! - I1  only probes are open to everybody, and metrics where the settings say so.
-//! - I2  what is authorised is what the handler works on: both read the same part of the request by the same rules (`call`).
-//! - I3  identity is decided before anything else of the request is looked at.
+//! - I1  only probes need no credentials, and metrics if so configured.
+//! - I2  the authorized object is the one the handler uses: both parse the same part of the request through `call`.
+//! - I3  authentication is decided before any other error is reported.
 
 use crate::call::{Call, query, segments};
 use crate::path_names::{AmbiguousName, with_spaces};
@@ -18,39 +18,39 @@ use base::ErrorClass;
 use std::collections::BTreeSet;
 use tenancy::{Caller, Denied, Interface, Object, Operation, authorize};
 
-/// Who asks.
+/// The authenticated client.
 #[derive(Debug)]
 pub(crate) struct Identity {
     /// The role whose credentials came with the request.
     pub principal: Principal,
-    /// For whom it asks, where it is a proxy's.
+    /// The original principal, if the client is a proxy.
     pub original: Option<Principal>,
 }
 
 impl Identity {
-    /// Whose rights count.
+    /// The principals to authorize.
     pub(crate) fn caller(&self) -> Caller<'_> {
         Caller { principal: &self.principal, original: self.original.as_ref() }
     }
 }
 
-/// Why it is not known who asks.
+/// Why authentication did not succeed.
 enum AuthnFailure {
-    /// Not yet: the keys of this issuer are wanted.
+    /// This issuer's keys must be fetched first.
     NeedsKeys(String),
     Rejected(ApiError),
 }
 
-/// Whether a request may wait for keys.
+/// Whether a request may wait for a token issuer's keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum KeyFetch {
     Allowed,
-    /// It has waited.
+    /// The request has already waited once.
     Done,
 }
 
-/// Authenticates, finds the route, authorises, and runs it. `told` is what the audit log is to know: a refusal as it is, a
-/// change once it is answered.
+/// Authenticates, routes, authorizes and runs a request. `audit_event` receives the event to audit: a rejection is logged at
+/// once, a change when its response is known.
 pub(crate) fn dispatch(
     context: &Context<'_>,
     request: HttpRequest,
@@ -98,7 +98,7 @@ pub(crate) fn dispatch(
     let is_strict = context.directory().defaults().fail_on_unknown_properties;
     let (query_text, body) = (request.query, request.body);
     let mut call = Call { identity, scheme, host, pattern, params, query, query_text, body, is_strict, warnings };
-    // Who has no right to the name with the plus does not learn whether it exists.
+    // A caller without permission on the name with the plus must not learn whether it exists.
     if let Some(ambiguity) =
         ambiguity.filter(|ambiguity| ambiguity.as_plus(&mut call, |call| is_allowed(context, route.access, call)))
     {
@@ -122,7 +122,7 @@ pub(crate) fn dispatch(
     (route.handler)(context, call)
 }
 
-/// Counts a request that was allowed against its tenant's limits. Super users, and the record that has the rate, stay within reach.
+/// Charges an authorized request to its tenant's limits. Super users and the tenant record, which holds the rate, are exempt.
 fn charge_tenant(
     context: &Context<'_>,
     slot: (&mut TenantLimiter, HttpId),
@@ -147,7 +147,7 @@ pub(crate) fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> 
     matches!(check(context, identity, operation, target, call), Ok((_, Ok(()))))
 }
 
-/// The one place that says who asks.
+/// The only place that authenticates admin requests.
 fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) -> Result<Identity, AuthnFailure> {
     let (core, now_ms) = (context.broker.core(), context.now.wall_ms);
     let (authorization, certificate) = (request.authorization.as_deref(), request.tls_common_name.as_deref());
@@ -171,7 +171,7 @@ fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) ->
     Ok(identity)
 }
 
-/// Names the part of the path that is known, and what could follow it.
+/// A 404 that names the matching prefix of the path and the segments that could follow it.
 fn unknown_path(whole: &str, path: &[String]) -> ApiError {
     let (known, next) = nearest(path);
     let known = path.iter().take(known).map(|segment| format!("/{segment}")).collect::<String>();
@@ -186,10 +186,10 @@ fn truncated(path: &str) -> String {
     path.chars().take(200).collect()
 }
 
-/// The object that the path names, and whether all who ask may do that to it.
+/// Returns the object that the path names, and whether the caller may perform the operation on it.
 ///
 /// # Errors
-/// 412 for a name that is none.
+/// 412 for an invalid name.
 fn check(
     context: &Context<'_>,
     identity: &Identity,
@@ -214,7 +214,7 @@ fn check(
     })
 }
 
-/// Pulsar answers 401 where a super user is needed and 403 where a grant is missing.
+/// Pulsar returns 401 if a super user is required and 403 if a grant is missing.
 fn denied_error(operation: Operation, denied: &Denied) -> ApiError {
     let status = match operation {
         Operation::WriteTenant

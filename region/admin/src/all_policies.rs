@@ -1,4 +1,4 @@
-//! All policies of a topic in one answer (Pulsar's PIP-500): those that are set, or those that hold and where they come from.
+//! All policies of a topic in one response (Pulsar's PIP-500): those set, or the effective ones with their source.
 
 use crate::applied::Source;
 use crate::call::Call;
@@ -8,7 +8,7 @@ use crate::step::{Context, Next, Step};
 use crate::topic_policies::{TABLE, requested};
 use serde_json::{Map, Value, json};
 
-/// The sheet has each field of `delayedDelivery` as a policy of its own.
+/// The response lists each field of `delayedDelivery` as a separate policy.
 const DELAYED: [(&str, &str); 3] = [
     ("delayedDeliveryEnabled", "active"),
     ("delayedDeliveryTickTimeMillis", "tickTime"),

@@ -1,15 +1,15 @@
-//! The machine: requests in, answers out, everything between kept in one bounded table.
+//! The admin API state machine: requests in, responses out, pending work in one bounded task table.
 //!
-//! **States**  A request is answered at once or becomes a task; a task waits for the metadata, for broker commands, or for
-//! the directory to show what was committed.
+//! **States**  A request gets an immediate response or becomes a task. A task waits for the metadata store, for broker commands,
+//! or for a commit to become visible in the directory.
 //!
 //! **Invariants**
-//! - I1  each request gets exactly one answer: a task that heard nothing for [`TASK_TIME_MAX`] is answered 503.
-//! - I2  nothing is done for a request before `access` has allowed it.
-//! - I3  at most [`TASKS_MAX`] tasks exist, each with at most [`COMMANDS_IN_FLIGHT`] broker commands under way.
-//! - I4  a write is answered only after it is committed, and once a read here shows it or [`VISIBLE_TIME_MAX`] has passed.
+//! - I1  each request gets exactly one response: a task without progress for [`TASK_TIME_MAX`] gets 503.
+//! - I2  nothing is done for a request before `access` has authorized it.
+//! - I3  at most [`TASKS_MAX`] tasks exist, each with at most [`COMMANDS_IN_FLIGHT`] broker commands in flight.
+//! - I4  a write returns only after its commit, once local reads see it or [`VISIBLE_TIME_MAX`] has passed.
 //!
-//! **Not here**  Sockets and HTTP syntax (`server`); which path does what (`routes`); what other nodes do of it (`elsewhere`).
+//! **Out of scope**  Sockets and HTTP syntax (`server`); routing (`routes`); work on other nodes (`forwarding`).
 //!
 //! **Tests**  `tests/`: every endpoint through a broker and a metadata model.
 
@@ -36,20 +36,20 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Requests under way at once.
+/// Maximum concurrent requests.
 const TASKS_MAX: usize = 1024;
-/// Broker commands under way for one request.
+/// Maximum concurrent broker commands per request.
 const COMMANDS_IN_FLIGHT: usize = 64;
-/// Requests of one tenant, or of the super users, that let others have their turn: each holds what it has gathered.
+/// Maximum yielded requests per tenant, or for all super users: each holds its partial results in memory.
 const YIELDED_MAX: u64 = 4;
-/// A task that heard nothing for so long is given up.
+/// A task without progress for this long times out.
 const TASK_TIME_MAX: Duration = Duration::from_secs(30);
-/// So long a committed change may stay invisible before its writer is answered all the same.
+/// How long a write waits for its commit to become visible before it responds anyway.
 const VISIBLE_TIME_MAX: Duration = Duration::from_secs(5);
-/// Bytes that other nodes may answer to one request.
+/// Maximum total bytes of peer responses for one request.
 const GATHERED_BYTES_MAX: usize = 64 << 20;
 
-/// What the API wants done.
+/// An effect of the admin API.
 #[derive(Debug)]
 pub enum AdminEffect {
     Reply {
@@ -64,7 +64,7 @@ pub enum AdminEffect {
         id: AdminId,
         command: AdminCommand,
     },
-    /// For another node of the region; the answer names the number.
+    /// A request to another node of the region; the response echoes `id`.
     PeerRequest {
         to: NodeId,
         id: u64,
@@ -87,7 +87,7 @@ pub enum AdminEffect {
 pub struct AdminOptions {
     /// Owner of the metadata requests.
     pub owner: OwnerId,
-    /// With authentication on `/metrics`: the roles that read all of it, besides super users. `None`: it is open.
+    /// If `/metrics` requires authentication: the roles, besides super users, that may read all of it. `None`: open.
     pub metrics_roles: Option<BTreeSet<String>>,
 }
 
@@ -95,15 +95,15 @@ pub struct AdminOptions {
 pub struct AdminApi {
     options: AdminOptions,
     tasks: BTreeMap<u64, Task>,
-    /// Number of a metadata request or broker command → task, and place among the task's commands.
+    /// Id of a metadata request or broker command → its task and its index among the task's commands.
     in_flight: BTreeMap<u64, (u64, usize)>,
     last_number: u64,
     peers: PeerRequests,
     limiter: TenantLimiter,
     snapshot: Option<Arc<Snapshot>>,
-    /// How requests that may be redirected came, with path and query; empty in a region of one node.
+    /// Scheme, path and query of requests that may still be redirected; empty in a single-node region.
     targets: BTreeMap<HttpId, (Scheme, String)>,
-    /// Changes that the audit log is told of once they are answered.
+    /// Audit events for changes, emitted with the response.
     changes: BTreeMap<HttpId, Box<AuditEvent>>,
     warnings: WarningLog,
 }
@@ -125,7 +125,7 @@ enum State {
         queue: VecDeque<(usize, AdminCommand)>,
         replies: Vec<Option<AdminReply>>,
         open: usize,
-        /// Bytes that other nodes answered.
+        /// Bytes received from other nodes so far.
         gathered: usize,
         then: Then<Vec<AdminReply>>,
     },
@@ -133,11 +133,11 @@ enum State {
         until: Until,
         then: Then<()>,
     },
-    /// Goes on at the next deadline, which is now.
+    /// Resumes at the next deadline, which is immediate.
     Yield {
         then: Then<()>,
     },
-    /// The same, beside those that [`YIELDED_MAX`] counts.
+    /// Like `Yield`, but not counted against [`YIELDED_MAX`].
     Queue {
         then: Then<()>,
     },
@@ -165,7 +165,6 @@ impl AdminApi {
         }
     }
 
-    /// Takes one request.
     pub fn handle_http(
         &mut self,
         now: Now,
@@ -183,7 +182,7 @@ impl AdminApi {
         self.dispatch(&context, id, request, KeyFetch::Allowed, fx);
     }
 
-    /// Whether the request's tenant has room for one more request that holds gathered data.
+    /// Whether the request's tenant may have one more yielded request.
     fn may_yield(&self, http: HttpId) -> bool {
         let mut budget = broker::budget::TenantBudget::new(YIELDED_MAX);
         for task in self.tasks.values().filter(|task| task.holds_data()) {
@@ -192,7 +191,7 @@ impl AdminApi {
         budget.has_room(&self.limiter.tenant_of(http), 1)
     }
 
-    /// Lets a request in, or says why not.
+    /// Admits and runs a request, or rejects it.
     fn dispatch(
         &mut self,
         context: &Context<'_>,
@@ -220,7 +219,7 @@ impl AdminApi {
         self.advance(context, number, id, next, fx);
     }
 
-    /// The metadata answered.
+    /// Handles a metadata response.
     pub fn handle_meta(
         &mut self,
         now: Now,
@@ -236,7 +235,7 @@ impl AdminApi {
         self.advance(&context, number, http, next, fx);
     }
 
-    /// The broker answered.
+    /// Handles the reply to a broker command.
     pub fn handle_broker(
         &mut self,
         now: Now,
@@ -251,7 +250,7 @@ impl AdminApi {
         }
     }
 
-    /// The keys of an issuer came, or could not be had: the request is looked at again.
+    /// Dispatches a request again after its issuer's keys were fetched, or fails it if the fetch failed.
     fn finish_key_fetch(
         &mut self,
         context: &Context<'_>,
@@ -266,7 +265,7 @@ impl AdminApi {
         }
     }
 
-    /// Another node asks for something that an operator wants of a topic here.
+    /// Handles an admin operation that another node forwards for a topic served here.
     pub fn handle_peer_request(
         &mut self,
         now: Now,
@@ -282,7 +281,6 @@ impl AdminApi {
             .for_each(|effect| fx.push(effect));
     }
 
-    /// Another node answers.
     pub fn handle_peer_response(
         &mut self,
         now: Now,
@@ -297,21 +295,21 @@ impl AdminApi {
         }
     }
 
-    /// What another node was to be asked could not be sent.
+    /// Handles a peer request that could not be sent.
     pub fn handle_unsent(&mut self, now: Now, to: NodeId, id: u64, broker: &Broker, fx: &mut Effects<AdminEffect>) {
         if let Some(reply) = self.peers.handle_unsent(to, id, broker) {
             self.record_reply(now, id, reply, 0, broker, fx);
         }
     }
 
-    /// Another node is lost.
+    /// Fails all requests to a node that went down.
     pub fn handle_node_down(&mut self, now: Now, node: NodeId, broker: &Broker, fx: &mut Effects<AdminEffect>) {
         for (id, reply) in self.peers.handle_node_down(node, broker) {
             self.record_reply(now, id, reply, 0, broker, fx);
         }
     }
 
-    /// When something has waited too long: a request, another node, or this one for another.
+    /// The earliest timeout of a task, an outgoing peer request or an incoming one.
     pub fn next_deadline(&self) -> Option<Mono> {
         earliest(self.peers.next_deadline(), self.tasks.values().map(|task| task.deadline).min())
     }
@@ -321,7 +319,7 @@ impl AdminApi {
         for (id, reply) in self.peers.expire_outgoing(now, broker) {
             self.record_reply(now, id, reply, 0, broker, fx);
         }
-        // One of them at a time: its portion of work is as long as others may have to wait.
+        // Resume one task at a time, so that other work waits for at most one batch.
         let yielded = self.tasks.iter().find(|(_, task)| task.is_yielded()).map(|(number, _)| *number);
         if let Some(number) = yielded
             && let Some(Task { http, state: State::Yield { then } | State::Queue { then }, .. }) =
@@ -334,7 +332,7 @@ impl AdminApi {
         self.expire_tasks(now, broker, fx);
     }
 
-    /// The metadata view changed.
+    /// Call after the metadata view changed.
     pub fn poll(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
         self.peers.poll(broker).into_iter().for_each(|effect| fx.push(effect));
         let visible: Vec<u64> =
@@ -345,7 +343,7 @@ impl AdminApi {
         self.expire_tasks(now, broker, fx);
     }
 
-    /// Requests that are not answered yet.
+    /// Number of requests without a response yet.
     pub fn pending(&self) -> usize {
         self.tasks.len()
     }
@@ -355,7 +353,7 @@ impl AdminApi {
         self.last_number
     }
 
-    /// Answers a request, and has the audit log told of a change.
+    /// Sends the response and, for a change, its audit event.
     fn reply(&mut self, id: HttpId, mut response: HttpResponse, fx: &mut Effects<AdminEffect>) {
         self.targets.remove(&id);
         self.limiter.release(id);
@@ -365,7 +363,7 @@ impl AdminApi {
         fx.push(AdminEffect::Reply { id, response });
     }
 
-    /// Does the next step of a request, as far as it goes without anybody's answer.
+    /// Runs a request until it responds or has to wait.
     fn advance(&mut self, context: &Context<'_>, number: u64, http: HttpId, next: Next, fx: &mut Effects<AdminEffect>) {
         let step = match next {
             Ok(step) => step,
@@ -428,7 +426,7 @@ impl AdminApi {
         }
     }
 
-    /// Ends what waits for too long (I1).
+    /// Times out tasks that are past their deadline (I1).
     fn expire_tasks(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
         let is_late = |task: &Task| task.deadline <= now.mono && !task.is_yielded();
         let late: Vec<u64> = self.tasks.iter().filter(|(_, task)| is_late(task)).map(|(n, _)| *n).collect();

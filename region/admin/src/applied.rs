@@ -1,6 +1,6 @@
-//! What holds where a topic says nothing: the value of its namespace, else that of the region, and which of the two it is.
+//! Inherited (`applied`) policy values of a topic: from its namespace, else from the region, with their source.
 //!
-//! **Not here**  The same for the broker, in its own types (`tenancy::EffectivePolicies`).
+//! **Out of scope**  The broker's typed equivalent (`tenancy::EffectivePolicies`).
 
 use crate::namespace_policies::TABLE;
 use crate::namespaces::policies;
@@ -24,7 +24,7 @@ pub(crate) enum Source {
     Broker,
 }
 
-/// The levels above the topics of one namespace.
+/// The namespace and region policies that the topics of one namespace inherit.
 pub(crate) struct Inherited<'a> {
     directory: &'a Directory,
     policies: &'a Policies,
@@ -39,13 +39,13 @@ impl<'a> Inherited<'a> {
         Ok(Self { directory, policies, fields: fields(policies)?, effective })
     }
 
-    /// The policy that namespaces have at `path`.
+    /// The inherited value of the namespace policy at `path`.
     pub(crate) fn value(&self, path: &str) -> Option<(Value, Source)> {
         let own = self.of_namespace(path).map(|value| (value, Source::Namespace));
         own.or_else(|| self.of_region(path).map(|value| (value, Source::Broker)))
     }
 
-    /// Both quotas of a topic that has `own`, and the lowest level that sets one.
+    /// Both effective quotas of a topic that sets `own`, and the most specific level that sets one.
     pub(crate) fn quotas(&self, mut own: BacklogQuotas) -> (BacklogQuotas, Source) {
         let source = match (own.is_empty(), self.policies.backlog_quotas.is_empty()) {
             (false, _) => Source::Topic,

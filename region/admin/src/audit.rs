@@ -1,12 +1,11 @@
-//! What the audit log is told of a request.
+//! Audit events for admin requests.
 //!
-//! **What**  Whoever was not let in, and whoever asked for too much, is told at once; a change when it has been answered, with
-//! the status of the answer.
+//! Authentication and authorization failures are logged at once. A change is logged with the status of its response.
 //!
 //! **Invariants**
-//! - D1  nothing of a request's body, query or headers is told, and of its path no value that it sets.
+//! - D1  an event contains nothing from a request's body, query or headers, and no value that its path sets.
 //!
-//! **Not here**  Who may do what (`access`); the lines themselves (`auth::AuditEvent`).
+//! **Out of scope**  Authorization (`access`); the log format (`auth::AuditEvent`).
 
 use crate::access::Identity;
 use crate::call::Params;
@@ -17,14 +16,14 @@ use auth::{AuditCaller, AuditEvent, AuditKind, AuditResult};
 use serde_json::Value;
 use tenancy::Operation;
 
-/// The part of a path that is what somebody sets, not the name of an object.
+/// The path parameter that carries a value to set rather than an object name.
 const VALUE: &str = "value";
-/// Answers whose reason is made of names in the path and of the server's state. Others may repeat what was sent.
+/// Statuses whose reason contains only path names and server state. Other reasons may echo client input.
 const SAFE_REASONS: [u16; 7] = [401, 403, 404, 405, 409, 501, 503];
-/// The answer that sends a client to another node, which does the work and tells of it.
+/// A redirect is not audited here: the target node does the work and logs it.
 const REDIRECT: u16 = 307;
 
-/// Method and route, with the names that the path gave.
+/// The method and route, with the names from the path.
 pub(crate) fn request_line(method: Method, found: Option<(&Route, &Params)>) -> String {
     let word = match method {
         Method::Get => "GET",
@@ -40,14 +39,14 @@ pub(crate) fn request_line(method: Method, found: Option<(&Route, &Params)>) -> 
     format!("{word} /{}", parts.collect::<Vec<_>>().join("/"))
 }
 
-/// Whether a request changes something: some that only ask use POST, for the sake of their bodies.
+/// Whether a request changes state. Some reads use POST because they need a body.
 pub(crate) fn is_change(method: Method, operation: Operation) -> bool {
     let is_read =
         matches!(operation, Operation::GetSchema | Operation::ReadStats | Operation::ReadMessages | Operation::Peek);
     method != Method::Get && !is_read
 }
 
-/// Credentials were refused.
+/// The event for rejected credentials.
 pub(crate) fn authn_failure(request: &HttpRequest, line: String, error: &ApiError) -> Box<AuditEvent> {
     let certificate = request.tls_common_name.as_deref();
     Box::new(AuditEvent {
@@ -63,7 +62,7 @@ pub(crate) fn authn_failure(request: &HttpRequest, line: String, error: &ApiErro
     })
 }
 
-/// Something that a known role asks for, before it is known what becomes of it.
+/// The event for an authenticated request whose outcome is not known yet.
 pub(crate) fn change(
     peer: String,
     identity: &Identity,
@@ -84,13 +83,13 @@ pub(crate) fn change(
     })
 }
 
-/// The role may not do that.
+/// Marks the event as denied by authorization.
 pub(crate) fn denied(event: Box<AuditEvent>, error: &ApiError) -> Box<AuditEvent> {
     let (code, reason) = (error.status.to_string(), error.reason.clone());
     Box::new(AuditEvent { kind: AuditKind::Right, result: AuditResult::Refused, code, reason, ..*event })
 }
 
-/// The change with its outcome; nothing when another node does it.
+/// Completes a change event with its outcome; `None` for a redirect.
 pub(crate) fn with_outcome(event: Box<AuditEvent>, response: &HttpResponse) -> Option<Box<AuditEvent>> {
     let result = match response.status {
         REDIRECT => return None,

@@ -1,4 +1,4 @@
-//! Topics that are created because a request needs them, as their namespace says.
+//! Topic auto-creation for admin requests, following the namespace policy.
 
 use crate::HttpResponse;
 use crate::record::{Edit, decode, edit_record_then, meta_error, no_namespace, put_json, require_namespace};
@@ -12,17 +12,17 @@ use meta_api::{Compare, MetaRequest, MetaResponse};
 use std::collections::BTreeMap;
 use tenancy::{PartitionedRecord, keys};
 
-/// What a missing topic becomes.
+/// The kind of topic to auto-create.
 pub(crate) enum Kind {
     Plain,
     Partitioned(u32),
 }
 
-/// `None`: it stays missing.
+/// `None` if auto-creation is disabled.
 pub(crate) fn rule(context: &Context<'_>, topic: &TopicName) -> Option<Kind> {
     let directory = context.directory();
     let creation = directory.effective_of_namespace(topic.namespace())?.auto_topic_creation;
-    // What was deleted here comes back as it is in other regions.
+    // A topic that was deleted here is recreated with the partition count that other regions still have.
     let before = directory.tombstones().topic(topic).and_then(|deleted| deleted.partitions);
     let is_partitioned = creation.topic_type.as_deref() == Some("partitioned");
     let fresh =
@@ -31,7 +31,7 @@ pub(crate) fn rule(context: &Context<'_>, topic: &TopicName) -> Option<Kind> {
     creation.allow_auto_topic_creation.then_some(kind)
 }
 
-/// Goes on when the topic exists.
+/// Continues once the topic exists.
 pub(crate) fn create(
     context: &Context<'_>,
     topic: TopicName,
@@ -57,7 +57,7 @@ pub(crate) fn create(
     })
 }
 
-/// Goes on when this node knows whether the topic exists: another may have created it a moment ago.
+/// Continues once this node knows whether the topic exists: another node may have just created it.
 pub(crate) fn catch_up(
     context: &Context<'_>,
     topic: TopicName,
@@ -77,7 +77,7 @@ fn when_visible(key: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 's
     })
 }
 
-/// Writes the record unless somebody else has; `then` gets the answer that shows it.
+/// Writes the record unless it already exists; `then` gets a response with the stored record.
 pub(crate) fn create_partitioned(
     topic: TopicName,
     partitions: u32,

@@ -1,4 +1,4 @@
-//! Backlog quotas of namespaces and topics: one by size and one by age, each below what is retained.
+//! Backlog quotas of namespaces and topics: one by size and one by age, each below the retention limit.
 
 use crate::applied::Inherited;
 use crate::call::Call;
@@ -59,7 +59,7 @@ pub(crate) fn remove_of_topic(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// Which of the two quotas the query names; storage when it names none.
+/// The quota type in the query; storage by default.
 fn kind(call: &Call) -> Result<BacklogQuotaType, ApiError> {
     match call.query_param("backlogQuotaType") {
         None | Some("") => Ok(BacklogQuotaType::DestinationStorage),
@@ -76,7 +76,7 @@ fn requested_quota(call: &Call) -> Result<BacklogQuotas, ApiError> {
     Ok([(kind, quota)].into())
 }
 
-/// Each kind looks at its own limit. Tools send both; one that sends only the other has named the wrong kind.
+/// Each quota type uses only its own limit. Tools send both, so sending only the other one suggests the wrong type.
 pub(crate) fn warn_of_wrong_kind(call: &Call, kind: BacklogQuotaType, quota: &BacklogQuota) {
     let text = match (kind, quota.limit_bytes, quota.limit_s) {
         (BacklogQuotaType::DestinationStorage, None, Some(_)) => {
@@ -90,7 +90,7 @@ pub(crate) fn warn_of_wrong_kind(call: &Call, kind: BacklogQuotaType, quota: &Ba
     call.warnings.add("backlog quota type", text);
 }
 
-/// That a new retention leaves room for the quotas.
+/// Checks that a new retention policy exceeds the backlog quotas.
 pub(crate) fn check_retention(
     level: &str,
     retention: Option<Retention>,

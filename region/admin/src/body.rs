@@ -1,13 +1,13 @@
-//! A request's JSON, read into a type: as leniently as Pulsar does, with a warning for each field that is ignored.
+//! Deserialization of JSON request bodies: as lenient as Pulsar, with a warning for each ignored field.
 //!
-//! **What**  [`Reader`] stands between the JSON and any type. The type tells it the names of its fields and variants, so no list of
-//! them is kept here.
+//! [`Reader`] is a serde deserializer. The target type supplies its field and variant names, so no list of them is kept here.
 //!
 //! **Invariants**
-//! - I1  fields and variants are found whatever their letter case; keys of maps are users' names and stay as they are.
-//! - I2  an unknown field is refused only when the settings say so. Otherwise it causes a warning, unless it is empty and resembles no absent field.
+//! - I1  fields and variants match case-insensitively; map keys are user data and stay unchanged.
+//! - I2  an unknown field is rejected only if so configured. Otherwise it causes a warning, unless it is empty and resembles no
+//!   absent field.
 //!
-//! **Not here**  Stored records, which are read without it; which values are acceptable (`policy_rules`).
+//! **Out of scope**  Stored records, which use plain serde; value validation (`policy_rules`).
 
 use crate::warnings::Warnings;
 use serde::de::value::{MapDeserializer, SeqDeserializer};
@@ -16,18 +16,18 @@ use serde::{Deserializer, forward_to_deserialize_any};
 use serde_json::{Error, Map, Value};
 use std::borrow::Cow;
 
-/// Objects and arrays in one body.
+/// Maximum objects and arrays in one body.
 const CONTAINERS_MAX: usize = 50_000;
-/// Unknown fields of one object that are examined. Each is compared with all known ones.
+/// Maximum unknown fields examined per object. Each is compared with all known fields.
 const UNKNOWN_MAX: usize = 32;
-/// Letters of a name that are compared.
+/// Maximum characters of a name that are compared.
 const LETTERS_MAX: usize = 64;
-/// So many letters at the start of a field's name are taken for an attempt at it.
+/// Minimum length for a prefix of a field name to count as a misspelling of it.
 const PREFIX_MIN: usize = 6;
 
 type Names = &'static [&'static str];
 
-/// What becomes of an unknown field.
+/// How unknown fields are handled.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum UnknownFields<'a> {
     Reported(&'a Warnings),
@@ -64,15 +64,15 @@ pub(crate) fn parse_json(text: &str) -> Result<Value, Error> {
     serde_json::from_str(text)
 }
 
-/// A field of an object that is not read yet, whatever its case.
+/// Looks up a field of a raw JSON object, ignoring case.
 pub(crate) fn field_mut<'a>(object: &'a mut Value, name: &str) -> Option<&'a mut Value> {
     object.as_object_mut()?.iter_mut().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
 }
 
-/// One JSON value on its way into a type.
+/// A lenient deserializer for one JSON value.
 pub(crate) struct Reader<'a>(pub Value, pub UnknownFields<'a>);
 
-/// Pulsar's tools send numbers and flags as texts, too.
+/// Pulsar's tools also send numbers and booleans as strings.
 macro_rules! also_from_text {
     ($($method:ident)*) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -137,7 +137,7 @@ impl IntoDeserializer<'_, Error> for Reader<'_> {
     }
 }
 
-/// The fields of an object. What is wrong with one is said with its name.
+/// Map access for a struct's fields. Errors are prefixed with the field name.
 struct Fields<'a> {
     rest: serde_json::map::IntoIter,
     next: (String, Value),
@@ -200,7 +200,7 @@ fn is_empty(value: &Value) -> bool {
     }
 }
 
-/// The name that `given` is probably meant to be.
+/// The known name that `given` most likely misspells.
 fn nearest(given: &str, names: impl Iterator<Item = &'static str>) -> Option<&'static str> {
     let letters = |text: &str| -> String {
         text.chars()

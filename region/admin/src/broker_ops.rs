@@ -1,4 +1,4 @@
-//! What one broker is asked to do: to prove that it works, to look at its backlogs, to stop.
+//! Operations on one broker: health check, backlog quota check, shutdown.
 
 use crate::brokers::find_by_name;
 use crate::call::Call;
@@ -33,7 +33,7 @@ fn check_after(after: Option<OwnerId>) -> Next {
     })
 }
 
-/// `forcedTerminateTopic` makes no difference: a topic that closes stores what it has taken, and waits for no client.
+/// `forcedTerminateTopic` has no effect: a closing topic persists accepted messages and waits for no client.
 pub(crate) fn shut_down(_context: &Context<'_>, call: Call) -> Next {
     let pace = call.query_param("maxConcurrentUnloadPerSec").map_or(Ok(0), str::parse::<i32>);
     let pace =

@@ -1,6 +1,6 @@
-//! What the node that is asked tells of itself, in the forms of Pulsar's `broker-stats`.
+//! Pulsar's `broker-stats` endpoints for the local node.
 //!
-//! **Not here**  Other nodes: each answers for the topics that it has loaded.
+//! **Out of scope**  Other nodes: each reports only the topics that it has loaded.
 
 mod dump;
 mod load;
@@ -18,7 +18,7 @@ use broker::stats::{LATENCY_BOUNDS_US, RATE_WINDOW, TopicMetrics};
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
 
-/// Groups of numbers, each with what it is about.
+/// Metric groups, each with its dimensions.
 pub(crate) fn metrics(context: &Context<'_>, _call: Call) -> Next {
     snapshot::take(context, |_, snapshot| {
         Report::reply(move |measure| {
@@ -31,12 +31,12 @@ pub(crate) fn metrics(context: &Context<'_>, _call: Call) -> Next {
     })
 }
 
-/// There is no JVM, so there are none.
+/// Always empty: there is no JVM.
 pub(crate) fn mbeans(_context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(response::json(&json!([]))))
 }
 
-/// The memory that holds messages is told as direct, the rest of the process as heap. There are no arenas of Netty's kind.
+/// Message memory is reported as direct and the rest of the process as heap. There are no Netty arenas.
 pub(crate) fn allocator(context: &Context<'_>, call: Call) -> Next {
     let stats = context.broker.stats(context.now);
     let messages = stats.cache_bytes + stats.pending_publish_bytes;
@@ -56,7 +56,7 @@ pub(crate) fn allocator(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// What is under way with the ledgers of each topic, by namespace.
+/// Pending ledger operations per topic, by namespace.
 pub(crate) fn ledger_work(context: &Context<'_>, _call: Call) -> Next {
     snapshot::take(context, |_, snapshot| {
         Report::reply(move |_| {
@@ -64,7 +64,7 @@ pub(crate) fn ledger_work(context: &Context<'_>, _call: Call) -> Next {
             for TopicMetrics { name, ledger_work: work, .. } in
                 snapshot.topics().filter(|topic| topic.name.is_persistent())
             {
-                // A log opens the ledgers of both kinds together, and deletes them in one queue.
+                // A managed ledger opens data and cursor ledgers together, and deletes both through one queue.
                 let counts = json!({
                     "dataLedgerOpenOp": u8::from(work.opens), "dataLedgerCloseOp": u8::from(work.closes_data),
                     "dataLedgerCreateOp": u8::from(work.creates_data), "dataLedgerDeleteOp": work.deletions,
@@ -84,7 +84,7 @@ pub(crate) fn availability(_context: &Context<'_>, _call: Call) -> Next {
     Err(ApiError::new(409, reason))
 }
 
-/// Dimensions and numbers.
+/// Pairs of dimensions and metrics.
 fn of_node(snapshot: &MetricsSnapshot, usage: &ProcessUsage) -> [(Value, Value); 3] {
     let (broker, cluster) = (&snapshot.broker, snapshot.options.region_name.as_str());
     let about = |metric: &str| json!({ "broker": snapshot.host(), "cluster": cluster, "metric": metric });

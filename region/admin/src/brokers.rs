@@ -1,4 +1,4 @@
-//! Brokers of the region: who they are, what they run with.
+//! Broker endpoints: list, leader, version, owned namespaces and internal configuration.
 
 use crate::call::Call;
 use crate::response::{ApiError, json, no_content, text};
@@ -10,7 +10,7 @@ use serde_json::json as object;
 use std::collections::BTreeMap;
 use tenancy::keys;
 
-/// The brokers that are up, by Pulsar's names for them: `host:port` of their HTTP sides.
+/// The live brokers by their Pulsar names: `host:port` of the HTTP listener.
 pub(crate) fn names(context: &Context<'_>) -> Vec<String> {
     live(context).into_iter().map(|(_, name)| name).collect()
 }
@@ -23,7 +23,7 @@ fn live(context: &Context<'_>) -> Vec<(NodeId, String)> {
     }
 }
 
-/// The broker of this name, which is up.
+/// The live broker with this name.
 pub(crate) fn find_by_name(context: &Context<'_>, name: &str) -> Result<(NodeId, String), ApiError> {
     let found = live(context).into_iter().find(|(_, own)| own.eq_ignore_ascii_case(address_of(name)));
     found.ok_or_else(|| ApiError::new(404, format!("Broker id '{name:.255}' not found in available brokers.")))
@@ -37,7 +37,7 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(redirect_to_cluster(context, &call, "")?.unwrap_or_else(|| json(&names(context)))))
 }
 
-/// 307 to the cluster of the path, with `rest` behind its name; `None` when that is this one.
+/// 307 to the cluster in the path, with `rest` appended; `None` for the local cluster.
 fn redirect_to_cluster(context: &Context<'_>, call: &Call, rest: &str) -> Result<Option<HttpResponse>, ApiError> {
     if ["", context.directory().cluster_name().as_str()].contains(&call.param("cluster")) {
         return Ok(None);
@@ -76,7 +76,7 @@ struct Owned {
     is_active: bool,
 }
 
-/// Every node knows what each serves.
+/// Needs no forwarding within a region: every node knows all bundle owners.
 pub(crate) fn owned_namespaces(context: &Context<'_>, call: Call) -> Next {
     if let Some(there) =
         redirect_to_cluster(context, &call, &format!("/{}/ownedNamespaces", keys::encode(call.param("broker"))))?

@@ -1,6 +1,6 @@
-//! One bundle of a namespace: unloaded, moved to a chosen node, divided, deleted; where its topics lie.
+//! Bundle operations: unload, move to a chosen node, split, delete, and topic hash positions.
 //!
-//! **Not here**  How its topics close and who may own it meanwhile (`broker`); whole namespaces (`hand_over`).
+//! **Out of scope**  Closing topics and ownership meanwhile (`broker`); whole namespaces (`hand_over`).
 
 use crate::call::Call;
 use crate::forwarding::{redirect, unreachable};
@@ -18,7 +18,7 @@ use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{BundleRange, topic_hash};
 
-/// Ways to divide a bundle, by Pulsar's names.
+/// Pulsar's names of the split algorithms.
 const ALGORITHMS: [&str; 3] = ["range_equally_divide", "topic_count_equally_divide", "specified_positions_divide"];
 
 const DOMAINS: &[Domain] = &[Domain::Persistent, Domain::NonPersistent];
@@ -28,7 +28,7 @@ pub(crate) fn range(text: &str) -> Result<BundleRange, ApiError> {
         .ok_or_else(|| ApiError::bad_value("Invalid bundle range: a bundle is written 0x00000000_0x40000000"))
 }
 
-/// That a range is one bundle of the namespace, or several whole ones.
+/// Checks that a range covers one or more whole bundles of the namespace.
 pub(crate) fn require(context: &Context<'_>, namespace: &NamespaceName, range: BundleRange) -> Result<(), ApiError> {
     let boundaries = policies(context, namespace)?.bundles.boundaries();
     match [("lower", range.lower), ("upper", range.upper)].iter().find(|(_, end)| !boundaries.contains(end)) {
@@ -43,7 +43,7 @@ pub(crate) fn require(context: &Context<'_>, namespace: &NamespaceName, range: B
 pub(crate) fn hash_positions(context: &Context<'_>, call: Call) -> Next {
     let (namespace, range) = (call.namespace()?, range(call.param("bundle"))?);
     require(context, &namespace, range)?;
-    // The Java client encodes each name once more, as a form does.
+    // The Java client form-encodes each name a second time.
     let name = |text: String| match text.contains('/') {
         true => TopicName::parse(&text),
         false => TopicName::parse(&tenancy::keys::decode(&text.replace('+', " ")).unwrap_or(text)),
@@ -72,7 +72,7 @@ struct HashPositions {
     topic_hash_positions: BTreeMap<String, u32>,
 }
 
-/// The bundle that the path names: a range, or in words the one with the most topics or traffic.
+/// The bundle in the path: a range, `LARGEST` (most topics) or `HOT` (most traffic).
 fn resolve(context: &Context<'_>, call: &Call) -> Result<BundleId, ApiError> {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
@@ -118,7 +118,7 @@ pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
     release(context, call.scheme, bundle, &path)
 }
 
-/// As in Pulsar its owner gives it up: the boundaries stay, and so do the topics that `force` overlooks.
+/// As in Pulsar, this only releases ownership: the boundaries stay, and with `force` so do the topics.
 pub(crate) fn delete(context: &Context<'_>, call: &Call, range: BundleRange) -> Next {
     let (namespace, force, scheme) = (call.namespace()?, call.flag("force"), call.scheme);
     require(context, &namespace, range)?;
@@ -141,7 +141,7 @@ pub(crate) fn delete(context: &Context<'_>, call: &Call, range: BundleRange) -> 
     )
 }
 
-/// Closes the topics of a bundle; `path` asks its owner for that.
+/// Closes a bundle's topics, or redirects to `path` on its owner.
 fn release(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path: &str) -> Next {
     if context.broker.core().cluster.view().is_none() {
         return Sweep::of(bundle.0, DOMAINS, bundle.1).each(context, TopicOp::Unload, done);
@@ -155,7 +155,7 @@ fn release(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path:
     }
 }
 
-/// A node by Pulsar's name of a broker, `host:port` of its HTTP or binary side, or by its number.
+/// Finds a node by `host:port` of its HTTP or binary listener, or by its id.
 fn find_node(view: &View, text: &str) -> Result<NodeId, ApiError> {
     let bare = |url: &str| url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/').to_owned();
     let wanted = bare(text);
@@ -173,7 +173,7 @@ fn find_node(view: &View, text: &str) -> Result<NodeId, ApiError> {
     }
 }
 
-/// Asks the owner to hand the bundle over, whichever node this is, and answers when it has.
+/// Requests a handover from the current owner through the metadata, and responds when it is complete.
 fn move_to(view: &View, bundle: BundleId, to: NodeId) -> Next {
     let there = match view.owner(&bundle) {
         Owner::Remote(node) => node == to,

@@ -1,4 +1,4 @@
-//! One request, read: names from the path, the query, the body.
+//! A routed request, with accessors for its path parameters, query and body.
 
 use crate::access::Identity;
 use crate::body::{Reader, UnknownFields, parse_json, text_of};
@@ -12,33 +12,33 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use tenancy::keys;
 
-/// What a route found in the path, decoded once.
+/// Path parameters, percent-decoded once.
 pub(crate) type Params = BTreeMap<&'static str, String>;
 
 /// A request that was matched to a route.
 #[derive(Debug)]
 pub(crate) struct Call {
-    /// Who asks; `None` where everybody may.
+    /// The authenticated client; `None` on open routes.
     pub identity: Option<Identity>,
     pub scheme: Scheme,
-    /// The host that the client asked, as [`crate::HttpRequest`] has it.
+    /// The requested host, as in [`crate::HttpRequest`].
     pub host: Option<String>,
-    /// The row's path, for answers that name it.
+    /// The route's path pattern.
     pub pattern: &'static str,
     pub params: Params,
     pub query: BTreeMap<String, String>,
-    /// The query as it came.
+    /// The raw query string.
     pub query_text: String,
     pub body: Bytes,
-    /// Whether unknown fields in the body are refused.
+    /// Whether unknown fields in the body are rejected.
     pub is_strict: bool,
     pub warnings: Warnings,
 }
 
-/// Cuts a path into decoded segments. Doubled and trailing slashes are tolerated, as clients make them.
+/// Splits a path into decoded segments. Tolerates doubled and trailing slashes, which clients send.
 ///
 /// # Errors
-/// 400 for a broken escape.
+/// 400 for an invalid escape.
 pub(crate) fn segments(path: &str) -> Result<Vec<String>, ApiError> {
     let raw = path.split('/').filter(|segment| !segment.is_empty());
     raw.map(|segment| {
@@ -48,13 +48,13 @@ pub(crate) fn segments(path: &str) -> Result<Vec<String>, ApiError> {
     .collect()
 }
 
-/// Reads a query. A broken escape counts as plain text.
+/// Parses a query string. An invalid escape is kept literally.
 pub(crate) fn query(text: &str) -> BTreeMap<String, String> {
     form_urlencoded::parse(text.as_bytes()).into_owned().collect()
 }
 
 impl Call {
-    /// A named part of the path; empty when the route has none such.
+    /// A path parameter; empty if the route does not have it.
     pub(crate) fn param(&self, name: &'static str) -> &str {
         self.params.get(name).map_or("", String::as_str)
     }
@@ -88,7 +88,7 @@ impl Call {
         Ok(SubscriptionName::parse(&twice)?)
     }
 
-    /// A number of the path.
+    /// A numeric path parameter.
     pub(crate) fn number<N: std::str::FromStr>(&self, name: &'static str) -> Result<N, ApiError> {
         self.param(name).parse().map_err(|_| {
             let shown: String = self.param(name).chars().take(64).collect();
@@ -96,7 +96,7 @@ impl Call {
         })
     }
 
-    /// A query parameter, whatever the case of its name.
+    /// A query parameter, by case-insensitive name.
     pub(crate) fn query_param(&self, name: &str) -> Option<&str> {
         self.query.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
     }
@@ -107,15 +107,15 @@ impl Call {
         pairs.filter(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value).collect()
     }
 
-    /// Whether a yes-or-no query parameter says yes.
+    /// Whether a boolean query parameter is `true` or present without a value.
     pub(crate) fn flag(&self, name: &str) -> bool {
         self.query_param(name).is_some_and(|value| value.is_empty() || value.eq_ignore_ascii_case("true"))
     }
 
-    /// The body as JSON; `null` when there is none. A bare word is a text, as Pulsar's tools send names so.
+    /// The body as JSON; `null` if empty. A bare word becomes a string, because Pulsar's tools send names unquoted.
     ///
     /// # Errors
-    /// 400 for an unknown encoding, and for an object or a list that is broken.
+    /// 400 for an unknown encoding or a malformed object or array.
     pub(crate) fn json(&self) -> Result<Value, ApiError> {
         let text = text_of(&self.body).ok_or_else(|| ApiError::new(400, "the body is not UTF-8: encode it so"))?;
         let text = text.trim_ascii();
@@ -129,7 +129,7 @@ impl Call {
         }
     }
 
-    /// As [`Call::json`], where whatever is no JSON is a text.
+    /// Like [`Call::json`], but treats invalid JSON as a string.
     pub(crate) fn value(&self) -> Value {
         self.json().unwrap_or_else(|_| String::from_utf8_lossy(self.body.trim_ascii()).into())
     }
@@ -143,7 +143,7 @@ impl Call {
     /// The body as `T`; `None` for an absent or `null` body.
     ///
     /// # Errors
-    /// 400 with what is wrong.
+    /// 400 with the parse error.
     pub(crate) fn optional<T: DeserializeOwned>(&self, what: &str) -> Result<Option<T>, ApiError> {
         match self.json()? {
             Value::Null => Ok(None),
@@ -151,7 +151,7 @@ impl Call {
         }
     }
 
-    /// As [`Call::optional`], where something must be given.
+    /// Like [`Call::optional`], but the body must be present.
     pub(crate) fn required<T: DeserializeOwned>(&self, what: &str) -> Result<T, ApiError> {
         self.optional(what)?.ok_or_else(|| ApiError::new(400, format!("the body is empty: send {what} as JSON")))
     }
@@ -163,11 +163,11 @@ pub(crate) fn read<T: DeserializeOwned>(value: Value, what: &str) -> Result<T, A
 }
 
 fn invalid_body(what: &str, error: &serde_json::Error) -> ApiError {
-    // The error may repeat all that was sent.
+    // Truncated, because the error may quote the whole body.
     ApiError::new(400, format!("the body is no {what}: {:.2000}", error.to_string()))
 }
 
-/// A whole number from a JSON number or text.
+/// An integer from a JSON number or string.
 pub(crate) fn integer(value: &Value) -> Option<i64> {
     match value {
         Value::Number(number) => number.as_i64(),

@@ -1,4 +1,4 @@
-//! Clusters: the regions that this one knows, with what the replicator needs.
+//! Cluster endpoints: the known regions and their replicator settings.
 //!
 //! **Invariants**
 //! - I1  a region number belongs to one cluster and never changes.
@@ -56,7 +56,7 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// Pulsar's tools send all that they know and nothing of ours: what they leave out stays.
+/// Pulsar's tools do not send Meridian's fields, so those keep their old values when omitted.
 fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData) -> Result<ClusterData, ApiError> {
     let given = |key: &str| body.as_object().is_some_and(|body| body.keys().any(|own| own.eq_ignore_ascii_case(key)));
     if !given("replicatorUrl") {
@@ -100,7 +100,7 @@ fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result
     }
 }
 
-/// 404, as on a Pulsar that was never told to migrate.
+/// 404, like a Pulsar cluster without a configured migration.
 pub(crate) fn migration(context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     context.directory().cluster(&name).ok_or_else(|| missing(&name))?;

@@ -1,13 +1,13 @@
-//! What the console's pages ask of a node. Meridian's own; Pulsar has no such requests.
+//! Endpoints for the web console. A Meridian extension.
 //!
-//! **What**  Names come from the directory (`names`), numbers from one cached `snapshot` that all pages share (`figures`, `lags`).
-//! Each node tells of the topics that it has loaded: the page asks all nodes and adds up.
+//! Topic names come from the directory (`names`), metrics from one shared, cached `snapshot` (`stats`, `lags`). Each node reports
+//! only its loaded topics; the browser queries all nodes and sums the results.
 //!
 //! **Invariants**
 //! - I1  only `messages` loads a topic.
-//! - I2  an answer holds nothing outside of the [`Scope`] that its path names, and that `access` has allowed.
+//! - I2  a response contains nothing outside the [`Scope`] that its path names and `access` has authorized.
 //!
-//! **Not here**  The pages, and the way from one node to another (the program).
+//! **Out of scope**  The pages, and reaching one node through another (the binary).
 //!
 //! **Tests**  `tests/console.rs`; `chaos/live/python/console.py`.
 

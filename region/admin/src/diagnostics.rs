@@ -1,6 +1,6 @@
-//! What `meridian explain subscription` and `meridian trace` ask beyond stats. Meridian's own; Pulsar has no such requests.
+//! Diagnostic endpoints for `meridian explain subscription` and `meridian trace`. A Meridian extension.
 //!
-//! **Not here**  What a topic knows (`broker::insight`), verdicts (the command line).
+//! **Out of scope**  Topic state (`broker::insight`), interpreting the results (the CLI).
 
 use crate::call::Call;
 use crate::record::{meta_error, no_namespace, require_namespace};
@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use tenancy::keys::{self, Key};
 use tenancy::{Authorization, Caller, Object, Operation, authorize};
 
-/// Logs whose records are looked through at once.
+/// Managed ledger records scanned per page.
 const PAGE: u32 = 256;
 
 fn persistent_topic(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
@@ -30,7 +30,7 @@ fn persistent_topic(context: &Context<'_>, call: &Call) -> Result<TopicName, Api
     Ok(topic)
 }
 
-/// What a subscription's dispatcher waits for, and the rates that have lately held its topic back.
+/// What a subscription's dispatcher is waiting for, and the rate limits that recently throttled its topic.
 pub(crate) fn dispatch(context: &Context<'_>, call: Call) -> Next {
     let topic = persistent_topic(context, &call)?;
     let op = TopicOp::Log(LogOp::Dispatching(call.subscription()?));
@@ -47,7 +47,7 @@ pub(crate) fn dispatch(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// Who may read one topic is not told the names of others.
+/// A caller who may read one topic must not learn the names of others.
 fn throttles_dispatch(throttle: &ThrottleInfo, topic: &TopicName) -> bool {
     let is_own = match throttle.owner.split_once(' ') {
         Some(("topic", name)) => name == topic.to_string(),
@@ -57,13 +57,13 @@ fn throttles_dispatch(throttle: &ThrottleInfo, topic: &TopicName) -> bool {
     throttle.active && is_own && throttle.limit.to_ascii_lowercase().contains("dispatch")
 }
 
-/// The roles with a grant that lets them consume a subscription, and why `role` may not.
+/// The roles whose grants let them consume a subscription, and why `role` is denied, if it is.
 pub(crate) fn consumers(context: &Context<'_>, call: Call) -> Next {
     let (topic, subscription, core) = (call.topic()?, call.subscription()?, context.broker.core());
     let policies = context.directory().namespace(topic.namespace());
     let grants = &policies.ok_or_else(|| no_namespace(context, topic.namespace()))?.grants;
     let requester = call.identity.as_ref().map(|identity| identity.caller());
-    // Only super users learn who else is one.
+    // Only super users may learn which other roles are super users.
     let without = Authorization::Enforced { super_users: BTreeSet::new() };
     let is_enforced = core.authorization != Authorization::Off;
     let rules =
@@ -81,7 +81,7 @@ pub(crate) fn consumers(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&object!({ "enforced": is_enforced, "roles": roles, "refusal": denial }))))
 }
 
-/// What this region knows of one message.
+/// This region's state of one message.
 pub(crate) fn message(context: &Context<'_>, call: Call) -> Next {
     let topic = persistent_topic(context, &call)?;
     let entry = i64::from(call.number::<u32>("entry")?);
@@ -94,7 +94,7 @@ pub(crate) fn message(context: &Context<'_>, call: Call) -> Next {
         answer["topic"] = topic.to_string().into();
         answer["region"] = context.directory().cluster_name().as_str().into();
         Step::meta(MetaRequest::Get { key: journey.position.ledger.key() }, move |context, response| {
-            // Without the metadata the rest is still worth telling.
+            // The rest of the response is useful even without the ledger metadata.
             if let MetaResponse::Value(Some(found)) = response
                 && let Ok(record) = serde_json::from_slice::<LedgerMetadata>(&found.value)
                 && record.check().is_ok()
@@ -117,7 +117,7 @@ fn replicas(context: &Context<'_>, record: &LedgerMetadata, position: Position) 
     object!({ "wanted": replication.write_quorum(), "ackQuorum": replication.ack_quorum(), "nodes": nodes.collect::<Value>() })
 }
 
-/// The topic to which a ledger belongs. No index says so: the records of all logs are looked through.
+/// The topic that a ledger belongs to. There is no index, so this scans all managed ledger records.
 pub(crate) fn ledger(_context: &Context<'_>, call: Call) -> Next {
     search(LedgerId(call.number("ledger")?), keys::MANAGED_LEDGERS, None)
 }

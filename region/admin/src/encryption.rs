@@ -1,6 +1,6 @@
-//! Encryption at rest: the keys of tenants, and the master key that wraps them. No answer holds a key, wrapped or not.
+//! Encryption at rest: tenant keys and the master key that wraps them. No response contains key material.
 //!
-//! **Not here**  What may be done with which master key (`broker::keyring`).
+//! **Out of scope**  The rules for using master keys (`broker::keyring`).
 
 use crate::call::Call;
 use crate::record::{Edit, decode, edit_record_then, put_json, transact};
@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use tenancy::keys;
 
-/// Records in one transaction of a rewrap: with all their versions they stay below what one may write.
+/// Records per rewrap transaction; with all their versions they stay below the transaction size limit.
 const REWRAP_BATCH_MAX: usize = 32;
 
-/// What is asked of a tenant's key.
+/// An operation on a tenant's key.
 #[derive(Clone, Copy)]
 enum KeyAction {
     Enable,
@@ -109,7 +109,7 @@ fn change(tenant: TenantName, action: KeyAction) -> Next {
     edit_record_then(key, edit, move |context, _| show(context, &shown))
 }
 
-/// Which master keys there are, and which of them still wrap something.
+/// Lists the master keys and which of them still wrap tenant keys.
 pub(crate) fn master_keys(context: &Context<'_>, _call: Call) -> Next {
     show_masters(context)
 }
@@ -130,7 +130,7 @@ fn show_masters(context: &Context<'_>) -> Next {
     }))))
 }
 
-/// Makes this node's newest master key the region's, and wraps every tenant's key with it. What was cut short goes on when asked again.
+/// Makes this node's newest master key the region's and rewraps all tenant keys. Repeat it to resume after a failure.
 pub(crate) fn rewrap(context: &Context<'_>, _call: Call) -> Next {
     let core = context.broker.core();
     let (compare, write) = core.keyring.adopt_newest(core.cluster.view())?;

@@ -1,5 +1,4 @@
-//! One stored entry as an HTTP answer: the payload as the body, the metadata as headers, named as
-//! Pulsar's tools read them.
+//! A stored entry as an HTTP response: the payload as the body, the metadata in the headers that Pulsar's tools expect.
 
 use crate::access::is_allowed;
 use crate::call::Call;
@@ -23,7 +22,7 @@ use tenancy::Operation;
 use wire::payload::PayloadView;
 use wire::pulsar::{CompressionType, MessageMetadata};
 
-/// The payload of an entry as its producer has compressed it.
+/// An entry's payload, still compressed by its producer.
 #[derive(Clone, Debug)]
 pub struct CompressedPayload {
     position: Position,
@@ -33,7 +32,7 @@ pub struct CompressedPayload {
 }
 
 impl HttpResponse {
-    /// The answer as it is sent. Decompressing may take long: this is not for the thread that must not wait.
+    /// The response as it is sent. Decompression can be slow, so do not call this on the node thread.
     pub fn decompressed(self) -> Self {
         let HttpBody::Compressed(packed) = &self.body else { return self };
         match decompress(packed.kind, &packed.bytes, packed.size) {
@@ -119,7 +118,7 @@ fn render(context: &Context<'_>, found: &LocatedEntry) -> Result<HttpResponse, A
     headers.of_entry(found, metadata);
     headers.of_message(metadata);
     headers.of_encoding(metadata);
-    // Producers compress first: neither a cipher nor one chunk of several can be decompressed.
+    // Producers compress first, so neither ciphertext nor a single chunk can be decompressed.
     let is_opaque = !metadata.encryption_keys.is_empty() || metadata.num_chunks_from_msg() > 1;
     let (kind, size) = (metadata.compression(), metadata.uncompressed_size());
     let body = match is_opaque || kind == CompressionType::None {
@@ -189,7 +188,7 @@ impl Headers {
     }
 }
 
-/// Header values carry visible ASCII only; what a producer wrote must not end a header.
+/// Header values are printable ASCII only, so that producer input cannot terminate a header.
 fn sanitize(text: &str) -> String {
     text.chars().map(|c| if c == ' ' || c.is_ascii_graphic() { c } else { '?' }).collect()
 }

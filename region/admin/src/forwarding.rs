@@ -1,15 +1,14 @@
-//! Requests about topics that other nodes of the region serve.
+//! Redirection and fan-out of requests for topics that other nodes of the region own.
 //!
-//! **What**  Before commands are carried out, the owners of their topics are looked for: a bundle without one gets one, and one
-//! whose owner was lost is waited for. A request whose topics are all one other node's is answered 307 with the same path and
-//! query there. Of any other, each command goes to the node that serves its topic, and the answers are put together in the
-//! order of the commands, so that handlers do not know of nodes.
+//! Topic owners are resolved first: an unowned bundle is assigned, and one whose owner died is waited for. If one other node owns
+//! all the topics, the client gets a 307 to the same path and query there. Otherwise each command goes to its topic's owner and
+//! the replies are merged in command order, so handlers need not know about nodes.
 //!
 //! **Invariants**
-//! - I1  an answer stands at the place of its command, whoever gave it and in whichever round.
-//! - I2  what was not carried out because its topic had moved is tried again, at most [`ROUNDS_MAX`] times in all.
+//! - I1  a reply has the index of its command, whichever node and round produced it.
+//! - I2  a command that did not run because its topic had moved is retried, for at most [`ROUNDS_MAX`] rounds.
 //!
-//! **Not here**  How nodes ask each other (`asks`).
+//! **Out of scope**  The node-to-node protocol (`peer_requests`).
 
 use crate::response::{ApiError, no_content};
 use crate::step::{Context, Next, OwnerSearch, Step, Then};
@@ -21,28 +20,28 @@ use cluster::{BundleId, Owner};
 use std::collections::BTreeMap;
 use tenancy::Directory;
 
-/// How often the owners of topics are looked for because they have moved.
+/// Maximum retry rounds for topics that have moved.
 pub(crate) const ROUNDS_MAX: u32 = 4;
 
-/// Who carries a command out.
+/// Where a command runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Destination {
     Local,
     Node(NodeId),
-    /// No node serves the topic, and none could be found.
+    /// The topic has no owner, and none could be assigned.
     Unowned,
 }
 
-/// What is done with a request whose owners are known.
+/// How to run a request once the owners are known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Plan {
-    /// The client is to ask that node.
+    /// Redirect the client to that node.
     Redirect(NodeId),
-    /// Each command goes its own way.
+    /// Send each command to its own destination.
     FanOut,
 }
 
-/// The topic whose owner matters. Of a partition that is created only its topic's record matters, which every node can write.
+/// The topic whose owner must run the command. Creating a partition only writes a record, which any node can do.
 fn routing_topic<'a>(directory: &Directory, command: &'a AdminCommand) -> Option<&'a TopicName> {
     let is_partition =
         |topic: &TopicName| topic.partition().is_some() && directory.partitions(&topic.partitioned()).is_some();
@@ -53,7 +52,7 @@ fn routing_topic<'a>(directory: &Directory, command: &'a AdminCommand) -> Option
     }
 }
 
-/// The way of a command, as this node knows the owners now.
+/// A command's destination, by this node's current view of ownership.
 pub(crate) fn destination(broker: &Broker, command: &AdminCommand) -> Destination {
     let core = broker.core();
     let Some(topic) = routing_topic(&core.directory, command).filter(|_| core.cluster.view().is_some()) else {
@@ -62,13 +61,13 @@ pub(crate) fn destination(broker: &Broker, command: &AdminCommand) -> Destinatio
     match core.owner_of(topic) {
         Owner::Local { .. } => Destination::Local,
         Owner::Remote(node) => Destination::Node(node),
-        // Of a namespace that does not exist every node knows as much.
+        // Any node can report that a namespace does not exist.
         Owner::Unowned if core.directory.namespace(topic.namespace()).is_none() => Destination::Local,
         Owner::Unowned => Destination::Unowned,
     }
 }
 
-/// What is done with commands that go these ways.
+/// Chooses between a redirect and a fan-out.
 pub(crate) fn plan(targets: impl IntoIterator<Item = Destination>) -> Plan {
     let mut targets = targets.into_iter();
     let first = targets.next();
@@ -78,13 +77,13 @@ pub(crate) fn plan(targets: impl IntoIterator<Item = Destination>) -> Plan {
     }
 }
 
-/// Whether commands may concern other nodes, so that their owners are to be looked for.
+/// Whether any command may belong to another node, so that owners must be resolved.
 pub(crate) fn may_be_remote(broker: &Broker, commands: &[AdminCommand]) -> bool {
     broker.core().cluster.view().is_some()
         && commands.iter().any(|command| routing_topic(&broker.core().directory, command).is_some())
 }
 
-/// One topic of each bundle that is not firmly this node's.
+/// One topic per bundle that this node does not own, or is handing over.
 fn topics_to_resolve(broker: &Broker, commands: &[AdminCommand]) -> Vec<TopicName> {
     let core = broker.core();
     let mut topics: BTreeMap<BundleId, TopicName> = BTreeMap::new();
@@ -98,7 +97,7 @@ fn topics_to_resolve(broker: &Broker, commands: &[AdminCommand]) -> Vec<TopicNam
     topics.into_values().collect()
 }
 
-/// Looks for the owners of the topics, then goes on with the commands.
+/// Resolves the topics' owners, then continues with the commands.
 pub(crate) fn resolve_owners(
     broker: &Broker,
     commands: Vec<AdminCommand>,
@@ -112,7 +111,7 @@ pub(crate) fn resolve_owners(
         return Ok(Step::Broker { commands, then, search });
     }
     Step::commands(finds, move |_, replies| {
-        // Of several topics the others are not held up by one without an owner: it fails at its place.
+        // With several topics, an unowned one fails individually and does not block the others.
         if let ([_], Some(AdminReply::Failed(failure))) = (commands.as_slice(), replies.first()) {
             return Err(failure.clone().into());
         }
@@ -120,7 +119,7 @@ pub(crate) fn resolve_owners(
     })
 }
 
-/// What is done with the answers: what has moved is done again where it is served now (I2), the rest goes to `then`.
+/// Wraps `then` so that commands whose topic has moved are first retried on the new owner (I2).
 pub(crate) fn retry_moved(
     commands: Vec<AdminCommand>,
     then: Then<Vec<AdminReply>>,
@@ -151,7 +150,7 @@ pub(crate) fn retry_moved(
     })
 }
 
-/// The places of what has moved, and from which revision on the metadata says where to.
+/// The indexes of the `Moved` replies, and the metadata revision that shows the new owners.
 fn moved(replies: &[AdminReply]) -> (Vec<usize>, u64) {
     let mut newest = 0;
     let mut indexes = Vec::new();
@@ -164,7 +163,7 @@ fn moved(replies: &[AdminReply]) -> (Vec<usize>, u64) {
     (indexes, newest)
 }
 
-/// Puts answers of a later round at their places (I1).
+/// Stores the replies of a later round at their original indexes (I1).
 fn merge(replies: &mut [AdminReply], indexes: &[usize], later: Vec<AdminReply>) {
     assert_eq!(indexes.len(), later.len(), "elsewhere I1: one answer for each command");
     for (index, reply) in indexes.iter().zip(later) {
@@ -174,7 +173,7 @@ fn merge(replies: &mut [AdminReply], indexes: &[usize], later: Vec<AdminReply>) 
     }
 }
 
-/// Of several topics, each failure names its own.
+/// With several topics, prefixes each failure with its topic name.
 fn prefix_failures(commands: &[AdminCommand], replies: &mut [AdminReply]) {
     if commands.len() < 2 {
         return;
@@ -189,14 +188,14 @@ fn prefix_failures(commands: &[AdminCommand], replies: &mut [AdminReply]) {
     }
 }
 
-/// The answer in place of a command that goes nowhere.
+/// The reply for a command whose topic has no owner.
 pub(crate) fn unowned_failure() -> AdminReply {
     let reason = "no node of this region serves it now: `meridian admin cluster status` shows which are up; try again";
     AdminReply::Failed(AdminFailure::new(FailureKind::Unavailable, reason))
 }
 
-/// 307 to the same path on another node; `None` when that node does not say where it is reached. Whoever came encrypted is never
-/// sent to a plain port: the token would travel there readable.
+/// 307 to the same path on another node; `None` if that node advertises no URL. A TLS client is never redirected to a plaintext
+/// port, which would expose its token.
 pub(crate) fn redirect(broker: &Broker, node: NodeId, scheme: Scheme, target: &str) -> Option<HttpResponse> {
     let record = broker.core().cluster.view().and_then(|view| view.node(node))?;
     let url = match scheme {
@@ -210,7 +209,7 @@ pub(crate) fn redirect(broker: &Broker, node: NodeId, scheme: Scheme, target: &s
     Some(response)
 }
 
-/// The refusal where a redirection is the only way and is not possible.
+/// The error for a required redirect that is not possible.
 pub(crate) fn unreachable(node: NodeId) -> ApiError {
     ApiError::new(503, format!("node {node} serves this and does not say where it is reached: try again"))
 }

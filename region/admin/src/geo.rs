@@ -1,10 +1,9 @@
-//! Watching regions from one of them: how far the others are behind, and proofs of what logs hold. Meridian's own; Pulsar has no
-//! such requests.
+//! Geo-replication monitoring: replication lag and log digests. A Meridian extension.
 //!
-//! **What**  Each node tells of the topics that it serves, and names the other nodes: whoever asks puts their answers together.
-//! Topics are gathered portion by portion, with room for others in between.
+//! Each node reports the topics that it serves and lists the other nodes; the client merges their responses. Topics are collected
+//! in batches, yielding in between.
 //!
-//! **Not here**  Sums, words and comparing (`parity`), what a topic knows (`broker`).
+//! **Out of scope**  Aggregation, status texts and comparison (`parity`); topic state (`broker`).
 
 use crate::call::Call;
 use crate::record::require_namespace;
@@ -17,12 +16,12 @@ use broker::admin_command::{AdminCommand, AdminReply, LagScope, SurveyCursor, To
 use parity::{NodeAddress, RegionConnection, ReplicationPolicies, ReplicationPolicy, StatusBuilder};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Topics that an answer names for each region, unless the query says otherwise, and at most.
+/// Default and maximum number of topics listed per region.
 const TOPICS_DEFAULT: usize = 20;
 const TOPICS_MAX: usize = 10_000;
-/// Regions that are compared at once: as many as there are numbers.
+/// Maximum regions in one comparison: the number of region ids.
 const REGIONS_MAX: usize = 255;
-/// Topic policies that one page looks at.
+/// Topic policies scanned per page.
 const POLICIES_MAX: usize = 1_000;
 
 pub(crate) fn of_region(context: &Context<'_>, call: Call) -> Next {
@@ -65,7 +64,7 @@ fn status(context: &Context<'_>, call: &Call, scope: LagScope) -> Next {
     gather(Box::new(surveyor), scope, unreplicated, None)
 }
 
-/// How the other regions are connected, and how many of the namespaces that are meant are replicated nowhere.
+/// The connection state of the other regions, and how many of the selected namespaces are not replicated.
 pub(crate) fn connections(
     context: &Context<'_>,
     is_selected: impl Fn(&NamespaceName) -> bool,
@@ -164,7 +163,7 @@ pub(crate) fn digest(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// What replicated subscriptions have acknowledged.
+/// The acknowledgement state of replicated subscriptions.
 pub(crate) fn acked(context: &Context<'_>, call: Call) -> Next {
     let topic = single(context, &call)?;
     require_namespace(context, topic.namespace())?;

@@ -1,9 +1,9 @@
-//! Moving all bundles of a namespace, whichever nodes serve them.
+//! Handover of all bundles of a namespace, whichever nodes own them.
 //!
-//! **What**  The owners are told through their records: each closes the bundle's topics and hands it over. The request goes on
-//! when none is being handed over any more.
+//! Owners are notified through their ownership records: each closes the bundle's topics and hands it over. The request continues
+//! when no handover is in progress.
 //!
-//! **Not here**  Which node gets what (`cluster::View`), closing topics (`broker`).
+//! **Out of scope**  Choosing the new owners (`cluster::View`), closing topics (`broker`).
 
 use crate::response::ApiError;
 use crate::step::{Context, Next, Step, Then};
@@ -12,13 +12,13 @@ use broker::Broker;
 use cluster::View;
 use meta_api::{MetaRequest, MetaResponse};
 
-/// How often the records are written again because an owner changed in between.
+/// Maximum attempts when owners change concurrently.
 const TRIES_MAX: u32 = 8;
 
-/// What is to be written; `None` when nothing has to move.
+/// Builds the metadata write; `None` if nothing has to move.
 pub(crate) type Moves = fn(&View, &NamespaceName) -> Option<MetaRequest>;
 
-/// Moves bundles, then goes on.
+/// Moves bundles, then continues.
 pub(crate) fn hand_over(
     context: &Context<'_>,
     namespace: NamespaceName,
@@ -39,7 +39,7 @@ fn attempt(context: &Context<'_>, namespace: NamespaceName, moves: Moves, tries:
             };
             Step::wait(handed, move |context| then(context, ()))
         }
-        // The view shows soon which owner has changed.
+        // Retry once the view shows the changed owner.
         MetaResponse::Conflict { actual, .. } if tries < TRIES_MAX => {
             let revision = actual.map_or(0, |found| found.version);
             let shown = move |broker: &Broker| broker.metadata_revision() >= revision;

@@ -1,14 +1,14 @@
-//! An HTTP exchange as plain data.
+//! HTTP requests and responses as plain data.
 
 use crate::metrics::MetricsPage;
 use crate::report::Report;
 use bytes::Bytes;
 
-/// Names one exchange, echoed in its response.
+/// Identifies a request; echoed in its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HttpId(pub u64);
 
-/// The methods that the API knows.
+/// The supported HTTP methods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Method {
     Get,
@@ -17,14 +17,14 @@ pub enum Method {
     Delete,
 }
 
-/// How a request came: whoever came encrypted is sent on encrypted.
+/// The request's scheme. A TLS client is only redirected to TLS addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scheme {
     Http,
     Https,
 }
 
-/// A request as it came.
+/// An unparsed request.
 #[derive(Clone, Debug)]
 pub struct HttpRequest {
     pub scheme: Scheme,
@@ -33,20 +33,19 @@ pub struct HttpRequest {
     pub path: String,
     /// Without the question mark.
     pub query: String,
-    /// `ip:port` of whoever made the connection.
+    /// `ip:port` of the connection's remote end.
     pub peer: String,
-    /// The host that the client asked, with its port if it named one.
+    /// The requested host, with its port if one was given.
     pub host: Option<String>,
     /// The Authorization header.
     pub authorization: Option<String>,
-    /// The header `X-Original-Principal`: for whom a proxy asks.
+    /// The `X-Original-Principal` header: the role that a proxy acts for.
     pub original_principal: Option<String>,
     /// Common name of a verified client certificate.
     pub tls_common_name: Option<String>,
     pub body: Bytes,
 }
 
-/// The answer.
 #[derive(Clone, Debug)]
 pub struct HttpResponse {
     pub status: u16,
@@ -55,20 +54,20 @@ pub struct HttpResponse {
     pub body: HttpBody,
 }
 
-/// What follows the head of an answer.
+/// A response body.
 #[derive(Clone, Debug)]
 pub enum HttpBody {
     Whole(Bytes),
-    /// A message that is yet to be decompressed, by [`HttpResponse::unpacked`].
+    /// A payload that [`HttpResponse::decompressed`] has yet to decompress.
     Compressed(Box<crate::CompressedPayload>),
-    /// Text that is yet to be made, not on the thread that must not wait.
+    /// Text that is rendered later, off the node thread.
     Metrics(Box<MetricsPage>),
-    /// JSON, likewise.
+    /// JSON that is rendered later, off the node thread.
     Report(Report),
 }
 
 impl HttpBody {
-    /// The bytes of a short answer; nothing of what is yet to be made.
+    /// The bytes of a rendered body; empty for a deferred one.
     pub fn whole(&self) -> &[u8] {
         match self {
             Self::Whole(bytes) => bytes,

@@ -1,6 +1,6 @@
-//! Whether entries would have no copy within reach without a node: a look at all ledgers, page by page.
+//! Safety check for node removal: a paged scan for entries whose last reachable replica is on that node.
 //!
-//! **Not here**  Making the copies that lack (`cluster::Auditor`).
+//! **Out of scope**  Re-replication (`cluster::Auditor`).
 
 use crate::record::{decode, meta_error};
 use crate::response::ApiError;
@@ -11,10 +11,10 @@ use meta_api::{MetaRequest, MetaResponse, Versioned};
 use std::collections::BTreeSet;
 use tenancy::keys::{self, Key};
 
-/// Ledgers asked for at once.
+/// Ledgers fetched per page.
 const PAGE: u32 = 512;
 
-/// Goes on when every entry that `node` has a copy of has another one on a node that is up.
+/// Continues only if every entry on `node` has another replica on a live node.
 pub(crate) fn require_other_replicas(node: NodeId, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
     scan(node, None, Box::new(then))
 }
@@ -40,7 +40,7 @@ fn check(node: NodeId, others: &BTreeSet<NodeId>, key: &str, value: &Versioned) 
     let Some(Key::Ledger(ledger)) = Key::parse(key) else { return Ok(()) };
     let metadata: LedgerMetadata = decode(&value.value, key)?;
     let missing = UnderReplication::find([(ledger, &metadata)], others);
-    // Of a ledger whose copies nobody has checked yet, so many of an entry's seats may be without it.
+    // In an open or unchecked ledger, some of an entry's ensemble slots may lack the entry.
     let is_checked = metadata.closed().is_some() && !metadata.unchecked;
     let alone = missing.fragments.iter().filter(|one| one.lost.contains(&node)).find(|one| {
         let vacant = metadata.fragment_of(one.first_entry).vacant().count();

@@ -1,9 +1,9 @@
-//! The admin REST API as a pure machine on broker commands and metadata transactions.
+//! The admin REST API: a pure state machine over broker commands and metadata transactions.
 //!
-//! **What**  An [`HttpRequest`] goes in, effects come out, one [`HttpResponse`] follows. `routes` is the one table of
-//! paths, rights and handlers; `access` is the door before it; `step` and `record` are how a handler waits.
+//! An [`HttpRequest`] goes in, effects come out, and one [`HttpResponse`] follows. `routes` maps paths to permissions and
+//! handlers; `access` authenticates and authorizes first; handlers wait through `step` and `record`.
 //!
-//! **Not here**  Sockets and HTTP syntax (`server`), what topics do (`broker`), what policies mean (`tenancy`).
+//! **Out of scope**  Sockets and HTTP syntax (`server`), topic behavior (`broker`), policy semantics (`tenancy`).
 
 mod access;
 mod all_policies;

@@ -1,7 +1,7 @@
-//! Where a topic is served.
+//! Topic lookup over HTTP.
 //!
-//! A lone server that found its name by itself may be known by another one outside, as in a container. Its clients stay at the host
-//! that they have reached.
+//! A standalone server that detected its own hostname may be known by another name outside, as in a container. Its lookups return
+//! the host that the client used.
 
 use crate::call::Call;
 use crate::record::{no_namespace, require_namespace};
@@ -25,7 +25,7 @@ pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
         let listener: String = listener.chars().take(64).collect();
         return Err(ApiError::new(400, format!("the broker has no listener '{listener}': leave listenerName out")));
     }
-    // Whoever reads this region's own copy is not sent to the home of the namespace.
+    // A client that reads the local replica is not redirected to the primary region.
     let target = if call.flag("local") { HttpLookup::Local } else { context.broker.core().http_lookup(&topic) };
     match target {
         HttpLookup::Local if topic.is_persistent() && auto_create::rule(context, &topic).is_none() => {
@@ -61,7 +61,7 @@ fn no_url(topic: &TopicName, region: &RegionName) -> ApiError {
     )
 }
 
-/// The same question for another region.
+/// Redirects the lookup to another region.
 fn redirect_to_region(url: &str, topic: &TopicName) -> HttpResponse {
     let (domain, namespace, local) = (topic.domain().as_str(), topic.namespace(), keys::encode(topic.local()));
     let location = format!("{}/lookup/v2/topic/{domain}/{namespace}/{local}", url.trim_end_matches('/'));
@@ -89,7 +89,7 @@ fn lookup_local(context: &Context<'_>, call: Call) -> Next {
     }
 }
 
-/// The name in `host:port`; `None` for what can stand in no URL.
+/// The host in `host:port`; `None` if it is not valid in a URL.
 pub(crate) fn host_name(host: &str) -> Option<&str> {
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) && !name.is_empty() => name,

@@ -1,4 +1,4 @@
-//! Message ids in the bodies of requests and answers.
+//! Message ids in request and response bodies.
 
 use crate::call::integer;
 use crate::response::ApiError;
@@ -6,7 +6,7 @@ use base::{LedgerId, Position};
 use broker::admin_command::{MessageIdView, StartAt};
 use serde_json::{Value, json as object};
 
-/// Behind every entry of a ledger, and far from where sums overflow.
+/// Beyond every entry of a ledger, yet far from overflowing.
 const ENTRY_MAX: i64 = i64::MAX / 2;
 
 /// Reads a MessageId or ResetCursor body: −1/−1 is the earliest, the largest numbers are the latest.
@@ -23,7 +23,7 @@ pub(crate) fn start_at(value: &Value) -> Result<StartAt, ApiError> {
     }
     let has = |key: &str| value.get(key).is_some();
     if has("properties") && !has("ledgerId") && !has("entryId") {
-        return Ok(StartAt::Earliest); // As in Pulsar: what is not said is 0.
+        return Ok(StartAt::Earliest); // As in Pulsar, omitted fields are 0.
     }
     let number = |key: &str| value.get(key).and_then(integer);
     let (Some(ledger), Some(entry)) = (number("ledgerId"), number("entryId")) else {
@@ -43,7 +43,7 @@ pub(crate) fn start_at(value: &Value) -> Result<StartAt, ApiError> {
     }
 }
 
-/// The place that a body must name: taking none for the latest would skip a whole backlog.
+/// The position that a body must specify: defaulting to the latest would skip the whole backlog.
 pub(crate) fn required_start(value: &Value) -> Result<StartAt, ApiError> {
     if !value.is_string() && value.get("ledgerId").is_none() {
         return Err(invalid_id());
@@ -51,7 +51,7 @@ pub(crate) fn required_start(value: &Value) -> Result<StartAt, ApiError> {
     start_at(value)
 }
 
-/// The place behind the message that a body must name.
+/// The position after the message that a body must specify.
 pub(crate) fn start_after(value: &Value) -> Result<StartAt, ApiError> {
     Ok(match required_start(value)? {
         StartAt::Position(position) => StartAt::After(position),
@@ -59,7 +59,7 @@ pub(crate) fn start_after(value: &Value) -> Result<StartAt, ApiError> {
     })
 }
 
-/// The entry inside of which a body names a place, and how many of its messages lie before that.
+/// For a position inside a batch: the entry, and the number of its messages before that position.
 pub(crate) fn within_batch(value: &Value, start: StartAt) -> Option<(Position, u32)> {
     let index = u32::try_from(value.get("batchIndex").and_then(integer)?).ok()?;
     match start {
@@ -73,7 +73,7 @@ fn invalid_id() -> ApiError {
     ApiError::new(400, "the position must be {\"ledgerId\":…,\"entryId\":…}")
 }
 
-/// The place before the first message is −1:−1 in Pulsar's words.
+/// Pulsar writes the position before the first message as −1:−1.
 pub(crate) fn position(position: Position) -> Value {
     let ledger = if position == Position::EARLIEST { Value::from(-1) } else { Value::from(position.ledger.0) };
     object!({ "ledgerId": ledger, "entryId": position.entry.0 })

@@ -1,9 +1,9 @@
-//! Numbers for Prometheus, under the names that Pulsar's dashboards read.
+//! Prometheus metrics, under the names that Pulsar's dashboards use.
 //!
-//! **What**  The node's thread only copies numbers (`census`). Elsewhere `page` chooses the series and their labels, from the
-//! families of topics (`columns`) and of the node as a whole (`whole`), and `text` writes them in the format 0.0.4.
+//! The node thread only copies values (`snapshot`). On another thread, `page` selects series and labels from the per-topic
+//! (`columns`) and per-node (`node`) families, and `text` writes exposition format 0.0.4.
 //!
-//! **Not here**  Counting (`broker`).
+//! **Out of scope**  Counting (`broker`).
 
 mod columns;
 mod latency;
@@ -46,7 +46,7 @@ pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// Counters as Prometheus takes them; exact below 2^53.
+/// Converts a counter to a sample value; exact below 2^53.
 fn number(count: u64) -> f64 {
     count as f64
 }

@@ -1,7 +1,8 @@
-//! The policies that a namespace is created with.
+//! Parsing and validation of the policies in a create-namespace request.
 //!
 //! **Invariants**
-//! - I1  what the route of a policy refuses is refused here, in the same words, except a negative count or time: Pulsar accepts that here.
+//! - I1  a value that a policy's own route rejects is rejected here with the same message, except a negative count or time:
+//!   Pulsar accepts that here.
 
 use crate::body::field_mut;
 use crate::call::{Call, integer};
@@ -42,7 +43,7 @@ pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, ApiEr
     Ok(policies)
 }
 
-/// Puts what is stored of one policy in the place of what was sent.
+/// Replaces one policy in the body with its validated, stored form.
 fn normalize(context: &Context<'_>, call: &Call, policy: &Policy, body: &mut Value) -> Result<(), ApiError> {
     let values = match (policy.location, field_mut(body, policy.key)) {
         (Location::Field, Some(value)) => vec![value],
@@ -69,7 +70,7 @@ fn normalize(context: &Context<'_>, call: &Call, policy: &Policy, body: &mut Val
     Ok(())
 }
 
-/// What has no row among the simple policies.
+/// Validates the policies that are not in the table of simple policies.
 fn check(call: &Call, policies: &Policies) -> Result<(), ApiError> {
     policies.backlog_quotas.iter().for_each(|(kind, quota)| backlog_quota::warn_of_wrong_kind(call, *kind, quota));
     backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas)?;

@@ -1,4 +1,4 @@
-//! What is done on all topics of a namespace or of one bundle, and the namespace's settings for this region alone.
+//! Operations on all topics of a namespace or bundle, and region-local namespace settings.
 
 use crate::call::Call;
 use crate::namespaces::check_deleted;
@@ -12,10 +12,10 @@ use broker::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
 use std::sync::Arc;
 use tenancy::BundleRange;
 
-/// Commands between two pauses. The broker may answer each of them in the same step.
+/// Commands between two yields. The broker may reply to all of them in one step.
 pub(crate) const COMMANDS_PER_STEP: usize = 1024;
 
-/// The topics with a log in the namespace, or in the bundle that the path names.
+/// The persistent topics of the namespace, or of the bundle in the path.
 fn sweep(context: &Context<'_>, call: &Call) -> Result<Sweep, ApiError> {
     let range = match call.param("bundle") {
         "" => BundleRange::FULL,
@@ -30,7 +30,7 @@ pub(crate) fn done(_context: &Context<'_>) -> Next {
     Ok(Step::Reply(no_content()))
 }
 
-/// Runs commands; what is not there counts as done.
+/// Runs commands, treating `NotFound` as success.
 pub(crate) fn run(commands: Vec<AdminCommand>) -> Next {
     Step::commands(commands, |_, replies| {
         check_deleted(replies)?;

@@ -1,4 +1,4 @@
-//! The simple policies of a namespace: one value each, under the last word of the path.
+//! Simple namespace policies: one value each, addressed by the last path segment.
 
 use crate::applied::Inherited;
 use crate::call::Call;
@@ -20,7 +20,7 @@ pub(crate) const fn at_least(min: i64, rule: &'static str) -> Shape {
     Shape::Number { min, rule }
 }
 
-/// Every policy that Pulsar's tools set this way. The rules are the texts that its client tests compare.
+/// Every policy that Pulsar's tools set this way. Pulsar's client tests match on the error texts.
 pub(crate) const TABLE: &[Policy] = policies! {
     Post "messageTTL" Field "message_ttl_in_seconds" at_least(0, "Invalid value for message TTL");
     Post "subscriptionExpirationTime" Field "subscription_expiration_time_minutes" at_least(0, "Invalid value for subscription expiration time");
@@ -86,7 +86,7 @@ fn find(call: &Call) -> Result<&'static Policy, ApiError> {
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let (namespace, policy) = (call.namespace()?, find(&call)?);
-    // Pulsar never says of the second that it is not set.
+    // Pulsar always returns a value for `isAllowAutoUpdateSchema`.
     let value = if call.flag("applied") || policy.path == "isAllowAutoUpdateSchema" {
         Inherited::of(context, &namespace)?.value(policy.path).map(|(value, _)| value)
     } else {
@@ -121,7 +121,7 @@ fn set(context: &Context<'_>, call: &Call, with: Setter) -> Next {
     change(context, call, values)
 }
 
-/// Removes a policy, or a bundle: its name stands at the same place of the path.
+/// Removes a policy or a bundle: both use the same path segment.
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     match BundleRange::parse(call.param("policy")) {
         Some(range) => bundles::delete(context, &call, range),
@@ -152,7 +152,7 @@ fn replace(
         "retention" => backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas),
         "geoDurability" => check_durability(context, policies),
         "dispatchRate" => {
-            // Its older name would hold in its place.
+            // Otherwise the value under the legacy field name would apply.
             policies.cluster_dispatch_rate.remove(cluster);
             Ok(())
         }
@@ -160,7 +160,7 @@ fn replace(
     }
 }
 
-/// No more regions may have to have a message than there are.
+/// Checks that `geoDurability` requires no more regions than the namespace has.
 pub(crate) fn check_durability(context: &Context<'_>, policies: &Policies) -> Result<(), ApiError> {
     let durability = policies.geo_durability.unwrap_or_default();
     Ok(durability.check_against(&policies.replication_clusters, context.directory().cluster_name())?)

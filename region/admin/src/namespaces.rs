@@ -1,7 +1,7 @@
-//! Namespaces: created, listed, deleted, and the policies that need more than a value (`namespace_policies` has those).
+//! Namespace endpoints: create, list, delete, and the policies too complex for `namespace_policies`.
 //!
 //! **Invariants**
-//! - I1  a namespace's record goes only when no topic of it is left, checked by the store in the same transaction.
+//! - I1  a namespace record is deleted only if no topic is left, checked by the store in the same transaction.
 //! - I2  a namespace is replicated only to clusters that exist and that its tenant may use.
 
 use crate::call::Call;
@@ -77,7 +77,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// That a namespace which is `allowed` some clusters, or a topic of it, may be replicated to `clusters`.
+/// Checks that a namespace with these `allowed` clusters, or one of its topics, may be replicated to `clusters`.
 pub(crate) fn check_replication(
     context: &Context<'_>,
     namespace: &NamespaceName,
@@ -158,7 +158,7 @@ pub(crate) fn delete_all(
     }
     let then: Box<dyn FnOnce(&Context<'_>) -> Next + Send> = Box::new(then);
     if context.broker.core().cluster.view().is_some_and(|view| view.gather(&namespace).is_some()) {
-        // Only the owner of a topic can delete it: this node becomes the owner of all of them.
+        // Only a topic's owner can delete it, so this node first takes ownership of all of them.
         namespaces.push(namespace.clone());
         return hand_over(context, namespace, View::gather, |context| delete_all(context, namespaces, then));
     }
@@ -182,7 +182,7 @@ fn delete_with_topics(
     })
 }
 
-/// That nothing went wrong; a topic that is gone already is what was wanted.
+/// Returns the first failure other than `NotFound`: an already deleted topic counts as success.
 pub(crate) fn check_deleted(replies: Vec<AdminReply>) -> Result<(), ApiError> {
     let failure = replies.into_iter().find_map(|reply| match reply {
         AdminReply::Failed(failure) if failure.kind != FailureKind::NotFound => Some(failure),
@@ -191,7 +191,7 @@ pub(crate) fn check_deleted(replies: Vec<AdminReply>) -> Result<(), ApiError> {
     failure.map_or(Ok(()), |failure| Err(failure.into()))
 }
 
-/// Removes the record (I1), then what only its topics could have used. Other regions keep theirs and do not bring it back.
+/// Deletes the record (I1), then its topics' leftover keys. Other regions keep their records and do not restore this one.
 fn delete_record(
     context: &Context<'_>,
     namespace: NamespaceName,
@@ -271,7 +271,7 @@ pub(crate) fn set_allowed_clusters(_context: &Context<'_>, call: Call) -> Next {
 
 // ── Grants
 
-/// Takes the grants of deleted topics away, so that a later topic of the name does not inherit them.
+/// Removes the grants of deleted topics, so that a later topic of the same name does not inherit them.
 pub(crate) fn remove_grants(context: &Context<'_>, topics: Vec<TopicName>) -> Next {
     let Some(namespace) = topics.first().map(|topic| topic.namespace().clone()) else {
         return Ok(Step::Reply(no_content()));

@@ -1,12 +1,12 @@
 //! Pulsar policies that Meridian stores and returns but does not act on.
 //!
-//! **What**  [`PolicySet::no_effect`] lists them for a namespace or a topic. Requests turn the list into warnings; [`list`] sums it up
+//! [`PolicySet::no_effect`] lists them for a namespace or a topic. Requests turn the list into warnings; [`list`] aggregates it
 //! over the region for `meridian doctor`.
 //!
 //! **Invariants**
 //! - I1  a value that means "off" is not reported.
 //!
-//! **Not here**  Headers and the log (`warnings`); which values are refused (`policy_rules`).
+//! **Out of scope**  Headers and logging (`warnings`); value validation (`policy_rules`).
 
 use crate::call::Call;
 use crate::response::json;

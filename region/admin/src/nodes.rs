@@ -1,10 +1,9 @@
-//! The nodes of this region: how they stand, and taking one out for good. Meridian's own; Pulsar has no such requests.
+//! Node status and permanent node removal. A Meridian extension.
 //!
-//! **What**  A node is removed by deleting its record: it stops counting as alive, its bundles are assigned anew, and the leader
-//! of the metadata takes it out of the voters. The key of its cookie stays, so that its disk cannot join under that number or
-//! another.
+//! Removal deletes the node's record: it no longer counts as alive, its bundles are reassigned, and the metadata leader removes
+//! it from the voters. Its cookie key stays, so that its disk cannot rejoin under any node id.
 //!
-//! **Not here**  The members of the metadata (`server`), bundles of nodes that are gone (`cluster`), copies that go with it
+//! **Out of scope**  Raft membership (`server`), bundles of removed nodes (`cluster`), the replicas lost with the node
 //! (`last_replica`).
 
 use crate::call::Call;
@@ -19,7 +18,7 @@ use meta_api::{Compare, Write};
 use serde_json::{Value, json as object};
 use tenancy::keys;
 
-/// Who is in the region and what each node is to it.
+/// The region's nodes with their state and roles.
 pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
     let core = context.broker.core();
     let Some(view) = core.cluster.view() else {
@@ -69,7 +68,7 @@ fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, b
     })
 }
 
-/// Takes a node out for good.
+/// Removes a node permanently.
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let node = NodeId(call.number("node")?);
     let force = call.flag("force");
@@ -104,7 +103,7 @@ fn delete_node(node: NodeId, force: bool) -> Next {
     })
 }
 
-/// Whether the region can do without the node.
+/// Checks that the region can do without the node.
 fn check_removable(core: &BrokerContext, view: &View, node: NodeId, force: bool) -> Result<(), ApiError> {
     if view.nodes().count() < 2 {
         return Err(ApiError::new(412, format!("node {node} is the only one of its region")));

@@ -1,6 +1,6 @@
-//! What operators cannot ask of topics without a log, with the statuses that Pulsar has for it.
+//! Operations rejected on non-persistent topics, with Pulsar's status codes.
 //!
-//! **What**  One table, looked at before any handler. Where Pulsar answers with a stack trace, 405 says the same.
+//! The table is checked before any handler runs. Where Pulsar returns a stack trace, this returns 405.
 
 use crate::Method;
 use crate::Method::{Delete, Get, Post, Put};
@@ -8,10 +8,10 @@ use crate::call::Call;
 use crate::response::ApiError;
 use base::Domain;
 
-/// Every path about one topic begins like this.
+/// The common prefix of all topic routes.
 const TOPIC: &str = "admin/v2/:domain/:tenant/:namespace/:topic";
 
-/// Method and the rest of the path.
+/// Method, path suffix and status.
 const REJECTED: &[(Method, &str, u16)] = &[
     (Post, "/terminate", 406),
     (Post, "/terminate/partitions", 405),
@@ -48,10 +48,10 @@ const REJECTED: &[(Method, &str, u16)] = &[
 ];
 const SUBSCRIPTION: &str = "/subscription/:subscription";
 
-/// Lets everything pass but what needs a log and is asked of a topic without one.
+/// Rejects operations on a non-persistent topic that need a log.
 ///
 /// # Errors
-/// What is in the way.
+/// The status from the table.
 pub(crate) fn check(method: Method, call: &Call) -> Result<(), ApiError> {
     let Some(rest) = call.pattern.strip_prefix(TOPIC).filter(|_| call.domain() == Domain::NonPersistent) else {
         return Ok(());

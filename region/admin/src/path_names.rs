@@ -1,10 +1,10 @@
-//! Where a plus in a path stands for a space.
+//! Disambiguation of `+` and space in topic and subscription names in paths.
 //!
-//! Pulsar's Java client encodes names as a form does, a space as `+`. The subscription of a topic it encodes so twice: there
-//! `%2B` is a space, and a bare `+` comes only from clients that mean a plus.
+//! Pulsar's Java client form-encodes names, so a space becomes `+`. It encodes a topic's subscription twice: there `%2B` is a
+//! space, and a bare `+` comes only from clients that mean a plus.
 //!
-//! Scripts and the Go client write a plus where Java writes a space. So where only the topic or subscription with the plus
-//! exists, that one is meant: the request enters again with a path that leaves no doubt, and is authorised and audited so.
+//! Scripts and the Go client send a literal plus the way Java sends a space. If only the name with the plus exists, it is chosen:
+//! the request is dispatched again with an unambiguous path, and is authorized and audited under it.
 
 use crate::HttpRequest;
 use crate::call::{Call, Params};
@@ -16,14 +16,14 @@ use base::TopicName;
 use broker::admin_command::{AdminReply, FailureKind, TopicOp};
 use tenancy::keys;
 
-/// Reads the names of topic and subscription again from the path as it came.
+/// Decodes the topic and subscription names again from the raw path, reading a plus as a space.
 pub(crate) fn with_spaces(found: RouteMatch, path: &str) -> RouteMatch {
     let RouteMatch::Route(route, mut params) = found else { return found };
     let segments = path.split('/').filter(|segment| !segment.is_empty());
     for (word, raw) in route.pattern.split('/').zip(segments) {
         let Some(name) = word.strip_prefix(':') else { continue };
         let spaced = match name {
-            // Grants go by the name as it stands, as in Pulsar.
+            // Grants use the literal name, as in Pulsar.
             "subscription" if route.pattern.contains("/permissions/") => continue,
             "subscription" if route.pattern.contains(":topic/subscription/") => {
                 raw.replace("%2B", " ").replace("%2b", " ")
@@ -36,17 +36,17 @@ pub(crate) fn with_spaces(found: RouteMatch, path: &str) -> RouteMatch {
     RouteMatch::Route(route, params)
 }
 
-/// A name in a request about a topic that can be read in two ways.
+/// A topic or subscription name with two possible decodings.
 pub(crate) struct AmbiguousName {
     request: Box<HttpRequest>,
     name: &'static str,
-    /// Which segment of the path it is.
+    /// Index of the path segment.
     index: usize,
     with_plus: String,
 }
 
 impl AmbiguousName {
-    /// The first one of a request.
+    /// The first ambiguous name in a request.
     pub(crate) fn of(request: &HttpRequest, pattern: &'static str, path: &[String], params: &Params) -> Option<Self> {
         params.get("topic")?;
         pattern.split('/').zip(path).enumerate().find_map(|(index, (word, segment))| {
@@ -55,7 +55,7 @@ impl AmbiguousName {
         })
     }
 
-    /// Looks at the call as it reads with a plus.
+    /// Runs `inspect` on the call with the name decoded with a plus.
     pub(crate) fn as_plus<R>(&self, call: &mut Call, inspect: impl FnOnce(&Call) -> R) -> R {
         let with_space = call.params.insert(self.name, self.with_plus.clone());
         let seen = inspect(call);
@@ -63,7 +63,7 @@ impl AmbiguousName {
         seen
     }
 
-    /// Finds out which of the two is meant.
+    /// Determines which decoding the client means.
     pub(crate) fn resolve(self, context: &Context<'_>, mut call: Call) -> Next {
         if self.name == "topic" {
             let (space, plus) = (call.topic()?, self.as_plus(&mut call, Call::topic)?);

@@ -1,20 +1,20 @@
-//! What the nodes of a region ask each other for admin requests about topics of several owners.
+//! Node-to-node requests for admin operations that span topics of several owners.
 //!
-//! **What**  A *question* is one topic, what to do with it, and how new the metadata is that the asker knows; the answer is the
-//! broker's reply. Both are JSON.
+//! A [`PeerRequest`] carries a topic, an operation and the requester's metadata revision. The response is the broker's reply.
+//! Both are JSON.
 //!
-//! **States**  A question of another node here: catching up with the asker's metadata → finding the owner → running → answered.
+//! **States**  Incoming: catching up with the requester's metadata → finding the owner → running → responded.
 //!
 //! **Invariants**
-//! - I1  a question is carried out only by a node that serves its topic, and not before that node knows what the asker knew;
-//!   any other answers that the topic has moved, and does nothing.
-//! - I2  an answer reaches the process that asked, once: the numbers that come back are those of its start.
-//! - I3  at most [`INCOMING_MAX`] questions of others are under way here, each for at most [`INCOMING_TIME_MAX`]; an answer
-//!   has at most [`RESPONSE_BYTES_MAX`].
-//! - I4  what this node asks is answered within [`OUTGOING_TIME_MAX`], by the other node or here.
+//! - I1  only the topic's owner executes a request, and only after reaching the requester's revision;
+//!   any other node responds that the topic has moved, and does nothing.
+//! - I2  a response reaches the requesting process once: it echoes the request's id and incarnation.
+//! - I3  at most [`INCOMING_MAX`] incoming requests are in progress, each for at most [`INCOMING_TIME_MAX`];
+//!   a response has at most [`RESPONSE_BYTES_MAX`].
+//! - I4  an outgoing request completes within [`OUTGOING_TIME_MAX`], by a response or a local timeout.
 //!
-//! **Not here**  Whether the client may: the node that took the request has checked, and connections between nodes are theirs
-//! alone (`peer`). Who is asked (`elsewhere`).
+//! **Out of scope**  Authorization: the node that took the HTTP request has checked it, and only nodes can use peer connections
+//! (`peer`). Choosing the destination (`forwarding`).
 
 use crate::AdminEffect;
 use base::{Mono, NodeId, Now, TopicName, earliest};
@@ -27,28 +27,28 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Longest wait for another node's answer.
+/// Timeout for another node's response.
 pub(crate) const OUTGOING_TIME_MAX: Duration = Duration::from_secs(15);
-/// Longest that this node works on a question of another.
+/// Timeout for executing another node's request.
 pub(crate) const INCOMING_TIME_MAX: Duration = Duration::from_secs(10);
-/// Questions of other nodes under way here.
+/// Maximum concurrent incoming requests.
 pub(crate) const INCOMING_MAX: usize = 4096;
-/// Largest answer, in bytes: the stats of a topic with some thousand consumers.
+/// Maximum response size: enough for the stats of a topic with a few thousand consumers.
 pub(crate) const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
-/// Who asks, and under which number.
+/// The sender of a peer request, and the request's id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Requester {
     pub node: NodeId,
-    /// Of the asking process.
+    /// Incarnation of the requesting node.
     pub incarnation: u64,
     pub id: u64,
 }
 
-/// What one node wants of another.
+/// A topic operation forwarded to the topic's owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PeerRequest {
-    /// The revision of the metadata that the asker knows.
+    /// The requester's metadata revision.
     pub revision: u64,
     pub topic: TopicName,
     pub op: TopicOp,
@@ -75,7 +75,7 @@ enum Phase {
     Running,
 }
 
-/// Questions in both directions, by numbers of this node that grow with time.
+/// Pending requests in both directions, keyed by increasing local ids.
 #[derive(Debug, Default)]
 pub(crate) struct PeerRequests {
     outgoing: BTreeMap<u64, Outgoing>,
@@ -83,9 +83,9 @@ pub(crate) struct PeerRequests {
 }
 
 impl PeerRequests {
-    // ── Asking
+    // ── Outgoing
 
-    /// Asks a node what a command wants; only commands about topics go to other nodes.
+    /// Forwards a command to a node. Only topic commands can be forwarded.
     pub(crate) fn send(
         &mut self,
         now: Now,
@@ -97,12 +97,12 @@ impl PeerRequests {
         let AdminCommand::Topic { topic, op } = command else { unreachable!("elsewhere: only topics have owners") };
         let request = PeerRequest { revision: broker.known_revision(), topic, op };
         self.outgoing.insert(number, Outgoing { node: to, deadline: now.mono + OUTGOING_TIME_MAX });
-        // Names, numbers and texts always have a JSON form.
+        // Encoding names, numbers and strings as JSON cannot fail.
         let content = serde_json::to_vec(&request).unwrap_or_default().into();
         AdminEffect::PeerRequest { to, id: number, content }
     }
 
-    /// A node answers; `None` when it was not asked that, or its answer was given here already (I2).
+    /// Decodes a response; `None` if no such request to that node is pending (I2).
     pub(crate) fn handle_response(&mut self, from: NodeId, number: u64, content: &Bytes) -> Option<AdminReply> {
         self.outgoing.get(&number).filter(|outgoing| outgoing.node == from)?;
         self.outgoing.remove(&number);
@@ -113,21 +113,21 @@ impl PeerRequests {
         }))
     }
 
-    /// A question did not leave: its number, and the answer to it.
+    /// Fails a request that could not be sent.
     pub(crate) fn handle_unsent(&mut self, to: NodeId, number: u64, broker: &Broker) -> Option<AdminReply> {
         self.outgoing.get(&number).filter(|outgoing| outgoing.node == to)?;
         self.outgoing.remove(&number);
         Some(unavailable(to, broker, "cannot be reached, nothing was done there"))
     }
 
-    /// The node is lost: the answers to all that it was asked.
+    /// Fails all pending requests to a node that went down.
     pub(crate) fn handle_node_down(&mut self, node: NodeId, broker: &Broker) -> Vec<(u64, AdminReply)> {
         let pending = self.outgoing.extract_if(.., |_, outgoing| outgoing.node == node);
         let detail = "was lost before it answered, whether it was done there is not known";
         pending.map(|(number, _)| (number, unavailable(node, broker, detail))).collect()
     }
 
-    /// What has waited too long, with the answers to it (I4).
+    /// Fails outgoing requests that timed out (I4).
     pub(crate) fn expire_outgoing(&mut self, now: Now, broker: &Broker) -> Vec<(u64, AdminReply)> {
         let late = self.outgoing.extract_if(.., |_, outgoing| outgoing.deadline <= now.mono);
         let detail =
@@ -135,9 +135,9 @@ impl PeerRequests {
         late.map(|(number, outgoing)| (number, unavailable(outgoing.node, broker, &detail))).collect()
     }
 
-    // ── Answering
+    // ── Incoming
 
-    /// Another node asks; effects say what is done for it.
+    /// Accepts another node's request and returns its first effect, if any.
     pub(crate) fn handle_request(
         &mut self,
         now: Now,
@@ -163,7 +163,7 @@ impl PeerRequests {
         self.advance(number, broker)
     }
 
-    /// Begins with a question once the metadata is new enough (I1): its owner is looked for, which waits for a hand-over.
+    /// Starts a request once the metadata has caught up (I1) with an owner lookup, which waits for any handover.
     fn advance(&mut self, number: u64, broker: &Broker) -> Option<AdminEffect> {
         let one = self.incoming.get_mut(&number)?;
         if one.phase != Phase::CatchingUp || broker.known_revision() < one.request.revision {
@@ -174,14 +174,14 @@ impl PeerRequests {
         Some(AdminEffect::Broker { id: AdminId(number), command })
     }
 
-    /// The metadata view changed.
+    /// Call after the metadata view changed.
     pub(crate) fn poll(&mut self, broker: &Broker) -> Vec<AdminEffect> {
         let waiting = self.incoming.iter().filter(|(_, one)| one.phase == Phase::CatchingUp);
         let numbers: Vec<u64> = waiting.map(|(number, _)| *number).collect();
         numbers.into_iter().filter_map(|number| self.advance(number, broker)).collect()
     }
 
-    /// The broker replied to what a question wanted; `None` when the number is no question's.
+    /// Handles a broker reply; `None` if `number` is not an incoming request.
     pub(crate) fn handle_reply(&mut self, number: u64, reply: &AdminReply, broker: &Broker) -> Option<AdminEffect> {
         let one = self.incoming.get_mut(&number)?;
         if one.phase == Phase::FindingOwner && !matches!(reply, AdminReply::Failed(_)) {
@@ -198,7 +198,7 @@ impl PeerRequests {
         self.incoming.remove(&number).map(|one| respond(one.requester, reply))
     }
 
-    /// Answers the questions that took too long (I3).
+    /// Fails incoming requests that timed out (I3).
     pub(crate) fn expire_incoming(&mut self, now: Now) -> Vec<AdminEffect> {
         let late = self.incoming.extract_if(.., |_, one| one.deadline <= now.mono);
         let reason = format!(
@@ -208,7 +208,7 @@ impl PeerRequests {
         late.map(|(_, one)| respond(one.requester, &failed(FailureKind::Unavailable, reason.clone()))).collect()
     }
 
-    /// When something has waited too long: numbers grow with time, and so do deadlines.
+    /// The earliest timeout. Ids and deadlines both increase with time, so the first entries suffice.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let outgoing = self.outgoing.first_key_value().map(|(_, outgoing)| outgoing.deadline);
         earliest(outgoing, self.incoming.first_key_value().map(|(_, one)| one.deadline))
@@ -219,7 +219,7 @@ fn failed(kind: FailureKind, reason: impl Into<String>) -> AdminReply {
     AdminReply::Failed(AdminFailure::new(kind, reason))
 }
 
-/// Names the node, says what is with it, and what helps.
+/// A failure that names the node, the problem and the remedy.
 fn unavailable(node: NodeId, broker: &Broker, what: &str) -> AdminReply {
     let url = broker.core().cluster.view().and_then(|view| view.node(node)).map(|record| record.http_url.as_str());
     let at = url.filter(|url| !url.is_empty()).map(|url| format!(" at {url}")).unwrap_or_default();
@@ -249,6 +249,6 @@ fn respond(requester: Requester, reply: &AdminReply) -> AdminEffect {
 }
 
 fn encode_failure(kind: FailureKind, reason: String) -> Vec<u8> {
-    // A text always has a JSON form.
+    // Encoding a string as JSON cannot fail.
     serde_json::to_vec(&failed(kind, reason)).unwrap_or_default()
 }

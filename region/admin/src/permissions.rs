@@ -1,5 +1,5 @@
-//! Grants of namespaces, topics and subscriptions. They are stored while authorization is off, too: so it can be turned on without
-//! locking anybody out.
+//! Grants on namespaces, topics and subscriptions. They are stored even while authorization is off, so that it can be enabled
+//! without locking clients out.
 
 use crate::call::Call;
 use crate::record::{edit_namespace, no_namespace};
@@ -15,7 +15,7 @@ fn grants<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a
     policies.map(|policies| &policies.grants).ok_or_else(|| no_namespace(context, namespace))
 }
 
-/// Grants that one request changes.
+/// Maximum grants that one request changes.
 const BATCH_MAX: usize = 1000;
 
 fn role(call: &Call) -> Result<String, ApiError> {
@@ -29,7 +29,7 @@ fn check_role(role: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// The grants that a namespace is created with name valid roles. Those on topics of other namespaces are never consulted.
+/// Validates the roles in a new namespace's grants. Grants on topics of other namespaces are never consulted.
 pub(crate) fn check_grants(call: &Call, grants: &Grants) -> Result<(), ApiError> {
     let namespace = &call.namespace()?;
     let roles = grants.namespace_grants().keys().chain(grants.subscription_roles().values().flatten());
@@ -114,9 +114,9 @@ pub(crate) fn revoke_subscription(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-// ── Several topics at once: all of them or none
+// ── Atomic changes to several topics
 
-/// One line of a batch.
+/// One item of a batch.
 #[derive(Deserialize)]
 pub(crate) struct TopicGrant {
     topic: TopicName,
@@ -124,7 +124,7 @@ pub(crate) struct TopicGrant {
     actions: Option<BTreeSet<Action>>,
 }
 
-/// The lines of the body, and the one namespace that they are about.
+/// The items in the body, and the single namespace that they belong to.
 pub(crate) fn batch(call: &Call) -> Result<(NamespaceName, Vec<TopicGrant>), ApiError> {
     let body = call.json()?;
     if body.as_array().is_some_and(|lines| lines.len() > BATCH_MAX) {

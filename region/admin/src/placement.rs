@@ -1,9 +1,9 @@
-//! Where bundles are served and copies are kept, as operators say it; here, how the records of that are read and changed.
+//! Placement settings for bundles and replicas, and helpers to read and update their records.
 //!
 //! **Invariants**
-//! - I1  a record has at most [`RECORD_BYTES_MAX`]: every node reads it whole at each change.
+//! - I1  a record has at most [`RECORD_BYTES_MAX`]: every node reads all of it on each change.
 //!
-//! **Not here**  What follows from them (`cluster`).
+//! **Out of scope**  Applying the settings (`cluster`).
 
 pub(crate) mod affinity;
 pub(crate) mod bookies;
@@ -24,7 +24,7 @@ use serde::de::DeserializeOwned;
 const RECORD_BYTES_MAX: usize = 128 << 10;
 const NAME_BYTES_MAX: usize = 255;
 
-/// Answers from the record under `key`.
+/// Reads the record under `key` and passes it to `then`.
 pub(crate) fn read<T: DeserializeOwned>(
     key: String,
     then: impl FnOnce(&Context<'_>, Option<T>) -> Next + Send + 'static,
@@ -35,7 +35,7 @@ pub(crate) fn read<T: DeserializeOwned>(
     })
 }
 
-/// Changes the record under `key`, which is empty at first; `then` gets the answer 204 once this node heeds it.
+/// Updates the record under `key`, default if absent. `then` gets a 204 response once this node sees the change.
 fn change<T: DeserializeOwned + Serialize + Default>(
     key: String,
     edit: impl Fn(&mut T) -> Result<(), ApiError> + Send + Sync + 'static,
@@ -61,7 +61,7 @@ fn reply(_context: &Context<'_>, response: HttpResponse) -> Next {
     Ok(Step::Reply(response))
 }
 
-/// The cluster of the path; Pulsar's 412 when there is none such.
+/// The cluster in the path; Pulsar's 412 if it does not exist.
 fn cluster_of(context: &Context<'_>, call: &Call) -> Result<RegionName, ApiError> {
     let name = call.cluster()?;
     match context.directory().cluster(&name) {
@@ -70,7 +70,7 @@ fn cluster_of(context: &Context<'_>, call: &Call) -> Result<RegionName, ApiError
     }
 }
 
-/// A name that an operator has chosen for `what`.
+/// Validates an operator-chosen name; `what` describes it in errors.
 fn parse_name(what: &str, text: &str) -> Result<String, ApiError> {
     match text.trim() {
         "" => Err(ApiError::bad_value(format!("{what} can't be empty"))),

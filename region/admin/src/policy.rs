@@ -1,9 +1,9 @@
-//! What namespace and topic policies have in common: a value under a key of a JSON record, read, replaced or removed.
+//! Shared handling of namespace and topic policies: get, set or remove one key of a JSON record.
 //!
-//! **What**  A [`Policy`] row gives the path's word, the record's key and the shape of the value. Reading the
-//! value is left to the record's own type: it is put into the record as JSON and the record is read again.
+//! A [`Policy`] gives the path segment, the record key and the shape of the value. The record's own type parses the value: it is
+//! inserted as JSON and the record is deserialized again.
 //!
-//! **Not here**  Which values are refused (`policy_rules`), and which have no effect (`no_effect`).
+//! **Out of scope**  Value validation (`policy_rules`), and policies without effect (`no_effect`).
 
 use crate::call::{Call, integer};
 use crate::no_effect::PolicySet;
@@ -22,7 +22,7 @@ pub(crate) enum Setter {
     Put,
 }
 
-/// Where in the record the value stands.
+/// Where the value is stored in the record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Location {
     Field,
@@ -30,18 +30,18 @@ pub(crate) enum Location {
     PerCluster,
 }
 
-/// What a value looks like.
+/// The JSON type of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Shape {
-    /// A whole number, at least `least`; `rule` is said of others.
+    /// An integer of at least `min`; `rule` is the error text for smaller values.
     Number {
         min: i64,
         rule: &'static str,
     },
     Flag,
-    /// One of a few words.
+    /// An enumerated string.
     Text,
-    /// A name that somebody chose. It is answered bare.
+    /// A user-chosen name, returned unquoted.
     Name,
     List,
     Object,
@@ -49,7 +49,7 @@ pub(crate) enum Shape {
 
 /// One policy.
 pub(crate) struct Policy {
-    /// The last word of the path.
+    /// The last path segment.
     pub path: &'static str,
     /// The key in the record's JSON.
     pub key: &'static str,
@@ -58,7 +58,7 @@ pub(crate) struct Policy {
     pub shape: Shape,
 }
 
-/// The answer to a policy that `whose` does not have. It names those that there are.
+/// The 404 for an unknown policy. It lists the valid ones.
 pub(crate) fn unknown(owner: &str, word: &str, policies: impl Iterator<Item = &'static str>) -> ApiError {
     let shown: String = word.chars().take(64).collect();
     let names: BTreeSet<&str> = policies.collect();
@@ -74,7 +74,7 @@ pub(crate) fn fields(record: &impl Serialize) -> Result<Map<String, Value>, ApiE
     }
 }
 
-/// Leaves out what is not set, as Pulsar does.
+/// Omits unset fields, as Pulsar does.
 pub(crate) fn without_nulls(value: Value) -> Value {
     let Value::Object(fields) = value else { return value };
     fields.into_iter().filter(|(_, value)| !value.is_null()).map(|(key, value)| (key, without_nulls(value))).collect()
@@ -91,7 +91,7 @@ impl Policy {
         if self.setter != with {
             return Err(ApiError::new(405, format!("{} is set with the other of POST and PUT", self.path)));
         }
-        // Pulsar's tools switch one on without a body, and send some in the query.
+        // Pulsar's tools enable one policy without a body, and send some values in the query.
         let body = match (call.json()?, call.query_param(self.path)) {
             (body, _) if !body.is_null() && body != "" => body,
             _ if self.path == "dispatcherPauseOnAckStatePersistent" => Value::Bool(true),
@@ -100,7 +100,7 @@ impl Policy {
         self.validated::<T>(context, call, body)
     }
 
-    /// A value as it is stored in a `T`; `None` when it says nothing.
+    /// Validates a value and returns it as a `T` stores it; `None` if it is unset.
     pub(crate) fn validated<T: PolicySet>(
         &self,
         context: &Context<'_>,
@@ -113,7 +113,7 @@ impl Policy {
             Location::PerCluster => serde_json::json!({ self.key: { "": value } }),
         };
         let record: T = call.read(alone, self.path).map_err(|error| match self.path {
-            // Its type checks its limits while it is read.
+            // This type validates its limits during deserialization.
             "geoDurability" => ApiError::bad_value(error.reason),
             _ => error,
         })?;
@@ -123,14 +123,14 @@ impl Policy {
         Ok(value)
     }
 
-    /// Warns the reader of a value that has no effect.
+    /// Adds a warning if the value being read has no effect.
     pub(crate) fn warn<T: PolicySet>(&self, call: &Call, value: Option<&Value>) {
         if let Ok(record) = self.replaced(&T::default(), "", value) {
             record.warn(&call.warnings);
         }
     }
 
-    /// The answer that shows a value.
+    /// The response that contains a value.
     pub(crate) fn render(&self, value: Value) -> HttpResponse {
         match (self.shape, value) {
             (Shape::Name, Value::String(name)) => bare(name),
@@ -180,10 +180,10 @@ impl Policy {
             .map_err(|error| ApiError::bad_value(format!("invalid value of {}: {error}", self.path)))
     }
 
-    /// Brings a body into the policy's shape; `None` removes the policy.
+    /// Coerces a body to the policy's shape; `None` removes the policy.
     ///
     /// # Errors
-    /// 400 for another type, 412 with the rule.
+    /// 400 for a wrong type, 412 for a value out of range.
     fn coerce(&self, body: Value) -> Result<Option<Value>, ApiError> {
         let wrong = |expected: &str| ApiError::new(400, format!("{} takes {expected}", self.path));
         let value = match (self.shape, body) {

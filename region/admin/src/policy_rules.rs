@@ -1,6 +1,6 @@
-//! Which values of a policy are refused, for namespaces and topics alike, with Pulsar's statuses.
+//! Validation of namespace and topic policy values, with Pulsar's status codes.
 //!
-//! **Not here**  Rules between two policies (`backlog_quota`, the handlers); what has no effect (`no_effect`).
+//! **Out of scope**  Rules between two policies (`backlog_quota`, the handlers); policies without effect (`no_effect`).
 
 use crate::call::{Call, integer, read};
 use crate::policy::without_nulls;
@@ -14,7 +14,7 @@ use tenancy::{AutoTopicCreation, Persistence, PolicyError, Retention, SchemaComp
 const FREE_FORM_BYTES_MAX: usize = 64 * 1024;
 const FREE_FORM_DEPTH_MAX: usize = 8;
 
-/// The value of the policy at `path`, which its type has read already, as it is stored.
+/// Validates the already deserialized value of the policy at `path` and returns the form to store.
 pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Value) -> Result<Value, ApiError> {
     match path {
         "autoTopicCreation" => return topic_creation(context, read(value, path)?),

@@ -1,6 +1,6 @@
-//! For which regions a request reads or sets the policies of a topic: Pulsar's `isGlobal`.
+//! The regions that a topic policy request applies to: Pulsar's `isGlobal`.
 //!
-//! **Not here**  Which value holds, and how records of two regions meet (`tenancy::TopicPolicyRecord`).
+//! **Out of scope**  Precedence, and merging the records of two regions (`tenancy::TopicPolicyRecord`).
 
 use crate::call::{Call, read};
 use crate::policy::fields;
@@ -8,25 +8,25 @@ use crate::response::ApiError;
 use serde_json::Value;
 use tenancy::{TopicPolicies, TopicPolicyRecord};
 
-/// The regions that a value is for.
+/// The regions that a value applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
-    /// `isGlobal=false`: this one alone.
+    /// `isGlobal=false`: this region only.
     Local,
-    /// Nothing is said: all, and the newest change holds; where the policy has a global value, this one alone.
+    /// No `isGlobal`: all regions, last write wins. If the policy has a global value, this region only.
     Plain,
-    /// Both of these, for a removal.
+    /// Both `Local` and `Plain`, for a removal.
     NotGlobal,
-    /// `isGlobal=true`: all that have no value of their own.
+    /// `isGlobal=true`: all regions without a value of their own.
     Global,
-    /// All, without exception.
+    /// All regions, without local overrides.
     Everywhere,
 }
 
 impl Scope {
     pub(crate) fn of(call: &Call) -> Result<Self, ApiError> {
         match call.query_param("isGlobal") {
-            // A promise between regions is the same in each.
+            // A cross-region durability guarantee must be the same in every region.
             _ if call.param("policy").eq_ignore_ascii_case("geoDurability") => Ok(Self::Everywhere),
             None => Ok(Self::Plain),
             Some(_) if call.flag("isGlobal") => Ok(Self::Global),
@@ -35,12 +35,12 @@ impl Scope {
         }
     }
 
-    /// The scope in which a policy is removed so that this one shows it no more.
+    /// The scope to remove a policy from, so that reads in this scope no longer return it.
     pub(crate) fn for_removal(self) -> Self {
         if matches!(self, Self::Local | Self::Plain) { Self::NotGlobal } else { self }
     }
 
-    /// The parts of a record that a change goes to.
+    /// The parts of a record that a change is written to.
     pub(crate) fn parts(self, record: &mut TopicPolicyRecord) -> Vec<&mut TopicPolicies> {
         let TopicPolicyRecord { policies, local, pinned, global, .. } = record;
         match self {
@@ -54,14 +54,14 @@ impl Scope {
         }
     }
 
-    /// What is set in this scope.
+    /// The policies set in this scope.
     pub(crate) fn shown(self, record: &TopicPolicyRecord) -> Result<TopicPolicies, ApiError> {
         let Some(global) = record.global.as_ref().filter(|_| self != Self::Global) else {
             return Ok(self.applied(record));
         };
         let mut followed = record.policies.clone();
         let mut global = global.policies.clone();
-        // Maps count entry by entry, everything else as a whole.
+        // Maps are overridden per entry, other values as a whole.
         followed.backlog_quotas.retain(|kind, _| !global.backlog_quotas.contains_key(kind));
         followed
             .dispatch_rate_of_subscription
@@ -74,7 +74,7 @@ impl Scope {
         Ok(self.applied(&TopicPolicyRecord { policies, local: record.local.clone(), ..TopicPolicyRecord::default() }))
     }
 
-    /// What the topic's level contributes to the values that hold.
+    /// The topic level's contribution to the effective policies.
     pub(crate) fn applied(self, record: &TopicPolicyRecord) -> TopicPolicies {
         match self {
             Self::Global => record.global.as_ref().map(|global| global.policies.clone()).unwrap_or_default(),

@@ -1,12 +1,12 @@
-//! Homes of namespaces: who serves where, and the wishes that change it. Meridian's own; Pulsar has no such requests.
+//! Endpoints to read and change the primary region of a namespace. A Meridian extension.
 //!
 //! **Invariants**
-//! - I1  a wish says which record its author saw; over any other nothing is written, and the answer is the present record.
-//! - I2  no namespace gets a home where it does not live, or to which its clients could not be sent.
+//! - I1  a change names the record version it is based on; on a mismatch nothing is written and the current record is returned.
+//! - I2  a primary region must replicate the namespace and be reachable for redirected clients.
 //!
-//! **Not here**  Which wishes are allowed and what they make of a record (`tenancy::PrimaryRecord`).
+//! **Out of scope**  The allowed transitions and their results (`tenancy::PrimaryRecord`).
 //!
-//! **Tests**  `tests/homes.rs`.
+//! **Tests**  `tests/primaries.rs`.
 
 use crate::call::Call;
 use crate::record::{Edit, decode, edit_record, put_json, require_namespace};
@@ -17,13 +17,13 @@ use base::{NamespaceName, RegionName};
 use serde::{Deserialize, Serialize};
 use tenancy::{PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, keys};
 
-/// Records in one answer, unless the query says otherwise, and at most.
+/// Default and maximum number of records per response.
 const LIMIT_DEFAULT: usize = 1_000;
 const LIMIT_MAX: usize = 10_000;
-/// How long a move may keep clients waiting, seconds.
+/// How long a switchover may keep clients waiting, in seconds.
 const SWITCHOVER_MAX_S: u64 = 10;
 
-/// One of the list.
+/// One item of the list response.
 #[derive(Serialize)]
 struct Listed<'a> {
     namespace: &'a NamespaceName,
@@ -31,7 +31,7 @@ struct Listed<'a> {
     record: &'a PrimaryRecord,
 }
 
-/// The answer to a wish that came too late.
+/// The response to a change based on a stale record.
 #[derive(Serialize)]
 struct Outdated<'a> {
     reason: String,
@@ -39,7 +39,7 @@ struct Outdated<'a> {
     record: &'a PrimaryRecord,
 }
 
-/// What somebody wants, as it is sent.
+/// The request body of a change.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(tag = "do", rename_all = "lowercase")]
 enum ChangeBody {
@@ -64,11 +64,11 @@ enum ChangeBody {
         #[serde(flatten)]
         seen: ExpectedVersion,
     },
-    /// A record that another region has.
+    /// A record copied from another region.
     Learn { record: Box<PrimaryRecord> },
 }
 
-/// The record that the author of a wish saw.
+/// The record version that a change is based on.
 #[derive(Clone, Copy, Debug, Deserialize)]
 struct ExpectedVersion {
     term: u64,
@@ -117,7 +117,7 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// The record that comes of a wish; the inner error is the answer to an author who saw another one (I1).
+/// The record that results from a change. The inner error is the response to a version mismatch (I1).
 fn decide(
     context: &Context<'_>,
     namespace: &NamespaceName,
@@ -166,7 +166,7 @@ fn rejected(namespace: &NamespaceName, error: &PrimaryError) -> ApiError {
     ApiError::bad_value(format!("the home of namespace {namespace} stays as it is: {error}"))
 }
 
-/// Whether a namespace may have its home in a region (I2).
+/// Checks that a region may be the namespace's primary (I2).
 fn check_primary(context: &Context<'_>, namespace: &NamespaceName, region: &RegionName) -> Result<(), ApiError> {
     let directory = context.directory();
     let data = directory.cluster(region).ok_or_else(|| clusters::missing(region))?;
@@ -192,7 +192,7 @@ fn require_replicated(context: &Context<'_>, namespace: &NamespaceName, region: 
     )))
 }
 
-/// The record of another region, when it is the newer one.
+/// Returns another region's record if it is newer than ours.
 fn learn(
     context: &Context<'_>,
     namespace: &NamespaceName,

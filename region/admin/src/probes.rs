@@ -1,4 +1,4 @@
-//! Answers for load balancers and orchestrators; open to everybody, so they say nothing about names.
+//! Health probes for load balancers and orchestrators. They are unauthenticated, so they reveal no names.
 
 use crate::call::Call;
 use crate::response::text;

@@ -1,4 +1,4 @@
-//! Free properties of namespaces.
+//! User-defined namespace properties.
 
 use crate::call::Call;
 use crate::record::{edit_namespace, edit_namespace_with_response, no_namespace};
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 type Properties = BTreeMap<String, String>;
 
-/// Most properties of one object, and most bytes of one key or value.
+/// Maximum number of properties of one object, and their maximum total bytes.
 const COUNT_MAX: usize = 1024;
 const BYTES_MAX: usize = 64 * 1024;
 
@@ -37,7 +37,7 @@ pub(crate) fn one_of_namespace(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(shown(value.cloned())))
 }
 
-/// One value comes bare.
+/// A single value is returned unquoted.
 fn shown(value: Option<String>) -> crate::HttpResponse {
     value.map_or_else(unset, bare)
 }

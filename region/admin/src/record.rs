@@ -1,9 +1,9 @@
-//! Changes of metadata records: read, edit, compare-and-put, and an answer once everybody sees it.
+//! Metadata record updates: read, edit, compare-and-put, then respond once the change is visible.
 //!
 //! **Invariants**
-//! - I1  a record is only written over the version that the edit was made from; a change in between repeats the edit, at
-//!   most [`TRIES_MAX`] times.
-//! - I2  the answer leaves after the broker's view has reached the revision of the commit.
+//! - I1  a record is only written over the version that the edit was based on; a concurrent change repeats the edit,
+//!   at most [`TRIES_MAX`] times.
+//! - I2  the response is sent after the broker's view has reached the revision of the commit.
 
 use crate::HttpResponse;
 use crate::response::ApiError;
@@ -15,13 +15,12 @@ use serde::de::DeserializeOwned;
 use std::sync::Arc;
 use tenancy::{PolicyRecord, keys};
 
-/// How often an edit is repeated because somebody else changed the record. One editor wins each round, so this many
-/// at once all succeed.
+/// Maximum attempts under concurrent modification. One writer wins each round, so this many concurrent writers all succeed.
 pub(crate) const TRIES_MAX: u32 = 64;
 
-/// What an edit wants written.
+/// The transaction that an edit produces.
 pub(crate) struct Edit {
-    /// More conditions, each with what is answered when it does not hold.
+    /// Additional conditions, each with the error to return if it fails.
     pub compare: Vec<(Compare, ApiError)>,
     pub writes: Vec<Write>,
     pub response: HttpResponse,
@@ -30,7 +29,7 @@ pub(crate) struct Edit {
 type EditFn = Arc<dyn Fn(&Context<'_>, Option<&[u8]>) -> Result<Edit, ApiError> + Send + Sync>;
 type ThenFn = Box<dyn FnOnce(&Context<'_>, HttpResponse) -> Next + Send>;
 
-/// Edits the record under `key`; `edit` sees its present value.
+/// Edits the record under `key`; `edit` gets its current value.
 pub(crate) fn edit_record(
     key: String,
     edit: impl Fn(&Context<'_>, Option<&[u8]>) -> Result<Edit, ApiError> + Send + Sync + 'static,
@@ -38,7 +37,7 @@ pub(crate) fn edit_record(
     edit_record_then(key, edit, |_, response| Ok(Step::Reply(response)))
 }
 
-/// The same, with more to do once everybody sees the record.
+/// Like [`edit_record`], but continues with `then` once the change is visible.
 pub(crate) fn edit_record_then(
     key: String,
     edit: impl Fn(&Context<'_>, Option<&[u8]>) -> Result<Edit, ApiError> + Send + Sync + 'static,
@@ -88,7 +87,7 @@ fn put(
     })
 }
 
-/// Runs one transaction without reading first; `broken` words a condition that did not hold.
+/// Runs one transaction without reading first; `on_conflict` is the error for a failed condition.
 pub(crate) fn transact(
     compare: Vec<Compare>,
     writes: Vec<Write>,
@@ -102,7 +101,7 @@ pub(crate) fn transact(
     })
 }
 
-/// Deletes every key below `prefix`, then goes on.
+/// Deletes every key below `prefix`, then continues.
 pub(crate) fn purge(prefix: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
     const BATCH: u32 = 500;
     let request = MetaRequest::Range { prefix: prefix.clone(), after: None, limit: BATCH };
@@ -111,7 +110,7 @@ pub(crate) fn purge(prefix: String, then: impl FnOnce(&Context<'_>) -> Next + Se
         MetaResponse::Range { items, .. } => {
             let writes = items.into_iter().map(|(key, _)| Write::Delete { key }).collect();
             let busy = ApiError::new(409, "Concurrent modification: try again");
-            // Boxed: the type of a closure that calls itself would have no end.
+            // Boxed, because a recursive closure would have an infinite type.
             let then: Box<dyn FnOnce(&Context<'_>) -> Next + Send> = Box::new(then);
             transact(Vec::new(), writes, busy, move |_| purge(prefix, then))
         }
@@ -119,7 +118,7 @@ pub(crate) fn purge(prefix: String, then: impl FnOnce(&Context<'_>) -> Next + Se
     })
 }
 
-/// What is said when the metadata does not do what was asked of it.
+/// Maps a failed or unexpected metadata response to an error.
 pub(crate) fn meta_error(key: &str, response: MetaResponse) -> ApiError {
     match response {
         MetaResponse::Unavailable { reason } => ApiError::new(
@@ -145,7 +144,7 @@ pub(crate) fn put_json(key: String, record: &impl Serialize) -> Result<Write, Ap
     }
 }
 
-/// Changes a namespace's record and raises its version, so that other regions take it over.
+/// Changes a namespace's record and raises its version, so that other regions adopt it.
 pub(crate) fn edit_namespace(
     namespace: NamespaceName,
     response: HttpResponse,
@@ -154,7 +153,7 @@ pub(crate) fn edit_namespace(
     edit_namespace_with_response(namespace, move |context, record| change(context, record).map(|()| response.clone()))
 }
 
-/// The same, where the answer depends on what was there.
+/// Like [`edit_namespace`], but `change` computes the response.
 pub(crate) fn edit_namespace_with_response(
     namespace: NamespaceName,
     change: impl Fn(&Context<'_>, &mut PolicyRecord) -> Result<HttpResponse, ApiError> + Send + Sync + 'static,
@@ -170,7 +169,7 @@ pub(crate) fn edit_namespace_with_response(
     })
 }
 
-/// The two texts that Pulsar's client tests compare.
+/// Pulsar's client tests match on these two texts.
 pub(crate) fn no_namespace(context: &Context<'_>, namespace: &NamespaceName) -> ApiError {
     match context.directory().tenant(namespace.tenant()) {
         Some(_) => ApiError::new(404, "Namespace does not exist"),
@@ -178,7 +177,7 @@ pub(crate) fn no_namespace(context: &Context<'_>, namespace: &NamespaceName) -> 
     }
 }
 
-/// That the namespace exists, as far as this node has heard.
+/// Checks that the namespace exists in this node's view.
 pub(crate) fn require_namespace(context: &Context<'_>, namespace: &NamespaceName) -> Result<(), ApiError> {
     match context.directory().namespace(namespace) {
         Some(_) => Ok(()),

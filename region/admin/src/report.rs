@@ -1,4 +1,4 @@
-//! Answers that may be long, or tell of the process: gathered on the node's thread, written where there is time.
+//! Deferred JSON responses that are large or need process stats: collected on the node thread, serialized off it.
 
 use crate::step::{Next, Step};
 use crate::{HttpBody, HttpResponse};
@@ -6,7 +6,7 @@ use serde::Serialize;
 use std::fmt;
 use std::sync::Arc;
 
-/// How much of something is used, and how much there is; `limit` is 0 where that is not known.
+/// Usage and limit of a resource; `limit` is 0 if unknown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct ResourceUsage {
     pub usage: f64,
@@ -24,7 +24,7 @@ impl ResourceUsage {
     }
 }
 
-/// What only the shell can know.
+/// Process resource usage, which only the I/O layer can measure.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ProcessUsage {
     /// Cores.
@@ -39,7 +39,7 @@ pub struct ProcessUsage {
 }
 
 impl ProcessUsage {
-    /// The share of whatever is scarcest.
+    /// The highest utilization of any resource.
     pub fn largest_share(&self) -> f64 {
         [self.cpu, self.memory, self.network_in, self.network_out]
             .into_iter()
@@ -48,24 +48,24 @@ impl ProcessUsage {
     }
 }
 
-/// Measures the process, for the few reports that ask.
+/// Measures the process, for the few reports that need it.
 pub(crate) type Measure<'a> = &'a dyn Fn() -> ProcessUsage;
 
 type Write = dyn Fn(Measure<'_>) -> serde_json::Result<Vec<u8>> + Send + Sync;
 
-/// JSON that is yet to be written.
+/// JSON that is serialized later.
 #[derive(Clone)]
 pub struct Report(Arc<Write>);
 
 impl Report {
-    /// Answers 200 with what `write` will give.
+    /// Responds 200 with the output of `write`.
     pub(crate) fn reply(write: impl Fn(Measure<'_>) -> serde_json::Result<Vec<u8>> + Send + Sync + 'static) -> Next {
         let body = HttpBody::Report(Self(Arc::new(write)));
         Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: "application/json", body }))
     }
 
     pub fn write(self, measure: Measure<'_>) -> Vec<u8> {
-        // Names, numbers and texts always have a JSON form.
+        // Encoding names, numbers and strings as JSON cannot fail.
         (self.0)(measure).unwrap_or_default()
     }
 }

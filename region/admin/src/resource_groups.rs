@@ -1,6 +1,6 @@
-//! Resource groups: rates that several namespaces have together.
+//! Resource groups: rate limits shared by several namespaces.
 //!
-//! **Not here**  Attaching (the policy `resourcegroup`), keeping the rates (`broker`).
+//! **Out of scope**  Attaching (the policy `resourcegroup`), enforcing the rates (`broker`).
 
 use crate::call::{Call, integer};
 use crate::record::{Edit, decode, edit_record, put_json};
@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use tenancy::{ResourceGroup, keys};
 
 const NAME_BYTES_MAX: usize = 255;
-/// Nodes tell each other of every group in use, each second.
+/// Bounded because nodes exchange the usage of every active group each second.
 const GROUPS_MAX: usize = 1_000;
 
 fn name(call: &Call) -> Result<String, ApiError> {
@@ -29,7 +29,7 @@ fn missing() -> ApiError {
     ApiError::new(404, "ResourceGroup does not exist")
 }
 
-/// That something can be attached to a group of this name.
+/// Checks that the group exists.
 pub(crate) fn require(context: &Context<'_>, name: &str) -> Result<(), ApiError> {
     match context.directory().resource_group(name) {
         Some(_) => Ok(()),
@@ -76,7 +76,7 @@ pub(crate) fn put(_context: &Context<'_>, call: Call) -> Next {
 }
 
 fn set_rate(group: &mut ResourceGroup, field: &str, value: &Value) -> Result<(), ApiError> {
-    // Pulsar's clients read messages as 32 bits.
+    // Pulsar's clients parse message rates as 32-bit integers.
     let fields = [
         ("publishRateInMsgs", &mut group.publish_rate_in_msgs, i32::MAX.into()),
         ("publishRateInBytes", &mut group.publish_rate_in_bytes, i64::MAX),

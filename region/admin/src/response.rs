@@ -1,4 +1,4 @@
-//! Answers: a success is what Pulsar's clients expect, a refusal is a status with one reason.
+//! HTTP response builders: successes in the form Pulsar clients expect, errors as a status and a reason.
 
 use crate::{HttpBody, HttpResponse};
 use base::NameError;
@@ -17,12 +17,12 @@ pub(crate) fn no_content() -> HttpResponse {
     HttpResponse { status: 204, headers: Vec::new(), content_type: JSON, body: Bytes::new().into() }
 }
 
-/// 200 without a body: Pulsar's answer for most of what is not set.
+/// 200 without a body: Pulsar's response for most unset values.
 pub(crate) fn unset() -> HttpResponse {
     HttpResponse { status: 200, ..no_content() }
 }
 
-/// 200 with a name without quotes, which Pulsar declares as JSON all the same.
+/// 200 with an unquoted string, which Pulsar still declares as JSON.
 pub(crate) fn bare(name: String) -> HttpResponse {
     HttpResponse { content_type: JSON, ..text(name) }
 }
@@ -42,12 +42,12 @@ pub(crate) fn text(body: impl Into<Bytes>) -> HttpResponse {
     HttpResponse { status: 200, headers: Vec::new(), content_type: TEXT, body: HttpBody::Whole(body.into()) }
 }
 
-/// A status and the reason that the client shows.
+/// An error status and the reason that the client displays.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ApiError {
     pub status: u16,
     pub reason: String,
-    /// When it is worth trying again, where that is known.
+    /// The `Retry-After` delay, if known.
     pub retry_after: Option<Duration>,
 }
 
@@ -56,7 +56,7 @@ impl ApiError {
         Self { status, reason: reason.into(), retry_after: None }
     }
 
-    /// What is asked for may well be had later.
+    /// 503: a later retry may succeed.
     pub(crate) fn retry_later(retry_after: Duration, reason: impl Into<String>) -> Self {
         Self { retry_after: Some(retry_after), ..Self::new(503, reason) }
     }

@@ -1,13 +1,13 @@
-//! Tokens that are no longer believed. Meridian's own; Pulsar has no such requests.
+//! Token revocation endpoints. A Meridian extension.
 //!
-//! **What**  A revocation names a token by its id (`jti`) or all tokens of a subject, perhaps only those issued before a time, and
-//! ends by itself when it says so. What has ended is no longer listed; the next new one takes its place.
+//! A revocation covers one token by its id (`jti`), or a subject's tokens, optionally only those issued before a time. It may
+//! expire. An expired record is no longer listed, and the next new revocation replaces it.
 //!
 //! **Invariants**
-//! - I1  at most [`REVOKED_MAX`] records stand in the metadata, ended ones among them; nodes that write at the same moment may
-//!   pass it by one each.
+//! - I1  the metadata holds at most [`REVOKED_MAX`] records, including expired ones; concurrent writers may
+//!   exceed that by one each.
 //!
-//! **Not here**  Refusing tokens and ending connections (`broker::session`).
+//! **Out of scope**  Rejecting tokens and closing connections (`broker::session`).
 
 use crate::call::Call;
 use crate::record::{Edit, edit_record, meta_error, put_json};
@@ -17,14 +17,14 @@ use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use serde::{Deserialize, Serialize};
 use tenancy::{Revocation, RevocationTarget, keys};
 
-/// Most revocations at once. Every node keeps all of them in memory, and asks them at every login.
+/// Maximum revocations. Every node keeps all of them in memory and checks them on every authentication.
 const REVOKED_MAX: usize = 10_000;
-/// The path of all requests here.
+/// The route of all revocation requests.
 const PATTERN: &str = "admin/v2/meridian/revoked-tokens";
 /// Longest id, subject or reason, in bytes.
 const TEXT_BYTES_MAX: usize = 1024;
 
-/// A revocation as it is asked for. A misspelt limit must not revoke more than was meant, so unknown keys are refused.
+/// The request body. Unknown keys are rejected, so that a misspelled limit cannot revoke more than intended.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 struct RevokeRequest {
@@ -46,7 +46,7 @@ struct Listed<'a> {
     record: &'a Revocation,
 }
 
-/// Which tokens are meant.
+/// The tokens that a request selects.
 fn tokens(id: Option<&String>, subject: Option<&String>) -> Result<RevocationTarget, ApiError> {
     let given = |text: Option<&String>| text.filter(|text| !text.is_empty()).cloned();
     let tokens = match (given(id), given(subject)) {
@@ -75,7 +75,7 @@ fn check_text(what: &str, text: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// Whose tokens a request is about, for the audit log.
+/// Describes the selected tokens for the audit log.
 pub(crate) fn audit_object(call: &Call) -> Option<String> {
     if call.pattern != PATTERN {
         return None;
@@ -141,7 +141,7 @@ pub(crate) fn revoke(context: &Context<'_>, call: Call) -> Next {
     }
 }
 
-/// Writes the record, in the place of one that has ended.
+/// Writes the record, replacing an expired one if given.
 fn put(key: String, record: Revocation, ended: Option<(String, u64)>) -> Next {
     edit_record(key.clone(), move |_, _| {
         let mut writes = vec![put_json(key.clone(), &record)?];

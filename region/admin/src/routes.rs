@@ -1,10 +1,10 @@
-//! The one table: method and path, who may, what runs.
+//! Route matching: from method and path to access rule and handler.
 //!
-//! **What**  A path pattern is literal words, `:name` for one segment and `*` for the rest. `:domain` takes only the two
-//! domains. The first row that fits wins, so rows with literal words stand before rows with names.
+//! A pattern consists of literal segments, `:name` for one segment and `*` for the rest. `:domain` matches only the two topic
+//! domains. The first match wins, so literal routes precede parameterized ones.
 //!
 //! **Invariants**
-//! - I1  every row names its rule; there is no way to a handler but through a row.
+//! - I1  every route has an access rule, and handlers are reachable only through routes.
 
 use crate::call::{Call, Params};
 use crate::step::{Context, Next};
@@ -13,20 +13,20 @@ use base::Domain;
 use std::collections::BTreeSet;
 use tenancy::Operation;
 
-/// Who may use a row.
+/// A route's access rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// Everybody, also without credentials: probes.
+    /// No credentials required: probes.
     Open,
-    /// Everybody, or whoever proved any identity: the settings decide.
+    /// Open or authenticated, depending on the configuration.
     Metrics,
-    /// Whoever proved any identity.
+    /// Any authenticated role.
     AnyRole,
-    /// Whoever may do this on the object that the path names.
+    /// Roles with permission for this operation on the object in the path.
     On(Operation, Target),
 }
 
-/// Which object of the path is asked about.
+/// The object to authorize against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Target {
     Broker,
@@ -41,16 +41,15 @@ pub(crate) enum Target {
 
 pub(crate) type Handler = fn(&Context<'_>, Call) -> Next;
 
-/// One row.
 pub(crate) struct Route {
     pub method: Method,
     pub pattern: &'static str,
-    /// No row is without one (I1).
+    /// Mandatory (I1).
     pub access: Access,
     pub handler: Handler,
 }
 
-/// What a path leads to.
+/// The result of matching a request.
 pub(crate) enum RouteMatch {
     Route(&'static Route, Params),
     /// The path is known, the method is not.
@@ -58,7 +57,7 @@ pub(crate) enum RouteMatch {
     NotFound,
 }
 
-/// Finds the row for a request.
+/// Finds the route for a request.
 pub(crate) fn find(method: Method, path: &[String]) -> RouteMatch {
     let mut known = false;
     for route in all() {
@@ -72,7 +71,7 @@ pub(crate) fn find(method: Method, path: &[String]) -> RouteMatch {
     if known { RouteMatch::WrongMethod } else { RouteMatch::NotFound }
 }
 
-/// Every row, in the order in which they are tried.
+/// All routes, in matching order.
 pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
     table::GROUPS.iter().copied().flatten()
 }
@@ -92,7 +91,7 @@ fn match_pattern(pattern: &'static str, path: &[String]) -> Option<Params> {
     rest.next().is_none().then_some(params)
 }
 
-/// Whether a word of a pattern takes this segment.
+/// Whether a pattern segment matches a path segment.
 fn matches_segment(word: &str, segment: &str) -> bool {
     match word.strip_prefix(':') {
         Some("domain") => Domain::parse(segment).is_some(),
@@ -101,7 +100,7 @@ fn matches_segment(word: &str, segment: &str) -> bool {
     }
 }
 
-/// How many segments of a path that leads nowhere are known, and what may follow them.
+/// For an unmatched path: the length of its longest known prefix, and the segments that may follow.
 pub(crate) fn nearest(path: &[String]) -> (usize, BTreeSet<&'static str>) {
     let (mut known, mut next) = (0, BTreeSet::new());
     for route in all() {

@@ -1,4 +1,4 @@
-//! Schemas of topics: read, registered, deleted. The versions live in the metadata; every broker follows them.
+//! Schema endpoints: read, register, delete. Versions are stored in the metadata, which every broker watches.
 
 use crate::HttpResponse;
 use crate::body::parse_json;
@@ -20,7 +20,7 @@ use wire::pulsar::{KeyValue, Schema};
 
 /// Bytes of a list of versions that one step writes, give or take one version.
 const LIST_BYTES_PER_STEP: usize = 128 * 1024;
-/// How often a deletion is tried again because a registration came in between.
+/// Maximum attempts at a deletion that races with registrations.
 const TRIES_MAX: u32 = 8;
 
 // ── Reading
@@ -54,7 +54,7 @@ fn text_of(schema: &Schema) -> String {
     };
     let part = |bytes: &[u8]| {
         let text = lossy(bytes);
-        // A part stays text unless posting the whole gives it back: one level deeper, and with its quotes.
+        // A part stays a string unless it survives a round trip through POST: one level deeper, and with its quotes.
         match parse_json(&format!("[{text}]")).as_mut().map(|list| list.as_array_mut().map(Vec::as_mut_slice)) {
             Ok(Some([value])) if !value.is_string() => value.take(),
             _ => Value::String(text),
@@ -94,7 +94,7 @@ pub(crate) fn all(context: &Context<'_>, call: Call) -> Next {
     Listing { topic, show: shown, body: r#"{"getSchemaResponses":["#.to_owned() }.write(context, first)
 }
 
-/// The versions in force. Pulsar tells in which ledger each one is: here they are in none.
+/// The live versions. Pulsar reports each one's ledger; here they are in none.
 pub(crate) fn metadata(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
@@ -219,12 +219,12 @@ fn registered(version: u64) -> HttpResponse {
     json(&object!({ "version": { "version": version } }))
 }
 
-/// No version is −1.
+/// −1 stands for no version.
 fn version_response(version: Option<u64>) -> HttpResponse {
     json(&object!({ "version": version.map_or_else(|| Value::from(-1), Value::from) }))
 }
 
-/// Deletes the schemas of a topic: what was written with them can be read on, unless they are to be erased (`force`).
+/// Deletes a topic's schemas. Messages written with them stay readable, unless `force` erases the versions.
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
@@ -238,8 +238,8 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     mark_deleted(context, topic, 1)
 }
 
-/// Erases the schemas of a topic that was deleted, as Pulsar does: a topic made anew under its name takes any. Not where other
-/// regions have the topic too, or the other domain has its name: they go on with these schemas, and partitions go one by one.
+/// Erases a deleted topic's schemas, as Pulsar does, so that a recreated topic accepts any schema. Skipped for a partition, a
+/// topic shared with other regions, or a name that the other domain has too: the schemas are still in use.
 pub(crate) fn purge_for_topic(
     context: &Context<'_>,
     topic: &TopicName,
@@ -254,7 +254,7 @@ pub(crate) fn purge_for_topic(
     purge(format!("{}/", keys::schema_key(topic)), then)
 }
 
-/// Writes a deletion, and begins again when another version took its number.
+/// Writes a deletion marker, retrying if another version took its number.
 fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
     let version = context.broker.schemas().next_version(&topic, context.broker.core().region_if_replicated(&topic));
     let key = keys::schema_version_key(&topic.partitioned(), version);
@@ -267,7 +267,7 @@ fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
             Step::reply_when(move |broker| broker.metadata_revision() >= revision, version_response(Some(version)))
         }
         MetaResponse::Conflict { index: 0, .. } => Err(no_namespace(context, topic.namespace())),
-        // Another registration took the number: once it is seen here, ask again.
+        // Another registration took the number: retry once it is visible here.
         MetaResponse::Conflict { actual: Some(other), .. } if tries < TRIES_MAX => Step::wait(
             move |broker| broker.metadata_revision() >= other.version,
             move |context| mark_deleted(context, topic, tries + 1),

@@ -1,6 +1,6 @@
-//! The settings of the region: which hold, and changing them at run time.
+//! Region configuration: effective values and dynamic updates.
 //!
-//! **Not here**  Their names and values (`tenancy::RegionSetting`).
+//! **Out of scope**  The settings' names and values (`tenancy::RegionSetting`).
 
 use crate::call::Call;
 use crate::record::{Edit, edit_record};
@@ -10,7 +10,7 @@ use meta_api::Write;
 use std::collections::BTreeMap;
 use tenancy::{RegionSetting, keys};
 
-/// Why Pulsar's other settings are not changed here, by how their names begin.
+/// Why Pulsar's other settings cannot be changed here, by name prefix.
 const REASONS: [(&[&str], &str); 5] = [
     (
         &["superUser", "auth", "token", "tls", "brokerClient"],
@@ -93,7 +93,7 @@ pub(crate) fn set_dynamic(context: &Context<'_>, call: Call) -> Next {
     let (key, value) = (keys::dynamic_config_key(setting.name), bytes::Bytes::from(value.to_owned()));
     edit_record(key.clone(), move |_, _| {
         let writes = vec![Write::Put { key: key.clone(), value: value.clone() }];
-        // The Java client waits for ever behind an empty answer that is declared as plain text.
+        // The Java client hangs on an empty response declared as plain text.
         Ok(Edit { compare: Vec::new(), writes, response: unset() })
     })
 }
@@ -106,7 +106,7 @@ pub(crate) fn remove_dynamic(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// That there may be one more of what a setting counts; `most` 0 is no limit.
+/// Checks that a count limit allows one more item; a `max` of 0 is unlimited.
 pub(crate) fn check_count_limit(setting: &str, max: u32, what: &str, existing: impl Iterator) -> Result<(), ApiError> {
     if max == 0 || existing.count() < max as usize {
         return Ok(());
@@ -114,7 +114,7 @@ pub(crate) fn check_count_limit(setting: &str, max: u32, what: &str, existing: i
     Err(ApiError::bad_value(format!("Exceed the maximum number of {what}: {setting} is {max}; delete one or raise it")))
 }
 
-/// That a topic may have so many partitions.
+/// Checks a partition count against the configured maximum.
 pub(crate) fn check_partitions(context: &Context<'_>, count: u32) -> Result<(), ApiError> {
     let max = context.directory().defaults().partitions_max();
     if count <= max {

@@ -1,10 +1,8 @@
-//! What a handler wants next: an answer, a metadata request, broker commands, or to wait until the directory shows
-//! something.
+//! Handler continuations: respond, query the metadata, run broker commands, or wait for a change to become visible.
 //!
-//! **What**  A request that cannot be answered at once goes on as a chain of steps; each step carries what is done with its
-//! outcome.
+//! A request that cannot complete at once runs as a chain of steps. Each step carries the continuation for its outcome.
 //!
-//! **Not here**  Who keeps the steps and matches outcomes to them (`api`).
+//! **Out of scope**  Storing steps and matching outcomes to them (`api`).
 
 use crate::console::snapshot::Snapshot;
 use crate::response::ApiError;
@@ -16,7 +14,7 @@ use meta_api::{MetaRequest, MetaResponse};
 use std::sync::Arc;
 use tenancy::Directory;
 
-/// What a handler may read.
+/// Read-only state for handlers.
 pub(crate) struct Context<'a> {
     pub now: Now,
     pub broker: &'a Broker,
@@ -28,32 +26,32 @@ impl Context<'_> {
     }
 }
 
-/// The next step, or the end with a refusal.
+/// The next step, or an error that ends the request.
 pub(crate) type Next = Result<Step, ApiError>;
 
-/// What is done with an outcome.
+/// A continuation.
 pub(crate) type Then<T> = Box<dyn FnOnce(&Context<'_>, T) -> Next + Send>;
 
-/// A condition on what the broker shows.
+/// A predicate on the broker's state.
 pub(crate) type Until = Box<dyn Fn(&Broker) -> bool + Send>;
 
-/// How far the search for the nodes that serve the topics of commands has come.
+/// Progress in resolving the owners of the commands' topics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct OwnerSearch {
-    /// Owners were looked for.
+    /// The owner lookup has run.
     pub resolved: bool,
-    /// Rounds before this one, whose topics had moved.
+    /// Earlier rounds, in which topics had moved.
     pub rounds: u32,
 }
 
 pub(crate) enum Step {
     Reply(HttpResponse),
-    /// The request is looked at again once the keys of its token's issuer were fetched.
+    /// Fetches the keys of the token's issuer, then dispatches the request again.
     FetchKeys {
         issuer: String,
         request: Box<HttpRequest>,
     },
-    /// The request enters anew, in other words.
+    /// Dispatches a rewritten request.
     Redispatch(Box<HttpRequest>),
     Meta {
         request: MetaRequest,
@@ -65,22 +63,22 @@ pub(crate) enum Step {
         then: Then<Vec<AdminReply>>,
         search: OwnerSearch,
     },
-    /// From this step on the client is not sent to another node.
+    /// Disables redirects from this step on.
     NoRedirect(Box<Self>),
-    /// Lets others have their turn, then goes on.
+    /// Yields to other work, then continues.
     Yield {
         then: Then<()>,
     },
-    /// The same for any number of requests: the oldest goes on until it is done, so the others hold little.
+    /// Like `Yield`, for any number of requests: the oldest runs to completion first, so the others hold little memory.
     Queue {
         then: Then<()>,
     },
-    /// Goes on with the console's snapshot as it was kept until now; `new` is kept in its place.
+    /// Continues with the cached console snapshot; `new`, if given, replaces it in the cache.
     Snapshot {
         new: Option<Arc<Snapshot>>,
         then: Then<Option<Arc<Snapshot>>>,
     },
-    /// Goes on when the condition holds, or when it has not held for long: what is waited for is durable already.
+    /// Continues when the condition holds, or after a timeout: the awaited change is already durable.
     Wait {
         until: Until,
         then: Then<()>,
@@ -88,7 +86,7 @@ pub(crate) enum Step {
 }
 
 impl Step {
-    /// Asks the metadata.
+    /// Sends a metadata request.
     pub(crate) fn meta(
         request: MetaRequest,
         then: impl FnOnce(&Context<'_>, MetaResponse) -> Next + Send + 'static,
@@ -96,7 +94,7 @@ impl Step {
         Ok(Self::Meta { request, then: Box::new(then) })
     }
 
-    /// Gives the broker one command; a failure ends the request.
+    /// Runs one broker command; a failure ends the request.
     pub(crate) fn command(
         command: AdminCommand,
         then: impl FnOnce(&Context<'_>, AdminReply) -> Next + Send + 'static,
@@ -108,7 +106,7 @@ impl Step {
         })
     }
 
-    /// Gives the broker commands; `then` sees failures too.
+    /// Runs broker commands; `then` also receives failures.
     pub(crate) fn commands(
         commands: Vec<AdminCommand>,
         then: impl FnOnce(&Context<'_>, Vec<AdminReply>) -> Next + Send + 'static,
@@ -116,7 +114,7 @@ impl Step {
         Ok(Self::Broker { commands, then: Box::new(then), search: OwnerSearch::default() })
     }
 
-    /// Answers `response` once the condition holds.
+    /// Sends `response` once the condition holds.
     pub(crate) fn reply_when(until: impl Fn(&Broker) -> bool + Send + 'static, response: HttpResponse) -> Next {
         Self::wait(until, move |_| Ok(Self::Reply(response)))
     }

@@ -1,4 +1,4 @@
-//! Subscriptions of a topic: listed, created, moved, deleted. On a partitioned topic most of it is done on every partition.
+//! Subscription endpoints: list, create, seek, delete. On a partitioned topic most apply to every partition.
 
 use crate::HttpResponse;
 use crate::call::{Call, integer, read};
@@ -23,7 +23,7 @@ pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>
     })
 }
 
-/// Does `op` on the topic or on every partition; the first failure is the answer.
+/// Runs `op` on the topic or on every partition, and returns the first failure.
 pub(crate) fn on_parts(context: &Context<'_>, call: &Call, op: &TopicOp) -> Next {
     let commands = parts(context, call)?.into_iter().map(|topic| command(topic, op.clone())).collect();
     Step::commands(commands, |_, replies| {
@@ -64,7 +64,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 fn create_on(parts: Vec<TopicName>, op: &TopicOp) -> Next {
     let commands = parts.into_iter().map(|topic| command(topic, op.clone())).collect();
     Step::commands(commands, |_, replies| {
-        // On a partitioned topic the missing ones are added: it existed only when it existed everywhere.
+        // On a partitioned topic this fills in the missing ones: `AlreadyExists` is an error only if all partitions report it.
         let failures: Vec<_> = replies
             .iter()
             .filter_map(|reply| if let AdminReply::Failed(failure) = reply { Some(failure.clone()) } else { None })
@@ -77,14 +77,14 @@ fn create_on(parts: Vec<TopicName>, op: &TopicOp) -> Next {
     })
 }
 
-/// A subscription that new partitions get, too.
+/// A subscription that new partitions inherit.
 pub(crate) struct InheritedSub {
     name: SubscriptionName,
     properties: BTreeMap<String, String>,
     replicated: bool,
 }
 
-/// The durable subscriptions of the first partition, which stand for those of all.
+/// The durable subscriptions of the first partition, taken as representative of all.
 pub(crate) fn of_first_partition(
     context: &Context<'_>,
     topic: &TopicName,
@@ -105,7 +105,7 @@ pub(crate) fn of_first_partition(
     })
 }
 
-/// Creates subscriptions at the start of topics that are new, then answers.
+/// Creates subscriptions at the earliest position of new partitions, then responds.
 pub(crate) fn copy_to_partitions(topics: Vec<TopicName>, inherited: Vec<InheritedSub>, response: HttpResponse) -> Next {
     let on_all = |op: &dyn Fn(&InheritedSub) -> Option<TopicOp>| -> Vec<AdminCommand> {
         let ops: Vec<TopicOp> = inherited.iter().filter_map(op).collect();
@@ -117,7 +117,7 @@ pub(crate) fn copy_to_partitions(topics: Vec<TopicName>, inherited: Vec<Inherite
     });
     let marks = on_all(&|one| one.replicated.then(|| TopicOp::SetReplicated { name: one.name.clone(), on: true }));
     let step = Step::commands(creations, move |_, replies| {
-        // Consumers may have come before.
+        // Consumers may have created them already.
         check_all(replies, Some(FailureKind::AlreadyExists))?;
         Step::commands(marks, move |_, replies| {
             check_all(replies, None)?;
@@ -143,7 +143,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let op = TopicOp::DeleteSubscription { name: call.subscription()?, force };
     let commands = parts(context, &call)?.into_iter().map(|topic| command(topic, op.clone())).collect();
     Step::commands(commands, |_, replies| {
-        // Partitions where it is gone already are as wanted, so that a deletion that failed in part can be tried again.
+        // Partitions without the subscription count as done, so that a partly failed deletion can be retried.
         let all = replies.len();
         let failures: Vec<_> = replies
             .into_iter()
@@ -193,7 +193,7 @@ pub(crate) fn expire_all(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn reset_to_time(context: &Context<'_>, call: Call) -> Next {
     let time = call.number::<i128>("time")?.max(0).try_into().unwrap_or(u64::MAX);
     if call.domain() == Domain::NonPersistent {
-        return Ok(Step::Reply(no_content())); // As when a client seeks: it goes on with what comes next.
+        return Ok(Step::Reply(no_content())); // As with a client seek: delivery continues with the next message.
     }
     on_parts(context, &call, &TopicOp::Reset { name: call.subscription()?, to: StartAt::Time(time) })
 }
@@ -235,7 +235,7 @@ pub(crate) fn set_replicated(context: &Context<'_>, call: Call) -> Next {
     on_parts(context, &call, &TopicOp::SetReplicated { name: call.subscription()?, on })
 }
 
-/// Topic or partition → whether what is acknowledged there counts in other regions.
+/// Topic or partition → whether the subscription is replicated.
 pub(crate) fn is_replicated(context: &Context<'_>, call: Call) -> Next {
     let (parts, name) = (parts(context, &call)?, call.subscription()?);
     let commands = parts.iter().map(|topic| command(topic.clone(), TopicOp::Stats)).collect();

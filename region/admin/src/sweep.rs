@@ -1,9 +1,9 @@
-//! Work on all topics of a namespace or a bundle, loaded or not, whichever nodes serve them.
+//! Batched iteration over all topics of a namespace or bundle, loaded or not, whichever nodes serve them.
 //!
 //! **Invariants**
-//! - I1  at most [`BATCH_TOPICS`] topics are looked at before others have their turn.
-//! - I2  a topic that fails does not keep the work from the others; the answer tells the first failure.
-//! - I3  the request is not sent on to another node, which would begin again and might send it back.
+//! - I1  at most [`BATCH_TOPICS`] topics are processed before yielding.
+//! - I2  a failing topic does not stop the others; the response reports the first failure.
+//! - I3  the request is not redirected: the other node would start over and might redirect it back.
 
 use crate::namespaces::check_deleted;
 use crate::response::ApiError;
@@ -16,10 +16,10 @@ use tenancy::{BundleRange, topic_hash};
 
 pub(crate) const BATCH_TOPICS: usize = 256;
 
-/// What is done with one portion; it goes on with the replies.
+/// Processes one batch and continues with the replies.
 pub(crate) type Work = Arc<dyn Fn(Vec<TopicName>, Then<Vec<AdminReply>>) -> Next + Send + Sync>;
 
-/// The topics that are still to come.
+/// An iteration over the remaining topics.
 pub(crate) struct Sweep {
     namespace: NamespaceName,
     domains: &'static [Domain],
@@ -33,7 +33,7 @@ impl Sweep {
         Self { namespace, domains, range, after: None, failure: None }
     }
 
-    /// Does the same to each topic; what is not there counts as done.
+    /// Runs `op` on each topic, treating `NotFound` as success.
     pub(crate) fn each(
         self,
         context: &Context<'_>,
@@ -67,7 +67,7 @@ impl Sweep {
         Ok(Step::NoRedirect(Box::new(step))) // I3
     }
 
-    /// Gathers something of each topic's name.
+    /// Folds over the topic names.
     pub(crate) fn fold<T: Send + 'static>(
         mut self,
         context: &Context<'_>,

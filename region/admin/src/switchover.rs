@@ -1,7 +1,6 @@
-//! A namespace that is to leave a region, or to be taken over from one that is lost: what is still under way, and what is here.
-//! Meridian's own; Pulsar has no such requests.
+//! Namespace status for switchover and failover: what is still in flight, and what was received. A Meridian extension.
 //!
-//! **What**  All topics of the namespace are asked, whichever nodes serve them, and their answers are added up.
+//! Queries all topics of the namespace, whichever nodes serve them, and sums the replies.
 
 use crate::call::Call;
 use crate::record::require_namespace;
@@ -13,10 +12,10 @@ use broker::admin_command::{AdminReply, FailureKind, TopicDrain, TopicOp};
 use parity::{BlockingTopics, DrainStatus, ReceivedStatus, ReceivedTopic};
 use std::collections::BTreeMap;
 
-/// Reasons that an answer names.
+/// Maximum reasons listed in a response.
 const REASONS_MAX: usize = 10;
 
-/// Asks every topic; one that is gone meanwhile says nothing.
+/// Runs `op` on every topic, skipping those deleted meanwhile.
 fn query_all(
     context: &Context<'_>,
     namespace: &NamespaceName,
@@ -104,7 +103,7 @@ pub(crate) fn last_received(context: &Context<'_>, call: Call) -> Next {
         for (region, heard) in &mut all {
             let link = core.connection(region);
             heard.connected = link.is_up;
-            // Until its connection ended something was heard at least every few seconds.
+            // While the connection was up, data arrived at least every few seconds.
             let last = if link.is_up { Some(context.now.wall_ms) } else { link.since_ms };
             heard.last_heard_ms = heard.last_heard_ms.max(last);
         }

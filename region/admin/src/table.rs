@@ -1,4 +1,4 @@
-//! The rows of the one table, grouped by the path before them. Rows with literal words stand before rows with names.
+//! The route table, grouped by path prefix. Literal routes precede parameterized ones.
 
 use crate::routes::Route;
 
@@ -26,7 +26,7 @@ mod stats;
 mod topic;
 mod unsupported;
 
-/// Every group, in the order in which they are tried.
+/// All route groups, in matching order.
 pub(crate) const GROUPS: &[&[Route]] = &[
     region::PROBES,
     region::REGION,

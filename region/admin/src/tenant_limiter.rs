@@ -1,7 +1,7 @@
-//! What one tenant's admins may ask: so much a second, and so much at once.
+//! Per-tenant rate and concurrency limits on admin requests.
 //!
 //! **Invariants**
-//! - I1  a tenant has at most [`CONCURRENT_MAX`] requests under way, which leaves places for all others.
+//! - I1  a tenant has at most [`CONCURRENT_MAX`] requests in progress, which leaves capacity for other tenants.
 
 use crate::HttpId;
 use crate::response::ApiError;
@@ -44,7 +44,7 @@ impl TenantLimiter {
         Ok(())
     }
 
-    /// The tenant that a request counts for; `None` for a super user's.
+    /// The tenant that a request is charged to; `None` for a super user's request.
     pub(crate) fn tenant_of(&self, id: HttpId) -> Option<&TenantName> {
         self.holders.get(&id)
     }

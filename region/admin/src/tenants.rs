@@ -1,4 +1,4 @@
-//! Tenants: who administers them, where they may live, what they may use.
+//! Tenant endpoints: admin roles, allowed clusters and limits.
 
 use crate::call::Call;
 use crate::policy::fields;
@@ -25,7 +25,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&info.for_clients())))
 }
 
-/// What this node knows of the tenant's limits, and where the others are asked.
+/// The tenant's throttling state on this node, and the URLs of the other nodes.
 pub(crate) fn throttling(context: &Context<'_>, call: Call) -> Next {
     let core = context.broker.core();
     let mut response = fields(&context.broker.throttling(context.now, &call.tenant()?).ok_or_else(missing)?)?;
@@ -69,7 +69,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     if !inherits {
         return edit_record(own, edit);
     }
-    // What a deleted tenant of this name has used is not the new one's. It goes first: a repeated request finds the tenant made.
+    // Purge the usage of a deleted tenant of this name. Do it first, because a retry would find the tenant created.
     Step::meta(MetaRequest::Get { key: own.clone() }, move |_, response| match response {
         MetaResponse::Value(None) => purge(usage, move |_| edit_record(own, edit)),
         MetaResponse::Value(Some(_)) => edit_record(own, edit),
@@ -85,7 +85,7 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     edit_record(key.clone(), move |context, found| {
         let old: TenantInfo = decode(found.ok_or_else(missing)?, &key)?;
         check(context, &info)?;
-        // Pulsar's tools write the fields that they know: that is not to end a suspension.
+        // Pulsar's tools omit `suspended`, which must not lift a suspension.
         let suspended = info.suspended.or(old.suspended).filter(|on| *on);
         let record = TenantInfo { suspended, ..info.clone() }.versioned(&old, context.directory().cluster_name());
         let mut removed = old.allowed_clusters.difference(&info.allowed_clusters);

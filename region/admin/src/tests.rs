@@ -1,4 +1,4 @@
-//! Every endpoint through the real machine, a real broker, and models of metadata and storage.
+//! Tests of every endpoint through the real state machine, a real broker, and models of metadata and storage.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 

@@ -1,7 +1,7 @@
-//! The busiest of a node's loaded topics, and the sums over all of them, for `meridian top`. Meridian's own.
+//! Top topics of a node, and totals over all its loaded topics, for `meridian top`. A Meridian extension.
 //!
 //! **Invariants**
-//! - I1  however many topics there are, no more rows are kept than were asked for and one portion.
+//! - I1  memory is bounded by the requested rows plus one batch, whatever the number of topics.
 
 use crate::Scheme;
 use crate::call::Call;
@@ -26,16 +26,16 @@ pub struct Activity {
     pub msg_rate_out: f64,
     pub msg_throughput_in: f64,
     pub msg_throughput_out: f64,
-    /// Entries, once for each subscription.
+    /// Entries, summed over subscriptions.
     pub backlog: u64,
     pub storage_size: u64,
     pub producers: u64,
     pub consumers: u64,
-    /// Messages that other regions lack, once for each.
+    /// Messages not yet replicated, summed over remote regions.
     pub replication_backlog: u64,
 }
 
-/// What makes a topic busy.
+/// The sort key of the ranking.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RankBy {
     Traffic,
@@ -46,7 +46,7 @@ pub enum RankBy {
     Lag,
 }
 
-/// What one node answers.
+/// One node's response.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct TopTopics {
@@ -54,7 +54,7 @@ pub struct TopTopics {
     pub node: u64,
     pub total: Activity,
     pub topics: Vec<Activity>,
-    /// Where the other nodes that are up are reached, in the way in which this one was.
+    /// URLs of the other live nodes, with the scheme of this request.
     pub other_nodes: Vec<String>,
 }
 
@@ -90,7 +90,7 @@ impl Activity {
 }
 
 impl RankBy {
-    /// As the query has them.
+    /// The values of the `by` query parameter.
     pub const NAMES: [(&str, Self); 6] = [
         ("traffic", Self::Traffic),
         ("in", Self::In),
@@ -104,7 +104,7 @@ impl RankBy {
         Self::NAMES.iter().find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, by)| *by)
     }
 
-    /// Keeps the busiest, in order.
+    /// Sorts the rows and keeps the top `count`.
     pub fn keep_top(self, rows: &mut Vec<Activity>, count: usize) {
         rows.sort_by(|a, b| self.weight(b).total_cmp(&self.weight(a)).then_with(|| a.topic.cmp(&b.topic)));
         rows.truncate(count);

@@ -1,5 +1,5 @@
-//! Listings of topics, sorted. Names are gathered and then written in portions, between which others have their turn; a topic
-//! that exists all the while is listed once.
+//! Sorted topic listings. Names are collected and then serialized in batches, yielding in between. A topic that exists throughout
+//! is listed exactly once.
 
 use crate::HttpResponse;
 use crate::call::Call;
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use tenancy::{BundleRange, Directory, topic_hash};
 
-/// Names that are handled in one step, and before others have their turn.
+/// Names handled per step, and per batch before yielding.
 const STEP_NAMES: usize = 100;
 const BATCH_NAMES: usize = 2_000;
 
@@ -62,7 +62,7 @@ fn bundle_of(text: &str) -> Result<BundleRange, ApiError> {
     BundleRange::parse(text).ok_or_else(|| ApiError::bad_value("a bundle is written 0x00000000_0x40000000"))
 }
 
-/// Topics with their partitions one by one, also those that nobody has used yet.
+/// Sources for topics and individual partitions, including partitions not created yet.
 fn with_partitions(domains: &[Domain]) -> Vec<Source> {
     domains.iter().flat_map(|domain| [Source::Topics(*domain, None), Source::AllPartitions(*domain, None)]).collect()
 }
@@ -74,7 +74,7 @@ fn list(context: &Context<'_>, call: &Call, sources: Vec<Source>, bundle: Option
     Listing { namespace, bundle, with_system, sources, names: BTreeSet::new(), text: vec![b'['] }.advance(context)
 }
 
-/// Names that are yet to be gathered: of the directory those behind a topic.
+/// Names still to collect. A directory source resumes after the given topic.
 enum Source {
     Topics(Domain, Option<TopicName>),
     Partitioned(Domain, Option<TopicName>),
@@ -87,7 +87,7 @@ struct Listing {
     bundle: Option<BundleRange>,
     with_system: bool,
     sources: Vec<Source>,
-    /// Gathered and not written yet.
+    /// Collected but not serialized yet.
     names: BTreeSet<TopicName>,
     text: Vec<u8>,
 }
@@ -108,7 +108,7 @@ impl Listing {
         Ok(Step::Queue { then: Box::new(move |context, ()| self.advance(context)) })
     }
 
-    /// Takes the first names of a source, and keeps the rest of it for later. Answers how many they were.
+    /// Takes the next names from a source and requeues its remainder. Returns the number taken.
     fn gather(&mut self, source: Source, directory: &Directory) -> usize {
         let partitioned = |domain, after: Option<TopicName>| {
             directory.partitioned_of(&self.namespace, domain, after.as_ref().map(TopicName::local), STEP_NAMES)
@@ -140,14 +140,14 @@ impl Listing {
         count
     }
 
-    /// Answers how many names it wrote.
+    /// Returns the number of names written.
     fn write(&mut self) -> usize {
         let count = self.names.len().min(STEP_NAMES);
         for name in std::iter::from_fn(|| self.names.pop_first()).take(count) {
             if self.text.len() > 1 {
                 self.text.push(b',');
             }
-            // A text always has a JSON form, and memory takes it.
+            // Writing a string as JSON to memory cannot fail.
             let _ = serde_json::to_writer(&mut self.text, &name);
         }
         count

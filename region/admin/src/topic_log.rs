@@ -1,4 +1,4 @@
-//! A topic's log: its ledgers and cursors, how much waits in it, and making it shorter.
+//! Endpoints on a topic's managed ledger: ledgers, cursors, backlog, trimming and truncation.
 
 use crate::call::Call;
 use crate::message_id::{position, start_after, start_at};
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::keys;
 
-/// After so many entries, as in Pulsar, or so long an analysis says how far it came.
+/// A backlog analysis returns a partial result after this many entries (as in Pulsar) or this much time.
 const ANALYSIS_ENTRIES_MAX: u64 = 10_000;
 const ANALYSIS_TIME_MAX: Duration = Duration::from_secs(10);
 
@@ -30,7 +30,7 @@ pub(crate) fn trim(context: &Context<'_>, call: Call) -> Next {
 
 // ── Ledgers and cursors
 
-/// Answers with what is made of the topic's shape, or those of all its partitions.
+/// Responds with `show` applied to the ledger layout of the topic or of all its partitions.
 fn with_shapes(
     context: &Context<'_>,
     call: &Call,
@@ -72,7 +72,7 @@ fn page_start(page: &str) -> Result<Position, ApiError> {
     page.split_once(':').and_then(parse).ok_or_else(|| ApiError::bad_value(reason.to_owned()))
 }
 
-/// As Pulsar shows it.
+/// In Pulsar's format.
 fn info(shape: &LogLayout) -> Value {
     let mut info = outline(shape);
     for (name, cursor) in shape.cursors.iter().filter(|(_, cursor)| !cursor.acked.is_empty()) {
@@ -84,7 +84,7 @@ fn info(shape: &LogLayout) -> Value {
     info
 }
 
-/// With every acknowledgement of the page, in rows.
+/// Includes every acknowledgement of the page, as arrays.
 fn whole_info(shape: &LogLayout) -> Value {
     let mut info = outline(shape);
     info["trimmedPosition"] = shape.trimmed.map(position).into();
@@ -169,7 +169,7 @@ pub(crate) fn analyze(context: &Context<'_>, call: Call) -> Next {
         .advance(from)
 }
 
-/// An analysis between two of its pieces.
+/// The state of a backlog analysis between steps.
 struct BacklogScan {
     topic: TopicName,
     name: SubscriptionName,
@@ -204,7 +204,7 @@ fn analyzed(analysis: &BacklogAnalysis) -> Value {
         "filterAcceptedEntries": analysis.accepted.entries,
         "filterRejectedMessages": analysis.rejected.messages,
         "filterAcceptedMessages": analysis.accepted.messages,
-        // The filter that is built in puts nothing off.
+        // The built-in filter never reschedules.
         "filterRescheduledEntries": 0,
         "filterRescheduledMessages": 0,
         "aborted": analysis.next.is_some(),

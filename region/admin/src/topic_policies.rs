@@ -1,4 +1,4 @@
-//! The policies of one topic: overrides of what its namespace says. Partitions share those of their partitioned topic.
+//! Topic policies, which override those of the namespace. Partitions share the policies of their partitioned topic.
 
 use crate::applied::{Inherited, Source};
 use crate::backlog_quota::check_retention;
@@ -17,7 +17,7 @@ use meta_api::{Compare, MetaRequest, MetaResponse};
 use serde_json::{Map, Value};
 use tenancy::{DispatchRate, TopicPolicies, TopicPolicyRecord, keys};
 
-/// A topic's policy, and the namespace's policy that holds where it is not set.
+/// A topic policy, and the namespace policy that it falls back to.
 pub(crate) struct TopicPolicy {
     pub policy: Policy,
     pub namespace: &'static str,
@@ -74,7 +74,7 @@ fn find(call: &Call) -> Result<&'static TopicPolicy, ApiError> {
     found.ok_or_else(|| unknown("a topic", word, TABLE.iter().map(|own| own.policy.path)))
 }
 
-/// Goes on once this node has heard of a topic that its owner has just created, or knows that there is none.
+/// Continues once this node sees a topic that its owner has just created, or knows that it does not exist.
 fn when_visible(
     context: &Context<'_>,
     topic: TopicName,
@@ -89,7 +89,7 @@ fn when_visible(
     })
 }
 
-/// The topic, if it exists: policies belong to what is there.
+/// Returns the topic if it exists; only existing topics have policies.
 fn existing(context: &Context<'_>, topic: TopicName) -> Result<TopicName, ApiError> {
     require_namespace(context, topic.namespace())?;
     if exists(context, &topic) { Ok(topic) } else { Err(ApiError::new(404, format!("Topic {topic} not found"))) }
@@ -98,14 +98,14 @@ fn existing(context: &Context<'_>, topic: TopicName) -> Result<TopicName, ApiErr
 // ── Reading
 
 impl TopicPolicy {
-    /// The value that holds for a topic with the fields `own`.
+    /// The effective value for a topic whose own policies are `own`.
     pub(crate) fn applied(&self, own: &Map<String, Value>, inherited: &Inherited<'_>) -> Option<(Value, Source)> {
         let own = self.policy.value(own, "").filter(|value| self.policy.shape != Shape::Text || **value != "UNDEFINED");
         own.map(|value| (value.clone(), Source::Topic)).or_else(|| inherited.value(self.namespace))
     }
 }
 
-/// The policies of the topic that a request asks about, and with `applied` the levels above it.
+/// The policies of the requested topic and, with `applied`, the inherited ones.
 pub(crate) fn requested<'a>(
     context: &'a Context<'_>,
     call: &Call,
@@ -163,7 +163,7 @@ pub(crate) fn edit(
     when_visible(context, topic.clone(), |context| edit_existing(context, existing(context, topic)?, change))
 }
 
-/// The group at each level of a record: one that is hidden here may hold in other regions.
+/// The group at each level of a record: one that is overridden here may apply in other regions.
 fn resource_groups_of(record: &TopicPolicyRecord) -> [Option<String>; 3] {
     let levels =
         [Some(&record.policies), record.global.as_ref().map(|global| &global.policies), record.local.as_deref()];
@@ -212,7 +212,7 @@ pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     change(context, &call, &find(&call)?.policy, None)
 }
 
-/// Removes local and global policies alike, as Pulsar does. The record stays: it tells other regions.
+/// Removes both local and global policies, as Pulsar does. The record stays, to propagate the removal.
 pub(crate) fn remove_all(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
@@ -238,10 +238,10 @@ fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Op
     })
 }
 
-/// That a changed policy fits the others.
+/// Checks a changed policy against the others.
 fn check(context: &Context<'_>, topic: &TopicName, policy: &Policy, policies: &TopicPolicies) -> Result<(), ApiError> {
     let namespace = namespaces::policies(context, topic.namespace())?;
-    // No more regions may have to have a message of the topic than get it.
+    // `geoDurability` must not require more regions than the topic is replicated to.
     let check_durability = |clusters| {
         let durability = policies.geo_durability.or(namespace.geo_durability).unwrap_or_default();
         Ok(durability.check_against(clusters, context.directory().cluster_name())?)

@@ -1,4 +1,4 @@
-//! Free properties of topics. A partitioned topic has them in its record; any other keeps its record itself.
+//! User-defined topic properties. A partitioned topic's are edited in its record here; other topics update their own.
 
 use crate::call::Call;
 use crate::record::{Edit, decode, edit_record, meta_error, put_json};
@@ -13,7 +13,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use tenancy::{PartitionedRecord, keys};
 
-/// What the records of both kinds of topics have.
+/// The field common to partitioned and non-partitioned topic records.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Record {
@@ -29,7 +29,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     Step::meta(MetaRequest::Get { key: key.clone() }, move |_, response| {
         let record = match response {
             MetaResponse::Value(Some(found)) => decode(&found.value, &key)?,
-            // A partition that nobody has used yet.
+            // A partition that is not created yet.
             MetaResponse::Value(None) => Record::default(),
             other => return Err(meta_error(&key, other)),
         };

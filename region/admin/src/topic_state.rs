@@ -1,4 +1,4 @@
-//! Topics as they are: what their logs hold, where those end, and ending them.
+//! Topic endpoints for message ids, termination and compaction.
 
 use crate::HttpResponse;
 use crate::call::Call;
@@ -13,14 +13,14 @@ use broker::log_command::LogOp;
 use serde_json::json as object;
 use std::collections::BTreeMap;
 
-/// A topic of a namespace that exists, partitioned or not.
+/// The topic in the path, partitioned or not, after checking that its namespace exists.
 fn topic_in_namespace(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
     Ok(topic)
 }
 
-/// Asks each topic the same and answers with what they say; one that was deleted meanwhile says nothing.
+/// Runs `op` on each topic and responds from the replies, skipping topics deleted meanwhile.
 fn query_each(
     topics: Vec<TopicName>,
     op: TopicOp,
@@ -40,7 +40,7 @@ fn query_each(
     })
 }
 
-/// Asks a topic for a message id.
+/// Runs an operation that returns a message id.
 fn query_message_id(topic: TopicName, op: TopicOp) -> Next {
     Step::command(command(topic, op), |_, reply| match reply {
         AdminReply::MessageId(view) => Ok(Step::Reply(json(&message_id(view)))),
@@ -67,7 +67,7 @@ pub(crate) fn terminate(context: &Context<'_>, call: Call) -> Next {
     query_message_id(single(context, &call)?, TopicOp::Terminate)
 }
 
-/// Ends every partition. Those that nobody has used yet are created for it: else the first producer would make them anew.
+/// Terminates every partition. Missing ones are created first, or a later producer would create them unterminated.
 pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
     let topic = topic_in_namespace(context, &call)?;
     let count = context.directory().partitions(&topic).ok_or_else(|| {

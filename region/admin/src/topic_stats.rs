@@ -1,6 +1,6 @@
-//! The stats of a topic or of its partitions, from outside and from inside.
+//! Stats and internal stats of a topic or its partitions.
 //!
-//! **Not here**  Counting (`broker::stats`), the JSON as tools read it (`shown`).
+//! **Out of scope**  Counting (`broker::stats`), the JSON format (`render`).
 
 pub(crate) mod render;
 
@@ -19,7 +19,7 @@ use render::StatsOptions;
 use serde_json::{Map, Value, json, to_vec};
 use std::collections::BTreeMap;
 
-/// Ledgers whose metadata one request fetches, the newest.
+/// Maximum ledgers, the newest, whose metadata one request fetches.
 const DESCRIBED_MAX: usize = 1000;
 
 pub(crate) fn stats(context: &Context<'_>, call: Call) -> Next {
@@ -84,7 +84,7 @@ fn unpartitioned(context: &Context<'_>, call: &Call, endpoint: &str) -> Result<T
     Ok(topic)
 }
 
-/// The partitions that exist, and what their topic is.
+/// The existing partitions and the partitioned topic's metadata.
 fn partitions(context: &Context<'_>, call: &Call) -> Result<(Vec<TopicName>, Value), ApiError> {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
@@ -105,7 +105,7 @@ fn query_stats(
 ) -> Next {
     let commands = move |op: TopicOp| names.iter().map(|name| command(name.clone(), op.clone())).collect();
     Step::commands(commands(TopicOp::DatedStats(dated)), move |_, replies| {
-        // A node of an older version does not understand the question, and has stats without times.
+        // A node of an older version does not know this operation: fall back to stats without timestamps.
         if replies
             .iter()
             .any(|reply| matches!(reply, AdminReply::Failed(failure) if failure.kind == FailureKind::Internal))
@@ -116,7 +116,7 @@ fn query_stats(
     })
 }
 
-/// What each partition said; one that was deleted meanwhile says nothing.
+/// The replies by partition name, skipping partitions deleted meanwhile.
 fn by_name<T>(
     names: &[TopicName],
     replies: Vec<AdminReply>,
@@ -130,7 +130,7 @@ fn by_name<T>(
     results.collect()
 }
 
-/// Answers once the last `left` ledgers have their metadata.
+/// Fetches the metadata of the last `left` ledgers, then responds.
 fn describe_ledgers(mut stats: Box<InternalStats>, left: usize) -> Next {
     let index = stats.ledgers.len() - left;
     let Some(ledger) = stats.ledgers.get(index).map(|ledger| LedgerId(ledger.ledger_id.unsigned_abs())) else {
@@ -142,7 +142,7 @@ fn describe_ledgers(mut stats: Box<InternalStats>, left: usize) -> Next {
                 format!("the metadata of ledger {ledger} cannot be read now: try again, or without metadata=true");
             return Err(ApiError::new(503, reason));
         };
-        // One that was trimmed meanwhile has none.
+        // A ledger that was trimmed meanwhile has no metadata.
         if let Some(record) = found.and_then(|found| serde_json::from_slice::<LedgerMetadata>(&found.value).ok()) {
             let view = context.broker.core().cluster.view();
             let mut bookies = record.fragments.iter().flat_map(|fragment| &fragment.bookies);

@@ -1,5 +1,5 @@
-//! Offloading and shadow topics, which Meridian does not have: asking for them is refused, reading and removing them is
-//! answered as by a Pulsar where nobody has asked.
+//! Offloading and shadow topics, which Meridian does not support. Enabling them is rejected; reads and removals behave as on a
+//! Pulsar cluster that does not use them.
 
 use crate::call::Call;
 use crate::message_id::message_id;

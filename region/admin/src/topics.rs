@@ -1,10 +1,10 @@
-//! Topics: created, grown, deleted, unloaded.
+//! Topic endpoints: create, add partitions, delete, unload.
 //!
 //! **Invariants**
-//! - I1  a partitioned topic and a topic of the same name never exist both: creating either is conditional on the other's
+//! - I1  a partitioned and a non-partitioned topic never share a name: creating either is conditional on the other's
 //!   absence.
-//! - I2  the number of partitions only grows, and new ones have the subscriptions of the first one, from their start: a consumer
-//!   that is away misses nothing.
+//! - I2  the partition count only grows, and new partitions get the first one's subscriptions at their earliest
+//!   position, so a disconnected consumer misses nothing.
 
 use crate::HttpResponse;
 use crate::auto_create::{self, Kind};
@@ -21,7 +21,7 @@ use serde_json::{Value, json as object};
 use std::collections::BTreeMap;
 use tenancy::{PartitionedRecord, keys};
 
-/// Most partitions that a topic may have.
+/// Maximum partitions per topic.
 const PARTITIONS_MAX: u32 = 10_000;
 
 pub(crate) fn command(topic: TopicName, op: TopicOp) -> AdminCommand {
@@ -32,7 +32,7 @@ fn force(call: &Call) -> Force {
     if call.flag("force") { Force::Yes } else { Force::No }
 }
 
-/// Whatever has to do with a log is for topics that have one.
+/// Rejects non-persistent topics, which have no log.
 pub(crate) fn require_persistent(topic: &TopicName) -> Result<(), ApiError> {
     match topic.domain() {
         Domain::Persistent => Ok(()),
@@ -42,7 +42,7 @@ pub(crate) fn require_persistent(topic: &TopicName) -> Result<(), ApiError> {
     }
 }
 
-/// The topic that the path names, once it is known to be none with partitions.
+/// The topic in the path; 405 if it is partitioned.
 pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     if context.directory().partitions(&topic).is_some_and(|count| count > 0) {
@@ -53,7 +53,7 @@ pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, Ap
     Ok(topic)
 }
 
-/// The same where Pulsar says that it finds no such topic, upon which tools ask for a partitioned one.
+/// Like [`single`], but with Pulsar's 404, on which tools retry the topic as partitioned.
 pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     match context.directory().partitions(&topic) {
@@ -62,7 +62,7 @@ pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicN
     }
 }
 
-/// The topic that the path names, once it is known to exist.
+/// The topic in the path; 404 if it does not exist.
 pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
@@ -72,7 +72,7 @@ pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, 
 // ── Creation
 
 fn properties(call: &Call, value: Value) -> Result<BTreeMap<String, String>, ApiError> {
-    // Clients send nothing, null or any scrap where properties are optional.
+    // Where properties are optional, clients send nothing, null or an arbitrary value.
     let properties = if value.is_object() { crate::call::read(value, "map of properties")? } else { BTreeMap::new() };
     crate::topic_unsupported::warn_of_shadow(call, &properties);
     Ok(properties)
@@ -98,7 +98,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// That `more` topics fit into the namespace and the tenant, and a partition into its topic.
+/// Checks that `more` topics fit the namespace and tenant limits, and that a partition index is in range.
 pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize) -> Result<(), ApiError> {
     if context.broker.core().is_surplus_partition(topic) {
         let reason =
@@ -221,7 +221,7 @@ fn write_growth(
     edit_record_then(key, edit, then)
 }
 
-/// Creates the partitions that nobody has used yet.
+/// Creates the partitions that do not exist yet.
 pub(crate) fn create_missed(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
@@ -229,7 +229,7 @@ pub(crate) fn create_missed(context: &Context<'_>, call: Call) -> Next {
     create_missing(context, &topic, count, |_| Ok(Step::Reply(no_content())))
 }
 
-/// Goes on when every partition exists as a topic.
+/// Continues once every partition exists as a topic.
 pub(crate) fn create_missing(
     context: &Context<'_>,
     topic: &TopicName,
@@ -242,7 +242,7 @@ pub(crate) fn create_missing(
     Step::commands(commands, |context, replies| {
         for reply in replies {
             match reply {
-                // Somebody used it meanwhile.
+                // A client created it meanwhile.
                 AdminReply::Failed(failure) if failure.kind == FailureKind::AlreadyExists => (),
                 AdminReply::Failed(failure) => return Err(failure.into()),
                 _ => (),
@@ -290,7 +290,7 @@ pub(crate) fn metadata(record: &PartitionedRecord) -> Value {
     value
 }
 
-/// Whether the topic exists: alone, as a partition, or partitioned.
+/// Whether the topic exists: non-partitioned, as a partition, or partitioned.
 pub(crate) fn exists(context: &Context<'_>, topic: &TopicName) -> bool {
     let directory = context.directory();
     directory.has_topic(topic) || directory.partitions(topic).is_some() || is_partition(context, topic)
@@ -314,7 +314,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         return Err(ApiError::new(409, reason));
     }
     if !topic.is_persistent() && !exists(context, &topic) {
-        // It may have gone by itself a moment ago, and there was nothing to lose.
+        // It may just have been removed automatically, and it held no data.
         return Ok(Step::Reply(no_content()));
     }
     Step::command(command(topic.clone(), TopicOp::Delete { force: force(&call) }), move |_, _| {
@@ -349,7 +349,7 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
     if force == Force::Yes {
         return delete_partitions(context, topic, existing);
     }
-    // All are looked at before the first one is deleted, so that a refusal leaves nothing half done.
+    // Check all partitions before deleting any, so that a rejection leaves nothing half done.
     let queries = existing.iter().map(|name| command(name.clone(), TopicOp::Stats)).collect();
     Step::commands(queries, move |context, replies| {
         let in_use = |reply: &AdminReply| match reply {

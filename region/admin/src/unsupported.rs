@@ -1,4 +1,4 @@
-//! What is said of the parts of Pulsar that Meridian does not have: which it is, and what to do instead.
+//! 501 responses for Pulsar features that Meridian does not implement, each with an alternative.
 
 use crate::call::Call;
 use crate::response::{ApiError, json};

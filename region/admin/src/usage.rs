@@ -1,7 +1,7 @@
-//! What tenants have used in this region, as JSON or CSV.
+//! Tenant usage in this region, as JSON or CSV.
 //!
 //! **Invariants**
-//! - I1  the records are read from the metadata itself, not from this node's view: no node answers less than another did before.
+//! - I1  records are read from the metadata store, not from this node's view, so totals are monotonic across nodes.
 
 use crate::HttpResponse;
 use crate::call::Call;
@@ -27,9 +27,9 @@ enum Format {
     Csv,
 }
 
-/// One request on its way through the records.
+/// One request's paged scan of the usage records.
 struct UsageScan {
-    /// `None`: all.
+    /// `None` for all tenants.
     tenant: Option<TenantName>,
     format: Format,
     tenants: Tenants,
@@ -129,7 +129,7 @@ fn csv(region: &str, tenants: &Tenants) -> String {
     table + "\r\n"
 }
 
-/// Names hold neither commas nor quotes, but may begin like a spreadsheet's formula.
+/// Names contain no commas or quotes, but may start like a spreadsheet formula.
 fn cell(name: &str) -> String {
     if name.starts_with(['=', '+', '-', '@']) { format!("'{name}") } else { name.to_owned() }
 }

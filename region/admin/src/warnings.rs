@@ -1,6 +1,6 @@
 //! Warnings about requests that are accepted although a part of them has no effect.
 //!
-//! **What**  A handler adds warnings to its request's [`Warnings`]. [`WarningLog`] turns them into `Warning` headers of the response
+//! A handler adds warnings to its request's [`Warnings`]. [`WarningLog`] turns them into `Warning` headers of the response
 //! and selects those that go to the server log.
 //!
 //! **Invariants**
@@ -11,9 +11,9 @@ use crate::{HttpId, HttpResponse};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Warnings in one response.
+/// Maximum warnings per response.
 const WARNINGS_MAX: usize = 16;
-/// Characters of one warning.
+/// Maximum characters per warning.
 const TEXT_CHARS_MAX: usize = 400;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,8 +72,8 @@ impl WarningLog {
         warnings
     }
 
-    /// Adds the request's warnings to its response, and returns the lines for the server log. A refusal gets the headers too,
-    /// since an ignored field may be its cause.
+    /// Adds the request's warnings to its response, and returns the lines for the server log. An error response gets the headers
+    /// too, since an ignored field may be its cause.
     pub(crate) fn finish(&mut self, id: HttpId, response: &mut HttpResponse) -> Vec<String> {
         let Some((path, warnings)) = self.pending.remove(&id) else { return Vec::new() };
         let mut lines = Vec::new();

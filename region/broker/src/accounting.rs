@@ -1,20 +1,20 @@
-//! What tenants have used, to bill from (docs/accounting.md).
+//! Usage accounting per tenant, for billing (docs/accounting.md).
 //!
-//! **What**  Totals stand in the metadata, one record for each namespace and node. Beside each topic's log stands a *mark*: how far
-//! the topic is in those totals. One transaction moves marks and totals together, so whatever a crash interrupts is counted from
-//! the mark on by the next owner.
+//! Totals are stored in the metadata store, one record per namespace and node. Each topic's log has a *usage mark*: the position
+//! up to which the totals include the topic. One transaction updates marks and totals together, so after a crash the next owner
+//! resumes counting from the mark.
 //!
-//! | part | job |
+//! | module | job |
 //! |---|---|
 //! | `usage` | the counters |
-//! | `mark` | a topic's mark, and what it adds to the totals when it moves |
-//! | `outflow` | what subscriptions and links have passed, kept in the cursor ledger with their acknowledgements |
-//! | `accountant`, `writing` | the transactions of one node |
-//! | `sweep` | finds topics that a crash has left uncounted |
-//! | `book`, `stored` | the totals as every node sees them; the quota on stored bytes |
-//! | `topic::account` | all of this for one topic |
+//! | `mark` | a topic's usage mark, and the usage that an update of it adds to the totals |
+//! | `outflow` | traffic acknowledged by subscriptions and links, stored in the cursor ledger with the acks |
+//! | `accountant`, `flush` | one node's transactions |
+//! | `sweep` | finds topics that a crash left uncounted |
+//! | `view`, `storage_quota` | every node's view of the totals; the quota on stored bytes |
+//! | `topic::account` | accounting for one topic |
 //!
-//! **Tests**  `topic/tests/accounts.rs`, `topic/tests/stored_quota.rs`; `chaos/sim` compares the totals with its history.
+//! **Tests**  `topic/tests/accounts.rs`, `topic/tests/storage_quota.rs`; `chaos/sim` compares the totals with its history.
 
 pub(crate) mod accountant;
 mod flush;

@@ -1,6 +1,6 @@
-//! What an operator may ask of a loaded topic or of the whole broker, and the answers.
+//! Admin commands for a topic or the whole broker, and their replies.
 //!
-//! **What**  The admin REST API and the command line speak these; they carry no HTTP. Authorisation happened before.
+//! Used by the admin REST API and the CLI; independent of HTTP. The caller has already authorized the command.
 
 use crate::insight::{DispatchStatus, MessageTrace};
 use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
@@ -13,49 +13,49 @@ use std::collections::BTreeMap;
 use tenancy::BundleRange;
 use wire::stored::StoredHead;
 
-/// A request of an operator.
+/// An operator's command.
 #[derive(Clone, Debug)]
 pub enum AdminCommand {
     Topic {
         topic: TopicName,
         op: TopicOp,
     },
-    /// Every loaded topic of the namespace is closed; clients reconnect.
+    /// Closes every loaded topic of the namespace; clients reconnect.
     UnloadNamespace {
         namespace: NamespaceName,
     },
-    /// Its topics are about to be deleted: clients and other regions open none any more.
+    /// The namespace's topics are about to be deleted: stops clients and other regions from opening them.
     BeginNamespaceDeletion {
         namespace: NamespaceName,
     },
-    /// Makes sure that a node serves the topic; answered once the view shows which.
+    /// Ensures that the topic has an owner; replies once the view shows it.
     FindOwner {
         topic: TopicName,
     },
-    /// Gives one bundle up: its topics are closed, and whoever is asked next finds a node for it.
+    /// Releases one bundle and closes its topics. The next lookup assigns a new owner.
     UnloadBundle {
         namespace: NamespaceName,
         bundle: BundleRange,
     },
-    /// Divides a bundle, in this region alone. The topics of a bundle that this node shares with others close first.
+    /// Splits a bundle, in this region only. With several nodes, the bundle's topics are closed first.
     SplitBundle {
         namespace: NamespaceName,
         bundle: BundleRange,
         strategy: SplitStrategy,
-        /// The parts are to be served apart, where there are nodes for that; topics close in any case.
+        /// Assign the parts to different nodes if possible. Topics are closed even if not.
         unload: bool,
     },
     /// Stores a message and reads it back.
     CheckHealth,
-    /// Holds the backlogs of the loaded topics that follow those of an earlier answer against their quotas.
+    /// Checks the backlog quotas of the next page of loaded topics.
     CheckBacklogs {
         after: Option<OwnerId>,
     },
-    /// Gives the bundles away, at this pace or all at once, and ends the process; answered when that begins.
+    /// Hands off all bundles, at this rate or all at once, then exits. Replies when the handoff starts.
     Stop {
         bundles_per_s: Option<std::num::NonZeroU32>,
     },
-    /// Has the keys of a token's issuer fetched; answered when they are here, or cannot be had.
+    /// Fetches a token issuer's keys; replies when the fetch succeeds or fails.
     FetchKeys {
         issuer: String,
     },
@@ -65,19 +65,19 @@ pub enum AdminCommand {
         schema: Box<wire::pulsar::Schema>,
         is_dry_run: bool,
     },
-    /// Stats of the loaded topics that follow those of an earlier answer; a few, so that nobody waits for long.
+    /// Stats of the next page of loaded topics. Pages are small to avoid stalling the node.
     LoadedTopics {
         after: Option<OwnerId>,
     },
-    /// The same with their bare numbers.
+    /// Like `LoadedTopics`, but only the raw metrics.
     TopicMetrics {
         after: Option<OwnerId>,
     },
-    /// How far other regions are behind the loaded topics that follow those of an earlier answer.
+    /// Replication lag of the next page of loaded topics.
     Lags {
         after: Option<OwnerId>,
     },
-    /// The same for all topics that exist, loaded or not; starts loading those that are not.
+    /// Replication lag of all topics; starts loading those that are not loaded.
     Survey {
         from: Option<SurveyCursor>,
         scope: LagScope,
@@ -91,28 +91,28 @@ pub struct SurveyCursor {
     pub(crate) after: Option<TopicName>,
 }
 
-/// Of which topics lags are told.
+/// The topics whose replication lag is reported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LagScope {
     Region,
     Tenant(TenantName),
     Namespace(NamespaceName),
-    /// With its partitions.
+    /// Includes its partitions.
     Topic(TopicName),
 }
 
-/// Where a bundle is divided.
+/// Where a bundle is split.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SplitStrategy {
     /// In the middle of its range.
     Range,
-    /// So that both parts have as many topics.
+    /// So that both parts have the same number of topics.
     TopicCount,
-    /// At these hashes, which ascend.
+    /// At these hashes, in ascending order.
     At(Vec<u32>),
 }
 
-/// What to do with one topic. Nodes of one region tell each other so.
+/// An operation on one topic. Also forwarded between the nodes of a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TopicOp {
     /// Creates the topic when it is missing.
@@ -125,7 +125,7 @@ pub enum TopicOp {
     },
     Unload,
     Stats,
-    /// Stats with the times of messages in the backlog, which may have to be read.
+    /// Stats including backlog timestamps, which may require reads.
     DatedStats(BacklogAgeScope),
     InternalStats,
     Subscriptions,
@@ -155,12 +155,12 @@ pub enum TopicOp {
         name: SubscriptionName,
         to: StartAt,
     },
-    /// The properties that clients gave it become these.
+    /// Replaces the subscription's properties.
     SetSubscriptionProperties {
         name: SubscriptionName,
         properties: BTreeMap<String, String>,
     },
-    /// What is acknowledged of it counts in other regions too, or does not.
+    /// Enables or disables replication of the subscription's acknowledgements.
     SetReplicated {
         name: SubscriptionName,
         on: bool,
@@ -180,23 +180,23 @@ pub enum TopicOp {
     },
     LastMessageId,
     Log(LogOp),
-    /// Proofs of a piece of the log.
+    /// Digests of a range of the log.
     Digest(Box<DigestRequest>),
-    /// What replicated subscriptions have acknowledged, and whether that is so in another region.
+    /// The acknowledgements of replicated subscriptions, or their comparison with another region's.
     Acked(Box<AckCheckRequest>),
-    /// What stands between it and its leaving this region.
+    /// The outstanding work that blocks a switchover from this region.
     Drain,
-    /// How far it has the entries of other regions.
+    /// The last entry received from each other region.
     Heard,
-    /// No more messages are taken; answers the last position.
+    /// Rejects all further messages; replies with the last position.
     Terminate,
-    /// Hides what later messages of the same key have replaced from those who want the newest values only.
+    /// Hides messages superseded by a later one with the same key from `read_compacted` consumers.
     Compact,
-    /// How the last compaction went.
+    /// Status of the last compaction.
     Compaction,
 }
 
-/// Whether an action overrides what stands in its way.
+/// Whether an operation overrides its preconditions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Force {
     No,
@@ -216,7 +216,7 @@ pub enum StartAt {
     Time(u64),
 }
 
-/// The answer to an [`AdminCommand`]. What nodes do not tell each other cannot be serialized.
+/// The reply to an [`AdminCommand`]. Only the variants that are sent between nodes can be serialized.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum AdminReply {
     Done,
@@ -230,31 +230,31 @@ pub enum AdminReply {
     #[serde(skip)]
     Entry(Box<LocatedEntry>),
     MessageId(MessageIdView),
-    /// `last`: there are more, after this one.
+    /// `last`: if set, the next page starts after this slot.
     #[serde(skip)]
     Topics {
         list: Vec<(TopicName, TopicStats)>,
         last: Option<OwnerId>,
     },
-    /// `last`: as for topics.
+    /// `last`: as in `Topics`.
     #[serde(skip)]
     TopicMetrics {
         list: Vec<TopicMetrics>,
         last: Option<OwnerId>,
     },
-    /// `last`: as for topics.
+    /// `last`: as in `Topics`.
     #[serde(skip)]
     Lags {
         list: Vec<(TopicName, Vec<TopicLink>)>,
         last: Option<OwnerId>,
     },
-    /// `next`: there are more, from here.
+    /// `next`: if set, the next page starts here.
     #[serde(skip)]
     Survey {
         list: Vec<(TopicName, Result<Vec<TopicLink>, parity::Uncounted>)>,
         next: Option<SurveyCursor>,
     },
-    /// `last`: as for topics.
+    /// `last`: as in `Topics`.
     #[serde(skip)]
     Checked {
         last: Option<OwnerId>,
@@ -274,7 +274,7 @@ pub enum AdminReply {
     Journey(Box<MessageTrace>),
 }
 
-/// How the last compaction of a topic went.
+/// Status of a topic's last compaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CompactionStatus {
     #[default]
@@ -286,12 +286,12 @@ pub enum CompactionStatus {
     },
 }
 
-/// What clients and other regions have not finished with.
+/// A topic's outstanding work with clients and other regions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TopicDrain {
     pub producers: u64,
-    /// Messages that no receipt was sent for.
+    /// Messages whose receipt has not been sent.
     pub publishing: u64,
     /// Delivered for replicated subscriptions and not acknowledged.
     pub unacked: u64,
@@ -303,11 +303,11 @@ pub struct TopicDrain {
     pub blockers: BTreeMap<RegionName, String>,
 }
 
-/// The last entry of another region that is here.
+/// The last entry received from another region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OriginWatermark {
     pub from: RegionName,
-    /// Where it stands there.
+    /// Its position in the origin region.
     pub up_to: Position,
     /// When it was stored here, Unix milliseconds, if that is known.
     pub stored_ms: Option<u64>,
@@ -329,38 +329,38 @@ pub struct MessageIdView {
     pub batch_index: i32,
 }
 
-/// Numbers of the whole broker.
+/// Broker-wide stats.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct BrokerStats {
     pub connections: u64,
     pub topics: u64,
     pub cache_bytes: u64,
     pub pending_publish_bytes: u64,
-    /// Entries made durable since the start …
+    /// Entries made durable since startup.
     pub publishes_total: u64,
-    /// … and how long that took altogether, microseconds.
+    /// Total publish latency of those entries, in microseconds.
     pub publish_latency_us_total: u64,
     pub cache: CacheStats,
-    /// Entries with too few copies, and their repair.
+    /// Under-replicated entries and their repair.
     pub audit: cluster::AuditStats,
     pub primaries: PrimaryStats,
     pub balance: BalanceCounts,
 }
 
-/// Namespaces with a home region, and clients that are sent there.
+/// Stats of namespaces with a primary region, and of redirected clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PrimaryStats {
-    /// Namespaces whose home is here …
+    /// Namespaces whose primary is this region.
     pub here: u64,
-    /// … or elsewhere …
+    /// Namespaces whose primary is another region.
     pub elsewhere: u64,
-    /// … or that are moving.
+    /// Namespaces in a switchover.
     pub switching: u64,
-    /// Lookups that wait for the end of a move.
+    /// Lookups waiting for a switchover to finish.
     pub waiting_lookups: u64,
-    /// Lookups that were answered with another region.
+    /// Lookups redirected to another region.
     pub redirected_total: u64,
-    /// Consumers that were sent to another region.
+    /// Consumers redirected to another region.
     pub redirected_consumers_total: u64,
 }
 
@@ -375,7 +375,7 @@ pub struct CacheStats {
     pub evictions: f64,
 }
 
-/// Why a command failed, in words for the operator.
+/// Why a command failed, with a message for the operator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdminFailure {
     pub kind: FailureKind,
@@ -387,7 +387,7 @@ pub struct AdminFailure {
 pub enum FailureKind {
     NotFound,
     AlreadyExists,
-    /// Something stands in the way, such as connected consumers.
+    /// A precondition failed, for example because consumers are connected.
     Precondition,
     /// Not possible for this kind of topic.
     NotAllowed,
@@ -395,7 +395,7 @@ pub enum FailureKind {
     TooMany,
     /// Try again.
     Unavailable,
-    /// Nothing was done: another node serves the topic, as the metadata says at this revision.
+    /// Nothing was done: another node owns the topic as of this metadata revision.
     Moved {
         revision: u64,
     },
@@ -407,7 +407,7 @@ impl AdminFailure {
         Self { kind, reason: reason.into() }
     }
 
-    /// A topic is not deleted without force, because another region would never get these messages.
+    /// Rejects an unforced deletion because another region would never receive these messages.
     pub fn not_replicated(topic: &TopicName, region: &str, messages: u64) -> Self {
         let reason = format!(
             "Delete forbidden: region {region} lacks {messages} messages of topic {topic}; wait for it, take it out of the \

@@ -1,8 +1,8 @@
-//! Requests of operators on their way to topics, to bundles and to the broker itself.
+//! Routing of admin commands to topics, bundles and the broker itself.
 //!
-//! **What**  A request for one topic loads it where it exists and is ours; what concerns the whole broker is answered here.
+//! A topic command loads the topic if it exists and this node owns it. Broker-wide commands are handled here.
 //!
-//! **Not here**  HTTP and rights (`admin`), what a topic does (`topic::admin`).
+//! **Out of scope**  HTTP and permissions (`admin`), the topic's handling (`topic::admin`).
 
 use crate::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use crate::broker::Broker;
@@ -74,7 +74,7 @@ impl Broker {
         if let (TopicOp::Create { .. }, Some(_), Err(_)) =
             (&op, topic.partition(), self.bundles.require_owned(&self.core, topic))
         {
-            // A partition exists with its topic's record; its own node makes the rest when it is used first.
+            // A partition exists as soon as its topic's record does; its owner creates the rest on first use.
             return admin::reply(&mut self.out, id, AdminReply::Done);
         }
         let exists = self.core.directory.has_topic(topic) || self.topics.has(topic);
@@ -101,7 +101,7 @@ impl Broker {
             return admin::fail(&mut self.out, id, kind, text);
         }
         let op = match op {
-            // Answered once the topic is open.
+            // Replies once the topic is open.
             TopicOp::Create { .. } if topic.is_persistent() => TopicOp::LastMessageId,
             TopicOp::Create { .. } => TopicOp::Subscriptions,
             op => op,
@@ -120,7 +120,7 @@ impl Broker {
         admin::reply(&mut self.out, id, AdminReply::Checked { last });
     }
 
-    /// Closes the topics of a namespace, which ends or is unloaded.
+    /// Closes the topics of a namespace that is deleted or unloaded.
     pub(crate) fn close_namespace(&mut self, now: Now, namespace: &NamespaceName) {
         self.topics.namespace_counters.forget_if_deleted(namespace, &self.core);
         self.with_topics(now, |name| name.namespace() == namespace, |topic, env| topic.begin_close(env));

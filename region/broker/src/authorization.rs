@@ -1,4 +1,4 @@
-//! Whether a client may do what it asks for, whatever its protocol.
+//! Authorization of client requests, for all protocols.
 
 use crate::broker::Broker;
 use crate::event::{BrokerError, ErrorCode};
@@ -7,14 +7,14 @@ use ::auth::{AuditCaller, AuditEvent};
 use base::{SubscriptionName, TopicName};
 use tenancy::{Denied, Object, Operation};
 
-/// What the audit log calls a missing right: Pulsar's name for it.
+/// The audit log's code for a missing permission; Pulsar's name for it.
 const DENIED: &str = "AuthorizationError";
 
 impl Broker {
-    /// Whether a connection may do something, which nobody has to hear of.
+    /// Checks a permission without writing an audit event.
     ///
     /// # Errors
-    /// Who, what and which grant is missing.
+    /// The role, the operation and the missing grant.
     pub(crate) fn check_permission(
         &self,
         conn: ConnId,
@@ -30,7 +30,7 @@ impl Broker {
     }
 
     /// # Errors
-    /// `Unauthorized` with who, what and which grant is missing; the audit log has it, too.
+    /// `Unauthorized` with the role, the operation and the missing grant; also written to the audit log.
     pub(crate) fn authorize(
         &mut self,
         conn: ConnId,
@@ -43,7 +43,7 @@ impl Broker {
         })
     }
 
-    /// Has the audit log remember that somebody lacked a right.
+    /// Writes a denied operation to the audit log.
     pub(crate) fn audit_denied(&mut self, conn: ConnId, operation: Operation, denied: &Denied) {
         if let Some(session) = self.sessions.get(&conn) {
             let (caller, target) = (session.audit_caller(), (format!("{operation:?}"), denied.object()));
@@ -52,7 +52,7 @@ impl Broker {
         }
     }
 
-    /// Has the audit log remember that somebody was not let in, or must leave.
+    /// Writes a rejected or revoked authentication to the audit log.
     pub(crate) fn audit_auth_failure(&mut self, conn: ConnId, caller: AuditCaller, reason: &str) {
         if let Some(session) = self.sessions.get(&conn) {
             let event = AuditEvent::login_failed(&session.info.peer, caller, reason);
@@ -60,7 +60,7 @@ impl Broker {
         }
     }
 
-    /// Parses a topic name and asks permission.
+    /// Parses a topic name and authorizes the operation.
     ///
     /// # Errors
     /// `InvalidName`, `Unauthorized`.
@@ -71,13 +71,13 @@ impl Broker {
         operation: Operation,
     ) -> Result<TopicName, BrokerError> {
         let name = parse_topic(text)?;
-        // Also where the tenant is missing: nobody learns which there are.
+        // Also for a missing tenant, so that clients cannot discover which tenants exist.
         self.authorize(conn, operation, Object::Topic(&name))?;
         self.set_class(conn, name.tenant());
         Ok(name)
     }
 
-    /// As [`Broker::authorize_topic`], for a subscription. A bad subscription name has code 16, as in Pulsar.
+    /// Like [`Broker::authorize_topic`], for a subscription. A bad subscription name has code 16, as in Pulsar.
     ///
     /// # Errors
     /// The same, and `ProducerBusy` (sic) for a bad subscription name.

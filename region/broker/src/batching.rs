@@ -1,13 +1,13 @@
-//! Runs of publishes, and of the answers to their adds: topics settle once for a whole run.
+//! Batched handling of publishes and of add responses: topics settle once per batch.
 //!
-//! **What**  Settling costs more than a small message does: deadlines, caches, a look at every subscription and link. Behind a
-//! run each subscription is woken once and finds many entries.
+//! Settling costs more than a small message: deadlines, caches, and a pass over every subscription and link. After a batch, each
+//! subscription is woken once and finds many entries.
 //!
 //! **Invariants**
-//! - I1  whatever is no publish finds all topics settled, and leaves them so.
-//! - I2  an unsettled topic hears only that entries of one ledger are stored: to it that is one answer that confirms many.
+//! - I1  every command other than a publish finds all topics settled, and leaves them so.
+//! - I2  an unsettled topic receives only successful adds of one ledger, which act like one response that confirms many entries.
 //!
-//! **Tests**  `session/tests/runs.rs`; the simulator brings both kinds.
+//! **Tests**  `session/tests/batching.rs`; the simulator generates both kinds of batch.
 
 use crate::broker::Broker;
 use crate::io::ConnId;

@@ -1,12 +1,12 @@
-//! The broker: the way between the parts of one node that serve clients.
+//! The broker: routes inputs and events between the client-facing components of one node.
 //!
-//! **States**  Every input is handled to its end: the session or topic concerned acts, topics settle, notes are delivered, and
-//! all effects leave in the order in which they arose.
+//! **States**  Every input runs to completion: the session or topic acts, topics settle, topic events are delivered, and all
+//! effects are emitted in the order in which they arose.
 //!
 //! **Invariants**
-//! - I1  after each input no topic has unsettled effects and no note is undelivered.
+//! - I1  after each input no topic has unsettled effects and no topic event is undelivered.
 //!
-//! **Not here**  What a command means (`session`), what a topic does (`topic`), who executes effects (`node`).
+//! **Out of scope**  Command semantics (`session`), topic behaviour (`topic`), executing effects (`node`).
 
 use crate::admin_command::BrokerStats;
 use crate::close_limiter::CloseLimiter;
@@ -36,23 +36,23 @@ use crate::topics::Topics;
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
 use meta_api::MetaResponse;
 
-/// Owners below this are no topics: here are the parts of the broker, from 8 to 12 the other machines of a node (`node::route`).
+/// First topic slot. Lower owner ids are broker components, except 8 to 12: the node's other state machines (`node::route`).
 pub(crate) const FIRST_SLOT: u64 = 16;
 /// The broker's ledger id reservations.
 pub(crate) const LEDGER_IDS: OwnerId = OwnerId(1);
 /// Partitioned topics that sessions create.
 pub(crate) const PARTITIONS: OwnerId = OwnerId(2);
-/// Answers that nobody waits for.
+/// Requests whose response is ignored.
 pub(crate) const NO_REPLY: OwnerId = OwnerId(3);
 /// Schemas that sessions register.
 pub(crate) const SCHEMAS: OwnerId = OwnerId(4);
 /// Records that came from other regions.
 pub(crate) const RECORDS: OwnerId = OwnerId(5);
-/// Owners of bundles.
+/// Bundle ownership changes.
 pub(crate) const BUNDLES: OwnerId = OwnerId(6);
-/// Commands of clients that were perhaps sent here wrongly.
+/// Ownership checks for client commands that may have reached the wrong node.
 pub(crate) const OWNERSHIP_CHECKS: OwnerId = OwnerId(7);
-/// Usage, and how far topics are counted.
+/// Usage records and per-topic accounting positions.
 pub(crate) const ACCOUNTS: OwnerId = OwnerId(14);
 /// The health check.
 pub(crate) const HEALTH: OwnerId = OwnerId(15);
@@ -107,12 +107,12 @@ impl Broker {
         &self.core
     }
 
-    /// The revision of the newest metadata change that this broker has been told of.
+    /// The revision of the newest metadata change applied by this broker.
     pub fn metadata_revision(&self) -> u64 {
         self.core.revision()
     }
 
-    /// The newest revision that this broker knows something of: of owners it may have heard before it is told.
+    /// The newest revision this broker has seen; owner records may arrive ahead of the watch.
     pub fn known_revision(&self) -> u64 {
         self.core.known_revision()
     }
@@ -159,13 +159,13 @@ impl Broker {
         self.resume_waiting_producers(now);
     }
 
-    /// The members of the metadata changed.
+    /// Updates the membership of the metadata Raft group.
     pub fn set_members(&mut self, voters: Vec<NodeId>, learners: Vec<NodeId>) {
         let (voters, learners) = (voters.into_iter().collect(), learners.into_iter().collect());
         self.core.members = Members { voters, learners };
     }
 
-    /// Whether this node's bookie has no room; true when that changed and the operator is told.
+    /// Sets whether this node's bookie is full; returns true if that changed and an alarm was raised.
     pub fn set_log_full(&mut self, full: bool) -> bool {
         let alarm = self.core.set_log_full(full);
         if let Some(text) = alarm {
@@ -174,12 +174,12 @@ impl Broker {
         alarm.is_some()
     }
 
-    /// Everything that is to be done, in order.
+    /// Takes all pending effects, in order.
     pub fn take_effects(&mut self) -> Vec<BrokerEffect> {
         self.out.take_effects()
     }
 
-    /// The same, and the memory of the list stays for the next input.
+    /// Like `take_effects`, but keeps the buffer's allocation.
     pub fn drain_effects(&mut self) -> impl Iterator<Item = BrokerEffect> {
         self.out.drain_effects()
     }
@@ -233,7 +233,7 @@ impl Broker {
         self.resume_waiting_producers(now);
     }
 
-    /// The topics, and what they may use while they handle an input.
+    /// The topics, and the environment in which they handle an input.
     pub(crate) fn topics_at(&mut self, now: Now) -> (&mut Topics, TopicEnv<'_>) {
         let Self { core, out, ingress, limits, settings, close_limiter, topics, .. } = self;
         (topics, TopicEnv { now, core, out, ingress, limits, settings, close_limiter })
@@ -250,7 +250,7 @@ impl Broker {
         topics.with(slot, &mut env, act)
     }
 
-    /// Runs `act` on the loaded topics whose names it concerns.
+    /// Runs `act` on the loaded topics whose names match.
     pub(crate) fn with_topics(
         &mut self,
         now: Now,
@@ -263,7 +263,7 @@ impl Broker {
         }
     }
 
-    /// Passes a call to a topic, loading it first when it is not loaded; a topic that another node serves refuses it.
+    /// Passes a call to a topic, loading it if necessary. Rejects the call if another node owns the topic.
     pub(crate) fn call(&mut self, now: Now, name: &TopicName, create: CreateTopic, call: TopicCall) {
         if let Err((code, text)) = self.check_call(now, name, &call) {
             return call.reject(code, &text, &mut self.out);
@@ -285,7 +285,7 @@ impl Broker {
         if !matches!(call, TopicCall::Admin { .. }) {
             self.deleting_namespaces.require_open(now.mono, name.namespace())?;
         }
-        // Others may have taken the room while a client's schema was stored.
+        // Other topics may have used up the limit while the client's schema was being stored.
         let is_new = || !(self.topics.has(name) || self.core.directory.has_topic(name));
         if matches!(call, TopicCall::Produce(_) | TopicCall::Subscribe(_)) && is_new() {
             self.check_topic_limits(name, 1)?;
@@ -293,7 +293,7 @@ impl Broker {
         Ok(())
     }
 
-    /// Settles every touched topic and delivers notes until nothing is left (I1).
+    /// Settles every touched topic and delivers topic events until none are left (I1).
     pub(crate) fn settle(&mut self, now: Now) {
         loop {
             let (topics, mut env) = self.topics_at(now);
@@ -356,7 +356,7 @@ impl Broker {
         }
     }
 
-    /// Numbers of the whole broker, none of which takes a look at every topic.
+    /// Broker-wide stats; computed without iterating over topics.
     pub fn stats(&self, now: Now) -> BrokerStats {
         BrokerStats {
             connections: self.sessions.len() as u64,
@@ -372,12 +372,12 @@ impl Broker {
         }
     }
 
-    /// What the auditor of this node says of lost copies.
+    /// Stores the under-replication stats of this node's auditor.
     pub fn set_audit(&mut self, audit: cluster::AuditStats) {
         self.core.audit = audit;
     }
 
-    /// Closes every topic in order, for a shutdown; done when [`Broker::is_idle`].
+    /// Starts a graceful shutdown by closing every topic; finished when [`Broker::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now) {
         self.with_topics(now, |_| true, |topic, env| topic.begin_close(env));
         self.with_non_persistent_topics(now, |_| true, NonPersistentTopic::close);
@@ -386,12 +386,12 @@ impl Broker {
         self.settle(now);
     }
 
-    /// Whether no topic is loaded, every bundle was given up and usage is written.
+    /// Whether no topic is loaded, every bundle is released and usage is written.
     pub fn is_idle(&self) -> bool {
         self.topics.by_name.is_empty() && !self.bundles.is_releasing() && self.topics.accountant.is_idle()
     }
 
-    /// A connection with another node of the region exists, or has ended.
+    /// Records that a connection to another node of the region was established or lost.
     pub fn set_peer(&mut self, now: Now, node: NodeId, connected: bool) {
         if !connected {
             self.sessions.usage.remote.forget_node(node);
@@ -400,7 +400,7 @@ impl Broker {
         self.settle(now);
     }
 
-    /// Whether this node has lost the majority of its region.
+    /// Sets whether this node is partitioned from the majority of its region.
     pub fn set_isolated(&mut self, now: Now, isolated: bool) {
         self.with_bundles(now, |bundles, env| bundles.set_isolated(isolated, env));
         if isolated {
@@ -409,7 +409,7 @@ impl Broker {
         self.settle(now);
     }
 
-    /// Another node leads the metadata, or nobody. The leader is the gateway: it alone sends records to other regions.
+    /// Sets the metadata leader, if any. The leader is the gateway: only it sends records to other regions.
     pub fn set_leader(&mut self, leader: Option<NodeId>) {
         self.core.leader = leader;
         self.core.is_gateway = leader == Some(self.core.options.node);

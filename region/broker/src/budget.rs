@@ -1,6 +1,6 @@
 //! A node-wide budget that no tenant can use up.
 //!
-//! **What**  A tenant may hold at most twice what it leaves free: two thirds of the budget when it is alone, less beside others
+//! A tenant may hold at most twice what it leaves free: two thirds of the budget when it is alone, less beside others
 //! (the dynamic threshold of shared switch buffers). A tenant that holds nothing may take whatever is free.
 //!
 //! **Invariants**

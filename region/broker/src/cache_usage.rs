@@ -1,9 +1,9 @@
-//! How much memory the caches of all topics hold together, and which topic gives its own up next.
+//! Cache memory accounting across topics, and the choice of the topic to evict from.
 //!
 //! **Invariants**
-//! - I1  `total` is the sum of what is recorded; a topic or a tenant with nothing cached is not listed.
-//! - I2  a tenant within its share of the total loses nothing to another. Of a tenant's topics, the one that was touched the longest
-//!   ago goes first.
+//! - I1  `total` is the sum of all records; topics and tenants with nothing cached are not listed.
+//! - I2  a tenant within its share of the total is never evicted in favour of another. Within a tenant, the least recently used
+//!   topic is evicted first.
 
 use crate::scheduling::{SchedulingClass, Share};
 use base::OwnerId;
@@ -31,12 +31,12 @@ pub(crate) struct CacheUsage {
     total: u64,
     weights: u64,
     clock: u64,
-    /// Who gave last, and goes on while it is over its share: that saves a look at all.
+    /// The last tenant evicted from. It stays the victim while over its share, which avoids scanning all tenants.
     victim: SchedulingClass,
 }
 
 impl CacheUsage {
-    /// A topic was touched and holds this much now.
+    /// Marks a topic as used and records its cache size.
     pub(crate) fn record(&mut self, topic: OwnerId, Share { class, weight }: Share, bytes: u64) {
         if bytes == 0 {
             return self.forget(topic);
@@ -52,7 +52,7 @@ impl CacheUsage {
         }
     }
 
-    /// A topic holds nothing.
+    /// Removes a topic whose cache is empty.
     pub(crate) fn forget(&mut self, topic: OwnerId) {
         if let Some(before) = self.by_topic.remove(&topic) {
             self.subtract(before);
@@ -67,7 +67,7 @@ impl CacheUsage {
         self.accounts.get(&class).map_or(0, |account| account.bytes)
     }
 
-    /// The topic that gives its cache up next (I2).
+    /// The topic whose cache is evicted next (I2).
     pub(crate) fn next_victim(&mut self) -> Option<OwnerId> {
         let even = self.total / self.weights.max(1);
         let held = |account: &Account| account.bytes / account.weight.max(1);

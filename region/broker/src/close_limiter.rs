@@ -1,22 +1,22 @@
-//! Whose turn it is to close its log, when many topics close at once.
+//! Concurrency limit for closing topic logs.
 //!
-//! **What**  Closing a log takes three writes of the metadata. Those of a whole node at once would take more memory than its
-//! topics, and wait for so long that they are sent again.
+//! Closing a log takes three metadata writes. Closing all of a node's logs at once would use more memory than the topics
+//! themselves, and the writes would time out and be retried.
 //!
 //! **Invariants**
-//! - I1  at most [`CONCURRENT_CLOSES_MAX`] topics have their turn, and others wait only while so many have.
+//! - I1  at most [`CONCURRENT_CLOSES_MAX`] topics close at once, and others wait only while that limit is reached.
 //!
-//! **Not here**  What a topic does before its turn (`topic`): it serves nobody, and answers what it had taken.
+//! **Out of scope**  A waiting topic's behaviour (`topic`): it serves no clients and completes the requests it had accepted.
 //!
-//! **Tests**  `topic/tests/many.rs`.
+//! **Tests**  `topic/tests/many_topics.rs`.
 
 use base::OwnerId;
 use std::collections::BTreeSet;
 
-/// Enough to fill the batches of the metadata.
+/// Enough to fill the metadata store's write batches.
 pub(crate) const CONCURRENT_CLOSES_MAX: usize = 1024;
 
-/// See the module.
+/// The topics that are closing, and those queued to close.
 #[derive(Debug, Default)]
 pub(crate) struct CloseLimiter {
     in_progress: BTreeSet<OwnerId>,
@@ -24,7 +24,7 @@ pub(crate) struct CloseLimiter {
 }
 
 impl CloseLimiter {
-    /// Whether it is this topic's turn; else it waits for it.
+    /// Returns whether the topic may close now; otherwise queues it.
     pub(crate) fn try_begin(&mut self, slot: OwnerId) -> bool {
         let has_room = self.in_progress.len() < CONCURRENT_CLOSES_MAX;
         assert!(!has_room || self.waiting.is_empty(), "Closings I1: nobody waits beside a free turn");
@@ -33,7 +33,7 @@ impl CloseLimiter {
         has_room
     }
 
-    /// A topic is gone, closed or not. Answers who gets its turn.
+    /// Removes a topic, closed or not. Returns the next topic that may close.
     pub(crate) fn end(&mut self, slot: OwnerId) -> Option<OwnerId> {
         self.waiting.remove(&slot);
         self.in_progress.take(&slot)?;

@@ -1,7 +1,7 @@
-//! What producers have compressed, in all four ways that Pulsar's clients know: for readers who are no clients.
+//! Payload decompression for Pulsar's four codecs, for readers other than Pulsar clients.
 //!
 //! **Invariants**
-//! - I1  nothing becomes larger than [`DECOMPRESSED_BYTES_MAX`] or the caller's lower limit, whatever it declares.
+//! - I1  the output never exceeds [`DECOMPRESSED_BYTES_MAX`] or the caller's lower limit, whatever size is declared.
 
 use bytes::Bytes;
 use miniz_oxide::inflate::core::inflate_flags::{
@@ -15,15 +15,15 @@ use wire::pulsar::CompressionType;
 /// Largest payload that is decompressed.
 pub const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;
 
-/// The payload as it was before; `size` is what its producer declares.
+/// Decompresses a payload; `size` is the uncompressed size declared by the producer.
 ///
 /// # Errors
-/// What is wrong with it, in words.
+/// A message if the payload is corrupt or too large.
 pub fn decompress(kind: CompressionType, payload: &Bytes, size: u32) -> Result<Bytes, String> {
     decompress_within(kind, payload, size, DECOMPRESSED_BYTES_MAX)
 }
 
-/// The same with a lower limit, for the node's thread.
+/// Like [`decompress`] with a lower limit, for use on the node's thread.
 pub(crate) fn decompress_within(
     kind: CompressionType,
     payload: &Bytes,

@@ -1,4 +1,4 @@
-//! What every part of a broker reads and only the broker changes: options, the metadata view, who may do what.
+//! The broker context: options, the metadata view and authorization rules. All components read it; only the broker writes it.
 
 use crate::deleted_claims::DeletedClaims;
 use crate::keyring::Keyring;
@@ -18,11 +18,11 @@ use tenancy::{
 };
 use wire::commands::BrokerUrls;
 
-/// A broker's settings, by value; all of them decided by the server's configuration.
+/// A broker's settings, all taken from the server's configuration.
 #[derive(Clone, Debug)]
 pub struct BrokerOptions {
     pub node: NodeId,
-    /// Which start of this node it is.
+    /// This node's incarnation: one per start.
     pub incarnation: u64,
     /// Whether other nodes serve topics of this region as well.
     pub shared: bool,
@@ -30,7 +30,7 @@ pub struct BrokerOptions {
     pub region: RegionId,
     /// Where clients reach this broker.
     pub urls: BrokerUrls,
-    /// `http://host:port`, which names this broker; the encrypted URL where the plain port is off.
+    /// `http://host:port`, which identifies this broker; the HTTPS URL if the plaintext port is off.
     pub http_url: String,
     /// `https://host:port` where that port is open.
     pub https_url: Option<String>,
@@ -38,32 +38,32 @@ pub struct BrokerOptions {
     pub server_version: String,
     /// Largest message a client may send, in bytes; announced in the handshake.
     pub message_bytes_max: u32,
-    /// Silence after which a connection is pinged; as much again and it is closed.
+    /// Idle time after which a connection is pinged; it is closed after twice this time.
     pub keep_alive: Duration,
     /// How often credentials are checked for expiry.
     pub auth_check: Duration,
     /// Bytes published and not yet durable, over all connections.
     pub pending_bytes_max: u64,
-    /// Bytes of recent entries that one topic may hold in memory …
+    /// Bytes of recent entries that one topic may cache.
     pub topic_cache_bytes: u64,
-    /// … and all topics together.
+    /// Bytes that all topics together may cache.
     pub cache_bytes_max: u64,
-    /// Connections at once.
+    /// Maximum number of concurrent connections.
     pub connections_max: u64,
-    /// Whether clients hear that a key keeps its order through a negative acknowledgement, and it does.
+    /// Whether key order is preserved across negative acknowledgements; advertised to clients.
     pub ordered_negative_ack: bool,
-    /// Whether topics that hold messages are loaded although no client asks for them.
+    /// Whether topics with a backlog are loaded before any client uses them.
     pub load_backlogs: bool,
     pub metrics: crate::stats::MetricsOptions,
-    /// Whether messages that are part of a trace make spans.
+    /// Whether traced messages produce spans.
     pub traces: bool,
     /// `None` outside simulations.
     pub sim_overrides: Option<SimOverrides>,
 }
 
 impl BrokerOptions {
-    /// Node 1 of a region that it serves alone, with the limits of a server and no address: whoever makes a broker says what is
-    /// different.
+    /// Defaults for node 1 of a single-node region, with the server's limits and no address. Callers override the fields they
+    /// need.
     pub fn standard(region_name: RegionName, region: RegionId) -> Self {
         Self {
             node: NodeId(1),
@@ -91,7 +91,7 @@ impl BrokerOptions {
     }
 }
 
-/// What a simulation makes smaller or wrong in every topic, so that what is rare in production happens all the time.
+/// Per-topic overrides for simulation: small limits and seeded bugs that make rare production paths frequent.
 #[derive(Clone, Copy, Debug)]
 pub struct SimOverrides {
     /// Entries after which a ledger rolls over.
@@ -100,9 +100,9 @@ pub struct SimOverrides {
     pub cursor_log_bytes_max: u64,
     /// Entries after which the state derived from the log is saved.
     pub checkpoint_entries: u64,
-    /// A known bug of the log's machines …
+    /// A seeded bug in the managed ledger.
     pub managed: managed::Seeded,
-    /// … or of links.
+    /// A seeded bug in replication links.
     #[cfg(feature = "seeded-bugs")]
     pub link: Option<link::SeededBug>,
 }
@@ -113,56 +113,56 @@ pub struct BrokerContext {
     pub directory: Directory,
     pub authenticator: Authenticator,
     pub authorization: Authorization,
-    /// Clients stay at the address by which they came: nobody said under which name they reach this broker, and it serves all.
+    /// Clients keep the address they connected to: no advertised address is configured, and this broker serves all topics.
     pub keep_client_address: bool,
-    /// Who may connect for others; nobody until it is set.
+    /// Roles that may connect on behalf of others; none by default.
     pub proxies: ProxyRules,
-    /// The keys of encrypted tenants; without a master key until it is set.
+    /// Keys of encrypted tenants; has no master key by default.
     pub keyring: Keyring,
     /// Nodes that may take new ledgers.
     pub bookies: Vec<NodeId>,
-    /// Where they stand.
+    /// The zone of each bookie.
     pub zones: Zones,
     /// How many nodes the region has, up or down.
     pub nodes: usize,
     /// Which bundles are ours.
     pub cluster: Ownership,
-    /// Which nodes are set aside for which namespaces.
+    /// Namespace isolation policies: the nodes reserved for particular namespaces.
     pub isolation: cluster::Isolation,
-    /// The node that leads the metadata, as far as this one knows.
+    /// The metadata leader, as far as this node knows.
     pub leader: Option<NodeId>,
-    /// The members of the metadata, as far as this one knows; empty for the sole node.
+    /// The metadata Raft membership, as far as this node knows; empty in a single-node region.
     pub members: Members,
-    /// What the auditor of this node last said of lost copies.
+    /// The latest under-replication stats of this node's auditor.
     pub audit: cluster::AuditStats,
-    /// Whether this node speaks with other regions for all (ADR 0010).
+    /// Whether this node is the region's gateway to other regions (ADR 0010).
     pub is_gateway: bool,
-    /// What tenants have used, as far as this node has been told.
+    /// Tenant usage, as far as this node knows.
     pub usage: crate::accounting::UsageView,
     /// Regions registered as clusters with a number.
     pub(crate) region_numbers: BTreeMap<RegionName, RegionId>,
-    /// The same the other way round.
+    /// The inverse of `region_numbers`.
     pub(crate) region_names: BTreeMap<RegionId, RegionName>,
     pub(crate) regions_up: FixedSet<RegionName>,
-    /// What was last heard of the ways to regions.
+    /// The last known state of the route to each region.
     pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
-    /// Homes that this region had before it started.
+    /// Namespaces whose primary was this region before startup and is not yet confirmed.
     pub(crate) unconfirmed_primaries: UnconfirmedPrimaries,
     pub(crate) deleted_claims: DeletedClaims,
-    /// Key → version of the records that the directory shows, of those that live in several regions.
+    /// Key → version of the directory's records that are replicated between regions.
     versions: BTreeMap<String, u64>,
-    /// Up to which revision this broker has been told of changes.
+    /// The last metadata revision applied.
     revision: u64,
     link_numbers: Cell<u64>,
-    /// Before this moment nobody is told again that publishing to a topic is held.
+    /// Earliest time of the next alarm about held publishing.
     next_hold_alarm_at: Cell<Mono>,
-    /// No bookie takes another entry: publishing is refused rather than left without an answer.
+    /// No bookie accepts entries, so publishes are rejected instead of left waiting.
     log_full: bool,
-    /// This node's own bookie takes no more entries; others may.
+    /// This node's bookie accepts no more entries; others may.
     bookie_full: bool,
 }
 
-/// Who has the metadata of the region.
+/// Membership of the region's metadata Raft group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     pub voters: BTreeSet<NodeId>,
@@ -171,17 +171,17 @@ pub struct Members {
 
 /// Bits of a link's number that count the links of one node.
 const LINK_COUNT_BITS: u32 = 24;
-/// How far apart the counts of successive lives of a node begin: the golden section of all counts, so that those of any few
-/// lives lie far from each other.
+/// Distance between the initial link counters of successive incarnations. It is the golden section of the counter's range, so any
+/// few consecutive incarnations start far apart.
 const LINK_COUNT_STRIDE: u64 = 0x9e_3779;
 
-/// One topic at most is named in this time, of those to which publishing is held.
+/// Minimum interval between alarms about held publishing.
 const HOLD_ALARM_INTERVAL: Duration = Duration::from_secs(60);
 
-/// What a refused publisher and the operator read.
+/// Message for rejected producers and for the operator.
 pub(crate) const LOG_FULL: &str = "the disk of this region is nearly full: publishing is refused, reading and deleting \
      go on; consume, delete topics or add space, then try again";
-/// What the operator of a node among several reads.
+/// Message for the operator when other nodes still have space.
 const BOOKIE_FULL: &str = "the disk of this node is nearly full: other nodes keep new entries, reading and deleting go \
      on; consume, delete topics or add space";
 
@@ -235,7 +235,7 @@ impl BrokerContext {
         }
     }
 
-    /// Whether somebody whose credentials were proven at `wall_ms` may come in by this door.
+    /// Checks whether a caller authenticated at `wall_ms` may connect through this listener.
     ///
     /// # Errors
     /// [`CallerError`] with the broken rule and the remedy.
@@ -248,8 +248,8 @@ impl BrokerContext {
         self.log_full
     }
 
-    /// Takes the state of this node's bookie over, and says what the operator is to know when it changed. With other bookies a
-    /// full one is no obstacle.
+    /// Records whether this node's bookie is full, and returns the alarm text if that changed. A full bookie blocks publishing
+    /// only if it is the only one.
     pub(crate) fn set_log_full(&mut self, full: bool) -> Option<&'static str> {
         let alone = self.bookies == [self.options.node];
         let changed = std::mem::replace(&mut self.log_full, full && alone) != (full && alone);
@@ -267,14 +267,13 @@ impl BrokerContext {
         topic.partition().is_some_and(|index| count.is_some_and(|count| index < count))
     }
 
-    /// Whether a topic is named like a partition, does not exist, and its partitioned topic has fewer, as far as is known.
+    /// Whether the name is a nonexistent partition whose index is beyond its partitioned topic's known count.
     pub fn is_surplus_partition(&self, topic: &TopicName) -> bool {
         let count = topic.partition().and_then(|_| self.directory.partitions(&topic.partitioned()));
         count.is_some_and(|count| count > 0) && !self.is_existing_partition(topic) && !self.directory.has_topic(topic)
     }
 
-    /// Whether the operator is to hear that publishing to a topic waits for other regions: when a link breaks, that is so for many
-    /// topics at once.
+    /// Rate-limits the alarm that publishing waits for other regions: a broken link affects many topics at once.
     pub(crate) fn may_raise_hold_alarm(&self, now: Mono) -> bool {
         let may = self.next_hold_alarm_at.get() <= now;
         if may {
@@ -292,9 +291,8 @@ impl BrokerContext {
         self.regions_up.contains(region)
     }
 
-    /// A number that no link of this process had before; among several nodes it carries this node's number (ADR 0010), and
-    /// none of the last lives of this node had it: the region's connection to another one may outlive the node, and late
-    /// answers to its former links with it.
+    /// A link number unique in this process. In a multi-node region it includes the node id (ADR 0010) and differs from those of
+    /// recent incarnations, because the inter-region connection may outlive the node and deliver late responses to its old links.
     pub(crate) fn next_link_number(&self) -> u64 {
         self.link_numbers.set(self.link_numbers.get() + 1);
         let count = self.link_numbers.get();
@@ -306,7 +304,7 @@ impl BrokerContext {
         }
     }
 
-    /// The revision of the newest metadata change that this broker has been told of.
+    /// The revision of the newest metadata change applied by this broker.
     pub(crate) fn revision(&self) -> u64 {
         self.revision
     }
@@ -315,12 +313,12 @@ impl BrokerContext {
         self.revision = self.revision.max(revision);
     }
 
-    /// The newest revision that this broker knows something of: of owners it may have heard before it is told.
+    /// The newest revision this broker has seen; owner records may arrive ahead of the watch.
     pub(crate) fn known_revision(&self) -> u64 {
         self.revision.max(self.cluster.view().map_or(0, View::revision))
     }
 
-    /// The directory shows a record of this version, or none any more.
+    /// Records the version of a directory record; `None` if it was deleted.
     pub(crate) fn record_version(&mut self, key: &str, version: Option<u64>) {
         match (Key::parse(key), version) {
             (
@@ -337,17 +335,17 @@ impl BrokerContext {
         }
     }
 
-    /// The version of a record that the directory shows; only records that live in several regions have one.
+    /// The version of a directory record; tracked only for records replicated between regions.
     pub(crate) fn version_of(&self, key: &str) -> Option<u64> {
         self.versions.get(key).copied()
     }
 
-    /// Keys of the records that live in several regions.
+    /// Keys of the records replicated between regions.
     pub(crate) fn versioned_keys(&self) -> impl Iterator<Item = &String> {
         self.versions.keys()
     }
 
-    /// What holds where no namespace says anything.
+    /// The policies that apply when no namespace overrides them.
     pub(crate) fn default_policies(&self) -> EffectivePolicies {
         EffectivePolicies::resolve(PolicySources {
             cluster: self.directory.cluster_name(),
@@ -358,7 +356,7 @@ impl BrokerContext {
         })
     }
 
-    /// Takes the numbers of the registered clusters over after one of them changed.
+    /// Rebuilds the region number maps after a cluster record changed.
     pub(crate) fn refresh_regions(&mut self) {
         self.region_numbers = self
             .directory
@@ -369,7 +367,7 @@ impl BrokerContext {
     }
 }
 
-/// Where a life of a node begins to count its links.
+/// The initial link counter of an incarnation.
 fn first_link_count(incarnation: u64) -> u64 {
     incarnation.wrapping_mul(LINK_COUNT_STRIDE) & ((1 << LINK_COUNT_BITS) - 1)
 }

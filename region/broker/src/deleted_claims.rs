@@ -1,6 +1,6 @@
 //! The message id claims of recently deleted topics (ADR 0023).
 //!
-//! **What**  A consumer outlives a forced deletion and keeps discarding ids up to its cumulative acknowledgement, so a topic that is
+//! A consumer outlives a forced deletion and keeps discarding ids up to its cumulative acknowledgement, so a topic that is
 //! created again starts with the claim of its predecessor. The claims are kept in memory: such a consumer returns within seconds.
 //!
 //! **Invariants**

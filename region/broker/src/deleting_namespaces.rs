@@ -1,10 +1,10 @@
 //! Namespaces that are being deleted with their topics.
 //!
-//! **What**  Clients of a deleted topic come back at once and would create it again, so that the namespace is never empty. The node that
-//! deletes serves all bundles of the namespace that are in use, and lets nobody in meanwhile.
+//! Clients of a deleted topic reconnect at once and would recreate it, so the namespace would never become empty. The deleting
+//! node owns all of the namespace's active bundles and rejects clients meanwhile.
 //!
 //! **Invariants**
-//! - I1  a deletion that makes no progress for [`CLOSED_FOR`] keeps nobody out.
+//! - I1  a deletion that makes no progress for [`CLOSED_FOR`] stops blocking clients.
 //!
 //! **Tests**  `session/tests/storms.rs`.
 
@@ -15,7 +15,7 @@ use std::time::Duration;
 
 const CLOSED_FOR: Duration = Duration::from_secs(10);
 
-/// Until when each is closed.
+/// The time until which each namespace rejects clients.
 #[derive(Debug, Default)]
 pub(crate) struct DeletingNamespaces(BTreeMap<NamespaceName, Mono>);
 
@@ -25,7 +25,7 @@ impl DeletingNamespaces {
         self.0.insert(namespace, now + CLOSED_FOR);
     }
 
-    /// One of its topics is gone.
+    /// Records that one of the namespace's topics was deleted.
     pub(crate) fn record_progress(&mut self, now: Mono, namespace: &NamespaceName) {
         if let Some(until) = self.0.get_mut(namespace).filter(|until| now < **until) {
             *until = now + CLOSED_FOR;

@@ -1,4 +1,4 @@
-//! What a subscription may use while it handles one input: its topic's log, the outbox, limits and fresh numbers.
+//! The environment of a subscription while it handles one input: the topic's log, the outbox, limits and request ids.
 
 use crate::accounting::outflow::Outflow;
 use crate::lazy_box::LazyBox;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SubId(pub u32);
 
-/// Fresh context numbers for storage calls, and who waits for which read.
+/// Allocates context ids for storage calls and maps pending reads to subscriptions.
 ///
 /// A context carries the [`SubId`] in its upper 24 bits, so that the topic can route the completion.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ impl StorageRequests {
         u64::from(sub.0) << SEQ_BITS | self.next
     }
 
-    /// Whose context this is.
+    /// The subscription that owns this context.
     pub fn owner(ctx: u64) -> SubId {
         SubId(u32::try_from(ctx >> SEQ_BITS).unwrap_or(0))
     }
@@ -38,7 +38,7 @@ impl StorageRequests {
         self.reads.insert(read, sub);
     }
 
-    /// Who asked for this read; forgets it.
+    /// Removes a pending read and returns the subscription that issued it.
     pub fn take_read(&mut self, read: ReadId) -> Option<SubId> {
         self.reads.remove(&read)
     }
@@ -46,15 +46,15 @@ impl StorageRequests {
 
 /// How many messages and bytes a topic may dispatch; the topic's, namespace's and tenant's limits composed.
 pub trait DispatchLimit {
-    /// When dispatch may go on: `None` now, else not before this instant.
+    /// When dispatch may continue; `None` if it may now.
     fn blocked_until(&self, now: Mono) -> Option<Mono>;
-    /// Dispatch has stopped for that.
+    /// Records that this limit stopped dispatch.
     fn record_throttled(&mut self) {}
     /// Records what was sent.
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64);
 }
 
-/// The limit of a backup's reader: none.
+/// No limit; used for backup readers.
 pub(crate) struct Unlimited;
 
 impl DispatchLimit for Unlimited {
@@ -65,7 +65,7 @@ impl DispatchLimit for Unlimited {
     fn charge(&mut self, _: Mono, _: u32, _: u64) {}
 }
 
-/// The surroundings of a subscription during one call.
+/// A subscription's environment during one call.
 pub struct Env<'a> {
     pub now: Now,
     pub ledger: &'a mut ManagedLedger,
@@ -75,13 +75,13 @@ pub struct Env<'a> {
     pub limit: &'a mut dyn DispatchLimit,
     /// Counts what is sent and what is acknowledged.
     pub(crate) outflow: &'a mut LazyBox<Outflow>,
-    /// Regions that may have published entries here; consumers are told their names.
+    /// Regions that may have published entries here; their names are sent to consumers.
     pub regions: &'a BTreeMap<RegionId, RegionName>,
-    /// Acknowledges what the topic's compaction hides from consumers that want its newest values only.
+    /// The cursor that acknowledges the entries which compaction hides from `read_compacted` consumers.
     pub compaction_cursor: Option<CursorId>,
     /// `-1` for a topic that is no partition; goes into every message id.
     pub partition: i32,
-    /// What spans call the topic and the subscription; `None` when none are made.
+    /// Topic and subscription names for spans; `None` when tracing is off.
     pub traced: Option<(&'a TopicName, SubscriptionName)>,
 }
 

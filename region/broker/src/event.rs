@@ -1,9 +1,9 @@
-//! What the broker tells a client, in no protocol's words.
+//! Protocol-independent events that the broker sends to clients.
 //!
-//! **What**  Topics and subscriptions answer in facts. The session of a protocol turns them into what its clients read: Pulsar's
-//! into frames (`session::speech`); others get the facts themselves (`ClientEffect::Emit`).
+//! Topics and subscriptions respond with events. The Pulsar session encodes them as frames (`session::encoder`); other protocols
+//! receive the events directly (`ClientEffect::Emit`).
 //!
-//! **Not here**  What clients ask ([`crate::ask`]), bytes of any protocol.
+//! **Out of scope**  Client requests ([`crate::request`]), wire formats.
 
 use crate::admin_command::MessageIdView;
 use base::{Position, RegionName};
@@ -11,63 +11,63 @@ use bytes::Bytes;
 use managed::Entry;
 pub use wire::commands::BrokerUrls;
 
-/// Why something cannot be. Each protocol has its own codes for these.
+/// Why a request failed. Each protocol maps these to its own error codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorCode {
-    /// Not now, or not here: look the topic up again and come back.
+    /// Retriable: the client repeats the lookup and tries again.
     NotReady,
-    /// This node serves nothing now, or not by this address: leave it for another one.
+    /// This node serves nothing now, or not on this address: the client must use another node.
     NodeUnavailable,
-    /// Storage has no room or does not answer.
+    /// Storage is full or unavailable.
     Storage,
-    /// This broker, topic or policy has no such thing.
+    /// The broker, topic or policy does not allow or support the operation.
     NotAllowed,
-    /// The request contradicts itself, or names what is not there.
+    /// The request is inconsistent or refers to something that does not exist.
     Invalid,
-    /// A topic, namespace or tenant cannot be called that.
+    /// Invalid topic, namespace or tenant name.
     InvalidName,
-    /// The bytes arrived damaged.
+    /// Checksum mismatch.
     Checksum,
-    /// Nobody has proven who asks.
+    /// The client is not authenticated.
     Unauthenticated,
-    /// The role lacks the right.
+    /// The role lacks the permission.
     Unauthorized,
     TopicNotFound,
     SubscriptionNotFound,
     ConsumerNotFound,
-    /// The name or the place belongs to another producer.
+    /// Another producer has the name or exclusive access.
     ProducerBusy,
-    /// Another producer took over for good.
+    /// Another producer has permanently fenced this one.
     ProducerFenced,
-    /// The backlog is over its quota, and the producer is to wait …
+    /// The backlog quota is exceeded and the producer must wait.
     BacklogQuotaHold,
-    /// … or to fail.
+    /// The backlog quota is exceeded and the producer must fail.
     BacklogQuotaExceeded,
-    /// Other consumers have the subscription.
+    /// Other consumers hold the subscription.
     ConsumerBusy,
-    /// The keys that the consumer wants cannot be had.
+    /// The requested key hash ranges cannot be assigned.
     HashRangeConflict,
-    /// The topic takes no more messages.
+    /// The topic is terminated.
     Terminated,
     /// Over a limit.
     TooMany,
-    /// The schema does not fit the topic's.
+    /// The schema is incompatible with the topic's.
     IncompatibleSchema,
     /// None of the above.
     Failed,
 }
 
-/// Why not, and in words that name the object, the rule and the remedy.
+/// An error code and a message that names the object, the rule and the remedy.
 pub type BrokerError = (ErrorCode, String);
 
-/// What a client hears. Numbers are those that it gave when it asked.
+/// An event sent to a client. Ids are those that the client chose in its request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ClientEvent {
-    /// Its credentials are proven.
+    /// Authentication succeeded.
     Connected,
-    /// Is it still there? Whatever it asks next says so, [`crate::ask::Ask::Here`] if nothing else.
+    /// Keep-alive probe. Any request counts as a response; an idle client sends [`crate::request::ClientRequest::Pong`].
     Ping,
-    /// What it asked for is done; a consumer that asked to join has joined.
+    /// The request succeeded; for a subscribe, the consumer has joined.
     Success {
         request_id: u64,
     },
@@ -76,17 +76,17 @@ pub enum ClientEvent {
         code: ErrorCode,
         text: String,
     },
-    /// Something is wrong that no request asked for.
+    /// An error that is not tied to a request.
     ConnectionError {
         code: ErrorCode,
         text: String,
     },
-    /// How many partitions a topic has; 0 when it has none.
+    /// A topic's partition count; 0 if it is not partitioned.
     Partitions {
         request_id: u64,
         outcome: Result<u32, BrokerError>,
     },
-    /// Which node serves a topic.
+    /// The node that owns a topic.
     Lookup {
         request_id: u64,
         outcome: Result<LookupResult, BrokerError>,
@@ -95,31 +95,31 @@ pub enum ClientEvent {
     Topics(Result<Vec<String>, BrokerError>),
 
     ProducerReady(Box<ProducerReady>),
-    /// It waits to become the only producer; `ProducerReady` follows.
+    /// The producer is waiting for exclusive access; `ProducerReady` follows.
     ProducerQueued {
         request_id: u64,
         name: String,
     },
-    /// A message is durable. `position` is `None` when it had been stored before.
+    /// A message is durable. `position` is `None` for a duplicate.
     SendReceipt {
         producer_id: u64,
         sequence_id: u64,
         highest_sequence_id: Option<u64>,
         position: Option<Position>,
     },
-    /// `sequence_id` is the highest of the refused message.
+    /// `sequence_id` is the highest of the rejected message.
     SendError {
         producer_id: u64,
         sequence_id: u64,
         code: ErrorCode,
         text: String,
     },
-    /// The broker ended it: the client looks the topic up again.
+    /// The broker closed the producer; the client repeats the lookup.
     ProducerClosed {
         producer_id: u64,
     },
 
-    /// It was not let in.
+    /// The subscribe request failed.
     ConsumerRejected {
         request_id: u64,
         consumer_id: u64,
@@ -133,12 +133,12 @@ pub enum ClientEvent {
         request_id: u64,
         outcome: Result<(), BrokerError>,
     },
-    /// Whether this one of several failover consumers gets the messages.
+    /// Whether this consumer is the active one of a Failover subscription.
     ActiveChanged {
         consumer_id: u64,
         is_active: bool,
     },
-    /// What a consumer asked for: the last message of its topic, and up to where its subscription has acknowledged everything.
+    /// The last message id of the consumer's topic, and its subscription's mark-delete position.
     LastMessage {
         request_id: u64,
         last: MessageIdView,
@@ -148,32 +148,32 @@ pub enum ClientEvent {
     EndOfTopic {
         consumer_id: u64,
     },
-    /// The broker ended it: the client looks the topic up again.
+    /// The broker closed the consumer; the client repeats the lookup.
     ConsumerClosed {
         consumer_id: u64,
     },
-    /// Its next lookups are for brokers of other regions. That it is closed is said apart.
+    /// Redirects the client to another region. A separate event closes it.
     Redirect {
         handle: Redirected,
         urls: BrokerUrls,
     },
 }
 
-/// What is served in another region from now on.
+/// The producer or consumer that is redirected to another region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Redirected {
     Producer(u64),
     Consumer(u64),
 }
 
-/// The node that serves a topic, and where clients reach it.
+/// The node that owns a topic, and its client addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LookupResult {
-    /// It is the one that answers.
+    /// The responding node is the owner.
     pub is_local: bool,
-    /// Clients come back by the address that they used: nobody said whether they can reach the others.
+    /// Clients keep the address they used, because the URLs are not known to be reachable.
     pub keep_address: bool,
-    /// It is of another region, and clients ask there again.
+    /// Set if the node is in another region; clients repeat the lookup there.
     pub region: Option<Box<RegionName>>,
     pub urls: BrokerUrls,
     /// `http://host:port` and `https://host:port`, where they are open.
@@ -186,7 +186,7 @@ pub struct LookupResult {
 pub struct ProducerReady {
     pub request_id: u64,
     pub name: String,
-    /// The highest stored under this name, as far as deduplication knows it.
+    /// The highest sequence id stored for this producer name, as known to deduplication.
     pub last_sequence_id: Option<u64>,
     pub schema_version: Option<u64>,
     pub topic_epoch: Option<u64>,
@@ -202,17 +202,17 @@ pub struct Delivery<'a> {
     /// −1 when the topic is no partition.
     pub partition: i32,
     pub redeliveries: u32,
-    /// What the consumer was charged for it: as many as it has messages that are sent.
+    /// Permits charged to the consumer: the number of messages sent.
     pub permits: u32,
-    /// Which messages of a batch are not acknowledged, 64 to a word; empty for all.
+    /// Bitset of the batch's unacknowledged messages, 64 per word; empty for all.
     pub ack_set: Vec<i64>,
-    /// As the consumer gave it when it joined.
+    /// The consumer epoch given at subscribe.
     pub epoch: Option<u64>,
     /// The region where it was published, if that is another one.
     pub origin: Option<&'a RegionName>,
 }
 
-/// A [`Delivery`] that outlives the moment.
+/// An owned [`Delivery`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnedDelivery {
     pub consumer_id: u64,
@@ -239,11 +239,11 @@ impl From<Delivery<'_>> for OwnedDelivery {
     }
 }
 
-/// What a fact counts for besides its body.
+/// Fixed size charged for an event, in addition to its body.
 const EVENT_OVERHEAD_BYTES: u64 = 64;
 
 impl ClientEvent {
-    /// What it counts for in the window of a connection: `ClientInput::Written` gives as much back.
+    /// The size charged to the connection's window; `ClientInput::Written` releases the same amount.
     pub fn bytes(&self) -> u64 {
         match self {
             Self::Entry(entry) => EVENT_OVERHEAD_BYTES + entry.body.len() as u64,

@@ -1,10 +1,9 @@
-//! The test bed of this crate: a whole broker over metadata and storage in memory, with clients by their connections.
+//! Test fixture: a whole broker on in-memory metadata and storage, with clients identified by connection number.
 //!
-//! **What**  Frames, questions of operators and time go in; what clients and operators hear comes out. [`TestBroker::said`] has a line for
-//! each command that a client got, so that a test compares a whole conversation. Metadata and bookies answer at once unless the
-//! test holds them.
+//! Tests feed in frames, admin commands and time, and inspect what clients and operators receive. [`TestBroker::lines`] returns
+//! one line per received command, so a test can compare a whole exchange. Metadata and bookies respond immediately unless held.
 //!
-//! **Not here**  What clients can say (`clients`), who they are where that matters (`logins`), the lines (`words`).
+//! **Out of scope**  Client commands (`clients`), authenticated clients (`authn`), the line format (`transcript`).
 
 pub(crate) mod authn;
 pub(crate) mod clients;
@@ -34,52 +33,52 @@ use wire::pulsar::base_command::Command;
 use wire::region::RegionFrame;
 
 pub(crate) const TOPIC: &str = "persistent://acme/orders/t";
-/// When every test begins, Unix milliseconds.
+/// Start time of every test, in Unix milliseconds.
 const START_MS: u64 = 1_700_000_000_000;
 
 pub(crate) struct TestBroker {
-    /// What clients of other protocols than Pulsar's heard.
+    /// Events received by non-Pulsar clients.
     pub(crate) events: BTreeMap<u64, Vec<ClientEvent>>,
     pub broker: Broker,
-    /// What a new process knows.
+    /// Builds the context of a newly started process.
     core: Box<dyn Fn() -> BrokerContext>,
     pub now: Now,
-    /// What the world answers, on its way to the broker.
+    /// Responses queued for the broker.
     inbox: VecDeque<BrokerInput>,
     pub meta: MetaState,
     pub admission: meta_api::Admission,
     pub storage: Storage,
-    /// The broker wants the process to end.
+    /// The broker requested process exit.
     pub stopped: bool,
-    /// What each connection was sent since it was last looked at, pings aside.
+    /// Commands sent to each connection since they were last taken, excluding pings.
     received: BTreeMap<u64, Vec<Received>>,
-    /// Ids of messages by their entries, as clients heard of them last.
+    /// The message id that clients last received for each entry.
     ids: BTreeMap<u64, MessageIdData>,
-    /// Bodies of messages, as their consumers got them.
+    /// Message bodies delivered to consumers.
     pub delivered: Vec<Bytes>,
     /// Connections that do not answer pings.
     pub dead: BTreeSet<u64>,
-    /// Connections that the broker wants closed, and why.
+    /// Connections that the broker closed, with the reason.
     pub closed: BTreeMap<u64, String>,
     /// Connections whose sockets are not read.
     pub paused: BTreeSet<u64>,
-    /// Connections whose sockets take nothing more.
+    /// Connections whose sockets accept no more bytes.
     pub stuck: BTreeSet<u64>,
-    /// Bookies do not answer until [`TestBroker::release_storage`].
+    /// Bookies do not respond until [`TestBroker::release_storage`].
     pub hold_storage: bool,
     pub held_storage: VecDeque<(NodeId, BookieRequest)>,
-    /// The bookie takes no entry. The broker hears of it by [`TestBroker::set_disk_full`].
+    /// The bookie rejects adds. [`TestBroker::set_disk_full`] also notifies the broker.
     pub is_bookie_full: bool,
-    /// The metadata does not answer until [`TestBroker::release_meta`].
+    /// The metadata store does not respond until [`TestBroker::release_meta`].
     pub hold_meta: bool,
     pub held_meta: Vec<(RequestId, MetaRequest)>,
-    /// The metadata answers that it cannot be reached.
+    /// The metadata store responds with `Unavailable`.
     pub meta_unavailable: bool,
     replies: Vec<AdminReply>,
-    /// Issuers that the broker wants keys of.
+    /// Issuers whose keys the broker requested.
     pub fetches: Vec<String>,
     pub alarms: Vec<String>,
-    /// What the audit log was told.
+    /// Audit log events.
     pub audited: Vec<AuditEvent>,
     /// Frames for other regions.
     pub sent: Vec<(RegionName, RegionFrame)>,
@@ -87,7 +86,7 @@ pub(crate) struct TestBroker {
     connections: u64,
 }
 
-/// Ledgers of three entries, for those who look at more than one.
+/// Three entries per ledger, for tests that need several ledgers.
 pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
     ledger_entries_max: 3,
     cursor_log_bytes_max: 1 << 20,
@@ -97,7 +96,7 @@ pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
     link: None,
 };
 
-/// Nobody is silent for too long, or looked at, unless a test says so.
+/// Options with keep-alive and credential checks effectively disabled.
 pub(crate) fn options() -> BrokerOptions {
     const NEVER: Duration = Duration::from_secs(3600);
     let standard = BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1));
@@ -106,13 +105,13 @@ pub(crate) fn options() -> BrokerOptions {
 }
 
 impl TestBroker {
-    /// A broker with the namespace of [`TOPIC`], where everybody may do everything.
+    /// A broker with the namespace of [`TOPIC`] and with authorization off.
     pub(crate) fn new(options: BrokerOptions, set: impl FnOnce(&mut Policies)) -> Self {
         let defaults = BrokerDefaults { max_message_bytes: options.message_bytes_max, ..BrokerDefaults::standalone() };
         Self::with_defaults(options, defaults, set)
     }
 
-    /// The same in a region with these settings.
+    /// Like `new`, with these broker defaults.
     pub(crate) fn with_defaults(
         options: BrokerOptions,
         defaults: BrokerDefaults,
@@ -161,7 +160,7 @@ impl TestBroker {
         }
     }
 
-    /// The process dies and another one begins over the same metadata and storage. Clients have to connect again.
+    /// Crashes the broker and starts a new one on the same metadata and storage. Clients must reconnect.
     pub(crate) fn restart(&mut self) {
         self.broker = Broker::new((self.core)(), Rng::new(8));
         self.held_storage.clear();
@@ -186,13 +185,13 @@ impl TestBroker {
 
     // ---- metadata ----
 
-    /// From now on this is the record of the tenant.
+    /// Replaces the tenant's record.
     pub(crate) fn set_tenant(&mut self, info: &TenantInfo) {
         let namespace = NamespaceName::parse("acme/orders").unwrap();
         self.put(tenant_key(namespace.tenant()), info);
     }
 
-    /// From now on the namespace of [`TOPIC`] has these policies, and otherwise none.
+    /// Replaces all policies of the namespace of [`TOPIC`].
     pub(crate) fn set_policies(&mut self, set: impl FnOnce(&mut Policies)) {
         let mut record = PolicyRecord::default();
         set(&mut record.policies);
@@ -203,25 +202,25 @@ impl TestBroker {
         self.write(Write::Put { key, value: serde_json::to_vec(record).unwrap().into() });
     }
 
-    /// Somebody else changes the metadata, and the broker hears of it.
+    /// Applies an external metadata write and notifies the broker.
     pub(crate) fn write(&mut self, write: Write) {
         let events = self.write_unnotified(write);
         self.handle(BrokerInput::MetaEvents(events));
     }
 
-    /// The same, but the broker does not know it yet: it is to hear these.
+    /// Like `write`, but returns the events instead of delivering them.
     pub(crate) fn write_unnotified(&mut self, write: Write) -> Vec<MetaEvent> {
         self.meta.apply(&MetaRequest::Txn { compare: Vec::new(), writes: vec![write] }).1
     }
 
     // ---- operators ----
 
-    /// What an operator is answered about [`TOPIC`].
+    /// Runs an admin operation on [`TOPIC`] and returns the replies.
     pub(crate) fn topic_op(&mut self, op: TopicOp) -> Vec<AdminReply> {
         self.command(AdminCommand::Topic { topic: TopicName::parse(TOPIC).unwrap(), op })
     }
 
-    /// What an operator is refused with, whose words name all of this.
+    /// Runs an operation that must fail with a reason that contains all of `names`.
     #[track_caller]
     pub(crate) fn failure(&mut self, op: TopicOp, names: &[&str]) -> FailureKind {
         let replies = self.topic_op(op);
@@ -238,14 +237,14 @@ impl TestBroker {
         self.replies()
     }
 
-    /// What operators were answered since the last call.
+    /// Admin replies since the last call.
     pub(crate) fn replies(&mut self) -> Vec<AdminReply> {
         std::mem::take(&mut self.replies)
     }
 
-    // ---- the world ----
+    // ---- environment ----
 
-    /// Lets time pass, with every deadline at its instant.
+    /// Advances time, firing each deadline at its exact instant.
     pub(crate) fn advance(&mut self, time: Duration) {
         let end = self.now.mono + time;
         while let Some(due) = self.broker.next_deadline().filter(|due| *due <= end) {
@@ -266,7 +265,7 @@ impl TestBroker {
         self.run_effects();
     }
 
-    /// Executes what the broker wants, in order, and hands in what comes of it afterwards.
+    /// Executes the broker's effects in order, then feeds their results back.
     fn run_effects(&mut self) {
         loop {
             for effect in self.broker.take_effects() {
@@ -324,7 +323,7 @@ impl TestBroker {
         self.inbox.extend([BrokerInput::Meta { id, response }, BrokerInput::MetaEvents(events)]);
     }
 
-    /// The metadata answers again, first what it was asked meanwhile.
+    /// Resumes the metadata store, starting with the held requests.
     pub(crate) fn release_meta(&mut self) {
         self.hold_meta = false;
         for (id, request) in std::mem::take(&mut self.held_meta) {
@@ -348,13 +347,13 @@ impl TestBroker {
         self.inbox.push_back(BrokerInput::Bookie { from, response });
     }
 
-    /// Bookies answer again, and all that they were asked meanwhile in one input.
+    /// Resumes the bookies and delivers all held responses in one input.
     pub(crate) fn release_storage_at_once(&mut self) {
         self.hold_storage = false;
         self.flush_held_storage();
     }
 
-    /// Bookies answer in one input all that they were asked so far, and nothing of what comes of that.
+    /// Delivers the responses to all held bookie requests in one input; later requests are held again.
     pub(crate) fn flush_held_storage(&mut self) {
         while let Some((to, request)) = self.held_storage.pop_front() {
             self.execute_storage(to, request);
@@ -367,7 +366,7 @@ impl TestBroker {
         self.handle(BrokerInput::Bookies(responses));
     }
 
-    /// Bookies answer again, first what they were asked meanwhile.
+    /// Resumes the bookies, starting with the held requests.
     pub(crate) fn release_storage(&mut self) {
         self.hold_storage = false;
         while let Some((to, request)) = self.held_storage.pop_front() {
@@ -376,7 +375,7 @@ impl TestBroker {
         }
     }
 
-    /// Somebody else opens the logs, after which bookies take nothing more from this broker.
+    /// Fences all ledgers, as if another broker had opened the logs.
     pub(crate) fn fence(&mut self) {
         for ledger in self.storage.stored_ledgers() {
             let request = BookieRequest::ReadLac { id: RequestId::new(OwnerId(0), 0), ledger, fence: true };
@@ -384,7 +383,7 @@ impl TestBroker {
         }
     }
 
-    /// The bookie has no space, or has some again, and the broker knows.
+    /// Sets whether the bookie's disk is full, and notifies the broker.
     pub(crate) fn set_disk_full(&mut self, full: bool) {
         self.is_bookie_full = full;
         self.broker.set_log_full(full);
@@ -405,7 +404,7 @@ impl TestBroker {
             }
             return;
         }
-        // A message from another region begins in the first piece.
+        // The body of a message from another region starts in the first buffer.
         let start = frame.slice(command_end..);
         let body = body.map(|body| if start.is_empty() { body } else { [start, body].concat().into() });
         self.delivered.extend(body.clone());

@@ -1,6 +1,6 @@
-//! Frames between regions on their way to topics.
+//! Routing of inter-region frames to topics.
 //!
-//! **What**  Entries and link control go to the topic that a link number names; records go to `policy_sync`.
+//! Entries and link control frames go to the topic registered for the link number; metadata records go to `policy_sync`.
 //!
 //! **Invariants**
 //! - I1  a frame reaches a topic only when the namespace replicates with the region it came from.
@@ -23,7 +23,7 @@ use parity::Divergence;
 use std::collections::BTreeMap;
 use wire::region::RegionFrame;
 
-/// Which topic a region's frames belong to.
+/// Maps replication links to topics.
 #[derive(Debug, Default)]
 pub(crate) struct LinkRoutes {
     /// Our link number → the topic that sends.
@@ -33,17 +33,17 @@ pub(crate) struct LinkRoutes {
 }
 
 impl LinkRoutes {
-    /// A topic sends over this link: the answers are its own.
+    /// Routes responses on this outgoing link to the topic.
     pub(crate) fn add_sender(&mut self, slot: OwnerId, number: u64) {
         self.sending.insert(number, slot);
     }
 
-    /// A topic takes what comes over this link of a region.
+    /// Routes frames on this incoming link to the topic.
     pub(crate) fn add_receiver(&mut self, slot: OwnerId, from: RegionName, link: u64) {
         self.receiving.insert((from, link), slot);
     }
 
-    /// The topic is gone.
+    /// Removes all routes of a closed topic.
     pub(crate) fn forget(&mut self, slot: OwnerId) {
         self.sending.retain(|_, owner| *owner != slot);
         self.receiving.retain(|_, owner| *owner != slot);
@@ -51,7 +51,7 @@ impl LinkRoutes {
 }
 
 impl Topics {
-    /// A frame of a link, for the topic at this end of it.
+    /// Passes a link frame to the topic at this end of the link.
     fn handle_link_frame(&mut self, from: &RegionName, frame: RegionFrame, env: &mut TopicEnv<'_>) {
         match frame {
             RegionFrame::Entry { link, previous, position, data } => {
@@ -109,8 +109,8 @@ impl Topics {
     }
 }
 
-/// Nobody receives on a link: its sender opens it again. When the way between two regions changes, one of them may be the only one to
-/// notice, and end its part of their links.
+/// Rejects a frame on an unknown link, so that the sender reopens it. After a route change, only one of the two regions may have
+/// noticed and closed its end of their links.
 fn reject_unknown_link(from: &RegionName, link: u64, out: &mut Outbox) {
     let reason = "nobody receives on this link any more; open it again".to_owned();
     let frame = RegionFrame::Refused { link, retry: true, reason };
@@ -161,7 +161,7 @@ impl Broker {
         }
     }
 
-    /// A remote region wants to forward a topic to us: the topic decides, where one may be.
+    /// Handles a remote region's request to replicate a topic here. If replication is allowed, the topic decides.
     fn open_link(&mut self, now: Now, from: RegionName, (link, origin): (u64, Option<RegionId>), topic: &TopicName) {
         let is_absent = !self.topics.has(topic) && self.partitioning_conflict(topic, &from).is_none();
         if let Some(reason) = self.core.deletion_reason(topic).filter(|_| is_absent) {
@@ -170,7 +170,7 @@ impl Broker {
         }
         let reason = match self.creation_rule_for_link(topic, &from) {
             Ok(_) if self.core.owner_of(topic) == Owner::Unowned => {
-                // The sender asks again, and reaches the owner that is found now.
+                // The sender retries and then reaches the owner assigned here.
                 let bundle = self.core.bundle_of(topic);
                 let assigned =
                     bundle.is_some_and(|bundle| self.with_bundles(now, |bundles, env| bundles.assign(&bundle, env)));

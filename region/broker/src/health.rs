@@ -1,16 +1,16 @@
-//! The health check: an entry is published to a log of this node's own, made durable as a topic's, and read back from a bookie.
+//! The health check: publishes an entry to a node-private log, makes it durable like a topic's, and reads it back from a bookie.
 //!
-//! **What**  The log belongs to no tenant, so no policy touches it and no list shows it. It is made by the first check. It is never
-//! recovered: whatever happens to it, or to the set of bookies, it is thrown away, with those of nodes that are down.
+//! The log belongs to no tenant, so no policy applies to it and no listing shows it. The first check creates it. It is never
+//! recovered: after any failure or change of the bookie set it is deleted, together with the logs of nodes that are down.
 //!
 //! **States**  no log → listing → clearing → opening → open (adding → reading); any → no log.
 //!
 //! **Invariants**
-//! - I1  one probe is under way at a time, and its verdict holds for [`RESULT_TTL`]: anybody may ask, as often as they like.
-//! - I2  at most [`WAITERS_MAX`] wait, and none for longer than [`PROBE_TIME_MAX`].
-//! - I3  the log keeps the entries of some minutes.
+//! - I1  one probe runs at a time and its result is cached for [`RESULT_TTL`], so callers need no rate limit.
+//! - I2  at most [`WAITERS_MAX`] callers wait, and none for longer than [`PROBE_TIME_MAX`].
+//! - I3  the log retains only a few minutes of entries.
 //!
-//! **Not here**  Connections, rights and subscriptions, which a probe does not pass.
+//! **Out of scope**  Connections, permissions and subscriptions, which a probe does not exercise.
 //!
 //! **Tests**  `health/tests.rs`.
 
@@ -34,11 +34,11 @@ use wire::bookie::{BookieRequest, BookieResponse};
 
 const RESULT_TTL: Duration = Duration::from_secs(1);
 const PROBE_TIME_MAX: Duration = Duration::from_secs(10);
-/// A quarter of the requests that the admin API has room for.
+/// A quarter of the admin API's request capacity.
 const WAITERS_MAX: usize = 256;
-/// Logs that one probe may lose.
+/// Log failures after which a probe fails.
 const FAILURES_MAX: u32 = 3;
-/// Logs of nodes that are looked at, and requests that wait.
+/// Limits on listed health logs and on pending metadata requests.
 const LISTED_MAX: u32 = 1_000;
 const REQUESTS_MAX: usize = 8;
 const LEDGER_AGE_MAX: Duration = Duration::from_secs(600);
@@ -54,7 +54,7 @@ pub(crate) struct Health {
     fx: Effects<ManagedEffect>,
     pending: PendingMeta<HealthRequest>,
     probe: Option<Probe>,
-    /// The last verdict, and when it was found.
+    /// The last result and its time.
     last: Option<(Mono, ProbeResult)>,
 }
 
@@ -76,7 +76,7 @@ pub(crate) struct HealthEnv<'a> {
     now: Now,
     core: &'a BrokerContext,
     out: &'a mut Outbox,
-    /// They give the numbers under which logs ask.
+    /// Allocates the owner id for the log's requests.
     topics: &'a mut Topics,
 }
 
@@ -94,7 +94,7 @@ impl Broker {
         respond(id, &Err(reason.to_owned()), &mut self.out);
     }
 
-    /// Lets the health check act, and does what its log wants.
+    /// Runs `act` on the health check, then executes its log's effects.
     pub(crate) fn with_health(&mut self, now: Now, act: impl FnOnce(&mut Health, &mut HealthEnv<'_>)) {
         let mut env = HealthEnv { now, core: &self.core, out: &mut self.out, topics: &mut self.topics };
         act(&mut self.health, &mut env);
@@ -107,7 +107,7 @@ impl Health {
         Self { log: None, fx: Effects::new(), pending: PendingMeta::new(HEALTH, REQUESTS_MAX), probe: None, last: None }
     }
 
-    /// Whether answers to this owner are for the health check.
+    /// Whether responses for this owner id belong to the health check.
     pub(crate) fn owns(&self, owner: OwnerId) -> bool {
         owner == HEALTH || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
     }
@@ -116,7 +116,7 @@ impl Health {
         let now = env.now.mono;
         match (&mut self.probe, &self.last) {
             (Some(probe), _) if probe.waiters.len() < WAITERS_MAX => probe.waiters.push(id), // I1, I2
-            // A crowd of askers does not make a node look ill.
+            // A burst of callers must not make the node look unhealthy.
             (Some(_), Some((at, result))) if now < *at + PROBE_TIME_MAX => respond(id, result, env.out),
             (Some(_), _) => respond(id, &Err(format!("{WAITERS_MAX} checks wait already: try again")), env.out),
             (None, Some((at, result))) if now < *at + RESULT_TTL => respond(id, result, env.out),
@@ -130,7 +130,7 @@ impl Health {
         }
     }
 
-    /// This node has lost its majority: nobody waits for what cannot be stored.
+    /// Fails the running probe: a node partitioned from the majority cannot store anything.
     pub(crate) fn handle_isolated(&mut self, env: &mut HealthEnv<'_>) {
         if self.probe.is_some() {
             self.drop_log();
@@ -203,11 +203,11 @@ impl Health {
     }
 
     fn request_meta(&mut self, request: MetaRequest, then: HealthRequest, env: &mut HealthEnv<'_>) {
-        // What finds no room is not answered, and the probe ends at its time.
+        // If too many requests are pending, this one is dropped and the probe times out.
         let _ = self.pending.send(request, then, env.out);
     }
 
-    /// Deletes the logs of all but the other nodes that serve.
+    /// Deletes all health logs except those of other active nodes.
     fn clear(&mut self, logs: Vec<(String, Versioned)>, env: &mut HealthEnv<'_>) {
         let others = env.core.bookies.iter().filter(|node| **node != env.core.options.node);
         let kept: Vec<String> = others.map(|node| keys::health_log_key(*node)).collect();
@@ -225,7 +225,7 @@ impl Health {
         self.request_meta(MetaRequest::Txn { compare, writes }, HealthRequest::Clear(ledgers), env);
     }
 
-    /// A node that has just started waits until it counts as alive.
+    /// Opens the log. A node that has just started waits until it is registered as alive.
     fn open(&mut self, env: &mut HealthEnv<'_>) {
         let (core, node) = (env.core, env.core.options.node);
         if self.probe.is_none() || !core.bookies.contains(&node) {
@@ -254,7 +254,7 @@ impl Health {
                     ManagedEffect::Bookie { to, request } => env.out.effect(BrokerEffect::Bookie { to, request }),
                     ManagedEffect::Meta { id, request } => env.out.effect(BrokerEffect::Meta { id, request }),
                     ManagedEffect::NeedLedgerId { id } => {
-                        // The second of two: no ledger has the number 0.
+                        // Reserve two and use the second, because 0 is not a valid ledger id.
                         let request = MetaRequest::Reserve { key: keys::LEDGER_COUNTER.to_owned(), by: 2 };
                         self.request_meta(request, HealthRequest::LedgerId(id), env);
                     }
@@ -317,7 +317,7 @@ impl Health {
     }
 }
 
-/// A bookie that does not hear it finds the orphan when it starts.
+/// A bookie that misses the request deletes the orphan at its next start.
 fn delete_replicas(ledger: LedgerId, env: &mut HealthEnv<'_>) {
     for to in env.core.bookies.iter().copied() {
         let request = BookieRequest::Delete { id: RequestId::new(NO_REPLY, ledger.0), ledger };

@@ -1,8 +1,8 @@
-//! How much each connection has sent that is not answered yet, and which sockets are not read for now.
+//! Inbound backpressure: each connection's unacknowledged publish bytes, and which sockets are paused.
 //!
 //! **Invariants**
-//! - I1  a connection is paused exactly while no more of its messages can be held back, it is over [`PENDING_BYTES_CONN_MAX`], or the broker is
-//!   over its total and its tenant over its part of that, or too many of its receipts wait; pause and resume are said once per change.
+//! - I1  a connection is paused exactly while its throttle queue is full, it is over [`PENDING_BYTES_CONN_MAX`], the broker is
+//!   over its total and the tenant over its share, or too many of its receipts are held. Each pause and resume is emitted once.
 //! - I2  `total` is the sum of all connections' pending bytes.
 //! - I3  `receipts` holds, by tenant, all connections' receipts that wait for other regions.
 
@@ -16,9 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Bytes published on one connection and not yet durable before its socket is no longer read.
 pub const PENDING_BYTES_CONN_MAX: u64 = 16 * 1024 * 1024;
 
-/// Messages of one connection that are durable and wait for other regions before its socket is no longer read …
+/// Durable messages of one connection that may wait for other regions before its socket is paused.
 const RECEIPTS_CONN_MAX: u64 = 50_000;
-/// … and of one tenant before its connections that publish more of them are no longer read: some 50 MB.
+/// The same limit per tenant, about 50 MB. Pauses the connections that publish more such messages.
 const RECEIPTS_TENANT_MAX: u64 = 250_000;
 
 #[derive(Debug, Default)]
@@ -43,7 +43,7 @@ pub(crate) struct Ingress {
     stalled: BTreeSet<ConnId>,
     /// Receipts that wait for other regions.
     receipts: TenantBudget<SchedulingClass>,
-    /// Connections paused because of these.
+    /// Connections paused because of held receipts.
     receipt_blocked: BTreeSet<(SchedulingClass, ConnId)>,
 }
 
@@ -82,8 +82,8 @@ impl Ingress {
         }
     }
 
-    /// A message of the connection is durable, and its receipt waits for other regions. Its bytes are free; only whoever publishes
-    /// such messages is ever paused for them.
+    /// Counts a durable message whose receipt waits for other regions. Its bytes are already released; only connections that
+    /// publish such messages are ever paused for them.
     pub(crate) fn hold_receipt(&mut self, conn: ConnId, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         if flow.receipts == 0 && !self.receipt_blocked.contains(&(flow.receipts_class, conn)) {
@@ -97,7 +97,7 @@ impl Ingress {
         }
     }
 
-    /// The receipt left, or nobody waits for it any more.
+    /// The receipt was sent or is no longer needed.
     pub(crate) fn release_receipt(&mut self, conn: ConnId, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         flow.receipts -= 1;
@@ -128,7 +128,7 @@ impl Ingress {
         self.total += bytes;
         self.by_class.set(&mut flow.memory, flow.pending_bytes);
         if self.total >= self.total_max {
-            // Those below half an even share add at most half the total; who hides in small connections meets the second bound.
+            // Tenants below half an even share add at most half the total. The second bound covers many small connections.
             let is_modest =
                 self.by_class.of(flow.memory.class) < self.total_max / 2 / self.by_class.class_count().max(1);
             if !is_modest || self.total / 2 >= self.total_max {
@@ -138,7 +138,7 @@ impl Ingress {
         self.update(conn, out);
     }
 
-    /// A publish of `bytes` was answered.
+    /// A publish of `bytes` has completed.
     pub(crate) fn release(&mut self, conn: ConnId, bytes: u64, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         let released = bytes.min(flow.pending_bytes);
@@ -153,7 +153,7 @@ impl Ingress {
         self.update(conn, out);
     }
 
-    /// Whether no more messages of the connection can be held back.
+    /// Sets whether the connection's throttle queue is full.
     pub(crate) fn set_full(&mut self, conn: ConnId, is_full: bool, out: &mut Outbox) {
         if let Some(flow) = self.flows.get_mut(&conn).filter(|flow| flow.is_full != is_full) {
             flow.is_full = is_full;
@@ -169,7 +169,7 @@ impl Ingress {
         self.by_class.of(class)
     }
 
-    /// Whether the connection's socket is not read for now.
+    /// Whether reading from the connection's socket is paused.
     pub(crate) fn is_paused(&self, conn: ConnId) -> bool {
         self.flows.get(&conn).is_some_and(|flow| flow.paused)
     }
@@ -177,7 +177,7 @@ impl Ingress {
     fn update(&mut self, conn: ConnId, out: &mut Outbox) {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         let stalled = self.stalled.contains(&conn) || self.receipt_blocked.contains(&(flow.receipts_class, conn));
-        // Resume at half, so that a connection does not flap at the border.
+        // Resume at half, so that a connection does not flap at the limit.
         let bound = if flow.paused { PENDING_BYTES_CONN_MAX / 2 } else { PENDING_BYTES_CONN_MAX };
         let pause = stalled || flow.is_full || flow.pending_bytes >= bound; // I1
         if pause != flow.paused {

@@ -1,6 +1,6 @@
-//! What operators are told of dispatch and of one message, beyond Pulsar's stats. All of it is read from what topics keep anyway.
+//! Diagnostics for dispatch and for single messages, beyond Pulsar's stats. Derived from existing topic state.
 //!
-//! **Not here**  Looking (`subscription::insight`, `topic::insight`), what it means for a person (the command line).
+//! **Out of scope**  Collecting them (`subscription::diagnostics`, `topic::insight`), explaining them to the user (the CLI).
 
 use base::Position;
 use serde::{Deserialize, Serialize};
@@ -10,58 +10,58 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DispatchStatus {
-    /// Its namespace is served in another region, or is on its way there.
+    /// The namespace's primary is another region, or a switchover is in progress.
     pub paused: bool,
     pub resetting: bool,
     pub terminated: bool,
     pub unread: u64,
-    /// Sent and not acknowledged; stats tell that of shared subscriptions only.
+    /// Sent and not acknowledged; Pulsar's stats report this for shared subscriptions only.
     pub in_flight: u64,
-    /// A dispatch rate is used up in this moment.
+    /// A dispatch rate limit is currently throttling.
     pub rate_used_up: bool,
     /// When the next delayed message is due, Unix milliseconds.
     pub next_due: Option<u64>,
-    /// So many are delayed that nothing behind them is read.
+    /// The limit on delayed messages is reached, so no later entries are read.
     pub delayed_full: bool,
-    /// Its only consumer asked for some keys alone.
+    /// The only consumer subscribed to a subset of the keys.
     pub some_keys_only: bool,
     /// Messages; 0 for no limit.
     pub unacked_max_per_consumer: u32,
     pub unacked_max_per_subscription: u32,
-    /// Addresses of the connections that take nothing more.
+    /// Addresses of the connections whose outbound window is full.
     pub full_connections: Vec<String>,
-    /// That of the consumer that gets everything: names may be the same.
+    /// Address of the active consumer; consumer names need not be unique.
     pub active_address: Option<String>,
     /// The first entry that is not acknowledged.
     pub oldest: Option<(Position, DeliveryStatus)>,
 }
 
-/// How far an entry has come in one subscription.
+/// An entry's delivery stage in one subscription.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum DeliveryStage {
     #[default]
     Unread,
     Delayed,
-    /// It came back, or its key's consumer cannot take it yet.
+    /// Waiting for redelivery, or its key's consumer cannot take it yet.
     Waiting,
     Delivered,
-    /// Read for a consumer that is sent some keys or the newest values only.
+    /// Read for a consumer that receives only some keys or the compacted view.
     Offered,
-    /// Or passed over: by a skip, by expiry, by a filter, or by a later start.
+    /// Also entries passed over by a skip, expiry, a filter, or a later start position.
     Acknowledged,
 }
 
-/// An entry in one subscription.
+/// An entry's delivery status in one subscription.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DeliveryStatus {
     pub stage: DeliveryStage,
-    /// With whom it lies.
+    /// The consumer that holds it.
     pub consumer: Option<String>,
     pub address: Option<String>,
     pub redeliveries: u32,
-    /// Of a batch that is acknowledged in part.
+    /// Set for a partly acknowledged batch.
     pub unacked_in_batch: Option<u32>,
 }
 
@@ -73,13 +73,13 @@ pub enum ReplicationStatus {
     Origin,
     Confirmed,
     Waiting,
-    /// The message names other regions.
+    /// The message's replication list excludes that region.
     Excluded,
-    /// Its origin sends it there, not this region.
+    /// Its origin region replicates it there, not this one.
     Unknown,
 }
 
-/// What an entry says of itself. Times are Unix milliseconds.
+/// An entry's publish metadata. Times are Unix milliseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PublishInfo {
@@ -87,12 +87,12 @@ pub struct PublishInfo {
     pub sequence_id: u64,
     /// By the producer's clock.
     pub published_at: u64,
-    /// By this region's.
+    /// By this region's clock.
     pub stored_at: u64,
     pub deliver_at: Option<u64>,
     pub messages: u32,
     pub bytes: u64,
-    /// Where it stands in the region in which it was published, if that is another one.
+    /// Its position in the origin region, if that is another region.
     pub origin_position: Option<Position>,
     pub origin_region: Option<String>,
 }
@@ -101,7 +101,7 @@ pub struct PublishInfo {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MessageTrace {
-    /// Where it stands here.
+    /// Its position in this region.
     pub position: Position,
     pub publication: PublishInfo,
     pub regions: BTreeMap<String, ReplicationStatus>,

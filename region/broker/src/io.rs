@@ -1,4 +1,4 @@
-//! What goes into a broker and what comes out of it.
+//! The broker's inputs and effects.
 
 use crate::event::ClientEvent;
 use crate::request::ClientRequest;
@@ -14,11 +14,11 @@ use wire::region::RegionFrame;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
 
-/// Names one admin command, echoed in its reply.
+/// Identifies one admin command; echoed in its reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AdminId(pub u64);
 
-/// What a connection is, as the listener that accepted it knows it.
+/// Connection details from the listener that accepted it.
 #[derive(Clone, Debug)]
 pub struct ConnInfo {
     /// `ip:port` of the peer, for stats and logs.
@@ -29,19 +29,19 @@ pub struct ConnInfo {
     pub tls: bool,
 }
 
-/// What happens on a client's connection. Whoever holds the sockets tells it; nobody between them and the broker looks inside.
+/// An input from a client connection. Produced by the I/O layer and opaque to the layers between it and the broker.
 #[derive(Debug)]
 pub enum ClientInput {
     Opened {
         conn: ConnId,
         info: ConnInfo,
     },
-    /// A client of another protocol than Pulsar's is there: it brings asks, and is told facts.
+    /// A non-Pulsar client connected. It submits [`ClientRequest`]s and receives [`ClientEvent`]s.
     ApiClientOpened {
         conn: ConnId,
         info: ConnInfo,
     },
-    /// What came together, in order.
+    /// Frames that arrived together, in order.
     Frames {
         conn: ConnId,
         frames: Vec<RawFrame>,
@@ -50,7 +50,7 @@ pub enum ClientInput {
         conn: ConnId,
         request: ClientRequest,
     },
-    /// The peer sent bytes that are no frame; the connection is told why and ends.
+    /// The peer sent an invalid frame; it is sent the reason and the connection is closed.
     Malformed {
         conn: ConnId,
         reason: String,
@@ -66,7 +66,7 @@ pub enum ClientInput {
     },
 }
 
-/// What a client's connection is to do; for whoever holds the sockets.
+/// An effect on a client connection, executed by the I/O layer.
 #[derive(Debug)]
 pub enum ClientEffect {
     /// Frames for one connection, in order.
@@ -74,7 +74,7 @@ pub enum ClientEffect {
         conn: ConnId,
         bytes: Outgoing,
     },
-    /// A fact for a client of another protocol than Pulsar's, in order.
+    /// An event for a non-Pulsar client, in order.
     Emit {
         conn: ConnId,
         event: ClientEvent,
@@ -97,7 +97,7 @@ pub enum ClientEffect {
     },
 }
 
-/// What is heard of another region.
+/// An event concerning a remote region.
 #[derive(Debug, PartialEq, Eq)]
 pub enum RegionEvent {
     Up {
@@ -107,12 +107,12 @@ pub enum RegionEvent {
         region: RegionName,
         reason: String,
     },
-    /// A region that is up is reached by way of these, the nearest first; by none when it is connected.
+    /// The relay regions on the route to a reachable region, nearest first; empty for a direct connection.
     Routed {
         region: RegionName,
         via: Vec<RegionName>,
     },
-    /// An attempt to connect failed, for another reason than the one before.
+    /// A connection attempt failed, for a different reason than the previous one.
     Unreachable {
         region: RegionName,
         reason: String,
@@ -123,7 +123,7 @@ pub enum RegionEvent {
     },
 }
 
-/// Everything that can happen to a broker.
+/// All inputs of a broker.
 #[derive(Debug)]
 pub enum BrokerInput {
     Client(ClientInput),
@@ -132,7 +132,7 @@ pub enum BrokerInput {
         from: NodeId,
         response: BookieResponse,
     },
-    /// Answers of bookies that came together, in order.
+    /// Bookie responses that arrived together, in order.
     Bookies(Vec<(NodeId, BookieResponse)>),
     Meta {
         id: RequestId,
@@ -144,14 +144,14 @@ pub enum BrokerInput {
         id: AdminId,
         command: crate::admin_command::AdminCommand,
     },
-    /// The answer to [`BrokerEffect::FetchKeys`].
+    /// The response to [`BrokerEffect::FetchKeys`].
     Keys {
         issuer: String,
         fetched: FetchedKeys,
     },
 }
 
-/// Everything that a broker can want.
+/// All effects of a broker.
 #[derive(Debug)]
 pub enum BrokerEffect {
     Client(ClientEffect),
@@ -173,19 +173,19 @@ pub enum BrokerEffect {
         id: AdminId,
         reply: crate::admin_command::AdminReply,
     },
-    /// Ask this issuer for the keys of its tokens; answered whatever comes of it.
+    /// Fetch this issuer's token signing keys; always gets a response, even on failure.
     FetchKeys {
         issuer: String,
     },
-    /// Something that an operator must hear; logged as a warning and counted.
+    /// An alarm for the operator; logged as a warning and counted.
     Alarm {
         text: String,
     },
     /// For the audit log.
     Audit(Box<AuditEvent>),
-    /// For a collector of traces; nobody waits for it.
+    /// For the trace collector; fire and forget.
     Spans(Box<crate::spans::Spans>),
-    /// The process is to end in order.
+    /// Shut the process down gracefully.
     Stop,
 }
 

@@ -1,16 +1,16 @@
-//! The keys of tenants as this node has them: the records of the metadata, unwrapped with its master keys.
+//! Tenant keys for encryption at rest: the metadata records, unwrapped with this node's master keys.
 //!
-//! **What**  The region names one master key, under which keys are made; each node says which ones it has. A tenant without a record is
-//! not encrypted, unless all are to be.
+//! The region designates one master key, which wraps new keys; each node announces the master keys it has. A tenant without a key
+//! record is not encrypted, unless encryption is enabled for all tenants.
 //!
 //! **Invariants**
-//! - I1  the logs of a tenant that has a record, or is to have one, never write in clear, whatever is wrong with its key.
-//! - I2  a master key becomes the region's only when every node has said, in its present life, that it has it. So no node is left
-//!   that knows no encryption.
-//! - I3  a key is made only in a transaction that sees the region's master key unchanged: a rewrap misses none.
+//! - I1  the logs of a tenant that has or must have a key record never write plaintext, whatever is wrong with its key.
+//! - I2  a master key becomes the region's only after every node has announced it in its current incarnation, so no node without
+//!   encryption support remains.
+//! - I3  a key is created only in a transaction that finds the region's master key unchanged, so a rewrap misses none.
 //!
-//! **Not here**  Ciphers and wrapping (`crypt`), what operators ask (`admin`), what is written unasked (`chores`), topics without
-//! their key (`topic::encryption`).
+//! **Out of scope**  Ciphers and wrapping (`crypt`), operator commands (`admin`), background writes (`maintenance`), topics
+//! without their key (`topic::encryption`).
 
 mod maintenance;
 #[cfg(test)]
@@ -37,7 +37,7 @@ pub enum EncryptionScope {
     All,
 }
 
-/// Why a key cannot be made, changed or used. Each says what to do.
+/// Why a key cannot be created, changed or used. Each message names the remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyringError {
     #[error(
@@ -76,7 +76,7 @@ impl From<KeyError> for KeyringError {
 pub struct TenantKey {
     /// Empty when it cannot be read.
     pub record: KeyRecord,
-    /// Of the record in the metadata.
+    /// Version of the metadata record.
     pub version: u64,
     keys: Result<Arc<LogKeys>, KeyringError>,
 }
@@ -88,20 +88,20 @@ impl TenantKey {
     }
 }
 
-/// Which master keys a life of a node has.
+/// The master keys of one incarnation of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct NodeKeys {
     incarnation: u64,
     masters: Vec<MasterId>,
 }
 
-/// What a node has that was given a master key.
+/// The key material of a node that has a master key.
 #[derive(Debug)]
 struct LocalKeys {
     /// The newest first.
     masters: Vec<MasterKey>,
     entropy: Entropy,
-    /// Of the ledgers that this process begins.
+    /// Salt for the ledgers that this process creates.
     salt: u64,
 }
 
@@ -110,7 +110,7 @@ struct LocalKeys {
 pub struct Keyring {
     local: Option<LocalKeys>,
     scope: EncryptionScope,
-    /// The version of the record that names the region's master key, and that name if it can be read.
+    /// Version of the record that names the region's master key, and the key's id if readable.
     region: Option<(u64, Option<MasterId>)>,
     nodes: BTreeMap<NodeId, (u64, Option<NodeKeys>)>,
     tenants: BTreeMap<TenantName, TenantKey>,
@@ -118,13 +118,13 @@ pub struct Keyring {
 }
 
 impl Keyring {
-    /// `seed` is fresh from the system: every key that this process makes comes from it.
+    /// `seed` must be fresh system entropy: every key that this process creates is derived from it.
     pub fn new(newest: MasterKey, previous: Vec<MasterKey>, scope: EncryptionScope, seed: Secret) -> Self {
         let (masters, entropy) = (std::iter::once(newest).chain(previous).collect(), Entropy::new(seed));
         Self { local: Some(LocalKeys { masters, salt: entropy.salt(), entropy }), scope, ..Self::default() }
     }
 
-    /// Takes a change of the metadata; answers the tenant whose key it is.
+    /// Applies a metadata change; returns the tenant if it changed a tenant's key.
     fn apply(&mut self, event: &MetaEvent) -> Option<TenantName> {
         let (key, version, value) = (event.key.as_str(), event.revision, event.value.as_deref());
         if key == MASTER_KEY {
@@ -154,7 +154,7 @@ impl Keyring {
 
     // ---- for topics ----
 
-    /// What the tenant's logs read and write with; `None`: they are not encrypted.
+    /// The keys for the tenant's logs; `None` if they are not encrypted.
     pub(crate) fn log_keys(&self, tenant: &TenantName) -> Option<Arc<LogKeys>> {
         match self.tenants.get(tenant) {
             Some(key) => Some(key.keys.clone().unwrap_or_default()), // I1
@@ -162,7 +162,7 @@ impl Keyring {
         }
     }
 
-    /// Why a topic of the tenant cannot be served, whose log needs the version `missing` and was not given it.
+    /// Why the tenant's topic cannot be served, if so. `missing`: a key version that its log needs and lacks.
     pub(crate) fn key_error(&self, tenant: &TenantName, missing: Option<KeyVersion>) -> Option<BrokerError> {
         let key = self.tenants.get(tenant);
         if let Some(error) = key.and_then(TenantKey::error) {
@@ -196,7 +196,7 @@ impl Keyring {
         }
     }
 
-    /// Why a tenant that is to get a key unasked does not get it.
+    /// Why the tenant's key cannot be created automatically, if one is due.
     pub(crate) fn auto_key_error(&self, tenant: &TenantName, view: Option<&View>) -> Option<KeyringError> {
         let is_awaited = self.scope == EncryptionScope::All && !self.tenants.contains_key(tenant);
         is_awaited.then(|| self.master_in_use(view).err()).flatten()
@@ -204,7 +204,7 @@ impl Keyring {
 
     // ---- for operators ----
 
-    /// The record with one more version, and what its transaction must compare and write besides.
+    /// The record with a new key version, and the extra compare and write for its transaction.
     ///
     /// # Errors
     /// When the master keys do not allow it.
@@ -220,7 +220,7 @@ impl Keyring {
         Ok((record, self.master_unchanged(), first)) // I3
     }
 
-    /// What makes this node's newest master key the region's.
+    /// The compare and write that make this node's newest master key the region's.
     ///
     /// # Errors
     /// When a node lacks it.
@@ -228,10 +228,10 @@ impl Keyring {
         Ok((self.master_unchanged(), put_region_master(self.newest_shared_master(view)?.id())))
     }
 
-    /// The record wrapped by the region's master key.
+    /// The record rewrapped with the region's master key.
     ///
     /// # Errors
-    /// When this node lacks that, or the one that wraps it now.
+    /// When this node lacks that key, or the one that wraps the record now.
     pub fn rewrap(
         &self,
         tenant: &TenantName,
@@ -242,7 +242,7 @@ impl Keyring {
         Ok(record.rewrapped(tenant.as_str(), (&local.masters, master), &local.entropy)?)
     }
 
-    /// That the region's master key is the one that this node knows of.
+    /// A compare that the region's master key is still the one known to this node.
     pub fn master_unchanged(&self) -> Compare {
         unchanged(MASTER_KEY.to_owned(), self.region.as_ref().map(|(version, _)| *version))
     }
@@ -251,17 +251,17 @@ impl Keyring {
         self.scope
     }
 
-    /// Under which keys are made; `None` before the first.
+    /// The master key that wraps new keys; `None` until the first key is created.
     pub fn region_master(&self) -> Option<&MasterId> {
         self.region.as_ref()?.1.as_ref()
     }
 
-    /// Of this node, the newest first.
+    /// This node's master keys, newest first.
     pub fn master_ids(&self) -> Vec<MasterId> {
         self.masters().iter().map(|master| master.id().clone()).collect()
     }
 
-    /// Of each other node of the region, as far as its present life has said.
+    /// The master keys that each other node has announced in its current incarnation.
     pub fn masters_of_others<'a>(&'a self, view: Option<&'a View>) -> impl Iterator<Item = (NodeId, &'a [MasterId])> {
         let others = view.into_iter().flat_map(|view| view.nodes().filter(|(node, ..)| *node != view.me()));
         others.map(|(node, record, _)| {
@@ -275,7 +275,7 @@ impl Keyring {
         self.tenants.get(tenant)
     }
 
-    /// Those that have a record and stand after `after`, sorted.
+    /// Tenants with a key record that sort after `after`, in order.
     pub fn tenants(&self, after: Option<&TenantName>) -> impl Iterator<Item = (&TenantName, &TenantKey)> {
         self.tenants.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded))
     }

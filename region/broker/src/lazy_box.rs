@@ -1,8 +1,8 @@
-//! A part that many topics never use, and that takes no memory until it is changed.
+//! A lazily allocated box, for state that most topics never use.
 
 use std::ops::{Deref, DerefMut};
 
-/// A state of which there is one untouched value for everybody to look at.
+/// A state with one shared, immutable default value.
 pub(crate) trait Untouched: Default + 'static {
     fn untouched() -> &'static Self;
 }
@@ -20,7 +20,7 @@ macro_rules! untouched {
 }
 pub(crate) use untouched;
 
-/// Stands for a `T`. The first mutable borrow allocates it: code that every topic runs uses [`LazyBox::if_used`].
+/// Dereferences to a `T`. The first mutable borrow allocates it, so code that every topic runs uses [`LazyBox::if_used`].
 #[derive(Debug, Default)]
 pub(crate) struct LazyBox<T>(Option<Box<T>>);
 

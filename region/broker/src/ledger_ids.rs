@@ -11,7 +11,7 @@ use base::{LEDGER_COUNTER_BITS, LedgerId, OwnerId, RegionId, RequestId};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::collections::VecDeque;
 
-/// Ids per reservation; one metadata write pays for this many ledgers.
+/// Ids reserved by one metadata write.
 const BLOCK: u64 = 1_000;
 /// Blocks start small and grow fourfold, so that restarts do not push the counter ahead of the clock.
 const FIRST_BLOCK: u64 = 16;
@@ -20,7 +20,7 @@ const FLOOR_SINCE_MS: u64 = 1_704_067_200_000;
 /// 250 ids per second: half of the counter lasts 69 years.
 const MS_PER_ID: u64 = 4;
 
-/// I3; `None` for a clock that is clearly wrong.
+/// The lowest counter value at this time (I3); `None` for a clock that is clearly wrong.
 fn floor_at(wall_ms: u64) -> Option<u64> {
     let floor = wall_ms.checked_sub(FLOOR_SINCE_MS)? / MS_PER_ID;
     (floor < 1 << (LEDGER_COUNTER_BITS - 1)).then_some(floor)
@@ -35,7 +35,7 @@ enum FirstBlock {
     Taken,
 }
 
-/// The numbers at hand and who waits for one.
+/// The reserved ledger ids, and the requests waiting for one.
 #[derive(Debug)]
 pub(crate) struct LedgerIds {
     region: RegionId,
@@ -61,7 +61,7 @@ impl LedgerIds {
         }
     }
 
-    /// A topic wants an id: at once, or `None` and it is remembered.
+    /// Returns an id, or queues the request and returns `None`.
     pub(crate) fn take(&mut self, owner: OwnerId, id: RequestId) -> Option<LedgerId> {
         if self.next < self.end && self.waiting.is_empty() {
             self.next += 1;
@@ -110,7 +110,7 @@ impl LedgerIds {
         (self.first_block, self.block) = (FirstBlock::Taken, BLOCK.min(4 * self.block));
     }
 
-    /// The reservation was answered: who gets which id.
+    /// Handles the reservation's response; returns the ids assigned to queued requests.
     pub(crate) fn handle_response(&mut self, response: &MetaResponse) -> Vec<(OwnerId, RequestId, LedgerId)> {
         self.reserving = false;
         match (response, &self.first_block) {

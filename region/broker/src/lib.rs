@@ -1,28 +1,28 @@
-//! Sessions, topics, producers, subscriptions, dispatch: a Pulsar broker as one pure machine.
+//! The Pulsar broker as one pure state machine: sessions, topics, producers, subscriptions and dispatch.
 //!
-//! **What**  [`io::BrokerInput`] in, [`io::BrokerEffect`] out; storage is reached through the managed ledger of each topic,
-//! metadata through a local view (`tenancy::Directory`) for reads and compare-and-put transactions for writes.
+//! [`io::BrokerInput`] in, [`io::BrokerEffect`] out. Storage is accessed through each topic's managed ledger. Metadata is read
+//! from a local view (`tenancy::Directory`) and written with compare-and-put transactions.
 //!
-//! [`Broker`] hands each input to the part that it concerns, and what the parts want of each other from one to the other:
+//! [`Broker`] routes each input to the component it concerns, and passes events between components:
 //!
-//! | part | keeps |
+//! | component | state |
 //! |---|---|
-//! | `BrokerContext` | what all read: settings, the view of the metadata and of the region's nodes |
-//! | `Sessions`, `session` | connections, what they hold, what their clients may do |
-//! | `Topics`, `topic`, `fleeting`, `subscription` | loaded topics, from their opening until they are gone |
-//! | `Bundles` (`ownership`) | which topics this node serves, who waits for an owner |
+//! | `BrokerContext` | shared read-only state: settings, the view of the metadata and of the region's nodes |
+//! | `Sessions`, `session` | connections, their producers and consumers, their permissions |
+//! | `Topics`, `topic`, `non_persistent`, `subscription` | loaded topics, from open to close |
+//! | `Bundles` (`ownership`) | the bundles this node owns, and lookups waiting for an owner |
 //! | `Health` | the log that health checks write and read |
-//! | `Registrar` | schemas, and those that are being registered |
-//! | `Keyring` | the keys under which tenants are encrypted at rest |
-//! | `PolicySync` | records on their way between regions |
-//! | `accounting` | what tenants have used, and its way into the metadata |
-//! | `upkeep` | what policies ask while no client does: changes under way, what nobody uses |
-//! | `Outbox`, `Ingress`, `Limits` | what leaves, how much is under way in, and how fast it may come |
+//! | `Registrar` | schemas and pending registrations |
+//! | `Keyring` | tenant keys for encryption at rest |
+//! | `PolicySync` | metadata records being replicated between regions |
+//! | `accounting` | tenant usage, and writing it to the metadata store |
+//! | `maintenance` | background policy enforcement: policy refresh, cleanup of unused resources |
+//! | `Outbox`, `Ingress`, `Limits` | outbound effects, inbound backpressure, rate limits |
 //!
-//! Topics, bundles, the registrar and records decide from the core and their own state, and say as data what others are to do
-//! (`Note`, `Want`, `Registered`). What waits for the metadata stays with whoever asked (`PendingMeta`).
+//! Topics, bundles, the registrar and policy sync decide from the context and their own state, and return follow-up work as data
+//! (`TopicEvent`, `OwnershipAction`, `Registered`). Each tracks its own pending metadata requests (`PendingMeta`).
 //!
-//! **Not here**  Sockets, files, addresses, tasks; HTTP (`admin`); the picture of nodes and owners (`cluster`).
+//! **Out of scope**  Sockets, files, addresses, tasks; HTTP (`admin`); the view of nodes and owners (`cluster`).
 
 pub mod accounting;
 pub mod admin_command;

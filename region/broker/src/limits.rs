@@ -1,5 +1,5 @@
-//! The rates of every open topic: publishing, dispatching and sending to other regions, each composed with its namespace's and
-//! tenant's; and the shares of tenants where no rate is the limit.
+//! Rate limits of loaded topics (publish, dispatch, replication), composed with those of their namespace and tenant, and the
+//! tenants' fair shares where no rate applies.
 
 mod pools;
 mod publish;
@@ -20,13 +20,13 @@ use std::time::Duration;
 use tenancy::{Burst, Directory, HierarchicalLimit, LimitId, PathRates, Rate, RateLimiter, RequestRates};
 use throttle_history::{LimitScope, ThrottleHistory, ThrottleReason};
 
-/// All trees of limits.
+/// All rate limit hierarchies of a broker.
 #[derive(Debug)]
 pub(crate) struct Limits {
     publish: HierarchicalLimit,
     dispatch: HierarchicalLimit,
     replication: HierarchicalLimit,
-    /// Links of topics that have a limit there.
+    /// Replication links that have a rate limit.
     links: FixedMap<OwnerId, BTreeMap<RegionName, LimitId>>,
     topics: FixedMap<OwnerId, (LimitId, LimitId)>,
     pools: pools::Pools,
@@ -37,20 +37,20 @@ pub(crate) struct Limits {
     pub(crate) shares: shares::Shares,
     pub(crate) throttles: ThrottleHistory,
     now: Mono,
-    /// When everything that was read for proofs will have taken its time.
+    /// When the bytes read for digests so far are paid off.
     digest_budget_at: Mono,
 }
 
-/// What the logs of a node are read with, at most, to compare regions.
+/// Maximum rate at which a node reads its logs to compare regions.
 pub(crate) const DIGEST_BYTES_PER_SECOND: u64 = 32 << 20;
-/// So far ahead of their time proofs may be read.
+/// How far digest reads may run ahead of their rate.
 const DIGEST_AHEAD: Duration = Duration::from_millis(100);
 
 fn digest_time(bytes: u64) -> Duration {
     Duration::from_micros(bytes.saturating_mul(1_000_000) / DIGEST_BYTES_PER_SECOND)
 }
 
-/// A tenant's rate holds for all nodes together, so it is a pool.
+/// Removes the tenant's rate: it applies to all nodes together, so a pool enforces it.
 fn below_tenant(rates: PathRates) -> PathRates {
     PathRates { tenant: Rate::NONE, ..rates }
 }
@@ -75,12 +75,12 @@ impl Limits {
         }
     }
 
-    /// The instant of the input being handled; limiters are never told an earlier one.
+    /// Sets the time of the current input; limiters never see time go backwards.
     pub(crate) fn set_now(&mut self, now: Mono) {
         self.now = self.now.max(now);
     }
 
-    /// Gives a topic its place; its rates are those of its policies.
+    /// Registers a topic with the rates of its policies.
     pub(crate) fn attach(&mut self, slot: OwnerId, name: &TopicName, core: &BrokerContext) {
         let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
         let publish = self.publish.open(self.now, name, below_tenant(policies.rates.publish_path()));
@@ -90,7 +90,7 @@ impl Limits {
         self.pools.join(self.now, slot, name.tenant(), &policies.rates, &core.directory);
     }
 
-    /// The policies changed.
+    /// Applies a topic's changed rates.
     pub(crate) fn reconfigure(
         &mut self,
         slot: OwnerId,
@@ -105,7 +105,7 @@ impl Limits {
         }
     }
 
-    /// The dispatch rates along a topic's path.
+    /// Sets the dispatch rates of a topic's hierarchy.
     pub(crate) fn set_dispatch(&mut self, slot: OwnerId, rates: PathRates) {
         if let Some((_, dispatch)) = self.topics.get(&slot) {
             self.dispatch.reconfigure(self.now, *dispatch, below_tenant(rates));
@@ -124,7 +124,7 @@ impl Limits {
         }
     }
 
-    /// What a topic may send to another region at these rates; `None` without a limit.
+    /// The limiter for a topic's replication to another region; `None` if unlimited.
     pub(crate) fn replication(
         &mut self,
         slot: OwnerId,
@@ -146,16 +146,16 @@ impl Limits {
         Some(TopicDispatch { limit: &mut self.replication, id: Some(id), pools: None })
     }
 
-    /// Counts a lookup or a question for partitions.
+    /// Counts a lookup or a partition metadata request.
     ///
     /// # Errors
-    /// The tenant's rate is used up. Clients ask again after a pause; `TooMany` would make some close their connection.
+    /// `NotReady` if the tenant's rate is exceeded, so clients back off and retry; `TooMany` would make some disconnect.
     pub(crate) fn take_lookup(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), BrokerError> {
         let taken = self.lookups.try_take(now.mono, name.tenant(), directory);
         taken.map_err(|rate| self.reject_over_rate(now, name, ThrottleReason::Lookups, ("lookupRate", rate)))
     }
 
-    /// The same of a new connection.
+    /// Like `take_lookup`, for a new connection.
     pub(crate) fn take_connection(
         &mut self,
         now: Now,
@@ -182,7 +182,7 @@ impl Limits {
         (ErrorCode::NotReady, text)
     }
 
-    /// A subscription has messages that a rate keeps back; `own`: until when its own does.
+    /// Records that a rate limit throttles a subscription. `own`: when the subscription's own limit ends.
     pub(crate) fn record_dispatch_throttled(&mut self, now: Now, slot: OwnerId, name: &TopicName, own: Option<Mono>) {
         let path = self.topics.get(&slot).and_then(|(_, id)| self.dispatch.waits_for(now.mono, *id));
         let waits = [own.map(|until| (until, LimitScope::Client)), path.map(|(until, level)| (until, level.into()))];
@@ -192,13 +192,12 @@ impl Limits {
         }
     }
 
-    /// Messages and bytes a second that a tenant with rates publishes and is sent in the whole region.
+    /// Region-wide publish and dispatch rates of a rate-limited tenant, in messages and bytes per second.
     pub(crate) fn used_by(&self, tenant: &TenantName) -> [[u64; 2]; 2] {
         self.pools.used_by(tenant)
     }
 
-    /// Takes the time that reading so many bytes for proofs may take. Answers how long to wait first, in milliseconds; then nothing
-    /// was taken.
+    /// Reserves `bytes` of the digest read rate. Returns 0 on success, or the milliseconds to wait before trying again.
     pub(crate) fn reserve_digest(&mut self, now: Mono, bytes: u64) -> u64 {
         let ahead = self.digest_budget_at.since(now);
         if ahead > DIGEST_AHEAD {
@@ -208,7 +207,7 @@ impl Limits {
         0
     }
 
-    /// So much was read instead of what was reserved.
+    /// Corrects a reservation with the bytes actually read.
     pub(crate) fn correct_digest(&mut self, reserved: u64, read: u64) {
         let nanos = u64::try_from(digest_time(reserved).as_nanos()).unwrap_or(0);
         self.digest_budget_at = Mono(self.digest_budget_at.0.saturating_sub(nanos)) + digest_time(read);
@@ -230,7 +229,7 @@ pub(crate) struct TopicDispatch<'a> {
 }
 
 impl TopicDispatch<'_> {
-    /// How much to take at once, so that the rate is smooth.
+    /// The largest amount to send at once that keeps the rate smooth.
     pub(crate) fn burst(&self) -> Burst {
         self.id.map(|id| self.limit.burst(id)).unwrap_or_default()
     }
@@ -252,7 +251,7 @@ impl DispatchLimit for TopicDispatch<'_> {
     }
 }
 
-/// What one subscription may be sent: its topic's share, and its own rate if it has one.
+/// A subscription's dispatch limits: its topic's, and its own rate if it has one.
 pub(crate) struct SubscriptionDispatch<'a> {
     pub topic: TopicDispatch<'a>,
     pub own: Option<&'a mut RateLimiter>,

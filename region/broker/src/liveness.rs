@@ -1,16 +1,16 @@
-//! Whether a connection still lives, found out when somebody else wants a place that it holds.
+//! Connection liveness checks, run when a new client conflicts with a producer or consumer of the connection.
 //!
-//! **What**  A client whose network broke comes back long before its old connection counts as dead by silence. So the old one is
-//! pinged at once. Whatever comes from it proves that it lives; silence ends it, and the topics get their places back without
-//! waiting for the socket to close.
+//! After a network failure a client reconnects long before its old connection times out, so the old one is pinged at once. Any
+//! input proves it alive. Otherwise it is closed, and topics release its producers and consumers without waiting for the socket
+//! to close.
 //!
 //! **Invariants**
-//! - I1  a connection that was asked is decided about within [`LIVENESS_TIMEOUT`].
-//! - I2  silence proves nothing while we do not read the socket, or while the ping may still wait behind a window full of messages:
-//!   such a connection counts as alive. If it is dead, the keep-alive ends it.
-//! - I3  a topic that asked hears of the end, whether the connection had anything left there or not.
+//! - I1  a check is decided within [`LIVENESS_TIMEOUT`].
+//! - I2  silence proves nothing while reads are paused or the ping may be queued behind a full window, so such a connection
+//!   counts as alive. If it is dead, the keep-alive closes it.
+//! - I3  a topic that requested a check is notified of the close, even if the connection had no handles left there.
 //!
-//! **Not here**  Who waits for the place (`topic::contest`), pings of idle connections (`session::connect`).
+//! **Out of scope**  The waiting client (`topic::takeover`), pings of idle connections (`session::connect`).
 
 use crate::broker::Broker;
 use crate::event::ClientEvent;
@@ -24,21 +24,21 @@ use std::time::Duration;
 /// Pulsar's `connectionLivenessCheckTimeoutMillis`.
 pub(crate) const LIVENESS_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Connections that have been asked and not been heard since.
+/// Connections that were pinged and have not responded yet.
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
-    /// The topics that want to know.
+    /// The topics waiting for each result.
     waiters: BTreeMap<ConnId, BTreeSet<OwnerId>>,
     deadlines: Timers<ConnId>,
 }
 
 impl Liveness {
-    /// When the next silence has lasted long enough.
+    /// When the next check times out.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.deadlines.next()
     }
 
-    /// The connection is decided about; returns the topics that asked.
+    /// Ends the connection's check; returns the waiting topics.
     fn take(&mut self, conn: ConnId) -> Option<BTreeSet<OwnerId>> {
         let waiters = self.waiters.remove(&conn)?;
         self.deadlines.set(conn, None);
@@ -47,7 +47,7 @@ impl Liveness {
 }
 
 impl Broker {
-    /// A newcomer wants a place that this connection holds on the topic.
+    /// Starts a check because a new client of the topic conflicts with this connection.
     pub(crate) fn check_liveness(&mut self, now: Now, conn: ConnId, slot: OwnerId) {
         if self.has_ended(conn) {
             self.release_handles(now, conn);
@@ -64,7 +64,7 @@ impl Broker {
         waiters.insert(slot);
     }
 
-    /// Something came from the connection.
+    /// Records input from the connection.
     pub(crate) fn record_alive(&mut self, now: Now, conn: ConnId) {
         let Some(waiters) = self.sessions.liveness.take(conn) else { return };
         for slot in waiters {
@@ -73,7 +73,7 @@ impl Broker {
         }
     }
 
-    /// The connection has ended and left its topics (I3).
+    /// Notifies the waiting topics that the connection has closed and left them (I3).
     pub(crate) fn record_ended(&mut self, now: Now, conn: ConnId) {
         let Some(waiters) = self.sessions.liveness.take(conn) else { return };
         for slot in waiters {
@@ -86,7 +86,7 @@ impl Broker {
         self.sessions.get(&conn).is_none_or(|session| matches!(session.phase, Phase::Closing))
     }
 
-    /// Ends the connections that were silent for too long (I1).
+    /// Closes the connections whose check timed out (I1).
     pub(crate) fn close_unresponsive(&mut self, now: Now) {
         for conn in self.sessions.liveness.deadlines.due(now.mono).collect::<Vec<_>>() {
             if !self.has_ended(conn) && (self.ingress.is_paused(conn) || !self.out.writable(conn)) {
@@ -99,8 +99,7 @@ impl Broker {
         }
     }
 
-    /// Takes the producers and consumers of a connection that has ended from their topics, and keeps those from joining that still
-    /// wait for the metadata.
+    /// Removes a closed connection's producers and consumers from their topics, and cancels those still waiting for metadata.
     fn release_handles(&mut self, now: Now, conn: ConnId) {
         self.cancel_pending(|handle| handle.conn() == conn);
         if let Some(session) = self.sessions.get_mut(&conn) {

@@ -1,4 +1,4 @@
-//! What operators ask of topics that have a log, and the answers.
+//! Admin operations on persistent topics, and their replies.
 
 use crate::admin_command::StartAt;
 pub use crate::topic::replicated::mark_replicated;
@@ -6,53 +6,53 @@ use base::{LedgerId, Position, SubscriptionName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Most properties of a topic, and their bytes together.
+/// Limits on the number and total size of a topic's properties.
 const PROPERTIES_MAX: usize = 1024;
 const PROPERTIES_BYTES_MAX: usize = 64 << 10;
 
-/// What to do with one persistent topic.
+/// An operation on one persistent topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LogOp {
     /// Its ledgers and cursors.
     Shape,
-    /// The same with every acknowledgement, however many there are.
+    /// Like `Shape`, with all acknowledgements.
     WholeShape,
-    /// The same with one page of the acknowledgements, from this position on.
+    /// Like `Shape`, with one page of acknowledgements starting at this position.
     ShapePage(Position),
-    /// The stored bytes from there on.
+    /// The stored bytes from this position on.
     BytesFrom(StartAt),
     /// The `nth` (from 1) entry from one end, or the one at the other end when there are fewer.
     Examine {
         from: LogEnd,
         nth: u64,
     },
-    /// The entry that holds the message of this number.
+    /// The entry that holds the message with this index.
     FindIndex(u64),
-    /// Counts one piece of a subscription's backlog.
+    /// Counts one range of a subscription's backlog.
     Analyze {
         name: SubscriptionName,
         from: StartAt,
         entries_max: u64,
     },
-    /// Acknowledges what lies before a place, as expired.
+    /// Expires (acknowledges) everything before a position.
     ExpireBefore {
         name: SubscriptionName,
         place: StartAt,
     },
-    /// Moves a subscription behind the first `passed` messages of an entry.
+    /// Moves a subscription past the first `passed` messages of an entry.
     ResetInBatch {
         name: SubscriptionName,
         position: Position,
         passed: u32,
     },
-    /// Lets go of the ledgers that neither a cursor nor the retention keeps.
+    /// Deletes the ledgers that neither a cursor nor retention needs.
     Trim,
     /// Deletes every message.
     Truncate,
     ChangeProperties(PropertyChange),
     /// What a subscription's dispatcher waits for.
     Dispatching(SubscriptionName),
-    /// What is known of the message that a client knows by this id, and this index in its batch.
+    /// Traces the message with this client-visible id and batch index.
     Follow {
         id: Position,
         index: Option<u32>,
@@ -66,7 +66,7 @@ pub enum LogEnd {
     Latest,
 }
 
-/// What becomes of the free properties of a topic.
+/// A change to a topic's user-defined properties.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PropertyChange {
     Add(BTreeMap<String, String>),
@@ -79,7 +79,7 @@ pub struct LogLayout {
     pub created_ms: u64,
     pub properties: BTreeMap<String, String>,
     pub terminated: Option<Position>,
-    /// The last entry that the log has let go of; nodes of earlier versions do not tell.
+    /// The last trimmed entry; not reported by nodes of earlier versions.
     #[serde(default)]
     pub trimmed: Option<Position>,
     pub ledgers: Vec<LedgerLayout>,
@@ -106,12 +106,12 @@ pub struct CursorLayout {
     pub backlog: u64,
     /// The first ranges that are acknowledged beyond the mark-delete: ledger, first and last entry.
     pub acked: Vec<(LedgerId, i64, i64)>,
-    /// Of a whole shape: batches that are acknowledged in part, with a bit for each message that is left.
+    /// Only with all acknowledgements: partly acknowledged batches, with a bit per unacknowledged message.
     #[serde(default)]
     pub batches: Vec<(Position, Vec<i64>)>,
 }
 
-/// What a stretch of a backlog holds.
+/// Counts for one range of a backlog.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BacklogAnalysis {
     /// What the subscription's filter lets through.
@@ -120,7 +120,7 @@ pub struct BacklogAnalysis {
     pub markers: u64,
     pub first: Option<Position>,
     pub last: Option<Position>,
-    /// Where the next stretch begins; `None` at the end of the log.
+    /// Where the next range begins; `None` at the end of the log.
     pub next: Option<Position>,
 }
 
@@ -134,7 +134,7 @@ impl PropertyChange {
     /// The properties after this change.
     ///
     /// # Errors
-    /// The limit that they would pass, in words.
+    /// A message that names the exceeded limit.
     pub fn applied_to(&self, mut properties: BTreeMap<String, String>) -> Result<BTreeMap<String, String>, String> {
         match self {
             Self::Remove(key) => drop(properties.remove(key)),
@@ -154,7 +154,7 @@ impl PropertyChange {
 }
 
 impl BacklogAnalysis {
-    /// This stretch and the one behind it as one.
+    /// Merges this range with the following one.
     pub fn followed_by(self, later: Self) -> Self {
         Self {
             accepted: self.accepted.plus(later.accepted),

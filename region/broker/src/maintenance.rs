@@ -1,7 +1,7 @@
-//! What policies ask of a broker while no client does.
+//! Policy-driven background maintenance.
 //!
-//! **What**  `refresh` brings changed policies to loaded topics, `rounds` loads the topics whose policies work with time, and `idle`
-//! deletes the subscriptions and topics that nobody uses. None of them has a deadline unless a policy asks.
+//! `refresh` applies changed policies to loaded topics, `loader` loads topics with time-based policies, and `idle` deletes
+//! inactive subscriptions and topics. None of them sets a deadline unless a policy requires it.
 //!
 //! **Tests**  `tests/`: whole brokers; `tests/effects.rs` shows what each policy does.
 

@@ -1,7 +1,7 @@
-//! The limit `maxMessageSize` on the content of a message.
+//! The `maxMessageSize` limit on the content of a message.
 //!
-//! **What**  Content is counted as it is stored: compressed if the producer compressed it, without metadata. The messages of a
-//! batch count one by one; where the broker cannot see them (compression, end-to-end encryption), their average counts.
+//! Content is counted as it is stored: compressed if the producer compressed it, without metadata. The messages of a batch count
+//! individually; if the broker cannot see them (compression, end-to-end encryption), their average counts.
 
 use crate::event::{BrokerError, ErrorCode};
 use bytes::Bytes;

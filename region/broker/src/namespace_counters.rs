@@ -1,9 +1,9 @@
-//! The counters of namespaces, which outlive their topics.
+//! Per-namespace counters, which outlive their topics.
 //!
-//! **What**  What a topic has counted is added to its namespace when somebody looks at it, and when it ends: messages pay nothing.
+//! A topic's counters are added to its namespace when they are collected and when it closes, so the message path has no overhead.
 //!
 //! **Invariants**
-//! - I1  the counters of a namespace only grow while it exists, whenever its topics come, go or are looked at.
+//! - I1  a namespace's counters never decrease while it exists, whenever its topics are loaded, closed or collected.
 
 use crate::context::BrokerContext;
 use crate::stats::{Counters, TopicMetrics};
@@ -13,12 +13,12 @@ use std::collections::BTreeMap;
 #[derive(Debug, Default)]
 pub(crate) struct NamespaceCounters {
     by_namespace: BTreeMap<NamespaceName, Counters>,
-    /// What was added of loaded topics so far.
+    /// The amounts already added for each loaded topic.
     added: BTreeMap<OwnerId, Counters>,
 }
 
 impl NamespaceCounters {
-    /// Adds what is new of a topic, and answers the counters of its namespace.
+    /// Adds a topic's increase and returns its namespace's counters.
     pub(crate) fn add(&mut self, slot: OwnerId, topic: &TopicMetrics) -> Counters {
         let sum = self.by_namespace.entry(topic.name.namespace().clone()).or_default();
         if topic.counters != Counters::default() {
@@ -28,7 +28,7 @@ impl NamespaceCounters {
         *sum
     }
 
-    /// A topic is loaded no longer.
+    /// Adds the final counters of an unloaded topic.
     pub(crate) fn end(&mut self, slot: OwnerId, topic: &TopicMetrics, core: &BrokerContext) {
         self.add(slot, topic);
         self.added.remove(&slot);

@@ -1,16 +1,15 @@
-//! One non-persistent topic: who produces, who consumes, and nothing in between.
+//! Non-persistent topic: dispatches from producers straight to consumers, without storage.
 //!
-//! **What**  A message goes to each subscription's consumer that can take it now, and is forgotten. What a subscription misses is
-//! counted with the reason (`drops`). Sessions and operators reach these topics by the same calls as those with a log
-//! (`topic::call::TopicCall`).
+//! For each subscription, a message goes to a consumer that can take it now, and is then discarded. Dropped messages are counted
+//! by reason (`drops`). Sessions and the admin API use the same calls as for persistent topics (`topic::call::TopicCall`).
 //!
-//! **States**  Opening (the metadata learns the name, so that every node lists it) → Ready → Deleting → Gone.  Nobody who uses it for
-//! a minute deletes it.
+//! **States**  Opening (the name is registered in the metadata store, so that every node lists it) → Ready → Deleting → Gone. A
+//! topic that is unused for a minute is deleted.
 //!
 //! **Invariants**
-//! - I1  the name is in the metadata while the topic is Ready; calls wait for it, bounded by [`WAITERS_MAX`].
+//! - I1  the name is in the metadata store while the topic is Ready; at most [`WAITERS_MAX`] calls wait for that.
 //!
-//! **Not here**  Who of a subscription's consumers gets a message (`subscription::fleeting`), commands and rights (`session`).
+//! **Out of scope**  Choosing the consumer (`subscription::non_persistent`), commands and permissions (`session`).
 //!
 //! **Tests**  `tests.rs`: whole brokers with clients.
 
@@ -45,30 +44,30 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long nobody uses a topic before it is deleted, where no policy says otherwise.
+/// Idle time after which a topic is deleted, unless a policy overrides it.
 const IDLE_MAX: Duration = Duration::from_secs(60);
 
-/// Where a topic stands.
+/// Lifecycle state of a topic.
 #[derive(Debug)]
 enum Phase {
-    /// The metadata is asked for the name, or told it.
+    /// The topic's record is being read or created.
     Opening(CreateTopic),
     Ready,
-    /// The name is being taken from the metadata.
+    /// The topic's record is being deleted.
     Deleting,
-    /// Finished; the broker drops the topic. `why` tells waiting clients whether to come back.
+    /// Finished; the broker drops the topic. `code` tells waiting clients whether to retry.
     Gone {
         code: ErrorCode,
         reason: String,
     },
 }
 
-/// One loaded topic.
+/// A loaded non-persistent topic.
 pub(crate) struct NonPersistentTopic {
     pub(crate) slot: OwnerId,
     pub(crate) name: TopicName,
     phase: Phase,
-    /// The last request to the metadata.
+    /// Sequence number of the last metadata request.
     seq: u64,
     settings: Arc<TopicSettings>,
     pub(crate) producers: Producers,
@@ -76,11 +75,11 @@ pub(crate) struct NonPersistentTopic {
     pub(crate) subs: BTreeMap<SubscriptionName, NonPersistentSubscription>,
     waiters: Vec<TopicCall>,
     deleting: Vec<AdminId>,
-    /// When it is deleted unless somebody comes.
+    /// When the topic is deleted unless a client attaches.
     idle_until: Option<Mono>,
     created_ms: u64,
     pub(crate) meters: TopicMeters,
-    /// Since the accountant last took it.
+    /// Usage since the accountant last took it.
     pub(crate) usage: crate::accounting::Usage,
     drops: DropCounters,
     producer_drops: FixedMap<ProducerKey, DropCounters>,
@@ -124,12 +123,12 @@ impl NonPersistentTopic {
         matches!(self.phase, Phase::Gone { .. })
     }
 
-    /// −1 for a topic that is no partition.
+    /// The partition index; −1 for a non-partitioned topic.
     fn partition(&self) -> i32 {
         self.name.partition().and_then(|index| i32::try_from(index).ok()).unwrap_or(-1)
     }
 
-    /// A request for this topic: handled now, or kept until the topic is ready (I1).
+    /// Handles a request now, or queues it until the topic is ready (I1).
     pub(crate) fn handle_call(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
         match &self.phase {
             Phase::Ready => self.serve(call, &ConnSet::new(), env),
@@ -149,12 +148,12 @@ impl NonPersistentTopic {
         }
     }
 
-    /// `asked`: connections that this call has waited for already.
+    /// `probed`: connections whose liveness this call has already waited for.
     fn serve(&mut self, call: TopicCall, probed: &ConnSet, env: &mut TopicEnv<'_>) {
         match call {
             TopicCall::Produce(spec) => self.handle_produce(*spec, probed, env),
             TopicCall::Subscribe(spec) => self.handle_subscribe(*spec, probed, env),
-            // There is nothing to acknowledge: whoever got a message has it.
+            // Nothing to acknowledge: delivery is at most once.
             TopicCall::AckFor { conn, request_id, .. } => {
                 env.out.emit(conn, crate::event::ClientEvent::Success { request_id });
             }
@@ -166,7 +165,7 @@ impl NonPersistentTopic {
         }
     }
 
-    /// After every input: whoever waited for a place that is free now gets it, and a topic that nobody uses is noticed.
+    /// Runs after every input: retries pending takeovers and updates the idle deadline.
     pub(crate) fn settle(&mut self, env: &mut TopicEnv<'_>) {
         while self.is_ready()
             && let Some(calls) = self.takeovers.take_changed()
@@ -186,7 +185,7 @@ impl NonPersistentTopic {
         !self.producers.is_empty() || self.producers.waiting() > 0 || !self.subs.is_empty()
     }
 
-    /// `None`: the policies keep topics that nobody uses.
+    /// `None`: the policies keep inactive topics.
     fn idle_max(&self, env: &TopicEnv<'_>) -> Option<Duration> {
         let directory = &env.core.directory;
         let own = directory.topic_policies(&self.name).and_then(|record| record.effective().inactive_topics);
@@ -208,20 +207,20 @@ impl NonPersistentTopic {
         }
     }
 
-    /// A policy that concerns this topic changed.
+    /// Applies changed policies.
     pub(crate) fn handle_policies_changed(&mut self, env: &mut TopicEnv<'_>) {
         self.settings = env.settings.of(&self.name, env.core);
         env.limits.reconfigure(self.slot, &self.name, &self.settings.policies.rates, env.core);
-        self.idle_until = None; // Counted anew, by the policy that holds now.
+        self.idle_until = None; // Restart the idle timer under the new policy.
         self.apply_primary(env);
     }
 
-    /// A connection that was asked lives: its places are taken.
+    /// A probed connection is alive: rejects the takeovers that wait for it.
     pub(crate) fn handle_conn_alive(&mut self, conn: crate::io::ConnId, env: &mut TopicEnv<'_>) {
         self.takeovers.reject_waiting_for(conn, env.out);
     }
 
-    /// A connection that was asked has ended: whatever it held is free.
+    /// A probed connection has ended: removes its producers and consumers.
     pub(crate) fn handle_conn_ended(&mut self, conn: crate::io::ConnId, env: &mut TopicEnv<'_>) {
         self.takeovers.forget_conn(conn);
         for key in self.producers.keys_of(conn) {
@@ -234,7 +233,7 @@ impl NonPersistentTopic {
         self.takeovers.record_departure();
     }
 
-    /// Ends every producer and consumer: their clients look the topic up again.
+    /// Closes all producers and consumers; their clients repeat the lookup.
     pub(crate) fn disconnect_all(&mut self, env: &mut TopicEnv<'_>) {
         for key in self.producers.take_all() {
             produce::close(key, env);
@@ -250,13 +249,13 @@ impl NonPersistentTopic {
         self.takeovers.end(env.out);
     }
 
-    /// Ends the topic here at once: another node serves it, the process ends, or its namespace is gone.
+    /// Closes the topic immediately, on an ownership change, shutdown or namespace deletion.
     pub(crate) fn close(&mut self, env: &mut TopicEnv<'_>) {
         self.disconnect_all(env);
         self.end(ErrorCode::NotReady, "the topic was unloaded; look it up again".to_owned(), env);
     }
 
-    /// Enters Gone and refuses who still waits.
+    /// Enters Gone and rejects all waiting calls.
     fn end(&mut self, code: ErrorCode, reason: String, env: &mut TopicEnv<'_>) {
         for call in std::mem::take(&mut self.waiters) {
             call.reject(code, &reason, env.out);
@@ -268,7 +267,7 @@ impl NonPersistentTopic {
         env.out.notify(TopicEvent::TopicChanged { slot: self.slot });
     }
 
-    /// The client that waits is gone, or does not want it any more.
+    /// Drops the waiting call of a client that disconnected or cancelled it.
     fn forget_waiting(&mut self, handle: ClientHandle) {
         self.waiters.retain(|call| call.handle() != Some(handle));
         self.takeovers.forget(handle);

@@ -1,11 +1,11 @@
-//! Where every part of the broker puts what is to leave it, and how full each connection's outbound window is.
+//! The outbox: outgoing effects of all broker components, and each connection's outbound window.
 //!
 //! **Invariants**
 //! - I1  `outstanding(conn)` is the number of bytes sent to a connection and not yet reported written.
-//! - I2  dispatch stops at [`WINDOW_BYTES`]; only answers to the client's own commands may pass it, and those are bounded
+//! - I2  dispatch stops at [`WINDOW_BYTES`]; only responses to the client's own commands may exceed it, and those are bounded
 //!   because reading pauses.
-//! - I3  while a tenant's connections hold [`TENANT_UNSENT_BYTES_MAX`], dispatch to each stops at [`GRAIN_BYTES`]: those that read go on.
-//!   A window opens only by what its own connection has written, which wakes its consumers.
+//! - I3  while a tenant's connections hold [`TENANT_UNSENT_BYTES_MAX`], dispatch to each stops at [`GRAIN_BYTES`], so those that
+//!   read still progress. A window reopens only through its own connection's writes, which wake its consumers.
 
 mod effect_queue;
 
@@ -23,12 +23,12 @@ use std::collections::BTreeMap;
 use wire::commands::BrokerUrls;
 use wire::pulsar::BaseCommand;
 
-/// Bytes that may be under way to one connection before dispatch to it pauses: far less than the server lets wait for a socket
-/// before it cuts it, so that answers fit beside the messages.
+/// Unwritten bytes of one connection at which dispatch to it pauses. Far below the limit at which the server closes a slow
+/// socket, so that responses fit beside the messages.
 pub const WINDOW_BYTES: u64 = 4 * 1024 * 1024;
 pub(crate) const TENANT_UNSENT_BYTES_MAX: u64 = 256 << 20;
 
-/// What one part of the broker must tell another after the current input is handled.
+/// An event from a topic to another broker component, delivered after the current input.
 #[derive(Debug)]
 pub enum TopicEvent {
     /// The topic finished opening, failed to, or is gone: its waiters can be served.
@@ -37,13 +37,13 @@ pub enum TopicEvent {
     ProducerGone { conn: ConnId, producer_id: u64 },
     /// A consumer ended from the topic's side (seek, unload, unsubscribe): the session forgets it.
     ConsumerGone { conn: ConnId, consumer_id: u64 },
-    /// A consumer ended because its subscription is served in another region: what it got it may still acknowledge.
+    /// A consumer was redirected to another region; it may still acknowledge the messages it received.
     ConsumerRedirected { conn: ConnId, consumer_id: u64 },
-    /// A newcomer to this topic wants a place that this connection holds: if it does not answer a ping, it is dropped.
+    /// A new client of this topic conflicts with this connection, which is closed unless it answers a ping.
     CheckLiveness { conn: ConnId, slot: OwnerId },
-    /// Frames that answer this link number go to the topic.
+    /// Routes responses on this link number to the topic.
     LinkStarted { slot: OwnerId, number: u64 },
-    /// Entries of this link from this region go to the topic.
+    /// Routes entries on this link from this region to the topic.
     LinkAccepted { slot: OwnerId, from: RegionName, link: u64 },
     /// This region has no entry of ours for the topic, so it may lack the topic's metadata too.
     ReplicaIsNew { topic: base::TopicName, region: RegionName },
@@ -51,12 +51,12 @@ pub enum TopicEvent {
     ClaimedTopicDeleted { topic: base::TopicName, claim: cursors::IdClaim },
 }
 
-/// How a client hears facts.
+/// How events are delivered to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Protocol {
-    /// As frames of this version of Pulsar's protocol, 0 until the client said which; `tls`: its connection is encrypted.
+    /// As frames of this Pulsar protocol version, 0 before CONNECT. `tls`: the connection is encrypted.
     Pulsar { version: i32, tls: bool },
-    /// As they are.
+    /// As [`ClientEvent`] values.
     Events,
 }
 
@@ -108,14 +108,14 @@ fn encoded(command: &BaseCommand) -> Outgoing {
     Outgoing::One(wire::frame::encode_command(command))
 }
 
-/// Effects and notes of the input being handled, and the outbound window of each connection.
+/// Effects and topic events of the current input, and the outbound window of each connection.
 #[derive(Debug, Default)]
 pub struct Outbox {
     effects: EffectQueue,
     topic_events: Vec<TopicEvent>,
     windows: FixedMap<ConnId, Window>,
     unsent: TenantMemory,
-    /// Where the beginnings of MESSAGE frames are written.
+    /// Buffer for the headers of MESSAGE frames.
     frames: BytesMut,
     /// Kept here because every part of the broker has the outbox at hand.
     pub(crate) work: WorkMeter,
@@ -128,7 +128,7 @@ impl Outbox {
         Self::default()
     }
 
-    /// A connection exists from now on, or is spoken to in another way.
+    /// Registers a connection, or changes its protocol.
     pub fn open_window(&mut self, conn: ConnId, protocol: Protocol) {
         self.windows.entry(conn).or_insert_with(|| Window::new(protocol)).protocol = protocol;
     }
@@ -144,7 +144,7 @@ impl Outbox {
         self.windows.get(&conn).map_or(ClientLibrary::Other, |window| window.library)
     }
 
-    /// A connection is gone; what is still sent to it is dropped.
+    /// Removes a closed connection; later sends to it are dropped.
     pub fn drop_window(&mut self, conn: ConnId) {
         if let Some(mut window) = self.windows.remove(&conn) {
             self.unsent.set(&mut window.memory, 0);
@@ -157,12 +157,12 @@ impl Outbox {
         }
     }
 
-    /// What a tenant's consumers were sent and their sockets have not taken.
+    /// Bytes dispatched to a tenant's consumers and not yet written to their sockets.
     pub(crate) fn unsent_of(&self, class: SchedulingClass) -> u64 {
         self.unsent.of(class)
     }
 
-    /// Tells a client something; dropped when its connection is gone.
+    /// Sends an event to a client; dropped if its connection is closed.
     pub fn emit(&mut self, conn: ConnId, event: ClientEvent) {
         let Self { windows, effects, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
@@ -215,7 +215,7 @@ impl Outbox {
         self.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
     }
 
-    /// Whether a client can be sent to other brokers, by the URL that its kind of connection takes.
+    /// Whether a client can be redirected, which needs a URL for its kind of connection.
     pub fn can_redirect(&self, conn: ConnId, urls: &BrokerUrls) -> bool {
         match self.windows.get(&conn).map(|window| window.protocol) {
             Some(Protocol::Pulsar { version, tls }) => encoder::can_redirect(version, tls, urls),
@@ -223,7 +223,7 @@ impl Outbox {
         }
     }
 
-    /// Refuses what a client asked for.
+    /// Sends an error response.
     pub fn reject(&mut self, conn: ConnId, request_id: u64, (code, text): BrokerError) {
         self.emit(conn, ClientEvent::Rejected { request_id, code, text });
     }
@@ -240,7 +240,7 @@ impl Outbox {
         window.update_memory(unsent);
     }
 
-    /// Sends one command of Pulsar's protocol: for its session alone.
+    /// Sends a raw Pulsar command; only for the Pulsar session.
     pub fn command(&mut self, conn: ConnId, command: &BaseCommand) {
         self.send(conn, encoded(command));
     }
@@ -257,7 +257,7 @@ impl Outbox {
         self.windows.contains_key(&conn)
     }
 
-    /// Whether dispatch to this connection may go on (I2).
+    /// Whether dispatch to this connection may continue (I2).
     pub fn writable(&self, conn: ConnId) -> bool {
         self.windows.get(&conn).is_some_and(Window::is_writable)
     }
@@ -266,7 +266,7 @@ impl Outbox {
         self.windows.get(&conn).map_or(0, |window| window.outstanding)
     }
 
-    /// Bytes left the process; true when the connection became writable again.
+    /// Records written bytes; returns true if the connection became writable again.
     pub fn handle_written(&mut self, conn: ConnId, bytes: u64) -> bool {
         let Some(window) = self.windows.get_mut(&conn) else { return false };
         let blocked = !window.is_writable();

@@ -1,16 +1,16 @@
-//! Which topics this node serves, when its region has several nodes (ADR 0009).
+//! Bundle ownership in a multi-node region (ADR 0009).
 //!
-//! **What**  The topics of a bundle that is lost end at once; a bundle that is given away is closed first
-//! and then handed over or left to whoever is asked next. [`Bundles`] decides from the shared picture of nodes and owners, and says as
-//! [`OwnershipAction`]s what topics and sessions are to do about it.
+//! The topics of a lost bundle are dropped at once. A released bundle's topics are closed first; then it is handed over or left
+//! for the next lookup to assign. [`Bundles`] decides from the shared view of nodes and owners, and emits [`OwnershipAction`]s
+//! for topics and sessions.
 //!
-//! **States**  A bundle: not ours → ours → leaving (its topics close) → not ours, or divided (`split`).
+//! **States**  A bundle: not owned → owned → releasing (its topics close) → not owned, or split (`split`).
 //!
 //! **Invariants**
-//! - I1  a topic is loaded only while its bundle is ours and not leaving, under the owner record's present version.
+//! - I1  a topic is loaded only while its bundle is owned and not being released, under the owner record's current version.
 //!
-//! **Not here**  Lookups and assignments (`lookups`); giving bundles away (`leaving`) and dividing them (`split`). The picture of nodes and owners, and what a
-//! compare-and-put holds (`cluster`); who is alive (`node`).
+//! **Out of scope**  Lookups and assignment (`lookups`), releasing (`release`) and splitting (`split`) bundles; the view of nodes
+//! and owners and the contents of transactions (`cluster`); node liveness (`node`).
 
 use crate::broker::BUNDLES;
 use crate::context::BrokerContext;
@@ -33,43 +33,43 @@ mod release;
 mod split;
 mod stopping;
 
-/// Requests of bundles to the metadata that may wait: a bundle has one at a time, and a node that ends gives up all it has.
+/// Limit on pending metadata requests: one per bundle at a time, and a stopping node releases all its bundles.
 const REQUESTS_MAX: usize = 1_000_000;
 
-/// What goes on when the metadata has answered.
+/// The purpose of a pending metadata request.
 #[derive(Debug)]
 enum BundleRequest {
-    /// A bundle's new owner; `namespace`: the version of its namespace's record when it was asked for.
+    /// Assigns a bundle's owner. `namespace`: the version of the namespace record at request time.
     Assign { bundle: BundleId, namespace: Option<u64>, request: MetaRequest },
-    /// A bundle that this node gives up.
+    /// Releases a bundle.
     Release { bundle: BundleId, request: MetaRequest },
-    /// The record of a namespace whose bundle is divided.
+    /// Reads the namespace record for a split.
     SplitRead { bundle: BundleId },
-    /// A bundle that is divided.
+    /// Commits a split.
     Split { bundle: BundleId },
-    /// This node's record says that it ends.
+    /// Marks this node's record as draining.
     Drain { request: MetaRequest },
 }
 
-/// What a broker keeps of bundles beside the view.
+/// A broker's bundle state, in addition to the view.
 #[derive(Debug)]
 pub(crate) struct Bundles {
-    /// Bundles that were ours after the last change, with the versions of their records.
+    /// Bundles owned after the last change, with the versions of their records.
     owned: BTreeMap<BundleId, u64>,
-    /// Bundles that we give away; true once the record's change is under way.
+    /// Bundles being released; true once the record update is in flight.
     releasing: BTreeMap<BundleId, bool>,
-    /// Bundles that are divided.
+    /// Bundles being split.
     splitting: BTreeMap<BundleId, split::Split>,
-    /// Lookups that wait for somebody to serve their bundle.
+    /// Lookups waiting for their bundle to get an owner.
     lookups: lookups::Lookups,
-    /// The node ends: everything leaves.
+    /// The node is shutting down and releases all bundles.
     draining: bool,
-    /// An operator has asked for its end.
+    /// Set once an operator has requested a stop.
     stopping: Option<stopping::Stopping>,
     pending: PendingMeta<BundleRequest>,
-    /// Commands of clients that were perhaps sent here wrongly.
+    /// Ownership checks for client commands that may have reached the wrong node.
     checks: PendingMeta<check::PendingCheck>,
-    /// Bundles that become too large.
+    /// Detects bundles that grow too large.
     watch: load::OverloadTracker,
     pub(crate) counts: crate::stats::BalanceCounts,
 }
@@ -98,7 +98,7 @@ impl BrokerContext {
         Some((topic.namespace().clone(), policies.bundles.range_of(topic)))
     }
 
-    /// Which node serves a topic; topics of no namespace are nobody's, and the sole node's.
+    /// The owner of a topic. Without a namespace a topic has none, except in a single-node region.
     pub fn owner_of(&self, topic: &TopicName) -> Owner {
         match (&self.cluster, self.bundle_of(topic)) {
             (Ownership::Sole, _) => Owner::Local { version: 0, epoch: 0, moving_to: None },
@@ -107,12 +107,12 @@ impl BrokerContext {
         }
     }
 
-    /// What every change of the topic's log must find unchanged (ADR 0009 §6).
+    /// The compare that guards every metadata write of the topic's log (ADR 0009 §6).
     pub(crate) fn guard_of(&self, topic: &TopicName) -> Option<Compare> {
         self.cluster.view()?.guard(&self.bundle_of(topic)?)
     }
 
-    /// This node serves a topic.
+    /// The lookup result for a topic that this node owns.
     pub(crate) fn local_lookup_result(&self) -> LookupResult {
         let options = &self.options;
         let http_url = Some(options.http_url.clone()).filter(|url| url.starts_with("http://"));
@@ -120,7 +120,7 @@ impl BrokerContext {
         LookupResult { is_local: true, keep_address: false, region: None, urls, http_url, https_url }
     }
 
-    /// Another node does.
+    /// The lookup result for a topic that another node owns.
     pub(crate) fn lookup_result_for(&self, node: NodeId) -> LookupResult {
         let record = self.cluster.view().and_then(|view| view.node(node));
         let http_url = record.and_then(|record| record.plain_http_url().map(str::to_owned));
@@ -135,7 +135,7 @@ impl BrokerContext {
         }
     }
 
-    /// Whether the region has as many nodes as the namespace's policy wants copies on. Nodes that are down for now count.
+    /// Checks that the region has enough nodes for the namespace's ensemble size, counting nodes that are down.
     ///
     /// # Errors
     /// `Storage`, which names the policy.
@@ -167,7 +167,7 @@ impl BrokerContext {
     }
 }
 
-/// Pulsar's words for a topic that another broker serves.
+/// Pulsar's error for a topic that another broker owns.
 fn not_owned(topic: &TopicName) -> BrokerError {
     let text = format!(
         "Namespace bundle for topic ({topic}) not served by this instance. Please redo the lookup. Request is denied: \
@@ -199,7 +199,7 @@ impl Bundles {
 
     // ---- the metadata ----
 
-    /// Asks the metadata; false when too many requests wait, and it is not asked.
+    /// Sends a metadata request; returns false without sending if too many are pending.
     fn request_meta(&mut self, request: MetaRequest, pending: BundleRequest, env: &mut BundleEnv<'_>) -> bool {
         self.pending.send(request, pending, env.out).is_ok()
     }
@@ -218,7 +218,7 @@ impl Bundles {
         }
     }
 
-    /// Takes what a compare-and-put wrote, or what stood in its way, into the view; `Some`: what was wrong.
+    /// Applies the written or conflicting record of a compare-and-put to the view; returns an error message on failure.
     fn apply_written(
         &mut self,
         request: &MetaRequest,
@@ -231,7 +231,7 @@ impl Bundles {
                 let key = cluster::written_values(request).into_iter().map(|(key, _)| key);
                 (key.map(|key| (key, Some(actual.value.clone()))).collect(), actual.version)
             }
-            // The view is behind; the change that it lacks is on its way.
+            // The view is stale; the missing change will arrive through the watch.
             MetaResponse::Conflict { .. } => return None,
             MetaResponse::Unavailable { reason } => return Some(format!("the metadata is unavailable: {reason}")),
             other => return Some(format!("the metadata answered {other:?}")),
@@ -244,7 +244,7 @@ impl Bundles {
 
     // ---- changes of the view ----
 
-    /// A record changed; true when it was one of nodes, owners or placement.
+    /// Handles a changed record; returns true if it was a node, owner or placement record.
     pub(crate) fn handle_record(
         &mut self,
         key: &str,
@@ -287,7 +287,7 @@ impl Bundles {
         true
     }
 
-    /// This node lost the majority of its region, or has it again. Alone it serves nothing: others take its bundles over.
+    /// Sets whether this node is partitioned from the majority. An isolated node serves nothing; others take over its bundles.
     pub(crate) fn set_isolated(&mut self, isolated: bool, env: &mut BundleEnv<'_>) {
         if let Ownership::Shared(view) = &mut env.core.cluster
             && view.set_isolated(isolated)
@@ -297,7 +297,7 @@ impl Bundles {
         }
     }
 
-    /// The bundles of a namespace are others now; some of ours may have been known before it was.
+    /// Loads replicated topics after a split; the new owner records may have arrived before the namespace's.
     pub(crate) fn load_after_split(&mut self, namespace: &NamespaceName, env: &mut BundleEnv<'_>) {
         let stays = |bundle: &&BundleId| bundle.0 == *namespace && !self.releasing.contains_key(*bundle);
         for bundle in self.owned.keys().filter(stays) {
@@ -320,11 +320,11 @@ impl Bundles {
             Owner::Local { version, moving_to, .. } => {
                 self.owned.insert(bundle.clone(), version);
                 if before.is_some_and(|before| before != version) {
-                    // Their guards carry the version of before (I1).
+                    // The topics' guards carry the old version (I1).
                     env.push(OwnershipAction::Close(bundle.clone()));
                 }
                 if before.is_none() && self.splitting.contains_key(bundle) {
-                    // It became ours while the metadata is asked to divide it: that answer decides (`split` I7).
+                    // Acquired while its split is pending: the split's response decides (`split` I7).
                     self.releasing.insert(bundle.clone(), true);
                 } else if moving_to.is_some() || self.draining {
                     self.begin_release(bundle, env);
@@ -334,7 +334,7 @@ impl Bundles {
             }
             Owner::Remote(_) | Owner::Unowned => {
                 if self.releasing.remove(bundle) == Some(true) {
-                    // It may be ours again, and leave again, before the answer comes: that says nothing any more (`leaving` I3).
+                    // Ignore the response: the bundle may be acquired and released again before it arrives (`release` I3).
                     self.pending.retain(
                         |pending| !matches!(pending, BundleRequest::Release { bundle: gone, .. } if gone == bundle),
                     );
@@ -349,7 +349,7 @@ impl Bundles {
     }
 }
 
-/// Topics that forward to other regions go on without a client that asks for them, and those without a log end when nobody does.
+/// Loads the topics that must run without clients: replicated ones to forward entries, non-persistent ones to expire.
 fn load_replicated(bundle: &BundleId, env: &mut BundleEnv<'_>) {
     let core = &*env.core;
     let own = core.directory.cluster_name();
@@ -357,7 +357,7 @@ fn load_replicated(bundle: &BundleId, env: &mut BundleEnv<'_>) {
         let policies = core.directory.effective(name);
         policies.is_some_and(|policies| policies.replication_clusters.iter().any(|region| region != own))
     };
-    // A part of a bundle may be known as ours before the directory shows that the bundle was divided.
+    // The owner record of a new part may arrive before the directory shows the split.
     let here = |name: &TopicName| core.bundle_of(name).as_ref() == Some(bundle);
     let topics = core.directory.topics_of(&bundle.0, Domain::Persistent, None, usize::MAX);
     let wanted: Vec<TopicName> = topics.into_iter().filter(|name| here(name) && forwards(name)).collect();
@@ -366,7 +366,7 @@ fn load_replicated(bundle: &BundleId, env: &mut BundleEnv<'_>) {
     wanted.into_iter().for_each(|name| env.push(OwnershipAction::Load(name)));
 }
 
-/// Takes over which nodes may have new ledgers, and where they stand.
+/// Updates the bookies available for new ledgers, and their zones.
 fn refresh_bookies(env: &mut BundleEnv<'_>) {
     let core = &mut *env.core;
     let Ownership::Shared(view) = &core.cluster else { return };

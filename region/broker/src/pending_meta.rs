@@ -1,15 +1,14 @@
-//! What a part of the broker goes on with once the metadata has answered.
+//! A broker component's pending metadata requests and their continuations.
 //!
-//! **What**  Each part asks under an owner of its own and keeps what waits for the answer; the broker hands the answer to the part
-//! whose owner it names.
+//! Each component sends requests under its own owner id and keeps a continuation for each; the broker routes responses by that
+//! id.
 //!
 //! **Invariants**
-//! - I1  a request has a number of its own, and what waits for it is taken once.
-//! - I2  no more than `max` requests wait; who would be one too many gets back what was to wait, and nothing is asked.
+//! - I1  each request has a unique sequence number, and its continuation is taken once.
+//! - I2  at most `max` requests are pending; a further one is not sent, and its continuation is returned.
 //! - I3  the requests made for one tenant leave room for those of others.
 //!
-//! **Not here**  When the metadata answers and how often it is tried (`node`): each request is answered once, if only with
-//! `Unavailable`.
+//! **Out of scope**  Timeouts and retries (`node`): each request gets exactly one response, possibly `Unavailable`.
 
 use crate::budget::TenantBudget;
 use crate::io::BrokerEffect;
@@ -18,7 +17,7 @@ use base::{OwnerId, RequestId, TenantName};
 use meta_api::MetaRequest;
 use std::collections::BTreeMap;
 
-/// Requests of one part of the broker, and what goes on when they are answered.
+/// The pending requests of one component, each with a continuation `T`.
 #[derive(Debug)]
 pub(crate) struct PendingMeta<T> {
     owner: OwnerId,
@@ -33,18 +32,18 @@ impl<T> PendingMeta<T> {
         Self { owner, max, last: 0, by_seq: BTreeMap::new(), shares: TenantBudget::new(max as u64 * 2 / 3) }
     }
 
-    /// Asks the metadata; `then` waits for the answer.
+    /// Sends a metadata request with the continuation `then`.
     ///
     /// # Errors
-    /// `then` itself when too many wait already (I2).
+    /// `then` itself if too many requests are pending (I2).
     pub(crate) fn send(&mut self, request: MetaRequest, then: T, out: &mut Outbox) -> Result<(), T> {
         self.send_for(None, request, then, out)
     }
 
-    /// The same, counted towards a tenant's share.
+    /// Like `send`, counted towards a tenant's share.
     ///
     /// # Errors
-    /// `then` itself when too many wait already, in all (I2) or of this tenant (I3).
+    /// `then` itself if too many requests are pending, in total (I2) or for this tenant (I3).
     pub(crate) fn send_for(
         &mut self,
         tenant: Option<TenantName>,
@@ -62,7 +61,7 @@ impl<T> PendingMeta<T> {
         Ok(())
     }
 
-    /// What waited for this answer; `None` when it does not any more.
+    /// Takes the continuation for a response; `None` if it was cancelled.
     pub(crate) fn take(&mut self, id: RequestId) -> Option<T> {
         debug_assert_eq!(id.owner, self.owner, "the broker hands answers to whoever asked");
         let (tenant, then) = self.by_seq.remove(&id.seq)?;
@@ -72,7 +71,7 @@ impl<T> PendingMeta<T> {
         Some(then)
     }
 
-    /// Whether no other request may wait.
+    /// Whether the limit on pending requests is reached.
     pub(crate) fn is_full(&self) -> bool {
         self.by_seq.len() >= self.max
     }
@@ -81,7 +80,7 @@ impl<T> PendingMeta<T> {
         self.by_seq.values_mut().map(|(_, then)| then)
     }
 
-    /// Forgets what waits and is not to go on; its answers are ignored.
+    /// Cancels the continuations for which `keep` is false; their responses are ignored.
     pub(crate) fn retain(&mut self, mut keep: impl FnMut(&T) -> bool) {
         let ended = self.by_seq.extract_if(.., |_, (_, then)| !keep(then));
         for tenant in ended.filter_map(|(_, (tenant, _))| tenant) {

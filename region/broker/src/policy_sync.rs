@@ -1,18 +1,17 @@
-//! Records that live in several regions: policies with their grants, administrators of tenants, schemas, and how many partitions a
-//! topic has.
+//! Replication of metadata records between regions: policies with their grants, tenant admins, schemas and partition counts.
 //!
-//! **What**  A record that was written here is sent to every region that its namespace replicates to, and all of them when a
-//! region comes up. Of two records the newer value of each field holds (`tenancy::FieldVersions`); of two partition counts the larger.
-//! So regions agree whatever order records arrive in. Where a namespace has its home is passed on by every region that learns it: it
-//! must also reach one that its writer cannot reach.
+//! A record written here is sent to every region that its namespace replicates to; all records are sent when a region comes up.
+//! The newer value of each field wins (`tenancy::FieldVersions`), and the larger partition count, so regions converge whatever
+//! the arrival order. Every region forwards a namespace's primary record, which must also reach regions that its writer cannot.
 //!
 //! **Invariants**
 //! - I1  a record is stored only for a namespace, or a topic, that replicates with the region it came from.
-//! - I2  a record replaces exactly the one that it was compared with; when another came between, it is compared again.
-//! - I3  what is one region's own (local policies of namespaces and topics, the bundles, the properties of a partitioned topic) stays its own.
-//! - I4  what was deleted here does not come back with another region's record, until somebody here creates it.
+//! - I2  a record replaces exactly the version it was merged with; after a concurrent write it is merged again.
+//! - I3  region-local data (local policies of namespaces and topics, bundles, a partitioned topic's properties) is never
+//!   overwritten.
+//! - I4  another region's record does not recreate what was deleted here; only a local creation does.
 //!
-//! **Not here**  Creating tenants: who may use a region is said in that region. Deleting: each region deletes for itself.
+//! **Out of scope**  Creating tenants: each region decides who may use it. Deletion: each region deletes for itself.
 //!
 //! **Tests**  `policy_sync/tests.rs`; `chaos/live` (two regions see each other's records).
 
@@ -37,30 +36,30 @@ use tenancy::keys::{self, Key};
 use tenancy::{Directory, FieldVersion, FieldVersions};
 use wire::region::RegionFrame;
 
-/// Records that wait for something here: regions that meet send each other all they have. More are dropped, and come again when
-/// the regions meet the next time.
+/// Maximum number of waiting records; regions send all their records on connecting. Excess records are dropped and sent again at
+/// the next connect.
 const WAITING_MAX: usize = 1_000_000;
-/// Records that are stored at the same time; the others' turn comes when one is.
+/// Maximum number of concurrent record writes; further records are queued.
 const STORING_MAX: usize = 10_000;
 
-/// A record on its way into the metadata.
+/// A record from another region that is not stored yet.
 #[derive(Clone, Debug)]
 pub(crate) struct IncomingRecord {
     from: RegionName,
     key: String,
     value: Bytes,
-    /// Version of the key that the record was compared with; `None`: there was none.
+    /// Version of the local record it was merged with; `None` if there was none.
     compared: Option<u64>,
 }
 
-/// Records on their way between regions. What the directory shows and at which version is the core's ([`BrokerContext::version_of`]).
+/// Record replication state. The directory and its versions are in the context ([`BrokerContext::version_of`]).
 #[derive(Debug)]
 pub(crate) struct PolicySync {
-    /// Key → a record that waits for the directory to show what came between, or its namespace. One per key: the newest.
+    /// Key → the newest record that waits for a concurrent write or its namespace to appear in the directory.
     waiting: BTreeMap<String, IncomingRecord>,
     /// Records that are being stored.
     storing: PendingMeta<IncomingRecord>,
-    /// Those that come after them, in their order.
+    /// Records waiting for a write slot, in order.
     queued: VecDeque<IncomingRecord>,
     pub(crate) transfers: schemas::SchemaTransfers,
 }
@@ -77,7 +76,7 @@ impl Default for PolicySync {
 }
 
 impl PolicySync {
-    /// The directory shows another record, or none: sends what was written here, and takes up what waited.
+    /// Handles a changed or deleted record: sends it if it was written here, and retries the records that waited for it.
     pub(crate) fn handle_change(&mut self, key: &str, core: &BrokerContext, out: &mut Outbox) {
         let Some(parsed) = Key::parse(key) else { return };
         let affected = match &parsed {
@@ -105,7 +104,7 @@ impl PolicySync {
         }
     }
 
-    /// Another region has a record: stores it when it is the newer one.
+    /// Merges a record from another region, and stores the result if it differs.
     pub(crate) fn receive_record(
         &mut self,
         from: &RegionName,
@@ -115,12 +114,12 @@ impl PolicySync {
         out: &mut Outbox,
     ) {
         let (Some(parsed), Some(value)) = (Key::parse(&key), value) else { return };
-        // The namespace's own record came just before, and is being stored.
+        // The namespace's record may have arrived just before and not be stored yet.
         let is_early = match &parsed {
             Key::TopicPolicies(topic) | Key::Partitioned(topic) => {
                 core.directory.namespace_record(topic.namespace()).is_none()
             }
-            // It is large: where the namespace cannot come it does not wait.
+            // Schemas are large, so they wait only if the namespace can still arrive.
             Key::Schema(topic, _) => {
                 core.directory.namespace_record(topic.namespace()).is_none()
                     && core.directory.tenant(topic.tenant()).is_some()
@@ -167,7 +166,7 @@ impl PolicySync {
             MetaResponse::Committed { .. } => (),
             // A schema's version is written once.
             MetaResponse::Conflict { .. } if incoming.key.starts_with(keys::SCHEMAS) => (),
-            // I2: when the directory shows what came between, now; otherwise as soon as it does.
+            // I2: retry now if the directory shows the concurrent write, otherwise as soon as it does.
             MetaResponse::Conflict { .. } => {
                 if core.version_of(&incoming.key) == incoming.compared {
                     self.wait(incoming);
@@ -189,14 +188,14 @@ impl PolicySync {
     }
 }
 
-/// Sends everything that lives in this region too.
+/// Sends all records that are replicated to the region.
 pub(crate) fn send_all_records(region: &RegionName, core: &BrokerContext, out: &mut Outbox) {
     for key in core.versioned_keys().filter_map(|key| Key::parse(key)) {
         send_record(&key, Some(region), core, out);
     }
 }
 
-/// A region is gone: what it wrote last has perhaps not reached all others.
+/// Resends the records written by a lost region: its last writes may not have reached all others.
 pub(crate) fn send_records_of_writer(gone: &RegionName, core: &BrokerContext, out: &mut Outbox) {
     let keys: Vec<Key> = core.versioned_keys().filter_map(|key| Key::parse(key)).collect();
     let written = |key: &&Key| {
@@ -209,7 +208,7 @@ pub(crate) fn send_records_of_writer(gone: &RegionName, core: &BrokerContext, ou
     }
 }
 
-/// Regions that a namespace no longer replicates to hear of it once more.
+/// Sends the record one last time to the regions removed from its replication list.
 pub(crate) fn notify_removed_regions(key: &Key, before: &BTreeSet<RegionName>, core: &BrokerContext, out: &mut Outbox) {
     let Some((now, _, version, value)) = record_of(key, &core.directory).filter(|_| core.is_gateway) else {
         return;
@@ -222,11 +221,10 @@ pub(crate) fn notify_removed_regions(key: &Key, before: &BTreeSet<RegionName>, c
     }
 }
 
-/// Sends a record that was written here to the regions that its namespace replicates to; to `only` one of them whoever wrote
-/// it.
+/// Sends a locally written record to its namespace's regions; with `only`, sends any record to that one region.
 fn send_record(key: &Key, only: Option<&RegionName>, core: &BrokerContext, out: &mut Outbox) {
     if !core.is_gateway {
-        return; // It sees the same change and sends it for all.
+        return; // The gateway sees the same change and sends it.
     }
     let own = core.directory.cluster_name();
     let Some((regions, writer, version, value)) = record_of(key, &core.directory) else { return };
@@ -268,7 +266,7 @@ pub(crate) fn send_topic(
     }
 }
 
-/// When the fields of a record were changed, where it tells.
+/// The per-field change stamps of a record, if it has them.
 fn fields_of<'a>(key: &Key, directory: &'a Directory) -> Option<&'a FieldVersions> {
     match key {
         Key::Tenant(name) => directory.tenant(name)?.fields.as_ref(),
@@ -317,7 +315,7 @@ fn record_of<'a>(key: &Key, directory: &'a Directory) -> Option<SharedRecord<'a>
     Some((regions, writer, version, value.ok()?.into()))
 }
 
-/// A namespace begins to replicate, or to more regions: its topics' records follow it there.
+/// Sends the records of a namespace's topics after regions were added to its replication list.
 pub(crate) fn send_records_of(namespace: &NamespaceName, core: &BrokerContext, out: &mut Outbox) {
     for key in keys_of(namespace, core.versioned_keys()) {
         if let Some(key) = Key::parse(&key) {
@@ -326,7 +324,7 @@ pub(crate) fn send_records_of(namespace: &NamespaceName, core: &BrokerContext, o
     }
 }
 
-/// Those of the keys that belong to topics of a namespace.
+/// The keys that belong to topics of a namespace.
 fn keys_of<'a>(namespace: &NamespaceName, keys: impl Iterator<Item = &'a String>) -> Vec<String> {
     let prefixes =
         [keys::topic_policies_prefix(namespace), keys::partitioned_prefix(namespace), keys::schemas_prefix(namespace)];

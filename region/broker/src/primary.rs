@@ -1,17 +1,19 @@
-//! Where the clients of a namespace are served, as this region sees it, and the ways of clients there.
+//! Primary region of a namespace, as this region sees it, and the redirection of clients to it.
 //!
-//! **What**  [`BrokerContext`] answers who serves producers and who serves consumers of replicated subscriptions. Whoever is served elsewhere
-//! is sent there: by the answer to a lookup (`lookups`), by a word to a producer or consumer that is here (`topics`), or both.
+//! [`BrokerContext`] decides which region serves producers and which serves consumers of replicated subscriptions. Other regions
+//! redirect clients: in a lookup response (`lookups`), by a command to a connected producer or consumer (`topics`), or both.
 //!
-//! **States**  of a region that was away: doubtful → sure, when another region has told or [`CONFIRM_TIMEOUT`] has passed.
+//! **States**  after a region restarts: unconfirmed → confirmed, when another region has reported or [`CONFIRM_TIMEOUT`] has
+//! passed.
 //!
 //! **Invariants**
-//! - I1  a region that starts as a home serves nobody before another region has told it whose home it is now, or none answers.
-//! - I2  a client is sent to a list of all regions of the namespace, the home first: it finds back when that one is lost.
+//! - I1  a region that starts as primary serves no client until another region has reported the current primary, or none
+//!   responds.
+//! - I2  a redirect lists all regions of the namespace, the primary first, so that the client can return if the primary is lost.
 //!
-//! **Not here**  The record and its rules (`tenancy::PrimaryRecord`), how it travels (`policy_sync`).
+//! **Out of scope**  The record and its rules (`tenancy::PrimaryRecord`), its replication (`policy_sync`).
 //!
-//! **Tests**  `topic/tests/homes.rs`: two regions, each a whole broker.
+//! **Tests**  `topic/tests/primary.rs`: two regions, each a whole broker.
 
 pub(crate) mod lookups;
 mod survey;
@@ -26,33 +28,32 @@ use std::time::Duration;
 use tenancy::{ClusterData, PrimaryRecord, ServedBy};
 use wire::commands::BrokerUrls;
 
-/// How long a region that starts as a home waits for another one to tell it whose home it is.
+/// How long a region that starts as primary waits for another region to report the current primary.
 pub(crate) const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What a client says of a subscription whose consumers are served in every region: as a property of the subscription, or of the
-/// consumer.
+/// Subscription or consumer property with which a client asks for a subscription to be served in every region.
 pub(crate) const SERVED_PROPERTY: &str = "meridian.served";
 const EVERYWHERE: &str = "everywhere";
 
-/// Whether properties say that every region serves.
+/// Whether the properties ask to be served in every region.
 pub(crate) fn is_served_everywhere(properties: &std::collections::BTreeMap<String, String>) -> bool {
     properties.get(SERVED_PROPERTY).is_some_and(|value| value == EVERYWHERE)
 }
 
-/// Where clients are served, seen from this region.
+/// Which region serves a namespace's clients, as this region sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Routing<'a> {
     Local,
-    /// In this other region.
+    /// This other region.
     Remote(&'a RegionName),
-    /// Nowhere, while it moves from the first to the second.
+    /// No region, during a switchover from the first region to the second.
     Switchover(&'a RegionName, Option<&'a RegionName>),
-    /// Perhaps here: another region may know better.
+    /// Possibly this region, but another region may have a newer record.
     Unconfirmed,
 }
 
 impl Routing<'_> {
-    /// Why somebody is not served here; the client tries again.
+    /// The error text for a client that is not served here; the client retries.
     pub(crate) fn reason(self, namespace: &NamespaceName, has_url: bool) -> String {
         match self {
             Self::Local => format!("namespace {namespace} is served here"),
@@ -75,7 +76,7 @@ impl Routing<'_> {
     }
 }
 
-/// Namespaces whose home this region was before it started.
+/// Namespaces that had this region as primary before it restarted.
 #[derive(Debug, Default)]
 pub(crate) struct UnconfirmedPrimaries(BTreeSet<NamespaceName>);
 
@@ -84,7 +85,7 @@ impl UnconfirmedPrimaries {
         self.0.insert(namespace);
     }
 
-    /// Another region has told, or none answers; false when there was no doubt.
+    /// Called when another region has reported, or none responds; false if the namespace was not unconfirmed.
     pub(crate) fn confirm(&mut self, namespace: &NamespaceName) -> bool {
         self.0.remove(namespace)
     }
@@ -99,12 +100,12 @@ impl UnconfirmedPrimaries {
 }
 
 impl BrokerContext {
-    /// The number of a region, this one's own too.
+    /// The number of a region, including the local one.
     pub fn number_of(&self, region: &RegionName) -> Option<RegionId> {
         if *region == self.options.region_name { Some(self.options.region) } else { self.region_number(region) }
     }
 
-    /// The record that counts: a home where the namespace does not live any more is none.
+    /// The effective record. Ignored if its primary is no longer among the namespace's replication clusters.
     pub(crate) fn primary_record(&self, namespace: &NamespaceName) -> Option<&PrimaryRecord> {
         let record = self.directory.primary(namespace)?;
         let regions = &self.directory.namespace(namespace)?.replication_clusters;
@@ -124,17 +125,17 @@ impl BrokerContext {
         }
     }
 
-    /// Who serves consumers of replicated subscriptions.
+    /// Which region serves consumers of replicated subscriptions.
     pub(crate) fn consumer_routing(&self, namespace: &NamespaceName) -> Routing<'_> {
         self.routing(namespace, |record| record.consumers(&self.options.region_name))
     }
 
-    /// Who serves producers.
+    /// Which region serves producers.
     pub(crate) fn producer_routing(&self, namespace: &NamespaceName) -> Routing<'_> {
         self.routing(namespace, |record| record.producers(&self.options.region_name))
     }
 
-    /// Where the epochs of exclusive producers begin: each move of the home leaves room for a million more.
+    /// The lowest epoch for exclusive producers. Each change of primary leaves room for about a million epochs.
     pub(crate) fn epoch_floor(&self, namespace: &NamespaceName) -> u64 {
         const COUNT_BITS: u32 = 20;
         const STEP_BITS: u32 = 24;
@@ -146,15 +147,15 @@ impl BrokerContext {
         self.primary_record(namespace).map_or(0, moves)
     }
 
-    /// Whether every durable subscription of a topic is replicated, unless a client says otherwise: nobody who asks for the topic
-    /// has anything here that is not at home as well. Those of a topic without a log never are.
+    /// Whether every durable subscription of a topic is replicated unless a client opts out, so that the primary region has all
+    /// state that a client needs. Never true for non-persistent topics.
     pub(crate) fn replicates_all(&self, topic: &TopicName) -> bool {
         let policies = self.directory.effective(topic).filter(|_| topic.is_persistent());
         policies.is_some_and(|policies| policies.replicate_subscription_state == Some(true))
     }
 
-    /// Where clients reach brokers of another region, one address each: as it is registered here. Of several addresses the
-    /// connection's number chooses one, so that a dead one does not stand in everybody's way.
+    /// The registered broker URLs of a region, with one address each. The connection id selects among several addresses, so that
+    /// one dead broker does not block all clients.
     pub(crate) fn broker_urls(&self, region: &RegionName, conn: ConnId) -> BrokerUrls {
         let data = self.directory.cluster(region);
         BrokerUrls {
@@ -163,8 +164,8 @@ impl BrokerContext {
         }
     }
 
-    /// The addresses that a client of a namespace is given for its next lookups, in one URL (I2). Without one of the home there is
-    /// no way.
+    /// The service URL, listing all regions, that a redirected client uses for its next lookups (I2). Absent if the primary has
+    /// no registered URL.
     pub(crate) fn redirect_urls(&self, primary: &RegionName, namespace: &NamespaceName) -> BrokerUrls {
         let regions = self.directory.namespace(namespace).map(|policies| &policies.replication_clusters);
         let others = regions.into_iter().flatten().filter(|region| *region != primary);
@@ -187,7 +188,7 @@ impl BrokerContext {
     }
 }
 
-/// One address of a URL that may name several.
+/// Selects one address from a URL that may list several.
 fn pick_address(url: Option<&String>, conn: ConnId) -> Option<String> {
     let (scheme, hosts) = url?.split_once("://")?;
     let hosts: Vec<&str> = hosts.trim_end_matches('/').split(',').collect();
@@ -195,7 +196,7 @@ fn pick_address(url: Option<&String>, conn: ConnId) -> Option<String> {
     hosts.get(chosen).map(|host| format!("{scheme}://{host}"))
 }
 
-/// Where a client that looks a topic up over HTTP is to ask.
+/// Where an HTTP lookup is served.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HttpLookup {
     Local,
@@ -205,12 +206,12 @@ pub enum HttpLookup {
         http_url: Option<String>,
         https_url: Option<String>,
     },
-    /// Nobody for now, for this reason.
+    /// No region at the moment, for this reason.
     Unavailable(String),
 }
 
 impl BrokerContext {
-    /// As for a lookup in Pulsar's protocol (`lookups`).
+    /// Routes an HTTP lookup like one in Pulsar's binary protocol (`lookups`).
     pub fn http_lookup(&self, topic: &TopicName) -> HttpLookup {
         let namespace = topic.namespace();
         match self.consumer_routing(namespace) {
@@ -228,7 +229,7 @@ impl BrokerContext {
     }
 }
 
-/// Which of two regions' records holds: `None`, when it is ours.
+/// Merges another region's record with ours: returns theirs if it wins, otherwise `None`.
 pub(crate) fn merge(
     ours: Option<&PrimaryRecord>,
     theirs: &[u8],

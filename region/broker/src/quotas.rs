@@ -1,7 +1,7 @@
-//! How near a tenant is to its quotas, and which limits make it wait at this node: for who asks, and as a warning in the log.
+//! A tenant's quota usage and throttles on this node, for `explain throttle` and for log warnings.
 //!
 //! **Invariants**
-//! - I1  nothing of another tenant is in an answer.
+//! - I1  a response contains nothing of another tenant.
 //!
 //! **Tests**  `session/tests/quotas.rs`.
 
@@ -14,9 +14,9 @@ use std::collections::btree_map::Entry;
 use std::time::Duration;
 use tenancy::{DispatchRate, EffectivePolicies, PublishRate, Rate, Resource, TenantInfo};
 
-/// From so many of a hundred on, a tenant is near a quota.
+/// Usage from which a tenant is near a quota, in percent.
 const NEAR_PERCENT: u128 = 80;
-/// One quota of one tenant is in the log no more often.
+/// Minimum interval between warnings for one quota of one tenant.
 const WARN_EVERY: Duration = Duration::from_secs(600);
 
 /// What one node knows of a tenant's limits.
@@ -24,13 +24,13 @@ const WARN_EVERY: Duration = Duration::from_secs(600);
 #[serde(rename_all = "camelCase")]
 pub struct Throttling {
     pub suspended: bool,
-    /// Of messages that its producers have sent and that wait.
+    /// Bytes of its producers' messages in throttle queues.
     pub held_bytes: u64,
-    /// Of those that are on their way to the disks, …
+    /// Bytes published and not yet durable.
     pub unstored_bytes: u64,
-    /// … that its topics have cached, …
+    /// Bytes in its topics' caches.
     pub cached_bytes: u64,
-    /// … and that wait for the sockets of its consumers.
+    /// Bytes dispatched and not yet written to its consumers' sockets.
     pub unsent_bytes: u64,
     pub quotas: Vec<Quota>,
     pub throttles: Vec<ThrottleInfo>,
@@ -47,14 +47,14 @@ pub struct Quota {
     pub near: bool,
 }
 
-/// A limit that has made somebody of the tenant wait, or refused them, in the last minutes.
+/// A limit that delayed or rejected the tenant's clients in the last few minutes.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ThrottleInfo {
     pub limit: &'static str,
     pub owner: String,
     pub value: String,
-    /// It still does.
+    /// The limit is still throttling.
     pub active: bool,
     /// Unix milliseconds.
     pub since: u64,
@@ -91,7 +91,7 @@ impl Broker {
         })
     }
 
-    /// Tells the operator of tenants with clients here that are near a quota.
+    /// Warns about tenants with clients here that are near a quota.
     pub(crate) fn warn_of_quotas(&mut self, now: Now) {
         self.limits.throttles.expire(now.mono);
         self.sessions.usage.warned.retain(|_, until| now.mono < *until);
@@ -184,7 +184,7 @@ impl Broker {
         })
     }
 
-    /// The name of a limit, and its value now.
+    /// The name and current value of a limit.
     fn limit_of(
         &self,
         what: ThrottleReason,

@@ -1,16 +1,16 @@
-//! Registers schemas: a schema has its version in the metadata before anybody hears of it.
+//! Schema registration: a version is stored in the metadata before any client learns it.
 //!
-//! **What**  Clients bring a schema with their producer or consumer, or by itself; the admin API brings one too. What waits for its
-//! version comes back as [`Registered`]: at once when the check is short and the schema is known, otherwise after further slices of
-//! the check or when the metadata has answered.
+//! Clients submit a schema with a producer or consumer, or on its own; so does the admin API. The waiting request is returned as
+//! [`Registered`]: at once if the check is short and the schema is known, otherwise after more slices of the check or after the
+//! metadata write.
 //!
 //! **Invariants**
-//! - I1  what waits comes back once, with a version or with the reason why there is none.
-//! - I2  a version is written once: who loses a race for it takes the winner's when it is the same schema, or else the next.
+//! - I1  each request is returned once, with a version or an error.
+//! - I2  a version is written once: the loser of a race takes the winner's version if the schema is the same, otherwise the next.
 //! - I3  all checks of one step share a budget of [`STEP_WORK`].
 //! - I4  versions that are being written count towards the tenant's quotas.
 //!
-//! **Not here**  What is known of schemas ([`SchemaRegistry`]), who may register (`session::schema`).
+//! **Out of scope**  The stored schemas ([`SchemaRegistry`]), permission to register (`session::schema`).
 
 mod queue;
 
@@ -36,7 +36,7 @@ use wire::pulsar::Schema;
 
 /// Largest schema definition, in bytes.
 const SCHEMA_BYTES_MAX: usize = 512 * 1024;
-/// Writes that may be under way at the same time, for all tenants.
+/// Maximum number of concurrent writes, over all tenants.
 const WRITES_MAX: usize = 10_000;
 /// The work of one step: about a millisecond.
 const STEP_WORK: usize = 128 * 1024;
@@ -45,7 +45,7 @@ const REQUEST_WORK: usize = 256;
 /// A request that is not checked within this time is refused. Clients give up after 30 seconds.
 const CHECK_TIME_MAX: Duration = Duration::from_secs(25);
 
-/// What goes on when the version is known.
+/// The request that continues once the version is known.
 #[derive(Debug)]
 pub(crate) enum SchemaWait {
     /// A producer or consumer.
@@ -67,7 +67,7 @@ pub(crate) enum SchemaWait {
 }
 
 impl SchemaWait {
-    /// The producer or consumer that comes of it.
+    /// The producer or consumer being created.
     fn handle(&self) -> Option<ClientHandle> {
         if let Self::Call { call, .. } = self { call.handle() } else { None }
     }
@@ -77,7 +77,7 @@ impl SchemaWait {
     }
 }
 
-/// What waited for a schema of this topic goes on.
+/// A finished registration, with the request to continue.
 #[derive(Debug)]
 pub(crate) struct Registered {
     pub topic: TopicName,
@@ -88,7 +88,7 @@ pub(crate) struct Registered {
     pub warning: Option<String>,
 }
 
-/// A schema that a client brings.
+/// A schema submitted by a client.
 #[derive(Debug)]
 pub(crate) struct SchemaSubmission {
     pub topic: TopicName,
@@ -125,7 +125,7 @@ struct QueuedCheck {
     expires: Mono,
 }
 
-/// A registration under way.
+/// A version that is being written.
 #[derive(Debug)]
 struct PendingWrite {
     request: QueuedCheck,
@@ -167,7 +167,7 @@ impl Registrar {
         if !schema::is_registrable(&new.schema) && !matches!(new.then, SchemaWait::Admin { .. }) {
             return Some(new.finish(Ok(SchemaVerdict::Compatible)));
         }
-        // A consumer may read with a larger one, up to the size of a command.
+        // A consumer may read with a larger schema, up to the size of a command.
         if let (Err(error), false) = (new.check_size(), new.then.is_consumer()) {
             return Some(new.finish(Err(error)));
         }
@@ -276,7 +276,7 @@ impl Registrar {
         let bytes = schema::stored_bytes(&key, &value);
         let allowed = self.check_new(new, core).and_then(|()| check_record(value.len()));
         if let Err(error) = allowed.and_then(|()| self.check_quotas(new, &key, bytes, core)) {
-            // A consumer that may not register reads with what is there.
+            // A consumer that may not register reads with the existing schema.
             let outcome = if new.then.is_consumer() { Ok(SchemaVerdict::Compatible) } else { Err(error) };
             return self.finish(request, outcome);
         }
@@ -292,7 +292,7 @@ impl Registrar {
         None
     }
 
-    /// The metadata answered a registration.
+    /// Handles the response to a version's write.
     pub(crate) fn handle_meta(
         &mut self,
         now: Now,
@@ -313,7 +313,7 @@ impl Registrar {
                 let registered = self.finish(request, Ok(SchemaVerdict::Registered(version)));
                 return registered.map(|registered| Registered { warning, ..registered });
             }
-            // Somebody registered at the same time (I2).
+            // Lost a race with a concurrent registration (I2).
             MetaResponse::Conflict { index: 1, actual } => {
                 self.registry.apply(&key, actual.as_ref().map(|versioned| versioned.value.as_ref()));
                 return self.submit(now, request, core, out);
@@ -326,7 +326,7 @@ impl Registrar {
         self.finish(request, outcome)
     }
 
-    /// Whether the topic takes another version of its schema.
+    /// Checks that the topic accepts a new schema version.
     fn check_new(&self, new: &SchemaSubmission, core: &BrokerContext) -> Result<(), BrokerError> {
         new.permission.clone()?;
         new.check_size()?;
@@ -376,7 +376,7 @@ impl Registrar {
         Ok(())
     }
 
-    /// Producers and consumers that ended before their schema was registered: nothing is to come of them any more.
+    /// Cancels the registrations of producers and consumers that have closed.
     pub(crate) fn cancel_pending(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
         let writing = self.writes.values_mut().map(|write| &mut write.request);
         for request in self.queue.waiting_mut().chain(writing) {

@@ -1,14 +1,14 @@
-//! How many producers, consumers and connections a tenant has at other nodes, and when those hear of this one's.
+//! Per-tenant counts of producers, consumers and connections on other nodes, and the schedule for reporting this node's.
 //!
-//! **What**  Nobody is asked before a client is let in: nodes tell each other of the tenants that have such limits, after each change and
-//! at every beat. Clients that come to two nodes in the same moment can both get the last place.
+//! Admission needs no round trip: nodes report the counts of limited tenants after each change and at every heartbeat. Clients
+//! that reach two nodes at the same moment can therefore both get the last slot.
 //!
 //! **Invariants**
-//! - I1  what a node said counts until it is lost, or has been silent for [`SharedRate::REPORT_TTL`].
+//! - I1  a node's report counts until the node is lost or has been silent for [`SharedRate::REPORT_TTL`].
 //!
-//! **Not here**  This node's own (`usage`), the words (`limits::telling`).
+//! **Out of scope**  This node's own counts (`usage`), the report format (`limits::reporting`).
 //!
-//! **Tests**  `session/tests/far_quotas.rs`.
+//! **Tests**  `session/tests/remote_quotas.rs`.
 
 use base::{Mono, NodeId, TenantName};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,14 +16,14 @@ use std::time::Duration;
 use tenancy::{Directory, PeerId, Resource, SharedRate};
 
 pub(crate) const COUNTED: [Resource; 3] = [Resource::Producers, Resource::Consumers, Resource::Connections];
-/// Changes are told no more often.
+/// Minimum interval between change reports.
 const REPORT_INTERVAL: Duration = Duration::from_millis(10);
 
 type Reports = BTreeMap<(Resource, PeerId), (Mono, u32)>;
 
 #[derive(Debug, Default)]
 pub(crate) struct RemoteCounts {
-    /// Tenants with such limits that have had a client here since the last beat.
+    /// Tenants with count limits that have had a client here since the last heartbeat.
     limited: BTreeSet<TenantName>,
     changed: BTreeSet<TenantName>,
     reports: BTreeMap<TenantName, Reports>,
@@ -32,7 +32,7 @@ pub(crate) struct RemoteCounts {
 }
 
 impl RemoteCounts {
-    /// The tenant's record changed, or it gets a client.
+    /// Called when the tenant's record changes or the tenant gets a client.
     pub(crate) fn track(&mut self, tenant: &TenantName, directory: &Directory) {
         let limits = directory.tenant(tenant).map(tenancy::TenantInfo::limits).unwrap_or_default();
         if COUNTED.iter().any(|resource| limits.of(*resource).is_some()) {
@@ -56,7 +56,7 @@ impl RemoteCounts {
         (!self.limited.is_empty() || !self.reports.is_empty()).then_some(self.heartbeat_due)
     }
 
-    /// The tenants of which the others are to hear now.
+    /// The tenants whose counts are due to be reported.
     pub(crate) fn take_due(&mut self, now: Mono, has_clients: impl Fn(&TenantName) -> bool) -> BTreeSet<TenantName> {
         let mut due = std::mem::take(&mut self.changed);
         self.reported_at = now;
@@ -73,7 +73,7 @@ impl RemoteCounts {
         self.reports.entry(tenant).or_default().insert((resource, from), (now, count));
     }
 
-    /// Its clients come to the others now (I1).
+    /// Drops a lost node's counts, since its clients now reconnect to other nodes (I1).
     pub(crate) fn forget_node(&mut self, node: NodeId) {
         self.retain(|from, _| *from != (None, node));
     }

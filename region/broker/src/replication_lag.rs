@@ -1,10 +1,10 @@
-//! How far other regions are behind this node's topics, and how they are connected.
+//! Replication lag of this node's topics, and the connection state of other regions.
 //!
 //! **Invariants**
-//! - I1  one page of a survey looks at [`PAGE_SIZE`] topics and namespaces at most, so that other requests do not wait for long.
+//! - I1  one page of a survey covers at most [`PAGE_SIZE`] topics and namespaces, so that other requests do not wait for long.
 //! - I2  a survey lists every replicated topic that no other node owns: with its links, or as unknown.
 //!
-//! **Not here**  Sums and words (`parity`), who asks for the next portion (`admin`). Loading topics (`maintenance::loader`).
+//! **Out of scope**  Sums and messages (`parity`), requesting the next page (`admin`), loading topics (`maintenance::loader`).
 
 use crate::admin_command::{AdminReply, LagScope, SurveyCursor};
 use crate::context::BrokerContext;
@@ -18,16 +18,16 @@ use std::ops::Bound;
 use tenancy::{Directory, EffectivePolicies};
 
 pub(crate) const PAGE_SIZE: usize = 500;
-/// So many topics tell their lag in the time that one part of a topic tells its numbers.
+/// Topics whose lag takes as long to collect as one weight unit of metrics.
 const LAGS_PER_WEIGHT: usize = 2;
 
-/// What was last heard of the way to a region.
+/// The last known state of the route to a region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RegionRoute {
     /// When it was connected or disconnected, Unix milliseconds.
     since_ms: Option<u64>,
     reason: Option<String>,
-    /// Regions on the way there, when it is not connected itself.
+    /// Relay regions, if there is no direct connection.
     via: Vec<RegionName>,
 }
 
@@ -60,7 +60,7 @@ impl LagScope {
 }
 
 impl Topics {
-    /// The lags of the loaded topics behind `after`, where an earlier portion ended.
+    /// The lag of the page of loaded topics that starts after `after`.
     pub(crate) fn lags(&mut self, after: Option<OwnerId>, now: Now, core: &BrokerContext) -> AdminReply {
         let limit = self.pacer.weight(now.mono, after, self.by_name.len()) * LAGS_PER_WEIGHT;
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
@@ -146,7 +146,7 @@ fn state_of(
 }
 
 impl BrokerContext {
-    /// Whether the region with this number can be reached.
+    /// Whether the region with this id is reachable.
     pub(crate) fn is_region_id_up(&self, region: RegionId) -> bool {
         self.region_names.get(&region).is_some_and(|name| self.is_region_up(name))
     }
@@ -163,12 +163,12 @@ impl BrokerContext {
         (route.since_ms, route.reason) = (Some(now.wall_ms), Some(reason));
     }
 
-    /// Which regions lie on the way to one that is up.
+    /// Records the relay regions on the route to a reachable region.
     pub(crate) fn record_region_routed(&mut self, region: RegionName, by: Vec<RegionName>) {
         self.routes.entry(region).or_default().via = by;
     }
 
-    /// An attempt to connect failed.
+    /// Records a failed connection attempt.
     pub(crate) fn record_region_unreachable(&mut self, region: RegionName, reason: String) {
         let is_up = self.is_region_up(&region);
         let route = self.routes.entry(region).or_default();
@@ -177,7 +177,7 @@ impl BrokerContext {
         }
     }
 
-    /// How a region is connected; whether anything is replicated there is not known here.
+    /// A region's connection state; `is_needed` is left for the caller to set.
     pub fn connection(&self, region: &RegionName) -> RegionConnection {
         let route = self.routes.get(region).cloned().unwrap_or_default();
         let address = self.directory.cluster(region).and_then(|data| data.replicator_url.clone());

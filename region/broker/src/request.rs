@@ -1,11 +1,11 @@
-//! What a client wants of the broker, in no protocol's words.
+//! Protocol-independent client requests.
 //!
-//! **What**  Every protocol asks for the same things. Pulsar's session makes these of its commands; other protocols bring them as
-//! `ClientInput::ClientRequest`. Rights, quotas, limits and ownership are decided about asks, so they hold for everybody.
+//! The Pulsar session decodes commands into these; other protocols submit them as `ClientInput::Request`. Permissions, quotas,
+//! limits and ownership are checked on requests, so they apply to every protocol.
 //!
-//! The client chooses the numbers: `request_id` comes back with the answer, `producer_id` and `consumer_id` name what it has.
+//! The client chooses the ids: `request_id` is echoed in the response; `producer_id` and `consumer_id` name its handles.
 //!
-//! **Not here**  The answers ([`crate::fact`]).
+//! **Out of scope**  The responses ([`crate::event`]).
 
 use crate::admin_command::{Force, StartAt};
 use crate::subscription::{Durability, KeySharedSpec, SubType};
@@ -15,20 +15,20 @@ use std::collections::BTreeMap;
 use std::fmt;
 use wire::pulsar::Schema;
 
-/// One thing that a client wants.
+/// A request from a client.
 #[derive(Debug)]
 pub enum ClientRequest {
-    /// Says who it is; must come first.
+    /// Presents credentials; must be the first request.
     Authenticate(Box<Credentials>),
-    /// Nothing: it lives.
+    /// Keep-alive response.
     Pong,
-    /// How many partitions a topic has. `create`: one that is missing is created where the namespace allows it.
+    /// Gets a topic's partition count. `create`: create a missing topic if the namespace allows it.
     GetPartitions {
         request_id: u64,
         topic: String,
         create: bool,
     },
-    /// Which node serves a topic.
+    /// Finds the node that owns a topic.
     Lookup {
         request_id: u64,
         topic: String,
@@ -41,13 +41,13 @@ pub enum ClientRequest {
         producer_id: u64,
     },
     Subscribe(Box<SubscribeRequest>),
-    /// The consumer is ready for so many more messages.
+    /// Grants permits for this many more messages.
     Flow {
         consumer_id: u64,
         messages: u32,
     },
     Ack(AckRequest),
-    /// Acknowledges without a consumer: for clients that come back with what they have read.
+    /// Acknowledges without a consumer, for clients that read and acknowledge in separate requests.
     AckSubscription(Box<AckSubscriptionRequest>),
     Redeliver(RedeliverRequest),
     OrderedNack(OrderedNackRequest),
@@ -56,7 +56,7 @@ pub enum ClientRequest {
         request_id: u64,
         consumer_id: u64,
     },
-    /// Ends the subscription with its consumer.
+    /// Deletes the subscription and closes its consumer.
     Unsubscribe {
         request_id: u64,
         consumer_id: u64,
@@ -64,21 +64,21 @@ pub enum ClientRequest {
     },
 }
 
-/// How somebody proves who it is.
+/// A client's credentials.
 #[derive(Clone, Default)]
 pub struct Credentials {
     /// `token`, `basic`, `tls` …; empty when none are given.
     pub method: String,
     pub data: Bytes,
-    /// For whom a proxy asks …
+    /// The principal on whose behalf a proxy connects.
     pub original_principal: Option<String>,
-    /// … and how that one proved it.
+    /// The original principal's authentication method.
     pub original_method: Option<String>,
     pub original_data: Option<String>,
 }
 
 impl fmt::Debug for Credentials {
-    /// Without the secrets.
+    /// Omits the secrets.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Credentials").field("method", &self.method).finish_non_exhaustive()
     }
@@ -93,20 +93,20 @@ pub struct ListTopicsRequest {
     pub pattern: String,
 }
 
-/// Who may produce beside a producer.
+/// Pulsar's producer access mode.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum AccessMode {
     #[default]
     Shared,
-    /// Nobody, or it is refused.
+    /// Fails if the topic has another producer.
     Exclusive,
-    /// Nobody: it waits until it is alone.
+    /// Waits until the topic has no other producer.
     WaitForExclusive,
-    /// Nobody: it takes the others' places.
+    /// Fences the topic's other producers.
     ExclusiveWithFencing,
 }
 
-/// A client wants to produce.
+/// Creates a producer.
 #[derive(Clone, Debug, Default)]
 pub struct CreateProducer {
     pub request_id: u64,
@@ -114,7 +114,7 @@ pub struct CreateProducer {
     pub topic: String,
     /// `None`: the broker chooses one.
     pub name: Option<String>,
-    /// Counts the attempts of one producer; the higher one takes the place of the lower.
+    /// The producer's connection attempt; a higher epoch replaces a lower one.
     pub epoch: u64,
     pub access: AccessMode,
     pub topic_epoch: Option<u64>,
@@ -130,21 +130,21 @@ pub struct CreateProducer {
 pub struct PublishRequest {
     pub producer_id: u64,
     pub sequence_id: u64,
-    /// Of a batch.
+    /// Set for a batch.
     pub highest_sequence_id: Option<u64>,
     /// Metadata and payload, in Pulsar's format (`wire::payload::build_body`).
     pub body: Bytes,
 }
 
-/// In a consumer's metadata: it joins a subscription that exists, and makes none. Nodes say so to each other in Pulsar's protocol,
-/// which has no word for it.
+/// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which nodes use between each
+/// other, has no field for this.
 pub const ONLY_EXISTING: &str = "meridian.only-existing";
 
 /// In the metadata of a non-durable Exclusive consumer: it reads for a backup. If its role is a super user, it is exempt from the
 /// tenant's limits and not billed; for any other role the key has no effect.
 pub const BACKUP_READER: &str = "meridian.backup";
 
-/// A client wants to consume.
+/// Creates a consumer.
 #[derive(Clone, Debug)]
 pub struct SubscribeRequest {
     pub request_id: u64,
@@ -157,14 +157,14 @@ pub struct SubscribeRequest {
     /// 0 is served first.
     pub priority_level: i32,
     pub key_shared: Option<KeySharedSpec>,
-    /// Echoed in what it is sent.
+    /// The consumer epoch, echoed in every delivery.
     pub epoch: Option<u64>,
     pub metadata: BTreeMap<String, String>,
     /// Where a new subscription starts.
     pub start: StartAt,
-    /// Of a new subscription.
+    /// Properties of a new subscription.
     pub properties: BTreeMap<String, String>,
-    /// What is acknowledged is to count in other regions too. `false` leaves it as it is.
+    /// Enables replication of the subscription's acknowledgements. `false` leaves the setting unchanged.
     pub replicated: bool,
     pub schema: Option<Schema>,
     pub read_compacted: bool,
@@ -176,27 +176,27 @@ pub struct SubscribeRequest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AckedId {
     pub position: Position,
-    /// Which messages of a batch remain, 64 to a word; empty: none.
+    /// Bitset of the batch's unacknowledged messages, 64 per word; empty if none remain.
     pub ack_set: Vec<i64>,
 }
 
-/// What is acknowledged.
+/// The messages that an acknowledgement covers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AckedIds {
     Individual(Vec<AckedId>),
-    /// Everything up to this one.
+    /// Everything up to and including this id.
     Cumulative(AckedId),
 }
 
 #[derive(Clone, Debug)]
 pub struct AckRequest {
     pub consumer_id: u64,
-    /// `None`: no answer is wanted.
+    /// `None`: the client wants no response.
     pub request_id: Option<u64>,
     pub acked: AckedIds,
 }
 
-/// Somebody acknowledges messages for a subscription.
+/// Acknowledges messages of a subscription without a consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AckSubscriptionRequest {
     pub request_id: u64,
@@ -205,31 +205,31 @@ pub struct AckSubscriptionRequest {
     pub ids: Vec<AckedId>,
 }
 
-/// A consumer gives entries back, to be delivered again.
+/// Requests redelivery of a consumer's entries.
 #[derive(Clone, Debug)]
 pub struct RedeliverRequest {
     pub consumer_id: u64,
-    /// Empty: all that it has not acknowledged.
+    /// Empty: all of its unacknowledged entries.
     pub positions: Vec<Position>,
     pub epoch: Option<u64>,
 }
 
-/// A Key_Shared consumer could not process some entries, and will give them back later. No later message of their keys is
-/// delivered until they are acknowledged.
+/// A Key_Shared consumer failed to process some entries and will request their redelivery later. No later message with their keys
+/// is delivered until they are acknowledged.
 #[derive(Clone, Debug)]
 pub struct OrderedNackRequest {
     pub consumer_id: u64,
     pub failed: Vec<Position>,
-    /// Entries that it got and did not begin.
+    /// Entries that it received but did not start to process.
     pub returned: Vec<Position>,
 }
 
-/// A subscription is to go on from elsewhere.
+/// Moves a subscription's cursor.
 #[derive(Clone, Debug)]
 pub struct SeekRequest {
     pub request_id: u64,
     pub consumer_id: u64,
     pub to: StartAt,
-    /// Which messages of the batch at `to` remain, 64 to a word; empty: all.
+    /// Bitset of the messages to deliver from the batch at `to`, 64 per word; empty for all.
     pub ack_set: Vec<i64>,
 }

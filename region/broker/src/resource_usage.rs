@@ -1,4 +1,4 @@
-//! How much each tenant holds open on this broker.
+//! Each tenant's open producers, consumers and connections on this broker.
 
 use crate::event::{BrokerError, ErrorCode};
 use crate::remote_counts::RemoteCounts;
@@ -12,7 +12,7 @@ use tenancy::{Directory, LimitReached, Resource, TenantUsage};
 pub(crate) struct ResourceUsage {
     tenants: BTreeMap<TenantName, TenantUsage>,
     pub(crate) remote: RemoteCounts,
-    /// Until when the operator is not told again that a tenant is near a limit, by its name and unit.
+    /// When each near-quota warning may be repeated, by tenant, limit name and unit.
     pub(crate) warned: BTreeMap<(TenantName, &'static str, &'static str), base::Mono>,
 }
 
@@ -27,11 +27,11 @@ impl ResourceUsage {
         Ok(())
     }
 
-    /// Counts a producer or consumer of a connection, and the connection itself the first time it touches the tenant; `touched`:
-    /// the tenants that count it already.
+    /// Counts a producer or consumer, and its connection on first use of the tenant. `touched`: the tenants that already count
+    /// the connection.
     ///
     /// # Errors
-    /// The limit that stands in the way.
+    /// The exceeded limit.
     pub(crate) fn admit(
         &mut self,
         directory: &Directory,
@@ -57,12 +57,12 @@ impl ResourceUsage {
         self.tenants.get(tenant).map_or(0, |usage| usage.used(resource))
     }
 
-    /// Here and at the nodes with which the limit is shared.
+    /// The total over this node and the nodes that share the limit.
     pub(crate) fn used_by_all(&self, tenant: &TenantName, resource: Resource) -> u32 {
         self.used(tenant, resource).saturating_add(self.remote.elsewhere(tenant, resource))
     }
 
-    /// The tenants of whose clients the other nodes are to hear now.
+    /// The tenants whose counts are due to be reported to other nodes.
     pub(crate) fn take_due(&mut self, now: base::Mono) -> BTreeSet<TenantName> {
         self.remote.take_due(now, |tenant| self.tenants.contains_key(tenant))
     }

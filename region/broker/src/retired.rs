@@ -6,7 +6,7 @@ use crate::topic::Subscriptions;
 use crate::work::SUBSCRIPTIONS_PER_STEP;
 use base::Mono;
 
-/// See the module.
+/// Subscriptions waiting to be freed.
 #[derive(Debug, Default)]
 pub(crate) struct RetiredSubscriptions {
     /// Each with the time at which its topic was unloaded.
@@ -14,7 +14,7 @@ pub(crate) struct RetiredSubscriptions {
 }
 
 impl RetiredSubscriptions {
-    /// A few subscriptions are freed at once.
+    /// Queues the subscriptions, or frees them at once if they are few.
     pub(crate) fn push(&mut self, now: Mono, subs: Subscriptions) {
         if subs.by_id.len() > SUBSCRIPTIONS_PER_STEP {
             self.topics.push((now, subs));

@@ -1,10 +1,10 @@
-//! Which tenant pays for a connection or a topic where tenants meet, and whether several are at work.
+//! Scheduling classes: the tenant that a connection or topic is charged to, and whether several tenants are active.
 //!
-//! **What**  A connection is the tenant's whose topic it last named with the right to; before that it is nobody's, with all other
-//! strangers. Shares are kept only while several tenants are at work: one that is alone pays nothing for them.
+//! A connection belongs to the tenant of the last topic it was authorized for; before that it shares one class with all other
+//! unassigned connections. Shares are tracked only while several tenants are active, so a single tenant has no overhead.
 //!
 //! **Invariants**
-//! - I1  only tenants that exist have an account, so names that clients make up cost nothing.
+//! - I1  only existing tenants have a class, so names that clients make up cost nothing.
 //!
 //! **Tests**  `session/tests/storms.rs`.
 
@@ -16,21 +16,21 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::Directory;
 
-/// A tenant that was at work is expected back for so long.
+/// A tenant counts as active for this long after its last activity.
 pub(crate) const SHARED_FOR: Duration = Duration::from_secs(10);
 
-/// A tenant, by a number that is cheap to compare and means nothing to another process.
+/// A process-local tenant id that is cheap to compare.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SchedulingClass(pub(crate) u64);
 
 impl SchedulingClass {
-    /// All connections that have named no tenant yet.
+    /// All connections that have no tenant yet.
     pub const UNASSIGNED: Self = Self(0);
     /// All requests of the admin API.
     pub const ADMIN: Self = Self(u64::MAX);
 }
 
-/// A payer and its part beside others.
+/// A scheduling class and its weight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Share {
     pub class: SchedulingClass,
@@ -69,7 +69,7 @@ impl SchedulingClasses {
         self.of_tenant(tenant).unwrap_or(SchedulingClass::UNASSIGNED)
     }
 
-    /// The tenant's record changed, or is gone (I1).
+    /// Applies a changed or deleted tenant record (I1).
     pub(crate) fn update(&mut self, tenant: &TenantName, directory: &Directory) {
         let Some(class) = self.of_tenant(tenant) else { return };
         if let Some(info) = directory.tenant(tenant) {
@@ -113,7 +113,7 @@ impl SchedulingClasses {
 }
 
 impl Broker {
-    /// Whether tenants take turns at this node now.
+    /// Whether several tenants are active on this node, so that fair scheduling applies.
     pub fn is_shared(&self, now: Mono) -> bool {
         now < self.limits.classes.shared_until && self.core.directory.defaults().shared_window_bytes > 0
     }
@@ -122,7 +122,7 @@ impl Broker {
         self.limits.classes.share(self.sessions.get(&conn).map_or(SchedulingClass::UNASSIGNED, |session| session.class))
     }
 
-    /// The tenant behind a payer. Scans all tenants.
+    /// The tenant of a scheduling class. Scans all tenants.
     pub fn tenant_of(&self, class: SchedulingClass) -> Option<&TenantName> {
         self.limits.classes.by_name.iter().find(|(_, known)| **known == class).map(|(tenant, _)| tenant)
     }
@@ -132,14 +132,14 @@ impl Broker {
         self.topics.largest_touched.0.take().map(|(_, name)| name)
     }
 
-    /// Who pays for what a topic asks of disks or the metadata; `None`: it is no topic, or nobody has to wait.
+    /// The share charged for a topic's storage or metadata request; `None` if it is not a topic's or fair scheduling is off.
     pub fn share_of_request(&mut self, now: Mono, OwnerId(owner): OwnerId) -> Option<Share> {
         let class = self.limits.classes.of_topic(OwnerId(owner & !TOPIC_RECORD_BIT));
         self.limits.classes.record_activity(now, class);
         (class != SchedulingClass::UNASSIGNED && self.is_shared(now)).then(|| self.limits.classes.share(class))
     }
 
-    /// A connection has named a topic of this tenant, with the right to.
+    /// Assigns a connection to the tenant of a topic that it was authorized for.
     pub(crate) fn set_class(&mut self, conn: ConnId, tenant: &TenantName) {
         let class = self.limits.classes.register(tenant, &self.core.directory);
         let Some(session) = self.sessions.get_mut(&conn) else { return };

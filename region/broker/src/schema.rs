@@ -1,11 +1,11 @@
-//! The schemas of topics as this broker sees them: every version, newest last.
+//! The schema registry: this broker's view of every topic's schema versions, newest last.
 //!
-//! **What**  A view of the metadata keys below `/schemas/`, fed by their changes. A schema belongs to a topic without its
-//! partition suffix. Versions count from 0; of a topic that lives in several regions the last three digits are the number of the
-//! region that registered it, so that two regions that register at the same moment, or while they are apart, give two numbers. A
-//! deletion is a version too: those before it are no longer in force, and what was written with them can still be read.
+//! A view of the metadata keys below `/schemas/`, fed by their changes. A schema belongs to a topic without its partition suffix.
+//! Versions count from 0. For a replicated topic the last three digits are the id of the registering region, so regions that
+//! register concurrently or while partitioned get different numbers. A deletion is a version too: earlier versions are no longer
+//! in force, but messages written with them can still be read.
 //!
-//! **Not here**  Which schemas go together (`check`, `schemas`); writing (`registrar`).
+//! **Out of scope**  Compatibility (`check`, `schemas`); writing (`registrar`).
 
 mod check;
 
@@ -21,10 +21,10 @@ use tenancy::{SchemaCompatibility, keys};
 use wire::pulsar::{Schema, schema};
 
 const FORMAT: u8 = 1;
-/// What versions of a shared topic are counted in: more than there are regions.
+/// Step between the versions of a replicated topic; larger than any region id.
 const VERSION_STRIDE: u64 = 1000;
 
-/// The version after `latest`; `shared`: the number of this region, when the topic lives in others too.
+/// The version after `latest`. `shared`: this region's id if the topic is replicated.
 fn next_version(latest: Option<u64>, shared: Option<RegionId>) -> u64 {
     match (latest, shared) {
         (None, _) => shared.map_or(0, |region| u64::from(region.0)),
@@ -35,7 +35,7 @@ fn next_version(latest: Option<u64>, shared: Option<RegionId>) -> u64 {
     }
 }
 
-/// The region that a version of a shared topic was registered in.
+/// The region that registered a version of a replicated topic.
 pub(crate) fn region_of(version: u64) -> Option<RegionId> {
     u8::try_from(version % VERSION_STRIDE).ok().filter(|region| *region > 0).map(RegionId)
 }
@@ -58,7 +58,7 @@ pub(crate) type Versions = BTreeMap<u64, StoredSchema>;
 
 pub(crate) static NO_VERSIONS: Versions = BTreeMap::new();
 
-/// What the schemas of a tenant or namespace take up, deleted versions included.
+/// The storage used by the schemas of a tenant or namespace, including deleted versions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SchemaUsage {
     /// Topic names that have versions.
@@ -75,7 +75,7 @@ pub struct SchemaRegistry {
 }
 
 impl SchemaRegistry {
-    /// Takes in a change below `/schemas/` and returns whose it is; other keys are ignored.
+    /// Applies a change below `/schemas/` and returns its tenant; other keys are ignored.
     pub fn apply(&mut self, key: &str, value: Option<&[u8]>) -> Option<TenantName> {
         let Some(keys::Key::Schema(topic, version)) = keys::Key::parse(key) else { return None };
         let (prefix, _) = key.rsplit_once('/')?;
@@ -137,7 +137,7 @@ impl SchemaRegistry {
         versions.map(|(_, stored)| stored).take_while(|stored| !stored.is_deletion())
     }
 
-    /// The number that the next version gets; `shared`: the number of this region, when the topic lives in others too.
+    /// The next version number. `shared`: this region's id if the topic is replicated.
     pub fn next_version(&self, topic: &TopicName, shared: Option<RegionId>) -> u64 {
         next_version(self.versions(topic).and_then(|all| all.last_key_value()).map(|(last, _)| *last), shared)
     }
@@ -147,12 +147,12 @@ impl SchemaRegistry {
         self.versions(topic).is_none()
     }
 
-    /// What was registered as this version, deletions too.
+    /// The record of this version, even if it is a deletion.
     pub(crate) fn registered(&self, topic: &TopicName, version: u64) -> Option<&StoredSchema> {
         self.versions(topic)?.get(&version)
     }
 
-    /// Whether a version is known, and `Some(false)` when these bytes are another one.
+    /// Whether the stored version equals this encoded schema; `None` if the version is unknown.
     pub(crate) fn matches_version(&self, topic: &TopicName, version: u64, value: &[u8]) -> Option<bool> {
         let ours = self.registered(topic, version)?;
         Some(decode(value).is_some_and(|(theirs, _)| same_content(&ours.schema, &theirs)))
@@ -190,14 +190,14 @@ pub(crate) fn stored_bytes(key: &str, value: &[u8]) -> u64 {
 }
 
 impl StoredSchema {
-    /// Whether this version says that those before it are deleted. A schema of plain bytes, which only operators register,
-    /// has the same type, and a name.
+    /// Whether this version marks the earlier ones as deleted. A plain-bytes schema, which only operators register, has the same
+    /// type but a name.
     pub fn is_deletion(&self) -> bool {
         self.schema.r#type() == schema::Type::None && self.schema.name.is_empty()
     }
 }
 
-/// The version of what has no structure. It is no topic's: some clients name a version in each message, and ask for its schema.
+/// The version of unstructured bytes. It belongs to no topic; some clients put a version in each message and request its schema.
 pub(crate) const NO_STRUCTURE: u64 = u64::MAX;
 
 /// A version that deletes those before it.
@@ -205,7 +205,7 @@ pub fn deletion() -> Schema {
     Schema { r#type: schema::Type::None as i32, ..Schema::default() }
 }
 
-/// A strategy as people write it.
+/// A strategy's name as written in policies.
 pub(crate) fn name_of(strategy: SchemaCompatibility) -> String {
     serde_json::to_value(strategy).ok().and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default()
 }
@@ -231,7 +231,7 @@ fn decode(mut value: &[u8]) -> Option<(Schema, u64)> {
     Some((Schema::decode(value).ok()?, registered_ms))
 }
 
-/// Whether a schema that a client brings is one that topics keep: bytes without structure are not registered.
+/// Whether a client's schema is stored; unstructured bytes are not registered.
 pub fn is_registrable(schema: &Schema) -> bool {
     !matches!(schema.r#type(), schema::Type::None | schema::Type::AutoConsume)
 }

@@ -1,10 +1,10 @@
-//! Clients that ask for a schema which is on its way from another region.
+//! GetSchema requests that wait for a schema in transit from another region.
 //!
-//! **What**  A message may be here before its schema. Who asks for a version that is not known waits until it is, for a moment.
+//! A message may arrive before its schema, so a request for an unknown version waits briefly for it.
 //!
 //! **Invariants**
-//! - I1  each question is answered once, after [`WAIT_MAX`] at the latest.
-//! - I2  a question is looked at only when its version arrives or its time is up.
+//! - I1  each query is answered once, after [`WAIT_MAX`] at the latest.
+//! - I2  a query is examined only when its version arrives or it times out.
 
 use crate::broker::Broker;
 use crate::io::ConnId;
@@ -15,7 +15,7 @@ use tenancy::keys;
 use wire::pulsar::CommandGetSchema;
 
 const WAIT_MAX: Duration = Duration::from_secs(5);
-/// Questions of one tenant that wait; others are answered at once.
+/// Maximum number of waiting queries per tenant; further ones are answered at once.
 const WAITING_MAX: usize = 10_000;
 
 #[derive(Debug)]
@@ -28,7 +28,7 @@ struct Query {
     command: CommandGetSchema,
 }
 
-/// Questions, numbered in the order in which they came.
+/// Waiting queries, numbered in arrival order.
 #[derive(Debug, Default)]
 pub(crate) struct SchemaQueries {
     waiting: BTreeMap<u64, Query>,
@@ -38,7 +38,7 @@ pub(crate) struct SchemaQueries {
 }
 
 impl SchemaQueries {
-    /// Keeps a question for a version of a topic; false when too many wait.
+    /// Holds a query for a version of a topic; returns false if too many are waiting.
     pub(crate) fn hold(
         &mut self,
         now: Now,
@@ -62,7 +62,7 @@ impl SchemaQueries {
         self.waiting.values().next().map(|query| query.until)
     }
 
-    /// Takes the next question that is overdue, or that waits for the key that has `arrived` (I2).
+    /// Takes the next query that is overdue, or that waits for the key that has `arrived` (I2).
     fn take_ready(&mut self, now: Now, arrived: Option<&str>) -> Option<Query> {
         let number = match arrived {
             Some(key) => self.by_key.range((key.to_owned(), 0)..).next().filter(|(found, _)| found == key)?.1,
@@ -80,7 +80,7 @@ impl SchemaQueries {
 }
 
 impl Broker {
-    /// The version under a key has `arrived`, or time has passed: answers those who need not wait any more.
+    /// Answers the queries for the key that has `arrived` or, with `None`, those that timed out.
     pub(crate) fn finish_schema_queries(&mut self, now: Now, arrived: Option<&str>) {
         while let Some(Query { conn, command, .. }) = self.schema_queries.take_ready(now, arrived) {
             let outcome = self.find_schema(conn, &command);

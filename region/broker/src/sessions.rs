@@ -1,9 +1,9 @@
-//! All connections of clients, and what they hold or wait for together.
+//! The table of client sessions, and the state that they share.
 //!
 //! **Invariants**
-//! - I1  names given to producers are unique: they carry the region, the node, its start and a count.
+//! - I1  generated producer names are unique: they contain the region, the node, its boot id and a counter.
 //!
-//! **Not here**  What one connection may do and does (`session`), bytes under way to it (`outbox`, `ingress`).
+//! **Out of scope**  A single session's behaviour (`session`), its in-flight bytes (`outbox`, `ingress`).
 
 use crate::context::{BrokerContext, BrokerOptions};
 use crate::event::BrokerError;
@@ -27,38 +27,38 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{Denied, Directory, Object, Operation, Resource};
 
-/// What names are written with, and how many of them any 32 bits need.
+/// The digits of generated names, and how many of them 32 bits need.
 const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 const BOOT_DIGITS: usize = 6;
 
-/// Every connection, by its number.
+/// All sessions, by connection id.
 pub(crate) struct Sessions {
     by_conn: BTreeMap<ConnId, Session>,
-    /// What tenants hold open.
+    /// Each tenant's open producers, consumers and connections.
     pub(crate) usage: ResourceUsage,
-    /// Messages that are held back.
+    /// Throttled publishes.
     pub(crate) throttled: ThrottleQueues,
-    /// Refusals that are held back.
+    /// Delayed error responses.
     pub(crate) delayed_errors: DelayedErrors,
-    /// Credentials that wait for keys of their issuers.
+    /// Credentials waiting for their issuers' keys.
     pub(crate) key_waiters: KeyWaiters,
-    /// Connections that may use what was taken back.
+    /// Connections that a revocation may affect.
     pub(crate) rechecks: RecheckQueue,
-    /// Connections that are asked whether they live.
+    /// Running liveness checks.
     pub(crate) liveness: Liveness,
-    /// What closed connections still hold on topics.
+    /// Producers and consumers of closed connections that are still on topics.
     pub(crate) teardown: Teardown,
     /// Requests that wait for the topics of a namespace.
     pub(crate) listings: ListingQueue<ListingJob>,
-    /// Who hears of new topics.
+    /// Topic list watchers.
     pub(crate) watchers: Watchers,
     /// Open scalable-topic lookups.
     pub(crate) layouts: LayoutSessions,
     /// Partitioned topics that are being created.
     pub(crate) creations: PendingMeta<Creation>,
-    /// When all connections are looked at next.
+    /// When all connections are checked next.
     pub(crate) housekeeping: Mono,
-    /// Tells names of this start from those of earlier ones.
+    /// Distinguishes this start's producer names from those of earlier starts.
     boot_id: u64,
     names_given: u64,
 }
@@ -128,22 +128,22 @@ impl Sessions {
         earliest(earliest(housekeeping, next), self.watchers.next_deadline())
     }
 
-    /// Whether it is time to look at all connections.
+    /// Whether the periodic check of all connections is due.
     pub(crate) fn are_due(&self, now: Now) -> bool {
         !self.by_conn.is_empty() && self.housekeeping <= now.mono
     }
 
-    /// A name for a producer that brings none (I1). It is in each message, whose largest size counts it in: so it is short.
+    /// Generates a producer name (I1). It is short because it is in every message and counts towards the maximum size.
     pub(crate) fn name_producer(&mut self, options: &BrokerOptions) -> String {
         self.names_given += 1;
         let (boot, count) = (base62(self.boot_id, BOOT_DIGITS), base62(self.names_given, 1));
         format!("{}-{}-{boot}{count}", options.region_name, options.node)
     }
 
-    /// Whether a connection may do something.
+    /// Checks a connection's permission.
     ///
     /// # Errors
-    /// Who, what and which grant is missing.
+    /// The role, the operation and the missing grant.
     pub(crate) fn check_permission(
         &self,
         conn: ConnId,
@@ -158,7 +158,7 @@ impl Sessions {
     /// Counts a producer or consumer for the tenant of its topic.
     ///
     /// # Errors
-    /// The limit that stands in the way.
+    /// The exceeded limit.
     pub(crate) fn admit(
         &mut self,
         conn: ConnId,
@@ -170,7 +170,7 @@ impl Sessions {
         self.usage.admit(directory, &mut session.tenants, tenant, resource)
     }
 
-    /// A producer ended from the topic's side: what the client had sent to it by then is dropped for as long as `keep_alive`.
+    /// Removes a producer that its topic closed; its in-flight messages are dropped for `keep_alive`.
     pub(crate) fn forget_producer(&mut self, conn: ConnId, producer_id: u64, keep_alive: Duration) {
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         if let Some(handle) = session.producers.remove(&producer_id) {
@@ -179,7 +179,7 @@ impl Sessions {
         }
     }
 
-    /// A consumer was sent to another region: what it got it may acknowledge here for as long as `keep_alive`.
+    /// Removes a consumer redirected to another region; it may still acknowledge here for `keep_alive`.
     pub(crate) fn record_redirected(&mut self, conn: ConnId, consumer_id: u64, keep_alive: Duration) {
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         if let Some(handle) = session.consumers.remove(&consumer_id) {
@@ -200,7 +200,7 @@ impl Sessions {
     }
 }
 
-/// A number in few characters, at least `width`.
+/// A number in base 62, padded to `width` digits.
 fn base62(mut number: u64, width: usize) -> String {
     let mut digits = Vec::with_capacity(width);
     while number > 0 || digits.len() < width {

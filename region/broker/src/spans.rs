@@ -1,14 +1,14 @@
-//! Steps of messages that are part of a trace: stored, replicated, delivered.
+//! Trace spans for messages: stored, replicated, delivered.
 //!
-//! **What**  A message belongs to a trace when its property `traceparent` (W3C Trace Context) says so and is sampled. No message
-//! is changed and nothing is kept: the id of the span that stored it is a function of that property and of its position. So another
-//! region, or another node after a restart, names that span as the parent of its own.
+//! A message is traced if its `traceparent` property (W3C Trace Context) is valid and sampled. No message is changed and no state
+//! is kept: the id of its store span is a function of that property and its position. So another region, or another node after a
+//! restart, can name that span as a parent.
 //!
 //! **Invariants**
-//! - I1  unless `BrokerOptions::traces` is set no message is looked at.
-//! - I2  one effect holds at most [`SPANS_MAX`] spans, and texts of clients up to [`NAME_CHARS_MAX`] letters.
+//! - I1  no message is inspected unless `BrokerOptions::traces` is set.
+//! - I2  one effect holds at most [`SPANS_MAX`] spans, and client-supplied names of at most [`NAME_CHARS_MAX`] characters.
 //!
-//! **Not here**  Reading the properties (`context`); OpenTelemetry's protocol (`server`).
+//! **Out of scope**  Parsing the properties (`context`); the OpenTelemetry protocol (`server`).
 
 mod context;
 
@@ -26,7 +26,7 @@ use std::time::Duration;
 use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
-/// Clients put up to 1,000 messages into a batch unless they are told otherwise.
+/// By default, clients put up to 1,000 messages into a batch.
 pub const SPANS_MAX: usize = 1024;
 const NAME_CHARS_MAX: usize = 256;
 
@@ -36,7 +36,7 @@ pub struct Spans {
     pub step: SpanKind,
     pub topic: TopicName,
     pub position: Position,
-    /// When the entry came to this region, Unix milliseconds.
+    /// When the entry arrived in this region, Unix milliseconds.
     pub start_ms: u64,
     pub duration: Duration,
     pub bytes: u64,
@@ -55,7 +55,7 @@ pub enum SpanKind {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Span {
-    /// As the message has it.
+    /// The context from the message's properties.
     pub context: TraceContext,
     pub id: u64,
     pub parent: u64,
@@ -80,7 +80,7 @@ impl Traced {
         Some(Box::new(Self { producer, bytes: body.len() as u64, contexts }))
     }
 
-    /// The entry is durable, `duration` after it came.
+    /// Emits the spans of an entry that became durable `duration` after its arrival.
     pub(crate) fn stored(
         &self,
         topic: &TopicName,
@@ -112,7 +112,7 @@ impl Traced {
     }
 }
 
-/// An entry goes to a consumer. `left`: those of its messages that are sent; empty for all.
+/// Emits the spans of a delivery. `ack_set`: the messages of the batch that are sent; empty for all.
 pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, ack_set: &[i64], redeliveries: u32) {
     let Some((topic, subscription)) = &env.traced else { return }; // I1
     let (body, position) = (&entry.data.body, entry.position);
@@ -142,13 +142,13 @@ fn truncated(name: &str) -> String {
     name.chars().take(NAME_CHARS_MAX).collect() // I2
 }
 
-/// Regions of any version have to agree on this. Positions differ between regions, and between messages of one parent.
+/// Must be identical in all versions and regions. Positions differ between regions, and between messages of one parent.
 fn stored_id(context: &TraceContext, position: Position) -> u64 {
     let index = context.index.map_or(0, |index| u64::from(index) + 1);
     mixed([context.trace as u64, context.parent, position.ledger.0, position.entry.0.cast_unsigned(), index])
 }
 
-/// Never 0, which is no id.
+/// Never 0, which is an invalid span id.
 fn mixed(text: [u64; 5]) -> u64 {
     text.into_iter().fold(0, |sum, word| Rng::new(sum ^ word).next_u64()).max(1)
 }

@@ -1,9 +1,8 @@
-//! Numbers of topics, producers, subscriptions and consumers, with exactly the JSON keys that Pulsar's tools read.
+//! Stats of topics, producers, subscriptions and consumers, with exactly the JSON keys that Pulsar's tools read.
 //!
-//! **What**  Plain serde structs, their sums over the partitions of a topic, and the
-//! [`RateMeter`] that feeds their rates.
+//! Plain serde structs, their sums over a topic's partitions, and the [`RateMeter`] that feeds their rates.
 //!
-//! **Not here**  Who counts (topics, producers, subscriptions), HTTP (`admin`).
+//! **Out of scope**  Counting (topics, producers, subscriptions), HTTP (`admin`).
 
 mod balance;
 mod internal;
@@ -23,16 +22,16 @@ pub use window::{LATENCY_BOUNDS_US, SIZE_BOUNDS, WindowCounts};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Whose oldest unacknowledged message is read for its time.
+/// The subscriptions whose oldest unacknowledged message is read for its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BacklogAgeScope {
-    /// That of the slowest durable subscription: the age of the topic's backlog.
+    /// The slowest durable subscription, which gives the age of the topic's backlog.
     Slowest,
-    /// Also that of every subscription, for when it was published.
+    /// Also every subscription, for its earliest publish time.
     Each,
 }
 
-/// What one topic (or one partition) does and holds.
+/// Stats of one topic or partition.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct TopicStats {
@@ -45,23 +44,23 @@ pub struct TopicStats {
     /// Entries that are not durable yet; only the list of all topics of a node has a key for it.
     #[serde(skip)]
     pub pending_adds: usize,
-    /// Always an array, also when nobody publishes.
+    /// Always an array, even without producers.
     pub publishers: Vec<PublisherStats>,
     pub subscriptions: BTreeMap<String, SubscriptionStats>,
     /// By remote region.
     pub replication: BTreeMap<String, ReplicatorStats>,
-    /// The region that serves the namespace, where one does for all. Pulsar has no such key.
+    /// The namespace's primary region, if it has one. Not in Pulsar.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub home: Option<String>,
     /// `Enabled`, `Disabled`, …
     pub deduplication_status: String,
-    /// Why producers wait for their receipts, and what helps; ours.
+    /// Why receipts are held, and the remedy. Not in Pulsar.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub publishing_held: Option<String>,
     pub compaction: CompactionStats,
     pub owner_broker: Option<String>,
     pub topic_epoch: Option<u64>,
-    /// What was dropped of a non-persistent topic; nothing of others.
+    /// Drop counts; non-persistent topics only.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     pub dropped: Option<crate::non_persistent::DropStats>,
     /// Unix milliseconds.
@@ -92,7 +91,7 @@ pub struct TopicTraffic {
     pub waiting_publishers: u64,
 }
 
-/// What a topic keeps. Sizes in bytes, −1 where there is no limit.
+/// A topic's storage. Sizes in bytes, −1 where there is no limit.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct TopicStorage {
@@ -166,7 +165,7 @@ pub struct PublisherStats {
     /// Without spaces.
     pub client_version: String,
     pub metadata: BTreeMap<String, String>,
-    /// What was dropped of a non-persistent topic; nothing of others.
+    /// Drop counts; non-persistent topics only.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     pub dropped: Option<crate::non_persistent::DropStats>,
 }
@@ -202,7 +201,7 @@ pub struct SubscriptionStats {
     pub durable: bool,
     /// Same as `is_replicated`.
     pub replicated: bool,
-    /// What was dropped of a non-persistent topic; nothing of others.
+    /// Drop counts; non-persistent topics only.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     pub dropped: Option<crate::non_persistent::DropStats>,
 }
@@ -260,7 +259,7 @@ pub struct SubscriptionTimes {
     pub last_mark_delete_advanced_timestamp: u64,
 }
 
-/// Key_Shared: hashes whose messages still lie with a former owner.
+/// Key_Shared: hashes whose messages are still unacknowledged at their previous owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DrainingStats {
@@ -269,7 +268,7 @@ pub struct DrainingStats {
     pub draining_hashes_unacked_messages: u64,
 }
 
-/// One of them.
+/// One draining hash.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DrainingHash {
@@ -327,7 +326,7 @@ pub struct ConsumerStats {
     /// `[start, end]`, both inclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key_hash_ranges: Option<Vec<String>>,
-    /// The same as pairs of numbers.
+    /// `key_hash_ranges` as pairs of numbers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key_hash_range_arrays: Option<Vec<(u16, u16)>>,
     /// Hashes that now belong to others and wait for what this consumer has not acknowledged.
@@ -348,7 +347,7 @@ pub struct ConsumerTraffic {
     pub chunked_message_rate: f64,
 }
 
-/// One direction pair of a topic's replication with a remote region.
+/// A topic's replication with one remote region, in both directions.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ReplicatorStats {
@@ -371,18 +370,18 @@ pub struct ReplicatorStats {
     pub inbound_connected_since: Option<String>,
     pub outbound_connection: Option<String>,
     pub outbound_connected_since: Option<String>,
-    /// Times that the link was opened anew because nothing moved; for metrics.
+    /// How often the link was reopened because it stalled; for metrics.
     #[serde(skip)]
     pub link_repairs: u64,
-    /// Of one topic; partitions together have none.
+    /// Set for a single topic, but not in sums over partitions.
     #[serde(flatten)]
     pub watch: Option<ReplicatorWatch>,
-    /// What a region missed of a non-persistent topic; nothing of others.
+    /// Messages that the region missed; non-persistent topics only.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     pub dropped: Option<crate::non_persistent::DropStats>,
 }
 
-/// How the replication of a topic to a region is. Times are Unix milliseconds, of events since the topic was loaded.
+/// The state of a topic's replication to a region. Times are Unix milliseconds, of events since the topic was loaded.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ReplicatorWatch {
@@ -390,17 +389,17 @@ pub struct ReplicatorWatch {
     pub replicator_state: Option<String>,
     /// `READY`, `CONNECTING`, `CLOSED`, `FAILED` or `TERMINATED`.
     pub producer_state: Option<String>,
-    /// `None` while it cannot be told yet.
+    /// `None` while it is not known yet.
     pub replicator_health: Option<ReplicatorHealth>,
     pub last_cursor_read_started_at: Option<u64>,
     pub last_send_started_at: Option<u64>,
     pub last_replication_succeeded_at: Option<u64>,
 }
 
-/// Whether a replicator does its work.
+/// A replicator's health.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicatorHealth {
     pub healthy: bool,
-    /// What is wrong and what helps.
+    /// The problem and the remedy.
     pub message: Option<String>,
 }

@@ -1,10 +1,10 @@
-//! The stats of all loaded topics, a few at a time: with 100,000 topics they take longer than connections should wait.
+//! Paging of the stats of all loaded topics: 100,000 topics in one step would stall connections.
 //!
 //! **Invariants**
-//! - I1  a portion holds at least one topic that is left, and ends with the first that makes it as heavy as the [`PagePacer`] allows.
-//! - I2  a topic that is loaded all the while is in exactly one portion; slots are never reused.
+//! - I1  a page holds at least one remaining topic, and ends with the first that reaches the weight set by [`PagePacer`].
+//! - I2  a topic that stays loaded throughout is in exactly one page; slots are never reused.
 //!
-//! **Not here**  What a topic tells of itself (`topic::snapshot`), and who asks for the next portion (`admin`).
+//! **Out of scope**  A topic's own stats (`topic::stats`), requesting the next page (`admin`).
 
 use crate::admin_command::AdminReply;
 use crate::topic::TopicEnv;
@@ -12,25 +12,24 @@ use crate::topics::Topics;
 use base::{Mono, OwnerId};
 use std::ops::Bound;
 
-/// Topics, subscriptions, producers and consumers of one portion. The most are some two milliseconds of work for their stats, and
-/// a fraction of that for their bare numbers.
+/// Bounds on a page's topics, subscriptions, producers and consumers. The maximum takes about two milliseconds for stats, and a
+/// fraction of that for metrics.
 const WEIGHT_MIN: usize = 24;
 const WEIGHT_MAX: usize = 300;
-/// From one portion to the next, for each of them that the next may hold. More than the bare numbers of one take, or portions would
-/// make each other grow.
+/// Time between pages that earns one unit of weight. More than one unit's metrics take, or pages would make each other grow.
 const MICROS_PER_WEIGHT: u128 = 4;
-/// The least portion grows by one with so many loaded topics.
+/// The minimum page weight grows by one per this many loaded topics.
 const TOPICS_PER_WEIGHT: usize = 500;
 
-/// How heavy portions are. A message waits for one at each of its steps, so on a calm node they are light. They grow with
-/// the turns of a busy node, which are long anyway, and with its topics: else the last would come too late.
+/// Chooses page weights. A message waits for one page at each of its steps, so pages are small on an idle node. They grow on a
+/// busy node, whose steps are long anyway, and with the topic count, so that the last page is not late.
 #[derive(Debug, Default)]
 pub(crate) struct PagePacer {
     last: Mono,
 }
 
 impl PagePacer {
-    /// Of the portion that is taken now.
+    /// The weight of the next page.
     pub(crate) fn weight(&mut self, now: Mono, after: Option<OwnerId>, topics: usize) -> usize {
         let waited = now.since(std::mem::replace(&mut self.last, now)).as_micros();
         let earned = after.map_or(0, |_| usize::try_from(waited / MICROS_PER_WEIGHT).unwrap_or(usize::MAX));
@@ -39,7 +38,7 @@ impl PagePacer {
 }
 
 impl Topics {
-    /// The stats of the portion that follows `after`, where an earlier one ended.
+    /// The stats of the page that starts after `after`.
     pub(crate) fn stats_page(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
         let (slots, last) = self.slots_after(after, env.now.mono);
         let stats = |slot| {
@@ -49,7 +48,7 @@ impl Topics {
         AdminReply::Topics { list: slots.iter().filter_map(stats).collect(), last }
     }
 
-    /// Its bare numbers.
+    /// The metrics of the page that starts after `after`.
     pub(crate) fn metrics_page(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
         let (slots, last) = self.slots_after(after, env.now.mono);
         let mut list = Vec::with_capacity(slots.len());
@@ -63,7 +62,7 @@ impl Topics {
         AdminReply::TopicMetrics { list, last }
     }
 
-    /// The topics of a portion, and the last of them if there are more.
+    /// The topics of a page, and its last topic if more follow.
     fn slots_after(&mut self, after: Option<OwnerId>, now: Mono) -> (Vec<OwnerId>, Option<OwnerId>) {
         let weight_max = self.pacer.weight(now, after, self.by_name.len());
         let from = after.map_or(Bound::Unbounded, Bound::Excluded); // I2
@@ -89,7 +88,7 @@ impl Topics {
 
 type WeightedSlot = (OwnerId, usize);
 
-/// Both in the order of their slots, of which no two are the same.
+/// Merges two sorted lists of distinct slots.
 fn merged(
     one: impl Iterator<Item = WeightedSlot>,
     other: impl Iterator<Item = WeightedSlot>,

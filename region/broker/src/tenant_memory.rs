@@ -1,16 +1,16 @@
-//! Memory that connections hold, summed by tenant.
+//! Per-tenant accounting of the memory held by connections.
 //!
-//! **What**  It is counted in steps of [`GRAIN_BYTES`], so that a connection with little under way never looks its tenant up.
+//! Counted in units of [`GRAIN_BYTES`], so a connection with little in flight never needs a tenant lookup.
 //!
 //! **Invariants**
-//! - I1  a sum is that of its payer's holdings, and none is 0.
+//! - I1  each sum is the total of its scheduling class's connections, and no sum is 0.
 
 use crate::scheduling::SchedulingClass;
 use base::FixedMap;
 
 pub(crate) const GRAIN_BYTES: u64 = 64 << 10;
 
-/// What is counted for one connection.
+/// The memory counted for one connection.
 #[derive(Debug, Default)]
 pub(crate) struct ConnMemory {
     pub class: SchedulingClass,
@@ -21,7 +21,7 @@ pub(crate) struct ConnMemory {
 pub(crate) struct TenantMemory(FixedMap<SchedulingClass, u64>);
 
 impl TenantMemory {
-    /// A connection holds so much now; answers its payer's sum if that changed.
+    /// Sets a connection's memory; returns its scheduling class's sum if that changed.
     pub(crate) fn set(&mut self, memory: &mut ConnMemory, bytes: u64) -> Option<u64> {
         let counted = bytes / GRAIN_BYTES * GRAIN_BYTES;
         let before = std::mem::replace(&mut memory.counted, counted);
@@ -48,7 +48,7 @@ impl TenantMemory {
         self.0.get(&class).copied().unwrap_or(0)
     }
 
-    /// How many hold anything.
+    /// Number of scheduling classes that hold memory.
     pub(crate) fn class_count(&self) -> u64 {
         self.0.len() as u64
     }

@@ -1,4 +1,4 @@
-//! The next deadline of each of many machines, cheap to change.
+//! A timer queue: the next deadline of each of many state machines, cheap to update.
 
 use base::{Mono, OwnerId};
 use std::collections::{BTreeMap, BTreeSet};

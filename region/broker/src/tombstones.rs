@@ -1,11 +1,10 @@
-//! Deleting for this region alone.
+//! Tombstones for topics and namespaces deleted in this region only.
 //!
-//! **What**  A topic or namespace that is deleted here lives on in other regions, which would bring it back: their links open it,
-//! their records create it. So the deletion leaves a mark in the same transaction, and while that is there both are refused, links
-//! for good. Whoever creates or uses the name here removes it in the transaction that creates: the topic is another copy then, and
-//! other regions send it what they have.
+//! Other regions still have the topic or namespace, and their links and records would recreate it. So the deletion writes a
+//! tombstone in the same transaction; while it exists both are rejected, links permanently. Creating or using the name here
+//! removes the tombstone in the creating transaction. The topic is then a new replica, and other regions send it what they have.
 //!
-//! **Not here**  What marks there are (`tenancy::Deleted`), what a link does that is refused (`topic::unwanted`).
+//! **Out of scope**  Tombstone storage (`tenancy::Deleted`), the behaviour of a rejected link (`topic::declined`).
 
 use crate::context::BrokerContext;
 use base::{NamespaceName, Now, RegionId, TopicName};
@@ -22,19 +21,19 @@ fn put(key: String, tombstone: &Tombstone) -> Write {
 }
 
 impl BrokerContext {
-    /// Whether a topic lives in other regions too.
+    /// Whether a topic is replicated to other regions.
     pub(crate) fn is_replicated(&self, topic: &TopicName) -> bool {
         let own = self.directory.cluster_name();
         let policies = self.directory.effective(topic);
         policies.is_some_and(|policies| policies.replication_clusters.iter().any(|region| region != own))
     }
 
-    /// The number of this region when a topic lives in other regions too, for versions of its schema.
+    /// This region's id if the topic is replicated; used for schema versions.
     pub fn region_if_replicated(&self, topic: &TopicName) -> Option<RegionId> {
         self.is_replicated(topic).then_some(self.options.region)
     }
 
-    /// What a deletion writes besides; of a partitioned topic, before its partitions are deleted.
+    /// The tombstone writes for a topic deletion. For a partitioned topic they precede the deletion of its partitions.
     pub fn tombstone_topic(&self, now: Now, topic: &TopicName, partitions: Option<u32>) -> Vec<Write> {
         let deleted = self.directory.tombstones();
         if !self.is_replicated(topic) || (partitions.is_none() && deleted.covers(topic)) {
@@ -46,7 +45,7 @@ impl BrokerContext {
         writes
     }
 
-    /// The same for a namespace.
+    /// The tombstone writes for a namespace deletion.
     pub fn tombstone_namespace(&self, now: Now, namespace: &NamespaceName) -> Vec<Write> {
         let own = self.directory.cluster_name();
         let record = self.directory.namespace_record(namespace);
@@ -60,18 +59,18 @@ impl BrokerContext {
         writes
     }
 
-    /// What a creation writes besides.
+    /// The writes that remove tombstones when a topic is created.
     pub fn clear_topic_tombstone(&self, topic: &TopicName) -> Vec<Write> {
         delete(self.directory.tombstones().cleared_by(topic))
     }
 
-    /// The same for a namespace.
+    /// The writes that remove the tombstone when a namespace is created.
     pub fn clear_namespace_tombstone(&self, namespace: &NamespaceName) -> Vec<Write> {
         let marked = self.directory.tombstones().namespace(namespace);
         delete(marked.map(|_| keys::deleted_namespace_key(namespace)))
     }
 
-    /// Why other regions may not bring this topic back, if it was deleted here and is not there again.
+    /// The reason for rejecting replication of this topic, if it was deleted here and not recreated.
     pub(crate) fn deletion_reason(&self, topic: &TopicName) -> Option<String> {
         let (directory, own) = (&self.directory, self.directory.cluster_name());
         if directory.tombstones().namespace(topic.namespace()).is_some()

@@ -1,7 +1,7 @@
-//! How many topics a namespace and a tenant may have.
+//! Limits on the number of topics per namespace and per tenant.
 //!
 //! **Invariants**
-//! - I1  topics that this node is creating count, so that asking for many at once passes no limit.
+//! - I1  topics that this node is creating count, so concurrent creations cannot exceed a limit.
 //!
 //! **Tests**  `session/tests/storms.rs`.
 
@@ -44,10 +44,10 @@ impl Broker {
         self.topics.creating.of_namespace(namespace) > 0
     }
 
-    /// Whether there is room for a new topic, which counts as `more`.
+    /// Checks the limits for a new topic that counts as `more` topics.
     ///
     /// # Errors
-    /// The limit that it would pass.
+    /// The limit that it would exceed.
     pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), BrokerError> {
         let (directory, pending) = (&self.core.directory, &self.topics.creating);
         let (namespace, tenant) = (name.namespace(), name.tenant());
@@ -64,7 +64,7 @@ impl Broker {
             return Err((ErrorCode::NotAllowed, text));
         }
         let limit = directory.tenant(tenant).and_then(|tenant| tenant.max_topics);
-        // A question for partitions makes a partitioned topic and none of them.
+        // A partition metadata request creates a partitioned topic but none of its partitions.
         let count = || directory.topic_count_of_tenant(tenant).max(directory.partitioned_count_of_tenant(tenant));
         if let Some(max) = limit.filter(|max| count() + pending.of_tenant(tenant) + more > *max as usize) {
             let text = format!("tenant {tenant} has reached its limit maxTopics of {max}: delete topics or raise it");

@@ -1,16 +1,16 @@
-//! The loaded topics of one node: from their opening until they are gone.
+//! The loaded topics of one node, from open to close.
 //!
-//! **What**  An input reaches a topic by its slot, which names it to storage and to the metadata as well. Whatever touched a topic,
-//! it settles before the next input: its log's wishes become effects, its deadline and its cache are noted, and it is forgotten
-//! when it is gone.
+//! Inputs reach a topic by its slot, which is also its owner id for storage and metadata requests. A touched topic settles before
+//! the next input: its log's requests become effects, its deadline and cache size are recorded, and it is removed if it has
+//! closed.
 //!
 //! **Invariants**
 //! - I1  a topic name is loaded at most once at a time.
-//! - I2  slots are never reused, so a late answer of storage never reaches another topic.
+//! - I2  slots are never reused, so a late storage response never reaches another topic.
 //! - I3  the caches of all topics together are kept within `cache_bytes_max`.
-//! - I4  all topics but [`UNSHRUNK_MAX`] have given their spare room back since they were last touched.
+//! - I4  all but [`UNSHRUNK_MAX`] topics have released their spare capacity since they were last touched.
 //!
-//! **Not here**  Whether a topic may be loaded here (`ownership`), what a topic does (`topic`).
+//! **Out of scope**  Whether a topic may be loaded here (`ownership`), what a topic does (`topic`).
 
 use crate::accounting::accountant::Accountant;
 use crate::accounting::sweep::Sweep;
@@ -35,16 +35,16 @@ use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Topics that keep the room of their queues for the next message, some kilobytes each.
+/// Topics that may keep their queues' spare capacity for the next message, a few kilobytes each.
 pub(crate) const UNSHRUNK_MAX: usize = 4096;
-/// Topics whose deadlines are handled before other inputs get their turn: about a millisecond of work.
+/// Topic deadlines handled before yielding to other inputs: about a millisecond of work.
 pub(crate) const DUE_AT_ONCE_MAX: usize = 256;
 
 /// All topics that are loaded or loading.
 pub(crate) struct Topics {
-    /// In boxes: slots only grow, which leaves the nodes of a tree half empty.
+    /// Boxed, because ascending keys leave B-tree nodes half empty.
     pub(crate) by_slot: BTreeMap<OwnerId, Box<Topic>>,
-    /// Those without a log.
+    /// Non-persistent topics.
     pub(crate) non_persistent: BTreeMap<OwnerId, NonPersistentTopic>,
     pub(crate) by_name: BTreeMap<TopicName, OwnerId>,
     /// Topics that an input touched and that must settle.
@@ -61,7 +61,7 @@ pub(crate) struct Topics {
     pub(crate) retired: RetiredSubscriptions,
     timers: Timers,
     cache: CacheUsage,
-    /// Topics that may hold spare room, in the order in which they began to.
+    /// Topics that may hold spare capacity, oldest first.
     unshrunk: VecDeque<OwnerId>,
     pub(crate) ledger_ids: LedgerIds,
     last_slot: u64,
@@ -124,7 +124,7 @@ impl Topics {
         Some(act(topic, env))
     }
 
-    /// A number under which no log has asked yet (I2).
+    /// Allocates an unused slot (I2).
     pub(crate) fn new_slot(&mut self) -> OwnerId {
         self.last_slot += 1;
         OwnerId(self.last_slot)
@@ -148,7 +148,7 @@ impl Topics {
         slot
     }
 
-    /// The metadata answered a topic, or the keeper of their ledgers' numbers.
+    /// Routes a metadata response to a topic or to the ledger id allocator.
     pub(crate) fn handle_meta(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
         match id.owner {
             LEDGER_IDS => {
@@ -240,7 +240,7 @@ impl Topics {
         }
     }
 
-    /// Over the budget of all caches together, topics of the tenants that hold the most give theirs up (I3).
+    /// While the caches exceed their total budget, evicts topics of the tenants furthest over their share (I3).
     fn bound_caches(&mut self, bytes_max: u64) {
         while self.cache.total() > bytes_max
             && let Some(slot) = self.cache.next_victim()
@@ -252,7 +252,7 @@ impl Topics {
         }
     }
 
-    /// One more topic holds spare room: beyond the bound, the one that has done so the longest gives it back (I4).
+    /// Records that a topic holds spare capacity; at the limit, shrinks the one that has held it longest (I4).
     fn bound_spare_capacity(&mut self, slot: OwnerId, classes: &SchedulingClasses) {
         let oldest = if self.unshrunk.len() < UNSHRUNK_MAX { None } else { self.unshrunk.pop_front() };
         if let Some(topic) = oldest.and_then(|oldest| self.by_slot.get_mut(&oldest)) {

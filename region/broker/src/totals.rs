@@ -1,6 +1,6 @@
-//! What the broker counts over all topics, also those that are no longer loaded.
+//! Broker-wide counters over all topics, including unloaded ones.
 //!
-//! **Not here**  What one topic counts (`topic::meters`), how it is shown (`admin`).
+//! **Out of scope**  Per-topic counters (`topic::meters`), presentation (`admin`).
 
 use crate::admin_command::CacheStats;
 use crate::stats::RateMeter;
@@ -20,7 +20,7 @@ pub(crate) struct Totals {
 }
 
 impl Totals {
-    /// Adds what a topic counted since it was asked before.
+    /// Adds what a topic counted since the last call.
     pub(crate) fn add(&mut self, now: Mono, publishes: PublishTotals, reads: ReadCounts) {
         self.publishes.count += publishes.count;
         self.publishes.latency_us = self.publishes.latency_us.saturating_add(publishes.latency_us);

@@ -1,4 +1,4 @@
-//! Changes of the metadata: the view is updated, and whoever they concern reacts.
+//! The metadata watch: applies changes to the view and notifies the affected components.
 
 use crate::broker::Broker;
 use crate::maintenance::refresh::Scope;
@@ -12,7 +12,7 @@ use tenancy::keys::{self, Key};
 use tenancy::{Bundles, DirectoryChange};
 
 impl Broker {
-    /// Metadata prefixes whose changes a broker must be fed with, after one snapshot of them.
+    /// The metadata prefixes that a broker must receive: first a snapshot, then every change.
     pub fn watched_prefixes() -> Vec<&'static str> {
         let mut prefixes = keys::DIRECTORY_PREFIXES.to_vec();
         prefixes.push(keys::SCHEMAS);
@@ -98,7 +98,7 @@ impl Broker {
         self.notify_watchers(now);
     }
 
-    /// Takes a record that has a keeper of its own; false for all others.
+    /// Handles a record that is kept outside the directory; returns false for all others.
     fn handle_non_directory_record(&mut self, now: Now, event: &MetaEvent) -> bool {
         match event.key.as_str() {
             key if key.starts_with(keys::SCHEMAS) => self.handle_schema_changed(now, event),
@@ -153,7 +153,7 @@ impl Broker {
         self.finish_schema_queries(now, Some(&event.key));
     }
 
-    /// The namespace lives in other regions than before.
+    /// Sends a namespace's schemas after its replication list changed.
     fn send_schemas_of(&mut self, now: Now, namespace: &NamespaceName) {
         let scope = policy_sync::schemas::TransferScope::Namespace(namespace.clone());
         self.policy_sync.transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);

@@ -1,9 +1,9 @@
-//! Counts the work of the current step, so that long jobs can yield to other tenants.
+//! The work budget of a step, which makes long jobs yield to other tenants.
 //!
-//! **What**  The broker has no clock, so jobs whose size a tenant controls count units of about a microsecond each. When the step's
-//! budget is spent, a job keeps its place and asks for an immediate deadline.
+//! The broker has no clock, so jobs whose size a tenant controls count units of about a microsecond each. When the step's budget
+//! is spent, a job saves its position and requests an immediate deadline.
 //!
-//! **Not here**  Measuring steps (the server), and the limit on one dispatcher's call (`subscription::pace`).
+//! **Out of scope**  Measuring steps (the server), and the limit on one dispatcher's call (`subscription::pace`).
 
 /// Units after which a step starts no further part of a job.
 pub(crate) const STEP_UNITS_MAX: u64 = 4096;
@@ -14,7 +14,7 @@ pub(crate) const SUBSCRIPTIONS_PER_STEP: usize = (STEP_UNITS_MAX / SUBSCRIPTION_
 /// Closing one producer or consumer, or adding a Key_Shared consumer, which may move dozens of hash ranges.
 pub(crate) const HANDLE_UNITS: u64 = 64;
 
-/// See the module.
+/// Counts the work units of the current step.
 #[derive(Debug, Default)]
 pub(crate) struct WorkMeter {
     total: u64,

@@ -1,29 +1,28 @@
-//! Gives entries back the copies that lost nodes took away: BookKeeper's auditor and its replication worker in one.
+//! Re-replication of under-replicated ledgers: BookKeeper's auditor and replication worker in one.
 //!
-//! **What**  The node that leads the metadata looks through all ledgers when nodes came or went, and from time to time. What
-//! names a bookie that is down, or a vacant seat, lacks copies: that is counted for operators at once, and repaired when the
-//! node has been down for the grace period, or when a bookie can take the seat. A ledger that nobody writes any more although it
-//! was never closed (its topic is not in use since its owner died) is recovered first, as its next owner would. Everything is
-//! found again by looking, so that a change of leader costs a repetition and nothing else.
+//! The metadata leader scans all ledgers periodically and when membership changes. A ledger with a down bookie or a vacant
+//! ensemble slot is under-replicated: it is counted in the metrics at once, and repaired once the node has been down for the
+//! grace period or a bookie can fill the slot. An abandoned open ledger (its topic has been unused since its owner died) is
+//! recovered first, as its next owner would do. All state is rebuilt by scanning, so a leader change only repeats work.
 //!
-//! A bookie that is up and has lost entries names its ledgers; it gets from the other copies what it lacks of them. So do the
-//! bookies of a ledger that a recovery closed, which its metadata names.
+//! A live bookie that lost entries reports the affected ledgers and is refilled from the other replicas. So are the bookies of a
+//! ledger whose metadata says that a recovery closed it.
 //!
-//! **States**  following → waiting → listing (page by page) → repairing (ledger by ledger, fewest copies first) → waiting.
+//! **States**  following → waiting → listing (page by page) → repairing (ledger by ledger, fewest replicas first) → waiting.
 //!
 //! **Invariants**
-//! - I1  only a leader lists or repairs; a repair that is under way ends with its leadership.
-//! - I2  a node that is down for less than the grace period is not replaced: it may come back with all that it had.
-//! - I3  one ledger is repaired at a time, and the next one begins only when the bytes of the one before are paid for, so
-//!   that the rate holds over any number of ledgers.
-//! - I4  at most [`LEDGERS_MAX`] ledgers are remembered; the others are found by the next look.
-//! - I5  a ledger is ended only when it has lacked copies in its last fragment for [`ABANDONED_AFTER`] although others could take
-//!   them: a writer that lives would have changed its ensemble long before.
-//! - I6  nothing is copied to a node whose disk is full, as it says; when it has space again, it is looked at at once.
-//! - I7  a ledger whose repair failed waits, longer each time, while the others go on.
-//! - I8  a look that is due comes before the next bookie is asked what it lacks, however many are to be asked.
+//! - I1  only the leader lists or repairs; a repair in progress ends with its leadership.
+//! - I2  a node that is down for less than the grace period is not replaced: it may return with all its data.
+//! - I3  one ledger is repaired at a time, and the next starts only when the rate limit has covered the bytes of the previous
+//!   one, so the limit holds across ledgers.
+//! - I4  at most [`LEDGERS_MAX`] ledgers are queued; the next scan finds the rest.
+//! - I5  a ledger is recovered only after its last fragment has been under-replicated for [`ABANDONED_AFTER`] with spare bookies
+//!   available: a live writer would have changed its ensemble long before.
+//! - I6  nothing is copied to a node that reports a full disk; a scan starts as soon as it has space again.
+//! - I7  a ledger whose repair failed backs off exponentially while the others proceed.
+//! - I8  a due scan runs before the next bookie is probed for missing entries, however many probes are pending.
 //!
-//! **Not here**  The copying and the compare-and-put of one ledger (`work`, `ledger::LedgerRepair`).
+//! **Out of scope**  Copying one ledger and updating its metadata (`task`, `ledger::LedgerRepair`).
 //!
 //! **Tests**  `auditor/tests.rs`.
 
@@ -53,23 +52,23 @@ use tenancy::keys;
 use unchecked::Unchecked;
 use wire::bookie::{BookieRequest, BookieResponse};
 
-/// Ledgers remembered between a look and their repair.
+/// Maximum ledgers queued between a scan and their repair.
 const LEDGERS_MAX: usize = 10_000;
-/// Ledgers asked for at once.
+/// Ledgers per range request.
 const PAGE_SIZE: u32 = 512;
-/// Pause between a change of the nodes and the look at the ledgers: changes come in groups.
+/// Delay between a membership change and the scan, because changes come in bursts.
 const DEBOUNCE: Duration = Duration::from_millis(200);
-/// How soon the auditor looks again while something lacks copies; doubled each time that nothing could be done about it …
+/// Rescan interval while ledgers are under-replicated; doubles after each scan that finds nothing repairable.
 const RESCAN: Duration = Duration::from_secs(2);
-/// … so often at most.
+/// Maximum doublings of `RESCAN`.
 const RESCAN_DOUBLINGS_MAX: u32 = 5;
-/// How long a ledger's last fragment may lack copies that others could take before it counts as written by nobody: a writer
-/// changes its ensemble within 10 s.
+/// How long a ledger's last fragment may be under-replicated, with spare bookies available, before it counts as abandoned. A live
+/// writer changes its ensemble within 10 s.
 const ABANDONED_AFTER: Duration = Duration::from_secs(20);
-/// How long a page may take.
+/// Timeout of one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// One thing to do.
+/// An effect of the auditor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AuditorEffect {
     Meta {
@@ -80,7 +79,7 @@ pub enum AuditorEffect {
         to: NodeId,
         request: BookieRequest,
     },
-    /// An operator must hear this.
+    /// An alarm for operators.
     Alarm {
         text: String,
     },
@@ -96,7 +95,7 @@ enum Phase {
         deadline: Mono,
         scan: Box<ScanResult>,
     },
-    /// A bookie is asked what it lacks of a ledger.
+    /// Querying a bookie for the entries of a ledger that it is missing.
     Probing {
         refill: Box<Refill>,
     },
@@ -106,34 +105,34 @@ enum Phase {
     },
 }
 
-/// The machine of one node.
+/// The auditor state machine of one node.
 #[derive(Debug)]
 pub struct Auditor {
     owner: OwnerId,
     options: AuditorOptions,
     leading: bool,
-    /// There are no other nodes, so no copies elsewhere to look for.
+    /// The region has no other nodes, so there are no other replicas to scan for.
     single_node: bool,
-    /// Since when nodes are down, as this leader knows it.
+    /// When this leader first saw each node down.
     down: BTreeMap<NodeId, Mono>,
-    /// The nodes that were alive at the last change, and those of them that take copies.
+    /// The nodes that were alive at the last change, and those that accept new replicas.
     alive: BTreeSet<NodeId>,
     writable: BTreeSet<NodeId>,
     phase: Phase,
-    /// When the next look is due; not known before what the last one found is repaired.
+    /// When the next scan is due; `None` until the results of the last one are processed.
     scan_at: Option<Mono>,
-    /// What is to be repaired, in this order.
+    /// Ledgers to repair, in order.
     queue: VecDeque<DegradedLedger>,
     backoff: RepairBackoff,
     limbo: Limbo,
     unchecked: Unchecked,
-    /// The bookie that is asked, or gets what it lacks.
+    /// The bookie and ledger being probed or refilled.
     refill_target: Option<RefillTarget>,
-    /// Since when ledgers that are not closed lack copies that others could take.
+    /// Since when each open ledger has been under-replicated with spare bookies available.
     unsettled: BTreeMap<LedgerId, Mono>,
-    /// Something was repaired since the last look.
+    /// A repair succeeded since the last scan.
     progressed: bool,
-    /// Looks in a row that found nothing that can be repaired now.
+    /// Consecutive scans that found nothing repairable.
     idle_scans: u32,
     machine_seq: u32,
     seq: u64,
@@ -141,7 +140,7 @@ pub struct Auditor {
 }
 
 impl Auditor {
-    /// `owner` names its requests to the metadata and to bookies.
+    /// `owner` identifies its metadata and bookie requests.
     pub fn new(owner: OwnerId, options: AuditorOptions) -> Self {
         Self {
             owner,
@@ -171,7 +170,7 @@ impl Auditor {
         self.options = options;
     }
 
-    /// The region has this node only: it leads from now on, and only asks its own bookie.
+    /// Marks this as the region's only node: it leads from now on and only probes its own bookie.
     pub fn set_single_node(&mut self, now: Now, view: &View) {
         self.single_node = true;
         self.set_leading(now, true, view);
@@ -198,7 +197,7 @@ impl Auditor {
         self.handle_view(now, view);
     }
 
-    /// The view changed, or a node said how it is.
+    /// Handles a change of the view or a node's load report.
     pub fn handle_view(&mut self, now: Now, view: &View) {
         if !self.leading {
             return;
@@ -227,7 +226,7 @@ impl Auditor {
         }
     }
 
-    /// The answer to a metadata request of this machine.
+    /// Handles a metadata response.
     pub fn handle_meta(
         &mut self,
         now: Now,
@@ -250,7 +249,7 @@ impl Auditor {
         }
     }
 
-    /// A bookie's answer to this machine.
+    /// Handles a bookie response.
     pub fn handle_bookie(
         &mut self,
         now: Now,
@@ -319,7 +318,7 @@ impl Auditor {
         self.stats
     }
 
-    // ---- looking ----
+    // ---- scanning ----
 
     fn wait(&mut self, now: Now, pause: Duration) {
         self.wait_until(self.next_scan(now, pause));
@@ -330,7 +329,7 @@ impl Auditor {
     }
 
     fn next_scan(&self, now: Now, pause: Duration) -> Mono {
-        // The end of a grace period is a reason to look.
+        // Scan when a grace period ends.
         let expired = self.down.values().map(|since| *since + self.options.grace).filter(|at| *at > now.mono);
         let due = expired.fold(self.backoff.next(now), |first, at| earliest(first, Some(at)));
         earliest(due, Some(now.mono + pause)).unwrap_or(now.mono + pause)
@@ -377,7 +376,7 @@ impl Auditor {
         self.repair_next(now, view, fx);
     }
 
-    /// Takes the ledgers out whose writers may still change their ensembles themselves (I5).
+    /// Skips ledgers whose writers may still change the ensemble themselves (I5).
     fn defer_to_writers(&mut self, now: Now, degraded: &mut Vec<DegradedLedger>, lost: &LostBookies, open: &[NodeId]) {
         let seen: BTreeSet<LedgerId> = degraded.iter().filter(|one| one.needs_recovery).map(|one| one.ledger).collect();
         self.unsettled.retain(|ledger, _| seen.contains(ledger));
@@ -391,8 +390,7 @@ impl Auditor {
         });
     }
 
-    /// The bookies whose places others take: down for the grace period (I2), or no longer of the region, as this leader
-    /// sees it.
+    /// The bookies to replace, as this leader sees it: down for the grace period (I2), or removed from the region.
     fn lost(&self, now: Now, view: &View) -> LostBookies {
         let expired = |since: &Mono| *since + self.options.grace <= now.mono;
         let kept = view.nodes().map(|(node, ..)| node).filter(|node| !self.down.get(node).is_some_and(expired));
@@ -414,7 +412,7 @@ impl Auditor {
         let (work, outcome) = if next.needs_recovery {
             LedgerTask::recover(ids, subject, placement(now, next.ledger, view).with_zones(zones), now, fx)
         } else {
-            // The same choice until it fails: who has got a part of it already gets the rest.
+            // Keep the same target until a repair fails, so that a partly filled bookie gets the rest.
             let rng = Rng::new(next.ledger.0 ^ u64::from(self.backoff.failures(next.ledger)));
             let placement = Placement::new(writable_nodes(view).collect(), rng).with_zones(zones); // I6
             LedgerTask::repair(ids, subject, RepairWork::Replace { lost, placement }, self.options.repair, now, fx)
@@ -428,7 +426,7 @@ impl Auditor {
         RequestIds::new(self.owner, self.machine_seq)
     }
 
-    /// Goes on with the next ledger when the work on this one has ended.
+    /// Records the outcome, if any, of the current task and moves on to the next ledger.
     fn finish_work(&mut self, now: Now, outcome: Option<TaskOutcome>, fx: &mut Effects<AuditorEffect>) {
         let (Phase::Repairing { work: Some(work), .. }, Some(outcome)) = (&self.phase, outcome) else { return };
         let ((entries, bytes), ledger) = (work.copied(), work.ledger);
@@ -451,7 +449,7 @@ impl Auditor {
         self.end_refill(now, outcome, fx);
     }
 
-    /// I7. What no bookie has is said once.
+    /// Backs off (I7), and raises one alarm if some entries are on no bookie.
     fn repair_failed(&mut self, now: Now, ledger: LedgerId, error: RepairError, fx: &mut Effects<AuditorEffect>) {
         let unreadable = matches!(error, RepairError::Unreadable { .. });
         if self.backoff.failed(now, ledger, unreadable) {
@@ -461,13 +459,13 @@ impl Auditor {
     }
 }
 
-/// Machine 0; repairs have numbers from 1 on.
+/// Uses sub-machine number 0; repairs are numbered from 1.
 fn next_id(owner: OwnerId, seq: &mut u64) -> RequestId {
     *seq += 1;
     RequestId::new(owner, *seq)
 }
 
-/// The nodes that take copies: alive, not draining, and not known to have a full disk.
+/// The nodes that accept new replicas: alive, not draining, and not known to have a full disk.
 fn writable_nodes(view: &View) -> impl Iterator<Item = NodeId> {
     view.open_nodes().filter(|node| !view.is_full(*node))
 }
@@ -476,7 +474,7 @@ fn placement(now: Now, ledger: LedgerId, view: &View) -> Placement {
     Placement::new(view.open_nodes().collect(), Rng::new(ledger.0 ^ now.wall_ms))
 }
 
-/// Who keeps a place in ledgers.
+/// The lost bookies, stored as the complement: those that keep their ensemble slots.
 struct LostBookies {
     kept: BTreeSet<NodeId>,
 }

@@ -1,29 +1,29 @@
-//! Spreads the bundles of a region over its nodes by what they carry: the load manager.
+//! Load manager: balances the bundles of a region across its nodes.
 //!
-//! **What**  Every node says at each beat how much traffic it serves and which of its bundles carry the most. The node that leads
-//! the metadata moves bundles: away from a node that stays hotter than the others, and, where traffic says nothing, to nodes
-//! that serve fewer, so that a node that was away gets work again. A move is a wish in the owner record; the owner closes
-//! the bundle's topics and hands it over (`broker`). Everything is found again by looking, so a change of leader costs a pause.
+//! On each tick every node reports its traffic and its busiest bundles. The metadata leader moves bundles off a node that stays
+//! hotter than the others and, where traffic does not decide, to nodes with fewer bundles, so that a returning node gets work
+//! again. A move is requested in the owner record; the owner then closes the bundle's topics and hands it over (`broker`). All
+//! state is rebuilt from the view, so a leader change only causes a pause.
 //!
-//! Why it comes to rest while traffic is steady: a move for heat makes the hotter of its two nodes cooler by
-//! [`GAIN_PERCENT`], and a move for counts never lifts a node above what [`warm`] calls warm. So the list of warm nodes, hottest first,
-//! only ever falls in the order of words, and between two such moves the counts only ever come closer.
+//! It converges under steady traffic: a move for load lowers the hotter of its two nodes by [`GAIN_PERCENT`], and a move for
+//! counts never lifts a node above [`warm_limit`]. So the loads of the warm nodes, sorted descending, only decrease
+//! lexicographically, and between two such moves the counts only get closer.
 //!
 //! **Invariants**
-//! - I1  only a leader that has not lost its region moves anything, and one bundle at a time.
-//! - I2  nothing moves to a node that is down, draining or read-only, or that has not said what it serves. Nor does anything
-//!   leave one that is read-only: where its metadata log has no room either, it does not hear of the wish, and the bundle, whose
-//!   owner record has changed under it, could open no topic until there is space.
-//! - I3  a node sheds for heat only after [`SAMPLES`] beats in a row above [`HOT_PERCENT`] of the mean and [`HOT_MIN`], and only a
-//!   bundle whose move makes the hotter of the two nodes cooler.
-//! - I4  a bundle that moved rests for [`BalanceOptions::cooldown`], unless a rule wants it elsewhere.
-//! - I5  bundles of excluded namespaces stay where they are; they count as what their nodes serve.
-//! - I6  a bundle moves only to a node that the rules like best (`view::Chooser`). Bundles on other nodes move before anything else
-//!   does, once there have been some for [`SAMPLES`] beats.
+//! - I1  only a leader that is not isolated moves bundles, and only one at a time.
+//! - I2  nothing moves to a node that is down, draining, read-only or has not reported its load. Nothing leaves a read-only node
+//!   either: if its metadata log is full too, it never sees the move request, and the bundle, whose owner record has changed,
+//!   could open no topic until there is space.
+//! - I3  a node sheds load only after [`SAMPLES`] consecutive ticks above [`HOT_PERCENT`] of the mean and [`HOT_MIN`], and only a
+//!   bundle whose move lowers the load of the hotter of the two nodes.
+//! - I4  a moved bundle stays for [`BalanceOptions::cooldown`], unless a placement rule requires it elsewhere.
+//! - I5  bundles of excluded namespaces never move; they still count towards their node's load.
+//! - I6  a bundle moves only to a node that the placement rules rank best (`view::Chooser`). Misplaced bundles move first, once
+//!   there have been some for [`SAMPLES`] ticks.
 //!
-//! **Not here**  Bundles without an owner (`View::assign`), splitting a bundle that is too hot by itself (`broker`).
+//! **Out of scope**  Unowned bundles (`View::assign`), splitting a bundle that is too hot by itself (`broker`).
 //!
-//! **Tests**  `balance/tests.rs`: steady traffic of any shape comes to rest.
+//! **Tests**  `balance/tests.rs`: steady traffic of any shape converges.
 
 use crate::view::Chooser;
 use crate::{BundleId, View};
@@ -32,68 +32,68 @@ use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Beats in a row for which a node is hot, or counts are uneven, before something moves.
+/// Consecutive ticks for which a node must be hot, or counts uneven, before a bundle moves.
 const SAMPLES: u32 = 3;
-/// A node is hot above this share of the mean …
+/// A node is hot above this percentage of the mean traffic.
 const HOT_PERCENT: u64 = 130;
-/// … and above this traffic, whatever the others do.
+/// A node is never hot at or below this traffic.
 pub const HOT_MIN: u64 = 1_000;
 /// A node up to this share of the mean is not warm.
 const WARM_PERCENT: u64 = 110;
-/// How much cooler the hotter node is after a move, in percent of what it was.
+/// Minimum load reduction of the hotter node by a move, in percent.
 const GAIN_PERCENT: u64 = 5;
-/// Bundles of which a node says how much they carry, the heaviest.
+/// How many of its busiest bundles a node reports.
 pub const REPORTED_BUNDLES_MAX: usize = 64;
 
-/// What a node serves. Traffic is counted in units: a message is one, and a KiB is one, in and out, per second.
+/// A node's load report. Traffic is in units per second, in and out: one per message plus one per KiB.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeLoad {
-    /// All of its traffic.
+    /// Total traffic.
     pub units: u64,
-    /// Its bookie has no room.
+    /// The node's bookie is out of disk space.
     pub read_only: bool,
-    /// Its bundles with the most traffic, at most [`REPORTED_BUNDLES_MAX`], heaviest first; bundles without traffic are left out.
+    /// The busiest bundles, at most [`REPORTED_BUNDLES_MAX`], in descending order; idle bundles are omitted.
     pub bundles: Vec<(BundleId, u64)>,
 }
 
 /// The name of Pulsar's setting for [`BalanceOptions::excluded`], which may be changed at run time.
 pub const SHEDDING_EXCLUDED: &str = "loadBalancerSheddingExcludedNamespaces";
 
-/// Whether and how fast bundles move, and which.
+/// Load balancer settings.
 #[derive(Clone, Debug)]
 pub struct BalanceOptions {
     /// `loadBalancerEnabled`, `loadBalancerSheddingEnabled`: off, bundles move for dead owners and by hand only.
     pub enabled: bool,
-    /// How often nodes say what they serve, and at most how often something moves.
+    /// Interval between load reports, and minimum interval between moves.
     pub interval: Duration,
-    /// How long a bundle stays where it was moved to.
+    /// How long a moved bundle is not moved again.
     pub cooldown: Duration,
     /// `loadBalancerSheddingExcludedNamespaces`: their bundles move for dead owners and by hand only.
     pub excluded: BTreeSet<NamespaceName>,
 }
 
 impl BalanceOptions {
-    /// A beat each 10 s, and 5 min of rest.
+    /// A tick every 10 s and a cooldown of 5 min.
     pub fn standard() -> Self {
         Self::interval(Duration::from_secs(10))
     }
 
-    /// A beat each so often, and thirty of them of rest.
+    /// The given tick interval and a cooldown of thirty ticks.
     pub fn interval(every: Duration) -> Self {
         let every = every.max(Duration::from_millis(1));
         Self { enabled: true, interval: every, cooldown: every * 30, excluded: BTreeSet::new() }
     }
 }
 
-/// Reads a list of namespaces, `tenant/name` each, with commas between them.
+/// Parses a comma-separated list of `tenant/name` namespaces.
 pub fn parse_namespaces(text: &str) -> impl Iterator<Item = Result<NamespaceName, NameError>> {
     text.split(',').map(str::trim).filter(|name| !name.is_empty()).map(NamespaceName::parse)
 }
 
-/// One thing to do.
+/// An effect of the balancer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BalanceEffect {
-    /// Tell every other node.
+    /// Broadcast this node's load to all other nodes.
     Report(NodeLoad),
     Meta {
         id: RequestId,
@@ -106,13 +106,13 @@ pub enum BalanceEffect {
 struct NodeUsage {
     node: NodeId,
     units: u64,
-    /// Its bundles, by their weights.
+    /// Weighted bundle count.
     count: usize,
-    /// Whether it takes bundles and gives them.
+    /// Whether bundles may move to or from the node.
     writable: bool,
 }
 
-/// The machine of one node.
+/// The load balancer state machine of one node.
 #[derive(Debug)]
 pub struct Balancer {
     owner: OwnerId,
@@ -121,21 +121,21 @@ pub struct Balancer {
     excluded: BTreeSet<NamespaceName>,
     leading: bool,
     due: Option<Mono>,
-    /// The nodes that are hot, and for how many beats in a row.
+    /// The hot nodes, with their consecutive hot ticks.
     hot: BTreeMap<NodeId, u32>,
-    /// For how many beats in a row counts were uneven.
+    /// Consecutive ticks with uneven bundle counts.
     uneven: u32,
-    /// For how many beats in a row some bundle was not where the rules want it.
+    /// Consecutive ticks with a bundle that violates the placement rules.
     misplaced: u32,
-    /// Bundles that moved, and until when they rest.
+    /// Recently moved bundles, with the end of their cooldown.
     cooldowns: BTreeMap<BundleId, Mono>,
-    /// A move is being written.
+    /// Sequence number of the move being written.
     pending: Option<u64>,
     seq: u64,
 }
 
 impl Balancer {
-    /// `owner` names its metadata requests.
+    /// `owner` identifies its metadata requests.
     pub fn new(owner: OwnerId, options: BalanceOptions) -> Self {
         let (hot, cooldowns) = (BTreeMap::new(), BTreeMap::new());
         let excluded = options.excluded.clone();
@@ -159,13 +159,12 @@ impl Balancer {
         self.options = options;
     }
 
-    /// Whether bundles move for load, from now on.
+    /// Enables or disables load-based moves.
     pub fn set_enabled(&mut self, enabled: bool) {
         self.options.enabled = enabled;
     }
 
-    /// What an operator excluded at run time, in place of what the options exclude; `None`: nothing was said. What is no
-    /// name of a namespace is left out.
+    /// Overrides the excluded namespaces at run time; `None` restores those of the options. Invalid names are ignored.
     pub fn set_excluded(&mut self, value: Option<&str>) {
         self.excluded = value.map_or_else(
             || self.options.excluded.clone(),
@@ -173,7 +172,7 @@ impl Balancer {
         );
     }
 
-    /// Whether this node leads the metadata. The first beat of a node comes as soon as it knows that.
+    /// Sets whether this node leads the metadata. The first call also schedules the first tick.
     pub fn set_leading(&mut self, now: Now, leading: bool) {
         self.due = self.due.or(Some(now.mono));
         if std::mem::replace(&mut self.leading, leading) != leading {
@@ -182,12 +181,12 @@ impl Balancer {
         }
     }
 
-    /// The answer to a request of this machine. What it changed is seen in the view.
+    /// Handles a metadata response. Its effect arrives through the view.
     pub fn handle_meta(&mut self, id: RequestId, _response: &MetaResponse) {
         self.pending = self.pending.filter(|seq| *seq != id.seq);
     }
 
-    /// What this node serves has changed in a way that the others are to know now.
+    /// Schedules an immediate load report.
     pub fn report_now(&mut self) {
         self.due = self.due.and(Some(Mono(0)));
     }
@@ -196,7 +195,7 @@ impl Balancer {
         self.due
     }
 
-    /// A beat: `own` is what this node serves now.
+    /// Runs one tick; `own` is this node's current load.
     pub fn on_tick(&mut self, now: Now, own: NodeLoad, view: &View, fx: &mut Effects<BalanceEffect>) {
         self.due = Some(now.mono + self.options.interval);
         fx.push(BalanceEffect::Report(own));
@@ -221,7 +220,7 @@ impl Balancer {
         fx.push(BalanceEffect::Meta { id: RequestId::new(self.owner, self.seq), request });
     }
 
-    /// A bundle that the rules want elsewhere, and where.
+    /// A bundle that violates the placement rules, and its destination.
     fn find_misplaced(&self, view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
         if !view.has_rules() {
             return None;
@@ -256,11 +255,11 @@ impl Balancer {
             .filter(stays)
             .find_map(|usage| Some((usage.node, self.best_move_from(usage, nodes, view, chooser)?)));
         let (from, choice) = choice?;
-        self.hot.remove(&from); // What is left is looked at anew.
+        self.hot.remove(&from); // Sample the node's remaining load afresh.
         Some(choice)
     }
 
-    /// The bundle of a hot node whose move to the coolest makes the hotter of the two the coolest.
+    /// The move from a hot node to the coolest one that minimizes the higher of the two loads.
     fn best_move_from(
         &self,
         hot: &NodeUsage,
@@ -279,8 +278,8 @@ impl Balancer {
         Some((bundle.clone(), to))
     }
 
-    /// A bundle to take from the node that serves the most to the one that serves the fewest, where traffic allows it. When
-    /// nothing of the one may move, the next is looked at.
+    /// A move from the node with the most bundles to the one with the fewest, if traffic allows. Tries the next node when the
+    /// fullest has no movable bundle.
     fn even_out(&mut self, nodes: &[NodeUsage], view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
         let fewest = nodes.iter().filter(|usage| usage.writable).map(|usage| usage.count).min()?;
         let mut full: Vec<&NodeUsage> =
@@ -292,7 +291,7 @@ impl Balancer {
         (to.units + units <= warm_limit(nodes)).then(|| (bundle.clone(), to.node))
     }
 
-    /// The bundle of a node that carries the least of those whose move brings two counts closer, and where it goes.
+    /// The node's lightest bundle whose move brings two counts closer, and its destination.
     fn lightest<'a>(
         &self,
         from: &NodeUsage,
@@ -303,7 +302,7 @@ impl Balancer {
         let node = from.node;
         let load = view.load(node)?;
         let units = |bundle: &BundleId| load.bundles.iter().find(|(value, _)| value == bundle).map(|(_, units)| *units);
-        // What is not said is at most as heavy as the lightest that is, and nothing when there was room to say it.
+        // An unreported bundle is at most as heavy as the lightest reported one, and idle if the report was not full.
         let full = load.bundles.len() >= REPORTED_BUNDLES_MAX;
         let unreported = load.bundles.last().map_or(0, |(_, units)| if full { *units } else { 0 });
         let theirs = view.bundles().map(|(bundle, _)| bundle).filter(|bundle| self.may_move(bundle, node, view));
@@ -325,7 +324,7 @@ impl Balancer {
     }
 }
 
-/// The traffic up to which a node may be filled for the sake of counts.
+/// The traffic up to which a node may be filled to even out bundle counts.
 fn warm_limit(nodes: &[NodeUsage]) -> u64 {
     let mean = nodes.iter().map(|usage| usage.units).sum::<u64>() / nodes.len().max(1) as u64;
     (mean * WARM_PERCENT / 100).max(HOT_MIN)
@@ -342,7 +341,7 @@ fn targets(
     nodes.iter().copied().filter(move |usage| usage.writable && usage.node != from && candidates.contains(&usage.node))
 }
 
-/// The nodes that serve; `None` until all of them have said what they do (I2).
+/// The usage of all open nodes; `None` until each has reported its load (I2).
 fn node_usages(view: &View, chooser: &Chooser<'_>) -> Option<Vec<NodeUsage>> {
     let usage = |node: NodeId| {
         let load = view.load(node)?;

@@ -1,22 +1,22 @@
-//! Who decides which nodes are alive, and who serves the bundles of dead ones: the node that leads the metadata (ADR 0009).
+//! Failure detection and reassignment of dead nodes' bundles, run on the metadata leader (ADR 0009).
 //!
-//! **What**  Told of connections to other nodes and of its own leadership, the controller compares what it hears with what
-//! the view shows, and corrects the difference by compare-and-put. Every decision starts from the view again, so that a lost
-//! answer, a conflict or another controller costs a repetition and nothing else.
+//! The controller is notified of peer connections and of leadership. It compares what it observes with the view and reconciles
+//! the difference by compare-and-put. Every decision starts from the view again, so a lost response, a conflict or a second
+//! controller only repeats work.
 //!
 //! **States**  following ⇄ leading
 //!
 //! **Invariants**
-//! - I1  only a leader asks for anything; what it asks for is not done once it leads no more (`MetaHandle::decide`).
-//! - I2  a node is declared down when nobody listens at its address, when it has started again, or when nothing came from it for
-//!   [`FAILURE_TIMEOUT`]. A leader that is new, or stood still itself, has heard nobody meanwhile: it listens for [`OBSERVED_MIN`]
-//!   before it believes a silence, and for all of [`FAILURE_TIMEOUT`] to a node of which this process never heard.
+//! - I1  only the leader sends requests, and they are not applied once it has lost leadership (`MetaHandle::decide`).
+//! - I2  a node is declared down when it refuses connections, has restarted, or has been silent for [`FAILURE_TIMEOUT`]. A new or
+//!   stalled leader has missed traffic: it observes for [`OBSERVED_MIN`] before it trusts a silence, and for the full
+//!   [`FAILURE_TIMEOUT`] if this process never heard from the node.
 //! - I3  a bundle is assigned only when its record names an owner that does not count as alive.
-//! - I4  at most [`WRITES_MAX`] writes are under way, one for each key.
+//! - I4  at most [`WRITES_MAX`] writes are in flight, one per key.
 //!
-//! **Not here**  Moving bundles for balance (`balance`), for a node that ends, or an unload. Elections (`meta`).
+//! **Out of scope**  Moving bundles for load (`balance`), shutdown or unload. Elections (`meta`).
 //!
-//! **Tests**  `controller/tests.rs`: two that both believe to lead, on one store, in random order.
+//! **Tests**  `controller/tests.rs`: two controllers that both consider themselves leader, on one store, in random order.
 
 use crate::view::Chooser;
 use crate::{AliveRecord, BundleId, View};
@@ -28,31 +28,31 @@ use tenancy::keys;
 
 /// Silence after which a node counts as down.
 pub const FAILURE_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a new leader listens before it believes that a node is silent: two of the connections' pings.
+/// How long a new leader observes before it considers a node silent: two connection pings.
 const OBSERVED_MIN: Duration = Duration::from_millis(400);
-/// How often a leader is woken, so that it notices when it stood still.
+/// How often the leader wakes up, to detect its own stalls.
 const TICK: Duration = Duration::from_millis(100);
-/// A leader that was not woken for so long stood still: it was frozen, or its processor was busy with others.
+/// A longer gap between wake-ups is a stall: the process was frozen or starved of CPU.
 const STALL_MIN: Duration = Duration::from_millis(300);
-/// Writes under way at once.
+/// Maximum writes in flight.
 const WRITES_MAX: usize = 64;
-/// How long a key is left alone after a write of it failed: the view is behind, or the metadata has no leader.
+/// Delay before a key is written again after a failure: the view is stale, or the metadata has no leader.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// What a controller is told.
+/// An input of the controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ControllerInput {
-    /// Who leads the metadata.
+    /// The current metadata leader.
     Leadership { leader: Option<NodeId>, term: u64 },
-    /// A connection with this start of a node exists.
+    /// A connection to this incarnation of a node is established.
     PeerUp { node: NodeId, incarnation: u64 },
-    /// The connection ended; `refused`: nobody listens at the node's address.
+    /// The connection ended; `refused`: the node's address refuses connections.
     PeerDown { node: NodeId, refused: bool },
     /// The node sent something.
     PeerActivity { node: NodeId },
     /// The view changed.
     ViewChanged,
-    /// An answer to one of its requests.
+    /// A response to one of the controller's requests.
     Meta { id: RequestId, response: MetaResponse },
 }
 
@@ -63,10 +63,10 @@ pub struct ControllerEffect {
     pub request: MetaRequest,
 }
 
-/// What this node has heard of another one.
+/// What this node has observed of a peer.
 #[derive(Clone, Copy, Debug, Default)]
 struct Peer {
-    /// Which start of the node is connected.
+    /// The connected incarnation.
     up: Option<u64>,
     last_seen: Option<Mono>,
     refused: bool,
@@ -74,7 +74,7 @@ struct Peer {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Liveness {
-    /// This start of it runs.
+    /// This incarnation is running.
     Up(u64),
     Down,
     /// It is not connected, and not silent for long enough.
@@ -84,39 +84,39 @@ enum Liveness {
 /// Why a key is not written now.
 #[derive(Clone, Copy, Debug)]
 enum Blocked {
-    /// Its write is under way.
+    /// A write with this sequence number is in flight.
     InFlight(u64),
     /// It was written in this revision, which the view does not show yet.
     AwaitingView(u64),
     Until(Mono),
 }
 
-/// Why a key is left alone for now, and which node gets its bundle by the write that is under way.
+/// Why a key is blocked, and the bundle assignment that its in-flight write makes.
 #[derive(Clone, Debug)]
 struct Block {
     reason: Blocked,
     assigned: Option<(BundleId, NodeId)>,
 }
 
-/// The machine of one node.
+/// The controller state machine of one node.
 #[derive(Debug)]
 pub struct Controller {
     me: NodeId,
     owner: OwnerId,
     term: u64,
-    /// Since when this node leads and has not stood still.
+    /// Since when this node has been leader without a stall.
     leading: Option<Mono>,
-    /// When the controller last did anything.
+    /// When the controller last ran.
     last_run: Mono,
     peers: BTreeMap<NodeId, Peer>,
     blocks: BTreeMap<String, Block>,
-    /// When the next decision is due by itself.
+    /// The next timer deadline.
     due: Option<Mono>,
     seq: u64,
 }
 
 impl Controller {
-    /// `owner` names its metadata requests.
+    /// `owner` identifies its metadata requests.
     pub fn new(me: NodeId, owner: OwnerId) -> Self {
         let (peers, blocks) = (BTreeMap::new(), BTreeMap::new());
         Self { me, owner, term: 0, leading: None, last_run: Mono(0), peers, blocks, due: None, seq: 0 }
@@ -138,7 +138,7 @@ impl Controller {
             ControllerInput::PeerActivity { node } => {
                 self.peers.entry(node).or_default().last_seen = Some(now.mono);
                 if view.alive(node).is_some() {
-                    return; // Only a silence would change something, and the deadline judges that.
+                    return; // Only silence would change anything, and the deadline handles that.
                 }
             }
             ControllerInput::ViewChanged => (),
@@ -159,7 +159,7 @@ impl Controller {
             Blocked::InFlight(_) | Blocked::AwaitingView(_) => None,
         });
         let silences = view.nodes().filter(|(node, ..)| *node != self.me && view.alive(*node).is_some());
-        // A deadline that has passed has led to a write already: look again after a pause, not in a busy loop.
+        // An expired deadline has already caused a write: check again after a delay, not in a busy loop.
         let later = |at: Mono| if at <= now.mono { now.mono + RETRY_DELAY } else { at };
         let silences = silences.map(|(node, ..)| later(self.silent_since(node, since) + FAILURE_TIMEOUT));
         let waits = now.mono < since + FAILURE_TIMEOUT && !self.all_nodes_decided(now, since, view);
@@ -179,7 +179,7 @@ impl Controller {
         self.leading.is_some()
     }
 
-    /// A leader that stood still has missed what others said, and begins to listen anew (I2).
+    /// A stalled leader has missed its peers' traffic, so it restarts its observation period (I2).
     fn detect_stall(&mut self, now: Now) {
         if now.mono >= self.last_run + STALL_MIN
             && let Some(since) = &mut self.leading
@@ -243,8 +243,8 @@ impl Controller {
         self.peers.get(&node).and_then(|peer| peer.last_seen).map_or(since, |last_seen| last_seen.max(earliest))
     }
 
-    /// Whether each node that can take bundles is known to be up or down. Before that, those seen first would get all bundles of a
-    /// dead node.
+    /// Whether every node that can take bundles is known to be up or down. Assigning earlier would give all bundles of a dead
+    /// node to the nodes seen first.
     fn all_nodes_decided(&self, now: Now, since: Mono, view: &View) -> bool {
         view.nodes().all(|(node, record, _)| {
             let is_there = view.alive(node).is_some_and(|(incarnation, _)| incarnation == record.incarnation);
@@ -308,7 +308,7 @@ impl Controller {
         }
     }
 
-    /// What the nodes serve, with what they were promised.
+    /// A chooser that includes the assignments in flight.
     fn chooser<'a>(&self, view: &'a View) -> Chooser<'a> {
         let mut chooser = Chooser::new(view);
         for (bundle, node) in self.blocks.values().filter_map(|block| block.assigned.as_ref()) {

@@ -1,9 +1,9 @@
-//! Isolation policies, ready to be asked: which one holds for a namespace, and what a node is to it.
+//! Compiled namespace isolation policies: the policy of a namespace, and a node's role in it.
 //!
-//! **What**  A pattern matches a whole name. That of a node is its host, as in Pulsar; a pattern with a colon may match
-//! `host:port` too, which tells nodes on one machine apart.
+//! A pattern must match the whole name. A node's name is its host, as in Pulsar; a pattern with a colon may also match
+//! `host:port`, to distinguish nodes on one machine.
 //!
-//! **Not here**  Which nodes are up, and what follows (`view::rules`).
+//! **Out of scope**  Node liveness and the resulting placement (`view::rules`).
 
 use base::NamespaceName;
 use regex::bytes::{RegexSet, RegexSetBuilder};
@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tenancy::{IsolationPolicies, IsolationPolicy};
 
-/// Bytes of all patterns of one list …
+/// Maximum total size of the patterns in one list.
 const TEXT_BYTES_MAX: usize = 4 << 10;
-/// … and of the automaton that is made of them.
+/// Maximum size of the automaton compiled from one list.
 const COMPILED_BYTES_MAX: usize = 256 << 10;
 
 /// The policies of one cluster; cheap to clone.
@@ -32,7 +32,7 @@ pub struct CompiledPolicy {
     secondary: RegexSet,
 }
 
-/// What a node is to a policy.
+/// A node's role in an isolation policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IsolationRole {
     Primary,
@@ -40,7 +40,7 @@ pub enum IsolationRole {
 }
 
 impl Isolation {
-    /// These policies; only what has changed is compiled, and one that does not compile is left out.
+    /// Returns the new set of policies. Only changed ones are recompiled; those that fail to compile are omitted.
     #[must_use]
     pub fn updated(&self, policies: IsolationPolicies) -> Self {
         let pool = |(name, policy): (String, IsolationPolicy)| {
@@ -64,7 +64,7 @@ impl Isolation {
 
 impl CompiledPolicy {
     /// # Errors
-    /// Which pattern is none, or which list is too large.
+    /// A message that names the invalid pattern or the oversized list.
     pub fn new(policy: IsolationPolicy) -> Result<Self, String> {
         Ok(Self {
             namespaces: compile("namespaces", &policy.namespaces)?,
@@ -74,7 +74,7 @@ impl CompiledPolicy {
         })
     }
 
-    /// What the broker `host:port` is to this policy.
+    /// The role of the broker `host:port` in this policy.
     pub fn role(&self, broker: &str) -> Option<IsolationRole> {
         let host = broker.rsplit_once(':').map_or(broker, |(host, _)| host);
         let names = |set: &RegexSet, patterns: &[String]| {

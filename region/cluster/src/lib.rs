@@ -1,11 +1,10 @@
-//! The nodes of a region: who they are, who is alive, which node serves which bundle of topics, and who decides (ADR 0009).
+//! Membership and bundle ownership of a region: node records, liveness, load balancing and replica repair (ADR 0009).
 //!
-//! **What**  [`NodeRecord`], [`AliveRecord`] and [`OwnerRecord`] are what the metadata holds; [`View`] is a node's picture of it
-//! and makes the compare-and-puts that assign bundles; [`Controller`] declares nodes up and down; [`Balancer`] moves bundles away
-//! from hot nodes; [`Auditor`] gives entries back the copies that lost nodes took away; [`Ownership`] says whether there is
-//! anything to ask at all.
+//! [`NodeRecord`], [`AliveRecord`] and [`OwnerRecord`] are stored in the metadata; [`View`] is a node's cache of them and builds
+//! the compare-and-puts that assign bundles; [`Controller`] declares nodes up and down; [`Balancer`] moves bundles off hot nodes;
+//! [`Auditor`] re-replicates under-replicated ledgers; [`Ownership`] distinguishes a single node from a multi-node region.
 //!
-//! **Not here**  Connections between nodes (`peer`), the metadata itself (`meta`), what an owner does with a topic (`broker`).
+//! **Out of scope**  Connections between nodes (`peer`), the metadata store (`meta`), serving topics (`broker`).
 
 mod auditor;
 mod balance;

@@ -1,21 +1,21 @@
 //! The metadata records of a region's nodes.
 //!
-//! **What**  `/nodes/ID`, `/alive/ID` and `/owners/T/N/BUNDLE` (`tenancy::keys`), as JSON. A field that a record lacks has
-//! its default, so that a newer node reads what an older one wrote.
+//! `/nodes/ID`, `/alive/ID` and `/owners/T/N/BUNDLE` (`tenancy::keys`), as JSON. Missing fields take their defaults, so that a
+//! newer node can read what an older one wrote.
 
 use base::NodeId;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use wire::commands::BrokerUrls;
 
-/// The version of this program.
+/// The version of this binary.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// `/nodes/ID`: what a node is and where it is reached. The node itself writes it.
+/// `/nodes/ID`: a node's identity and addresses. Written by the node itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeRecord {
-    /// Also on the node's disk: tells the disk that the region knows from another one.
+    /// Also stored on the node's disk, to detect a replaced disk.
     pub cookie: u64,
     /// Raised by one at each start.
     pub incarnation: u64,
@@ -33,12 +33,12 @@ pub struct NodeRecord {
     pub https_url: Option<String>,
     /// `quic://host:port` for other regions.
     pub quic_url: String,
-    /// What fails together with this node: a rack, a room, a data centre.
+    /// The node's failure zone: a rack, a room or a data centre.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
     /// The node gives its bundles away and gets no new ones, nor new ledgers.
     pub draining: bool,
-    /// Of the program at the node's last start. One of the first version drops it, so that it is never stale.
+    /// Binary version at the last start. A node of the first version drops the field, so it is never stale.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
 }
@@ -49,7 +49,7 @@ impl NodeRecord {
         address_of(&self.http_url)
     }
 
-    /// Whether an operator means this node by a `host:port`, with a scheme or without.
+    /// Whether `name`, a `host:port` with or without a scheme, refers to this node.
     pub fn is_named(&self, name: &str) -> bool {
         let own = [&self.http_url, &self.pulsar_url, &self.peer_address].into_iter().chain(&self.https_url);
         own.filter(|url| !url.is_empty()).any(|url| address_of(url).eq_ignore_ascii_case(address_of(name)))
@@ -62,7 +62,7 @@ impl NodeRecord {
         BrokerUrls { plain, tls: self.pulsar_tls_url.clone().or_else(old) }
     }
 
-    /// Writes down where clients reach the node.
+    /// Sets the URLs at which clients reach the node.
     pub fn set_broker_urls(&mut self, urls: BrokerUrls) {
         self.pulsar_url = urls.plain.or_else(|| urls.tls.clone()).unwrap_or_default();
         self.pulsar_tls_url = urls.tls;
@@ -106,7 +106,7 @@ pub struct OwnerRecord {
 macro_rules! json {
     ($($record:ty),*) => {$(
         impl $record {
-            /// The bytes that the metadata holds.
+            /// The stored encoding.
             pub fn encode(&self) -> Bytes {
                 // Numbers and strings always serialise.
                 Bytes::from(serde_json::to_vec(self).unwrap_or_default())

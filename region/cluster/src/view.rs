@@ -1,16 +1,16 @@
-//! The local picture of the region's nodes and of who serves which bundle, fed by changes of the metadata.
+//! Local cache of the region's nodes and bundle owners, updated from metadata changes.
 //!
-//! **What**  Records with their versions, as watches and own answers show them. A decision is a compare-and-put on those
-//! versions ([`View::assign`], [`View::release`]), so that a stale picture decides nothing.
+//! Holds records with their versions, as seen through watches and this node's own writes. Every decision is a compare-and-put on
+//! those versions ([`View::assign`], [`View::release`]), so a stale view cannot commit anything.
 //!
 //! **Invariants**
-//! - I1  an owner counts only while `/alive/NODE` carries its incarnation, and so does this node itself.
-//! - I2  of two pictures of a record the one with the higher version holds, in whatever order they come.
+//! - I1  an owner counts only while `/alive/NODE` carries its incarnation; this includes the local node.
+//! - I2  the higher version of a record wins, in whatever order updates arrive.
 //! - I3  an assignment raises the epoch by one and goes to a node that is alive and not draining.
-//! - I4  a node that has lost the majority of its region owns nothing and assigns nothing.
-//! - I5  the parts of a divided bundle get their records in the transaction that takes away the record of the whole.
+//! - I4  a node that is partitioned from the majority of its region owns nothing and assigns nothing.
+//! - I5  the parts of a split bundle get their records in the transaction that deletes the original's record.
 //!
-//! **Not here**  Who decides that a node is alive (`Controller`), what losing a bundle means (`broker`).
+//! **Out of scope**  Failure detection (`Controller`), the consequences of losing a bundle (`broker`).
 //!
 //! **Tests**  `view/tests.rs`.
 
@@ -44,18 +44,18 @@ struct VersionedRecord<R> {
     version: u64,
 }
 
-/// Who serves a bundle.
+/// The owner of a bundle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Owner {
-    /// This node; `moving_to` says to whom it is giving the bundle.
+    /// This node; `moving_to` is the target of a handover in progress.
     Local { version: u64, epoch: u64, moving_to: Option<NodeId> },
     /// Another node that is alive.
     Remote(NodeId),
-    /// No node that is alive.
+    /// No live node owns the bundle.
     Unowned,
 }
 
-/// Which part of the picture a change concerned.
+/// The part of the view that a change affected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ViewChange {
     Node(NodeId),
@@ -63,7 +63,7 @@ pub enum ViewChange {
     Owner(BundleId),
     /// The record cannot be read; it counts as absent.
     Corrupt,
-    /// Nothing that the view holds, or older than what it holds.
+    /// The key is not tracked, or the update is stale.
     Unchanged,
 }
 
@@ -75,7 +75,7 @@ pub struct Assignment {
     pub request: MetaRequest,
 }
 
-/// The picture.
+/// One node's view of membership and bundle ownership.
 #[derive(Clone, Debug)]
 pub struct View {
     me: NodeId,
@@ -83,21 +83,21 @@ pub struct View {
     nodes: BTreeMap<NodeId, VersionedRecord<NodeRecord>>,
     alive: BTreeMap<NodeId, VersionedRecord<AliveRecord>>,
     owners: BTreeMap<BundleId, VersionedRecord<OwnerRecord>>,
-    /// The newest change taken over.
+    /// Revision of the newest applied change.
     revision: u64,
-    /// This node has lost the majority of its region: what it sees of others is old.
+    /// This node is partitioned from the majority, so its view of other nodes is stale.
     isolated: bool,
-    /// What nodes that are alive said last of what they serve.
+    /// The latest load report of each live node.
     loads: BTreeMap<NodeId, NodeLoad>,
-    /// Where operators want bundles and copies.
+    /// Placement rules for bundles and replicas.
     rules: Box<rules::Rules>,
 }
 
-/// Traffic below which a bundle counts by its existence alone: what nearly idle nodes serve says nothing of them.
+/// Minimum traffic attributed to a bundle, so that noise on nearly idle nodes does not affect placement.
 const BUNDLE_TRAFFIC_MIN: u64 = 100;
 
 impl View {
-    /// An empty picture of this node, which runs as `incarnation`.
+    /// An empty view for this node, which runs as `incarnation`.
     pub fn new(me: NodeId, incarnation: u64) -> Self {
         Self {
             me,
@@ -116,22 +116,22 @@ impl View {
         self.me
     }
 
-    /// Which start of this node it is.
+    /// This node's incarnation.
     pub fn incarnation(&self) -> u64 {
         self.incarnation
     }
 
-    /// Whether this node has lost the majority of its region (I4).
+    /// Whether this node is partitioned from the majority of its region (I4).
     pub fn is_isolated(&self) -> bool {
         self.isolated
     }
 
-    /// Takes over whether it has; true when that is new.
+    /// Sets the isolated flag; returns whether it changed.
     pub fn set_isolated(&mut self, isolated: bool) -> bool {
         std::mem::replace(&mut self.isolated, isolated) != isolated
     }
 
-    /// Takes a change over: an event, or the node's own committed write (I2).
+    /// Applies a change: a watch event, or the node's own committed write (I2).
     pub fn apply(&mut self, key: &str, version: u64, value: Option<&[u8]>) -> ViewChange {
         self.revision = self.revision.max(version);
         match Key::parse(key) {
@@ -143,7 +143,7 @@ impl View {
             }
             Some(Key::Alive(node)) => {
                 let read = value.map(AliveRecord::decode);
-                self.loads.remove(&node); // It starts or ends.
+                self.loads.remove(&node); // The node started or stopped.
                 apply_record(&mut self.alive, node, version, read, ViewChange::Alive(node))
             }
             Some(Key::Owner(namespace, range)) => {
@@ -188,7 +188,7 @@ impl View {
 
     // ---- owners ----
 
-    /// Who serves a bundle (I1).
+    /// The owner of a bundle (I1).
     pub fn owner(&self, bundle: &BundleId) -> Owner {
         let Some(VersionedRecord { record, version }) = self.owners.get(bundle) else { return Owner::Unowned };
         if self.alive(record.node).map(|(incarnation, _)| incarnation) != Some(record.incarnation) {
@@ -212,7 +212,7 @@ impl View {
         }
     }
 
-    /// All bundles that have an owner record, whoever it names.
+    /// All bundles that have an owner record, whether or not the owner is alive.
     pub fn bundles(&self) -> impl Iterator<Item = (&BundleId, &OwnerRecord)> {
         self.owners.iter().map(|(bundle, stored)| (bundle, &stored.record))
     }
@@ -230,24 +230,24 @@ impl View {
         self.owners.keys().filter(|bundle| self.owner(bundle) == Owner::Unowned)
     }
 
-    /// A node said what it serves; what is not alive any more is not listened to.
+    /// Stores a node's load report; ignored unless the node is alive.
     pub fn set_load(&mut self, node: NodeId, load: NodeLoad) {
         if self.alive.contains_key(&node) {
             self.loads.insert(node, load);
         }
     }
 
-    /// What a node that is alive said last of what it serves.
+    /// The latest load report of a live node.
     pub fn load(&self, node: NodeId) -> Option<&NodeLoad> {
         self.loads.get(&node)
     }
 
-    /// Such a node is given bundles last: where its metadata log has no room either, it does not hear of them.
+    /// A full node gets bundles last: if its metadata log is full too, it never sees the assignment.
     pub fn is_full(&self, node: NodeId) -> bool {
         self.loads.get(&node).is_some_and(|load| load.read_only)
     }
 
-    /// Which of the nodes serves the least: each bundle counts, and traffic counts for as many bundles as carry so much on average.
+    /// The least loaded node. The score is its bundle count plus its traffic, measured in average bundles.
     fn least_loaded(&self, counts: impl IntoIterator<Item = (NodeId, usize)>) -> Option<NodeId> {
         let counts: Vec<(NodeId, usize)> = counts.into_iter().collect();
         let traffic = |node: NodeId| self.loads.get(&node).map_or(0, |load| load.units);
@@ -260,8 +260,8 @@ impl View {
         counts.iter().min_by_key(|pair| score(pair)).map(|(node, _)| *node)
     }
 
-    /// Gives a bundle that nobody serves to the node that fits it best; `promised` is what was given out and is not
-    /// in the picture yet. `None` when the bundle has an owner or no node can take it.
+    /// Assigns an unowned bundle to the best node; `in_flight` holds assignments not yet in the view. `None` if the bundle has an
+    /// owner or no node can take it.
     pub fn assign(&self, bundle: &BundleId, in_flight: &BTreeMap<BundleId, NodeId>) -> Option<Assignment> {
         if self.isolated || self.owner(bundle) != Owner::Unowned {
             return None; // I4
@@ -271,7 +271,7 @@ impl View {
         self.assign_to(bundle, chooser.choose(&bundle.0)?)
     }
 
-    /// Gives a bundle to a node that is alive (I3). `None` when it is not.
+    /// Assigns a bundle to `node` (I3). `None` if the node is down or draining.
     pub fn assign_to(&self, bundle: &BundleId, node: NodeId) -> Option<Assignment> {
         let (incarnation, alive_version) = self.alive(node)?;
         if self.node(node)?.draining {
@@ -305,7 +305,7 @@ impl View {
         Some(MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: record.encode() }] })
     }
 
-    /// The condition that a bundle is still ours as now; for every change of its topics' logs.
+    /// The condition that this node still owns the bundle; guards every change to its topics' logs.
     pub fn guard(&self, bundle: &BundleId) -> Option<Compare> {
         let Owner::Local { version, .. } = self.owner(bundle) else { return None };
         Some(Compare::Version { key: keys::owner_key(&bundle.0, bundle.1), version })
@@ -336,10 +336,10 @@ fn apply_record<K: Ord, R>(
     change
 }
 
-/// How a broker knows which bundles are its own.
+/// How a broker determines which bundles it owns.
 #[derive(Clone, Debug)]
 pub enum Ownership {
-    /// The only node of its region: every bundle is ours without asking.
+    /// The only node of its region: it owns every bundle without a lookup.
     Sole,
     /// One of several.
     Shared(View),
@@ -366,7 +366,7 @@ impl Ownership {
     }
 }
 
-/// The value of a committed write, as an event would carry it.
+/// The keys and values of a committed write, as watch events would carry them.
 pub fn written_values(request: &MetaRequest) -> Vec<(String, Option<Bytes>)> {
     let MetaRequest::Txn { writes, .. } = request else { return Vec::new() };
     let change = |write: &Write| match write {

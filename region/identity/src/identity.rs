@@ -1,13 +1,13 @@
-//! Who this region is to its peers: a certificate authority of its own and one certificate under it.
+//! The region's certificate authority (CA) and the leaf certificate that it presents to peers.
 //!
-//! **What**  Four files in one directory: `ca.pem`, `ca-key.pem`, `cert.pem`, `key.pem`. They are made together, in a
-//! directory beside it that is renamed, so that a crash leaves either nothing or a whole identity. An operator may put
-//! certificates of a company CA in their place: the leaf must carry the region's host name and allow both server and
-//! client use. Nodes of one region share one identity: the directory is copied to each of them.
+//! Four files in one directory: `ca.pem`, `ca-key.pem`, `cert.pem`, `key.pem`. They are written to a sibling directory that is
+//! then renamed, so a crash leaves either nothing or a complete identity. An operator may replace them with certificates of a
+//! company CA: the leaf must carry the region's host name and allow both server and client use. Nodes of one region share one
+//! identity: the directory is copied to each of them.
 //!
 //! **Invariants**
-//! - I1  clones show the same certificate, that of the last [`Identity::reload`]: whoever holds one needs no news of it.
-//! - I2  the authority is fixed at the start: peers were told of it.
+//! - I1  all clones present the certificate of the last [`Identity::reload`], so holders need no notification.
+//! - I2  the CA is fixed at startup, because peers are configured to trust it.
 
 use crate::trust::{Trust, certificates, fingerprint, hex, region_host};
 use base::RegionName;
@@ -51,7 +51,7 @@ impl std::fmt::Debug for Identity {
     }
 }
 
-/// Why an identity could not be loaded or made.
+/// Failure to load or create an identity.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     #[error("region identity: cannot use {path}: {source}")]
@@ -80,11 +80,10 @@ impl Identity {
         Ok(Self { ca_pem: ca.into(), fingerprint, certified_key: Arc::new(RwLock::new(Arc::new(shown))) })
     }
 
-    /// Takes certificate and key from `dir` again: every handshake from now on shows them (I1). Nothing changes when they cannot
-    /// be used.
+    /// Reloads certificate and key from `dir`; later handshakes present them (I1). Invalid files change nothing.
     ///
     /// # Errors
-    /// [`IdentityError`] as at the start; a certificate of another authority than at the start is one of them (I2).
+    /// [`IdentityError`] as at startup, and for a certificate issued by a different CA than the original one (I2).
     pub fn reload(&self, dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
         let fresh = Arc::new(shown(dir, &self.ca_pem, region)?);
         *self.certified_key.write().unwrap_or_else(PoisonError::into_inner) = fresh;
@@ -96,10 +95,10 @@ impl Identity {
         [CERT, KEY].map(|name| dir.join(name))
     }
 
-    /// Makes a new certificate and key under the authority in `dir`, in place of those that are there.
+    /// Replaces the certificate and key in `dir` with new ones issued by the CA there.
     ///
     /// # Errors
-    /// [`IdentityError`] when the authority's key is not there, or not that of this region.
+    /// [`IdentityError`] when the CA key is missing or does not belong to this region.
     pub fn renew(dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
         let invalid = |rule: String| IdentityError::Invalid { path: dir.to_owned(), rule };
         let (ca, ca_key) = (read(dir, CA)?, read(dir, CA_KEY)?);
@@ -127,7 +126,7 @@ impl Identity {
         hex(&self.fingerprint)
     }
 
-    /// The certificate that peers are shown now.
+    /// The certificate currently presented to peers.
     pub fn certificate(&self) -> CertificateDer<'static> {
         self.certified_key().cert.first().cloned().unwrap_or_else(|| CertificateDer::from(Vec::new()))
     }
@@ -202,7 +201,7 @@ fn generate(region: &RegionName) -> Result<GeneratedFiles, rcgen::Error> {
     Ok(GeneratedFiles { ca, ca_key: ca_key_pem, cert, key })
 }
 
-/// The same for a region at any time, but for the dates: what is issued later still names this authority.
+/// Constant per region except for the dates, so that certificates issued later name the same issuer.
 fn ca_params(region: &RegionName) -> Result<CertificateParams, rcgen::Error> {
     let mut params = CertificateParams::new(Vec::default())?;
     params.distinguished_name.push(DnType::CommonName, common_name("Meridian region CA", region));
@@ -212,13 +211,13 @@ fn ca_params(region: &RegionName) -> Result<CertificateParams, rcgen::Error> {
     Ok(params)
 }
 
-/// From yesterday, for clocks that are behind.
+/// Validity starts one day ago, to tolerate clock skew.
 fn set_dates(params: &mut CertificateParams) {
     let start = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(UnixTime::now().as_secs()) - DAY;
     (params.not_before, params.not_after) = (start, start + DAY + VALIDITY);
 }
 
-/// Certificate and key of the region.
+/// Issues the region's leaf certificate and key.
 fn issue(region: &RegionName, issuer: &Issuer<'_, KeyPair>) -> Result<(String, String), rcgen::Error> {
     let mut params = CertificateParams::new(vec![region_host(region)])?;
     params.distinguished_name.push(DnType::CommonName, common_name("Meridian region", region));
@@ -230,7 +229,7 @@ fn issue(region: &RegionName, issuer: &Issuer<'_, KeyPair>) -> Result<(String, S
     Ok((params.signed_by(&key, issuer)?.pem(), key.serialize_pem()))
 }
 
-/// X.509 bounds a common name to 64 characters; it is for people only.
+/// X.509 limits a common name to 64 characters; it is only for display.
 fn common_name(prefix: &str, region: &RegionName) -> String {
     format!("{prefix} {region}").chars().take(64).collect()
 }
@@ -253,7 +252,7 @@ fn create(dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
         let path = fresh.join(name);
         write_private(&path, &text).map_err(at(&path))?;
     }
-    // Before it is renamed: a power cut must not leave an identity without some of its files.
+    // Fsync before the rename, so that a power failure cannot leave an incomplete identity.
     files::sync_dir(&fresh).map_err(at(&fresh))?;
     // Renaming replaces an empty directory and refuses one that holds anything.
     fs::rename(&fresh, dir).map_err(at(dir))?;

@@ -1,10 +1,10 @@
-//! Who a region is, and how it proves it: certificates, whom to trust, and the rules of TLS 1.3.
+//! Region identity: certificates, trust anchors and TLS 1.3 configuration.
 //!
-//! **What**  [`Identity`] is the region's certificate authority and its certificate, on disk. [`Trust`] says which authority
-//! a certificate must come from. [`client_config`] and [`server_config`] are the only TLS settings in use between nodes:
-//! both sides present a certificate, nothing is resumed, nothing is sent early.
+//! [`Identity`] is the region's certificate authority (CA) and its certificate, on disk. [`Trust`] names the CA that must have
+//! issued a peer's certificate. [`client_config`] and [`server_config`] are the only TLS settings used between nodes: mutual TLS,
+//! no session resumption, no early data.
 //!
-//! **Not here**  Sockets and what travels on them: `quic` between regions, `peer` between the nodes of one region.
+//! **Out of scope**  Sockets and traffic: `quic` between regions, `peer` between the nodes of one region.
 //!
 //! **Tests**  Beside each module; handshakes are tested by `quic` and `peer`.
 

@@ -1,7 +1,7 @@
-//! TLS 1.3 both ways: who dials checks whom it reached, who is dialled checks who came.
+//! Mutual TLS 1.3 configuration: client and server each verify the other's certificate.
 //!
-//! **What**  No session is ever resumed and no early data is sent or taken: every connection proves itself anew, and
-//! nothing can be replayed.
+//! Session resumption and early data are disabled: every connection authenticates with a full handshake, and nothing can be
+//! replayed.
 
 use crate::Identity;
 use crate::trust::{PresentedChain, Trust};
@@ -14,18 +14,18 @@ use rustls::{CipherSuite, DigitallySignedStruct, DistinguishedName, SignatureSch
 use std::fmt;
 use std::sync::Arc;
 
-/// The cryptography in use. A dialler asks for AES with keys of 128 bits first: it keeps secrets as long as the key exchange
-/// in front of it does, in 10 rounds instead of 14. Every other suite is offered and taken as well.
+/// The crypto provider. Clients prefer AES-128: it is as strong as the key exchange and needs 10 rounds instead of 14. All other
+/// suites are offered and accepted too.
 pub fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
     Arc::new(provider)
 }
 
-/// What a listener presents, whom it lets in, and the one protocol it speaks.
+/// Server configuration with the region's certificate, a client verifier and one ALPN protocol.
 ///
 /// # Errors
-/// A sentence when the library has no TLS 1.3.
+/// When rustls does not support TLS 1.3.
 pub fn server_config(
     identity: &Identity,
     clients: Arc<dyn ClientCertVerifier>,
@@ -43,10 +43,10 @@ pub fn server_config(
     Ok(config)
 }
 
-/// What a dialler presents, whom it accepts, and the one protocol it speaks.
+/// Client configuration with the region's certificate, a server verifier and one ALPN protocol.
 ///
 /// # Errors
-/// A sentence when the library has no TLS 1.3.
+/// When rustls does not support TLS 1.3.
 pub fn client_config(
     identity: &Identity,
     server: RegionVerifier,
@@ -64,17 +64,17 @@ pub fn client_config(
     Ok(config)
 }
 
-/// Whom one side of a handshake accepts.
+/// Decides which peer certificates one side of a handshake accepts.
 pub trait CertificatePolicy: fmt::Debug + Send + Sync {
-    /// Whether the other side may be who its certificate says.
+    /// Validates the peer's certificate chain.
     ///
     /// # Errors
-    /// What is wrong with the certificate.
+    /// The reason why the certificate is rejected.
     fn check(&self, chain: PresentedChain<'_>, provider: &Arc<CryptoProvider>) -> Result<(), rustls::Error>;
 }
 
-/// An [`CertificatePolicy`] as rustls wants it on either side: who is accepted is decided there, that they hold the certificate's key is
-/// proved here.
+/// Adapts a [`CertificatePolicy`] to rustls's client and server verifier traits. The policy validates the chain; this type
+/// verifies the handshake signature, which proves possession of the key.
 #[derive(Clone, Debug)]
 pub struct Verifier<A> {
     policy: A,
@@ -99,7 +99,7 @@ impl<A: CertificatePolicy> Verifier<A> {
 /// Accepts the certificate of one region, whichever side presents it.
 pub type RegionVerifier = Verifier<SingleRegionPolicy>;
 
-/// One region and its trust.
+/// Accepts exactly one region under its trust anchor.
 #[derive(Clone, Debug)]
 pub struct SingleRegionPolicy {
     region: RegionName,

@@ -1,8 +1,8 @@
-//! Whom a peer's certificate must come from.
+//! Trust anchors for peer certificates.
 //!
-//! **What**  Every region has a certificate authority of its own, so the authority is the region's identity; the leaf
-//! carries the region's host name besides, so that a CA shared by several regions tells them apart. One rule serves both
-//! directions: the certificate presented must be issued by the trusted CA and name the region.
+//! Every region has its own CA, which identifies it. The leaf also carries the region's host name, to distinguish regions that
+//! share a CA. The same rule applies in both directions: the presented certificate must be issued by the trusted CA and name the
+//! region.
 
 use base::RegionName;
 use rustls::client::WebPkiServerVerifier;
@@ -62,7 +62,7 @@ impl Trust {
         Ok(Self::Sha256(fingerprint))
     }
 
-    /// The CA certificates that count, given what the peer presented: a fingerprint picks its CA from there.
+    /// The trusted root certificates. A fingerprint selects its CA from the chain that the peer presented.
     fn roots(&self, presented: &[CertificateDer<'_>]) -> Result<RootCertStore, rustls::Error> {
         let mut roots = RootCertStore::empty();
         match self {
@@ -83,10 +83,10 @@ impl Trust {
         }
     }
 
-    /// Whether the presented certificates prove to be `region` under this trust.
+    /// Verifies that the presented chain belongs to `region` under this trust anchor.
     ///
     /// # Errors
-    /// The rule of TLS that they break.
+    /// The certificate validation error.
     pub fn verify(
         &self,
         region: &RegionName,
@@ -103,7 +103,7 @@ impl Trust {
     }
 }
 
-/// What a peer presented in its handshake, and when.
+/// The certificate chain from a peer's handshake, and the time to validate it at.
 #[derive(Clone, Copy, Debug)]
 pub struct PresentedChain<'a> {
     pub leaf: &'a CertificateDer<'a>,

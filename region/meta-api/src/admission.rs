@@ -1,18 +1,18 @@
 //! Admission control: the leader checks each write against the size of the store before it proposes it.
 //!
-//! **What**  Writes count by their net growth. New data (topics, message ledgers, schemas) is refused at a limit that leaves a
-//! reserve for the writes that keep a region running and let it shrink: takeovers, cursor ledgers, usage records, policies.
+//! Writes count by their net growth. New data (topics, message ledgers, schemas) is refused at a limit that leaves a reserve for
+//! the writes that keep a region running and let it shrink: takeovers, cursor ledgers, usage records, policies.
 //!
-//! The state machine has a fixed limit of its own, [`STATE_BYTES_MAX`], which counts every put in full. That rule is replicated, so it
-//! stays as it is and nodes of all versions apply the same log identically. A store reaches it only if an older version filled it,
-//! or the reserve is in use. The leader then starts the log entry with [`MetaRequest::admitted_marker`].
+//! The state machine has a fixed limit of its own, [`STATE_BYTES_MAX`], which counts every put in full. That rule is replicated,
+//! so it stays as it is and nodes of all versions apply the same log identically. A store reaches it only if an older version
+//! filled it, or the reserve is in use. The leader then starts the log entry with [`MetaRequest::admitted_marker`].
 //!
 //! **Invariants**
 //! - I1  a write that does not grow the store is never refused.
-//! - I2  a transaction whose conditions do not hold is not refused: its sender must see the conflict, which may prove that an earlier
-//!   attempt committed.
+//! - I2  a transaction whose conditions do not hold is not refused: its sender must see the conflict, which may prove that an
+//!   earlier attempt committed.
 //!
-//! **Not here**  Whether all nodes can decode the marker (`meta::admission`).
+//! **Out of scope**  Whether all nodes can decode the marker (`meta::admission`).
 //!
 //! **Tests**  below.
 

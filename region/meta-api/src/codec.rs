@@ -1,11 +1,11 @@
-//! The bytes of a request, as they stand in the replicated log and between nodes.
+//! Binary encoding of requests, for the replicated log and between nodes.
 //!
-//! **What**  A format byte (1), a tag byte, then the fields: integers little-endian, strings and values behind a 32-bit
-//! length, lists behind a 32-bit count. Integrity is the business of the record around it.
+//! A format byte (1), a tag byte, then the fields: little-endian integers, strings and values prefixed with a 32-bit length,
+//! lists with a 32-bit count. The enclosing record provides integrity.
 //!
-//! **Not here**  Checksums and framing (`meta::wal`), snapshots (`snapshot`).
+//! **Out of scope**  Checksums and framing (`meta::wal`), snapshots (`snapshot`).
 //!
-//! **Tests**  `codec/tests.rs`: golden bytes, round trips, every truncation refused.
+//! **Tests**  `codec/tests.rs`: golden bytes, round trips, every truncation rejected.
 
 use crate::{Compare, MetaRequest, Write};
 use bytes::{BufMut, Bytes, BytesMut};
@@ -13,7 +13,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 /// The format that [`MetaRequest::encode`] writes.
 const FORMAT: u8 = 1;
 
-/// Bytes that are no request or no snapshot of a format that this version knows.
+/// Bytes that are not a request or snapshot in a format that this version knows.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     #[error("{what} ends after {len} bytes in the middle of a field")]
@@ -177,7 +177,7 @@ fn take_list<'a, T>(
     decode: impl Fn(&mut FieldReader<'a>) -> Result<T, DecodeError>,
 ) -> Result<Vec<T>, DecodeError> {
     let count = fields.take_u32()?;
-    // Grown by what really arrives: a damaged count must not reserve memory.
+    // Do not preallocate: a corrupt count must not reserve memory.
     (0..count).map(|_| decode(fields)).collect()
 }
 

@@ -1,15 +1,15 @@
-//! The state as it was at one moment, read piece by piece while it goes on changing.
+//! A copy-on-write view of the state at one revision, read in chunks while the state keeps changing.
 //!
-//! **What**  Nothing is copied when the view is made. Whoever applies a request shows it to the view first, which keeps
-//! what the request may change and was not read yet. So a snapshot of a large state holds up nobody, and is never
-//! in memory as a whole.
+//! Nothing is copied when the view is created. The caller passes each request to the view before applying it, and the view
+//! preserves the unread values that the request may change. So a snapshot of a large state blocks nothing and is never in memory
+//! as a whole.
 //!
-//! **States**  reading → read
+//! **States**  reading → done
 //!
 //! **Invariants**
-//! - I1  what was read is what stood when the view was made: each item once, in the order of keys.
+//! - I1  the view yields the state as of its creation: each item once, in key order.
 //!
-//! **Not here**  Who reads and when (`meta::state_machine`).
+//! **Out of scope**  Scheduling the reads (`meta::state_machine`).
 //!
 //! **Tests**  `frozen/tests.rs` against a copy of the state.
 
@@ -19,22 +19,22 @@ use bytes::{BufMut, BytesMut};
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-/// A piece ends with the item that makes it so large.
+/// A chunk ends with the item that reaches this size.
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// See the module.
+/// A point-in-time view of a [`MetaState`].
 #[derive(Debug)]
 pub struct FrozenView {
     revision: u64,
-    /// Number and bytes of the items that stood.
+    /// Count and bytes of the items when the view was created.
     len: usize,
     bytes: u64,
-    /// Number of the items up to `end`, and the checksum of all bytes that were given.
+    /// Count of the items read, up to `end`, and the checksum of all bytes emitted.
     read: usize,
     crc: u32,
     end: Option<String>,
     is_done: bool,
-    /// What changed behind `end`, as it was; `None` for a key that did not exist.
+    /// Original values of changed keys after `end`; `None` for a key that did not exist.
     before: BTreeMap<String, Option<Versioned>>,
 }
 
@@ -53,7 +53,7 @@ impl FrozenView {
         }
     }
 
-    /// Keeps what the request may change. To be called before the state applies it.
+    /// Preserves the values that the request may change. Call before the state applies it.
     pub fn preserve(&mut self, state: &MetaState, request: &MetaRequest) {
         match request {
             MetaRequest::Get { .. } | MetaRequest::Range { .. } => (),
@@ -114,7 +114,7 @@ impl FrozenView {
         self.is_done
     }
 
-    /// What was kept up to `end`, or all of it at the end of the state.
+    /// Takes the preserved values up to `end`, or all of them at the end of the state.
     fn take_before(&mut self, end: Option<&str>) -> BTreeMap<String, Option<Versioned>> {
         let Some(end) = end.filter(|_| !self.is_done) else { return std::mem::take(&mut self.before) };
         let mut rest = self.before.split_off(end);
@@ -124,7 +124,7 @@ impl FrozenView {
         taken
     }
 
-    /// Length of all that [`Self::read_next`] gives, in bytes.
+    /// Total bytes that [`Self::read_next`] emits.
     pub fn snapshot_bytes(&self) -> u64 {
         encoded_bytes(self.len, self.bytes)
     }

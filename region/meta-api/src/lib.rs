@@ -1,13 +1,13 @@
-//! The versioned key-value store that the rest of a region sees: compare-and-put, range read, watch.
+//! The API of a region's versioned key-value store: compare-and-put, range read, watch.
 //!
-//! **What**  Requests, responses and events as plain data, and [`MetaState`], the pure state machine behind every
-//! implementation (openraft in `meta`, the ideal and the flaky store in `sim`).
+//! Requests, responses and events as plain data, and [`MetaState`], the pure state machine behind every implementation (openraft
+//! in `meta`, the ideal and the flaky store in `sim`).
 //!
 //! **Invariants**  I1–I4 of [`MetaState`]; every implementation of the store keeps them, and adds:
-//! - a read is linearizable: it sees every write that was answered before the read was asked;
-//! - a write is durable before it is answered with anything but [`MetaResponse::Unavailable`].
+//! - a read is linearizable: it sees every write that was acknowledged before the read was sent;
+//! - a write is durable before it gets any response but [`MetaResponse::Unavailable`].
 //!
-//! **Not here**  Replication, durability and watch queues (`meta`), the layout of keys (`tenancy::keys`).
+//! **Out of scope**  Replication, durability and watch queues (`meta`), the layout of keys (`tenancy::keys`).
 //!
 //! **Tests**  `state/tests.rs` against a reference model, `codec/tests.rs` with golden bytes.
 
@@ -72,8 +72,8 @@ pub enum MetaRequest {
     Get {
         key: String,
     },
-    /// Keys that start with `prefix` and sort after `after` (when given), in order, at most `limit`. The store may
-    /// answer fewer ([`RANGE_ITEMS_MAX`], [`RANGE_BYTES_MAX`]) and then says `more`.
+    /// Keys that start with `prefix` and sort after `after` (if given), in order, at most `limit`. The store may return fewer
+    /// ([`RANGE_ITEMS_MAX`], [`RANGE_BYTES_MAX`]) and then sets `more`.
     Range {
         prefix: String,
         after: Option<String>,
@@ -84,7 +84,7 @@ pub enum MetaRequest {
         compare: Vec<Compare>,
         writes: Vec<Write>,
     },
-    /// Adds `by` to a decimal counter (absent counts as 0) and answers the value before: a block of fresh numbers.
+    /// Adds `by` to a decimal counter (0 if absent) and returns the previous value, which reserves a block of ids.
     Reserve {
         key: String,
         by: u64,
@@ -100,13 +100,13 @@ impl MetaRequest {
         }
     }
 
-    /// Why the store would refuse the request whatever its state, so that it need not be replicated to learn it.
+    /// The limit that the request violates regardless of state, so that it can be rejected without replication.
     pub fn limit_violation(&self) -> Option<String> {
         limits::check_limits(self)
     }
 }
 
-/// An answer of the store.
+/// A response of the store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MetaResponse {
     Value(Option<Versioned>),
@@ -118,7 +118,7 @@ pub enum MetaResponse {
     Committed {
         revision: u64,
     },
-    /// Condition `index` did not hold; `actual` is what stands under its key (for a prefix: under the first such key).
+    /// Condition `index` failed; `actual` is the value of its key (for a prefix: of the first matching key).
     Conflict {
         index: u32,
         actual: Option<Versioned>,
@@ -131,7 +131,7 @@ pub enum MetaResponse {
     Refused {
         reason: String,
     },
-    /// No answer could be had: for a write the outcome is unknown.
+    /// The store could not respond: for a write the outcome is unknown.
     Unavailable {
         reason: String,
     },

@@ -13,9 +13,9 @@ pub const COMPARES_MAX: usize = 1024;
 pub const WRITES_MAX: usize = 1024;
 /// Bytes of all keys and values that one transaction puts.
 pub const WRITES_BYTES_MAX: usize = 8 << 20;
-/// Items of one range answer.
+/// Items of one range response.
 pub const RANGE_ITEMS_MAX: usize = 10_000;
-/// Bytes of keys and values of one range answer; a first item above it is still answered, so that a reader gets on.
+/// Bytes of keys and values of one range response; an oversized first item is still returned, so that paging progresses.
 pub const RANGE_BYTES_MAX: usize = 8 << 20;
 /// Bytes of all keys and values together, plus the puts of the next transaction. Above it puts are refused, whatever they
 /// replace. The leader's [`crate::Admission`] keeps the store below it.

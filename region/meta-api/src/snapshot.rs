@@ -1,9 +1,9 @@
-//! The bytes of a whole [`MetaState`]: what a snapshot file holds and what a lagging node is sent.
+//! Snapshot encoding of a whole [`MetaState`], for the snapshot file and for lagging nodes.
 //!
-//! **What**  Magic `MDNMETA`, a format byte, revision, count, then key, version and value of every item in key order,
-//! then the CRC32C of all before it. The same state always gives the same bytes.
+//! Magic `MDNMETA`, a format byte, revision, count, then key, version and value of every item in key order, then the CRC32C of
+//! all preceding bytes. The same state always encodes to the same bytes.
 //!
-//! **Not here**  Files and where they go (`meta::snapshots`).
+//! **Out of scope**  Files and their location (`meta::snapshots`).
 //!
 //! **Tests**  `codec/tests.rs`.
 
@@ -18,7 +18,7 @@ const CRC_LEN: usize = 4;
 /// Bytes of one item beside its key and value.
 const ITEM_OVERHEAD: usize = 16;
 
-/// Why bytes are no snapshot. Nothing of a refused snapshot is used.
+/// Why a snapshot could not be decoded. No part of a rejected snapshot is used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
     #[error("the metadata snapshot does not start with its magic: these bytes are something else")]
@@ -64,7 +64,7 @@ impl MetaState {
     }
 }
 
-/// What stands before the items of a snapshot.
+/// Writes the snapshot header.
 pub(crate) fn put_head(out: &mut BytesMut, revision: u64, items: usize) {
     out.put_slice(MAGIC);
     out.put_u8(FORMAT);

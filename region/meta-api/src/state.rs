@@ -1,17 +1,17 @@
 //! The pure state machine of the metadata store.
 //!
-//! **What**  A sorted map of keys to versioned values. [`MetaState::apply`] is a function of the state and the request
-//! alone, so every copy that applies the same requests in the same order is the same, byte for byte.
+//! A sorted map of keys to versioned values. [`MetaState::apply`] depends only on the state and the request, so all replicas that
+//! apply the same requests in the same order are identical, byte for byte.
 //!
 //! **States**  None: every request is applied at once.
 //!
 //! **Invariants**
 //! - I1  a transaction applies wholly or not at all.
 //! - I2  a key's version is the revision of its last put; revisions grow by one per committed transaction with writes.
-//! - I3  events of one revision leave together, in the order of the writes, and none is left out.
+//! - I3  the events of one revision are emitted together, in write order, and none is omitted.
 //! - I4  `bytes` is the sum of the lengths of all keys and values.
 //!
-//! **Not here**  Who decides the order of requests (`meta`), watch queues, durability.
+//! **Out of scope**  Ordering requests (`meta`), watch queues, durability.
 //!
 //! **Tests**  `state/tests.rs`: every request against a reference model; `chaos/sim` runs the region on it.
 
@@ -35,12 +35,12 @@ impl MetaState {
         Self::default()
     }
 
-    /// Applies one request. Events are empty unless the answer is `Committed` or `Reserved`. Never answers `Unavailable`.
+    /// Applies one request. Events are empty unless the response is `Committed` or `Reserved`. Never returns `Unavailable`.
     pub fn apply(&mut self, request: &MetaRequest) -> (MetaResponse, Vec<MetaEvent>) {
         self.apply_within(request, STATE_BYTES_MAX)
     }
 
-    /// The same without [`STATE_BYTES_MAX`], for the requests of a log entry that starts with [`MetaRequest::admitted_marker`].
+    /// Like `apply` without [`STATE_BYTES_MAX`], for a log entry that starts with [`MetaRequest::admitted_marker`].
     pub fn apply_admitted(&mut self, request: &MetaRequest) -> (MetaResponse, Vec<MetaEvent>) {
         self.apply_within(request, u64::MAX)
     }
@@ -66,7 +66,7 @@ impl MetaState {
         (response, events)
     }
 
-    /// Answers a read; `None` for a request that is a write.
+    /// Serves a read; `None` if the request is a write.
     pub fn read(&self, request: &MetaRequest) -> Option<MetaResponse> {
         if let (false, Some(reason)) = (request.is_write(), check_limits(request)) {
             return Some(MetaResponse::Refused { reason });
@@ -149,7 +149,7 @@ impl MetaState {
         }
     }
 
-    /// `Err` with what stands in the way.
+    /// `Err` with the conflicting value if the condition fails.
     pub(crate) fn check_condition(&self, condition: &Compare) -> Result<(), Option<Versioned>> {
         match condition {
             Compare::Absent { key } => self.items.get(key).map_or(Ok(()), |item| Err(Some(item.clone()))),
@@ -205,8 +205,8 @@ impl MetaState {
     }
 
     fn put(&mut self, key: &str, value: &Bytes, events: &mut Vec<MetaEvent>) {
-        // A copy of its own: the request's bytes may be a slice of a much larger log record, which it would pin.
-        // The event gets another: bytes that were shared once keep a counter beside them.
+        // Copy the value: it may be a slice of a much larger log record, which it would pin. The event gets its own copy, because
+        // `Bytes` that were ever shared keep a reference count allocation.
         let item = Versioned { value: Bytes::copy_from_slice(value), version: self.revision };
         let old = self.items.insert(key.to_owned(), item);
         assert!(

@@ -35,7 +35,7 @@ async fn main() -> Result<()> {
     let store = timed_open(&store_dir, "start, empty store").await?;
     let handle = store.handle();
     let mut raw_file = RawFile::create(&dir)?;
-    // In turns, because the disk of a shared machine is never twice the same.
+    // Interleave the two, because disk speed varies on a shared host.
     let (mut raw, mut sequential) = (Duration::ZERO, Duration::ZERO);
     for round in 0..ROUNDS {
         raw += raw_file.write_and_sync(WRITES / ROUNDS)?;
@@ -72,7 +72,7 @@ fn per_second(count: u32, elapsed: Duration) -> f64 {
     f64::from(count) / elapsed.as_secs_f64()
 }
 
-/// A file as the log is one: written with zeros ahead, so that an fsync changes no metadata.
+/// A file preallocated with zeros like the WAL, so that an fsync changes no metadata.
 struct RawFile {
     file: File,
     next: u64,

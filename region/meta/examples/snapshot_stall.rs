@@ -1,7 +1,7 @@
-//! How long a snapshot holds up the thread on which raft shows itself to the other voters.
+//! Benchmark of how long a snapshot stalls the Raft thread, which sends the heartbeats.
 //!
-//! `cargo run --release -p meta --example snapshot_stall -- [TOPICS]`: fills a store with the records of so many topics (100,000),
-//! then asks that thread a question that needs no disk, again and again: while nothing happens, and while snapshots are made.
+//! `cargo run --release -p meta --example snapshot_stall -- [TOPICS]`: fills a store with that many topic records (100,000), then
+//! repeatedly probes the thread with a request that needs no disk: while idle, and while snapshots are built.
 
 use base::NodeId;
 use bytes::Bytes;
@@ -54,7 +54,7 @@ async fn put(handle: &MetaHandle, keys: impl Iterator<Item = String>, bytes: usi
     Ok(())
 }
 
-/// Node 1 has its vote already: the answer needs raft's thread and nothing else.
+/// Node 1 is already a voter, so this request needs only the Raft thread.
 #[expect(clippy::disallowed_methods, reason = "it measures")]
 async fn probe(handle: &MetaHandle) -> anyhow::Result<Duration> {
     let asked = Instant::now();

@@ -24,7 +24,7 @@ use tokio::task::JoinSet;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const SYNCS: u32 = 2_000;
-/// Creates, and how many of them are unanswered at a time.
+/// Total creates, and how many are in flight at a time.
 const RUNS: [(u32, u32); 4] = [(300, 1), (20_000, 64), (100_000, 1_024), (400_000, 16_384)];
 const VALUE: &[u8] = &[7; 200];
 
@@ -94,7 +94,7 @@ async fn open_three(dir: &Path, memory: &Arc<Memory>) -> Result<Vec<MetaStore>> 
     Ok(stores)
 }
 
-/// `pwrite` and `fdatasync` per second on a file as the log is one.
+/// `pwrite` and `fdatasync` per second on a file preallocated like the WAL.
 fn raw_syncs(dir: &Path) -> Result<f64> {
     let file = File::create(dir.join("raw"))?;
     file.write_all_at(&vec![0; 512 * SYNCS as usize], 0)?;

@@ -1,10 +1,11 @@
-//! The leader's side of admission control: checks a batch against the applied state, and gates the marker on the members' versions.
+//! The leader's side of admission control: checks a batch against the applied state, and gates the marker on the members'
+//! versions.
 //!
 //! **Invariants**
 //! - I1  the marker is not proposed while a connected member fails to confirm that it can decode it. An older node that is down
 //!   meanwhile stops at that entry until it is upgraded; it never applies it differently.
 //!
-//! **Not here**  The rules (`meta_api::Admission`).
+//! **Out of scope**  The rules (`meta_api::Admission`).
 //!
 //! **Tests**  `tests/admission.rs`.
 
@@ -33,7 +34,7 @@ impl AdmissionControl {
         Self { rules, applied, leader_tracker, warned_at: Mutex::default() }
     }
 
-    /// Which of these requests to refuse, and whether to put the marker before the others.
+    /// Decides which requests to reject, and whether to prepend the marker.
     pub(crate) async fn plan(&self, requests: &[MetaRequest]) -> AdmissionPlan {
         let mut plan = self.rules.plan(&self.applied.read().state, requests);
         if plan.needs_marker

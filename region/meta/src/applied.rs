@@ -1,8 +1,8 @@
-//! The applied state, shared by the raft node that changes it and the handles that read it.
+//! The applied state, shared by the Raft node that changes it and the handles that read it.
 //!
 //! **Invariants**
 //! - I1  only committed entries are applied, each once, in log order.
-//! - I2  watchers hear of a change under the same lock under which it is made.
+//! - I2  watchers are notified of a change under the lock under which it is made.
 //!
 //! **Tests**  `applied/tests.rs`, and `tests/` through the whole store.
 
@@ -15,24 +15,24 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::Notify;
 
-/// Everything that applying the log has led to.
+/// The result of applying the log.
 #[derive(Debug, Default)]
 pub(crate) struct Applied {
     pub(crate) state: MetaState,
     pub(crate) last: Option<LogId>,
     pub(crate) membership: StoredMembership,
     watchers: Watchers,
-    /// The view that a snapshot is made from, under a number of its own.
+    /// The view from which a snapshot is being built, with its id.
     frozen: Option<(u64, FrozenView)>,
     views: u64,
-    /// A change of voters may have been proposed that is not applied here.
+    /// A voter change may have been proposed but not yet applied here.
     expects_other_voters: bool,
-    /// The last entry that this node knew of when it started: what is applied before that is the past.
+    /// The last entry known at startup; the state is stale until it has been applied.
     last_at_start: Option<LogId>,
     membership_changed: Arc<Notify>,
 }
 
-/// The shared form. Nothing waits while it holds the lock.
+/// Shared handle to [`Applied`]. The lock is never held while waiting.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SharedApplied(Arc<RwLock<Applied>>);
 
@@ -69,13 +69,13 @@ impl Applied {
         }
     }
 
-    /// What watchers have to hear when `later` takes the place of the state.
+    /// The watch events caused by replacing the state with `later`.
     pub(crate) fn difference(&self, later: &MetaState) -> Vec<MetaEvent> {
         difference(&self.state, later)
     }
 
-    /// Replaces everything by what a snapshot holds, and gives the state before. Watchers are told what differs, as if it had
-    /// just been changed (I2).
+    /// Replaces everything with a snapshot's content and returns the old state. Watchers receive the difference as ordinary
+    /// events (I2).
     pub(crate) fn replace(
         &mut self,
         state: MetaState,
@@ -90,7 +90,7 @@ impl Applied {
         std::mem::replace(&mut self.state, state)
     }
 
-    /// Begins a view of the state as it is now; one before it ends. Answers its number.
+    /// Starts a frozen view of the current state, ending any earlier one. Returns its id.
     pub(crate) fn freeze(&mut self) -> u64 {
         self.views += 1;
         self.frozen = Some((self.views, FrozenView::new(&self.state)));
@@ -106,13 +106,13 @@ impl Applied {
         self.view(number).map(FrozenView::snapshot_bytes)
     }
 
-    /// Reads on in a view, and tells whether that was all; `None` when it has ended.
+    /// Reads the next part of a view and returns whether it was the last; `None` if the view has ended.
     pub(crate) fn read_frozen(&mut self, number: u64, items_max: usize, out: &mut BytesMut) -> Option<bool> {
         let (_, view) = self.frozen.as_mut().filter(|(own, _)| *own == number)?;
         Some(view.read_next(&self.state, items_max, out))
     }
 
-    /// Ends a view and gives it, if it has not ended.
+    /// Ends a view and returns it, unless it has already ended.
     pub(crate) fn thaw(&mut self, number: u64) -> Option<FrozenView> {
         self.view(number)?;
         self.frozen.take().map(|(_, view)| view)
@@ -124,12 +124,12 @@ impl Applied {
         self.membership_changed.notify_one();
     }
 
-    /// Called before a change of voters is proposed, and when a start finds one in its log.
+    /// Called before a voter change is proposed, and when startup finds one in the log.
     pub(crate) fn expect_other_voters(&mut self) {
         self.expects_other_voters = true;
     }
 
-    /// Called at a start with the last entry that this node has, or had.
+    /// Called at startup with the last entry that this node has, or once had.
     pub(crate) fn set_last_at_start(&mut self, last: Option<LogId>) {
         self.last_at_start = self.last_at_start.max(last);
     }
@@ -141,7 +141,7 @@ impl Applied {
     pub(crate) fn watch(&mut self, prefixes: &[&str]) -> Result<Watch, WatchClosed> {
         let events = self.watchers.add(prefixes)?;
         let items = prefixes.iter().flat_map(|prefix| self.state.iter_prefix(prefix));
-        // Sorted and without doubles, should the prefixes overlap.
+        // Sort and deduplicate, in case the prefixes overlap.
         let items: BTreeMap<&str, &Versioned> = items.collect();
         let items = items.into_iter().map(|(key, item)| (key.to_owned(), item.clone())).collect();
         Ok(Watch { items, revision: self.state.revision(), events })
@@ -155,11 +155,10 @@ impl Applied {
         self.watchers.len()
     }
 
-    /// Whether `node` alone decides: then whatever was ever answered is applied here, and a local read is linearizable.
+    /// Whether `node` is the sole voter and up to date, so that a local read is linearizable.
     ///
-    /// It is the only voter, its log holds no other set of voters that is not applied yet, it has led long enough
-    /// to apply an entry of its own: what an earlier leader had committed lies before that; and it has applied again what it
-    /// knew when it started.
+    /// That requires: it is the only voter; its log has no unapplied voter change; it has applied an entry of its own, and so
+    /// everything that earlier leaders committed; and it has reapplied all entries it knew at startup.
     pub(crate) fn is_sole_leader(&self, node: u64) -> bool {
         let voters = self.membership.membership().get_joint_config();
         let is_sole_voter = matches!(voters.as_slice(), [only] if only.len() == 1 && only.contains(&node));
@@ -168,8 +167,8 @@ impl Applied {
     }
 }
 
-/// The changes that lead from one state to a later one, revisions in order: for each key its last put, or its deletion
-/// at the later state's revision, since nobody knows any more when it was deleted.
+/// The changes from one state to a later one, in revision order: the last put of each key, or its deletion at the later state's
+/// revision, because the actual revision of a deletion is not recorded.
 fn difference(earlier: &MetaState, later: &MetaState) -> Vec<MetaEvent> {
     let everything = |state| MetaState::iter_prefix(state, "");
     let puts = everything(later).filter(|(key, item)| earlier.get(key).is_none_or(|old| old.version != item.version));
@@ -183,7 +182,7 @@ fn difference(earlier: &MetaState, later: &MetaState) -> Vec<MetaEvent> {
 }
 
 impl SharedApplied {
-    /// Rung when a membership was applied.
+    /// Notified when a membership is applied.
     pub(crate) fn membership_changed(&self) -> Arc<Notify> {
         Arc::clone(&self.read().membership_changed)
     }

@@ -1,24 +1,24 @@
-//! How much to send to another node at once.
+//! Adaptive message size for replication to one node.
 //!
-//! **What**  A message that takes longer than a heartbeat keeps the leader from showing itself, and one that takes much longer
-//! keeps the two nodes from hearing each other at all: then it never arrives, however often it is sent. So the next message has
-//! the size that the last ones show to arrive in one heartbeat.
+//! A message that takes longer than the heartbeat interval delays heartbeats. One that takes much longer makes the connection
+//! time out, and then never arrives, however often it is resent. So each message is sized, from the timing of earlier ones, to
+//! arrive within one heartbeat interval.
 //!
 //! **Invariants**
-//! - I1  a stride has [`CHUNK_MIN`] to [`CHUNK_MAX`] bytes.
+//! - I1  the size is between [`CHUNK_MIN`] and [`CHUNK_MAX`] bytes.
 
 use crate::store::HEARTBEAT_MS;
 use std::time::Duration;
 
-/// Even a line of 2 Mbit/s carries it before a follower gives its leader up.
+/// Arrives within the election timeout even at 2 Mbit/s.
 const CHUNK_MIN: usize = 32 << 10;
 const CHUNK_INITIAL: usize = 256 << 10;
-/// More would hold up whoever puts it into bytes.
+/// Encoding more would block the thread for too long.
 const CHUNK_MAX: usize = 1 << 20;
-/// A message is to arrive, and be answered, within this.
+/// Target round-trip time of one message.
 const TARGET_MS: usize = HEARTBEAT_MS as usize;
 
-/// See the module.
+/// The current message size, in bytes.
 #[derive(Debug)]
 pub(crate) struct ChunkSize(usize);
 
@@ -33,19 +33,19 @@ impl ChunkSize {
         self.0
     }
 
-    /// Learns from a message that was answered.
+    /// Adapts the size to an acknowledged message.
     pub(crate) fn record_response(&mut self, sent: usize, took: Duration) {
         let took_ms = usize::try_from(took.as_millis()).unwrap_or(usize::MAX);
         let next = match took_ms {
             0..=TARGET_MS if sent >= self.0 / 2 => self.0 * 2,
-            // The time of a small message says little about the line.
+            // A small message's latency says little about the link's bandwidth.
             _ if took_ms <= TARGET_MS || sent < CHUNK_MIN => self.0,
             _ => sent * TARGET_MS / took_ms,
         };
         self.0 = next.clamp(CHUNK_MIN, CHUNK_MAX); // I1
     }
 
-    /// Learns from one that was not.
+    /// Shrinks the size after an unacknowledged message.
     pub(crate) fn record_timeout(&mut self, sent: usize) {
         self.0 = self.0.min(sent / 4).max(CHUNK_MIN);
     }

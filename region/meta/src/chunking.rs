@@ -1,15 +1,15 @@
-//! Requests that are too large to go at once: in pieces, each of which is answered before the next one leaves.
+//! Chunking of large peer requests; each chunk is acknowledged before the next is sent.
 //!
-//! **What**  All that two nodes ask each other shares one connection, pings too. A large request on a slow line would keep them
-//! from hearing each other until they take each other for dead, and no transport takes more than so much at once.
+//! All traffic between two nodes, including pings, shares one connection. A large request on a slow link would block it until the
+//! nodes declare each other dead, and transports limit the frame size.
 //!
 //! **Invariants**
-//! - I1  a request is handed on only when all its pieces have come, in order: if one is lost, nothing has happened.
-//! - I2  unfinished requests have at most [`PARTIAL_BYTES_MAX`] bytes; the oldest makes way.
+//! - I1  a request is handled only when all its chunks have arrived in order: if one is lost, it has no effect.
+//! - I2  partial requests hold at most [`PARTIAL_BYTES_MAX`] bytes; the oldest is evicted.
 //!
-//! **Not here**  How large a piece should be (`stride`), what the requests mean (`answers`).
+//! **Out of scope**  The chunk size (`chunk_size`), handling the requests (`peer_handler`).
 //!
-//! **Tests**  `parcels/tests.rs`; `tests/slow_line.rs` through whole nodes.
+//! **Tests**  `chunking/tests.rs`; `tests/slow_link.rs` through whole nodes.
 
 use crate::peer_messages::{FRAME_BYTES_MAX, PEER_MESSAGE_BYTES_MAX, PeerRequest, PeerResponse};
 use crate::peers::{PeerError, PeerTransport};
@@ -21,24 +21,24 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Bytes of requests of which pieces are missing.
+/// Maximum total bytes of partially received requests.
 const PARTIAL_BYTES_MAX: usize = 2 * PEER_MESSAGE_BYTES_MAX;
 
 /// A part of an encoded request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestChunk {
     pub(crate) from: NodeId,
-    /// Tells the requests of one sender apart.
+    /// Identifies the request among those of its sender.
     pub(crate) number: u64,
-    /// The leader whose entries these are: it shows itself with each piece.
+    /// The leader's vote, if the request carries entries: each chunk then counts as a heartbeat.
     pub(crate) leader: Option<Vote>,
     pub(crate) offset: usize,
-    /// Bytes of the whole.
+    /// Size of the whole request, in bytes.
     pub(crate) total: usize,
     pub(crate) bytes: Bytes,
 }
 
-/// Carries this node's requests to others.
+/// Sends this node's requests to its peers.
 #[derive(Clone)]
 pub(crate) struct PeerClient {
     from: NodeId,
@@ -51,10 +51,10 @@ impl PeerClient {
         Self { from, transport, next_number: Arc::default() }
     }
 
-    /// Sends a request at once and waits for its answer.
+    /// Sends a request in one message and waits for the response.
     ///
     /// # Errors
-    /// [`PeerError`] when none came in time.
+    /// [`PeerError`] if none came in time.
     pub(crate) async fn call(&self, to: NodeId, request: PeerRequest) -> Result<PeerResponse, PeerError> {
         let limit = request.response_timeout();
         let response = tokio::time::timeout(limit, self.transport.exchange(to, request)).await;
@@ -65,10 +65,10 @@ impl PeerClient {
         self.transport.has_hung_up(node)
     }
 
-    /// Sends a request in pieces of so many bytes.
+    /// Sends a request in chunks of `chunk_bytes`.
     ///
     /// # Errors
-    /// [`PeerError`]; it says that the request was sent only when its last piece was (I1).
+    /// [`PeerError`]; it reports the request as sent only if the last chunk was (I1).
     pub(crate) async fn call_chunked(
         &self,
         to: NodeId,
@@ -76,7 +76,7 @@ impl PeerClient {
         leader: Option<Vote>,
         chunk_bytes: usize,
     ) -> Result<PeerResponse, PeerError> {
-        // It takes its time, and this may be raft's thread.
+        // Encoding is slow, and this may be the Raft thread.
         let encoded = tokio::task::spawn_blocking(move || (request.encode(), request)).await;
         let (whole, request) = encoded.map_err(|error| PeerError::not_sent(to, error.to_string()))?;
         let whole = whole.map_err(|error| PeerError::not_sent(to, error.to_string()))?;
@@ -90,7 +90,7 @@ impl PeerClient {
             match response {
                 response if end == whole.len() => return response,
                 Ok(PeerResponse::ChunkAck) => offset = end,
-                // It may be of a version that knows no pieces.
+                // The peer may run a version without chunking.
                 Err(error) if error.sent && offset == 0 && whole.len() <= FRAME_BYTES_MAX => {
                     return self.call(to, request).await;
                 }
@@ -101,7 +101,7 @@ impl PeerClient {
     }
 }
 
-/// Requests of which pieces are missing.
+/// Reassembles chunked requests.
 #[derive(Debug, Default)]
 pub(crate) struct Reassembler(Mutex<VecDeque<PartialRequest>>);
 
@@ -113,10 +113,10 @@ struct PartialRequest {
 }
 
 impl Reassembler {
-    /// Takes a piece, and gives the whole request when it was the last one.
+    /// Adds a chunk, and returns the whole request if it was the last one.
     ///
     /// # Errors
-    /// A sentence, when the piece does not follow the one before.
+    /// A message if the request is too large or the chunk is out of order.
     pub(crate) fn push(&self, chunk: &RequestChunk) -> Result<Option<Vec<u8>>, &'static str> {
         let RequestChunk { from, number, leader: _, offset, total, bytes } = chunk;
         if *total > PEER_MESSAGE_BYTES_MAX {
@@ -127,7 +127,7 @@ impl Reassembler {
         let known = known.and_then(|at| partials.remove(at));
         let mut partial = match known {
             Some(partial) if partial.bytes.len() == *offset => partial,
-            // A sender that has started again counts from the beginning.
+            // A restarted sender reuses request numbers.
             Some(_) | None if *offset == 0 => PartialRequest { from: *from, number: *number, bytes: Vec::new() },
             Some(_) | None => return Err("a piece of a request does not follow the one before"),
         };

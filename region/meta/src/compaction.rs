@@ -1,7 +1,7 @@
-//! When to take a snapshot: by the bytes of the log, for openraft would count entries of any size.
+//! Snapshot trigger based on log bytes; openraft's own policy counts entries regardless of size.
 //!
-//! **What**  The write queue asks after each of its batches, and every node now and then, for what fills the log of a
-//! node that does not lead comes from the leader.
+//! Checked by the write queue after each batch, and periodically on every node, because a follower's log grows without local
+//! writes.
 
 use crate::applied::SharedApplied;
 use crate::raft_types::Raft;
@@ -12,21 +12,21 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A snapshot is due when the log has grown by this, and by half of what the state takes: a byte of the log costs a start more than
-/// a byte of the snapshot.
+/// A snapshot is due when the log has grown by this much and by half the state's size: a log byte costs more at startup than a
+/// snapshot byte.
 const SNAPSHOT_LOG_BYTES: u64 = 16 << 20;
-/// A snapshot that was put off for lack of space is tried again after so long.
+/// Retry delay for a snapshot deferred for lack of space.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
-/// Bounds the log, and with it the time that a start takes, in proportion to the state.
+/// Bounds the log, and with it the startup time, in proportion to the state.
 pub(crate) struct Compaction {
     raft: Raft,
     wal: Arc<WalCounters>,
     applied: SharedApplied,
     snapshots: Arc<Snapshots>,
-    /// Where the log ended when the last snapshot was asked for.
+    /// The log size when the last snapshot was triggered.
     triggered_at: AtomicU64,
-    /// When it was put off.
+    /// When the last snapshot was deferred.
     deferred_at: Mutex<Option<Instant>>,
 }
 
@@ -48,7 +48,7 @@ impl Compaction {
             return;
         }
         self.triggered_at.store(used, Ordering::Relaxed);
-        // An error means that raft has stopped; the next write meets it.
+        // An error means that Raft has stopped; the next write reports it.
         let _ = self.raft.trigger().snapshot().await;
     }
     /// Whether there was no space for the last snapshot, and some time has passed.

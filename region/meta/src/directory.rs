@@ -1,13 +1,13 @@
-//! The files of one metadata node, and whether they belong together.
+//! The files of one metadata node, and their consistency checks.
 //!
 //! ```text
-//! identity            whose directory this is, written once
+//! identity            the owning node, written once
 //! log                 vote and entries (`wal`)
 //! snapshot            the state machine as of one entry (`snapshots`); absent at first
-//! *.new, *.received   a file that did not get its name; removed at the next start
+//! *.new, *.received   temporary files that were never renamed; removed at the next start
 //! ```
 //!
-//! **Tests**  `directory/tests.rs`: each file missing, damaged, or of another node.
+//! **Tests**  `directory/tests.rs`: each file missing, damaged, or from another node.
 
 use crate::error::{IoFailure, OpenError};
 use crate::fatal::FatalSwitch;
@@ -64,7 +64,7 @@ pub(crate) fn open_directory(
     Ok((log, StateMachine::new(snapshots, found, fatal.clone())))
 }
 
-/// Creates the directory and what is missing above it; the names are durable when this returns.
+/// Creates the directory and any missing parents, and fsyncs the new directory entries.
 fn create_dir(dir: &Path) -> Result<(), OpenError> {
     let failed = |source| IoFailure { what: "create the directory", path: dir.to_owned(), source };
     let mut missing = Vec::new();
@@ -109,7 +109,7 @@ fn check_owner(dir: &Path, node: u64, identity: Option<Identity>, log: &LogFile)
     }
 }
 
-/// A number that nobody can guess: the standard library's hasher keys are the operating system's entropy.
+/// An unguessable id: the standard library seeds its hasher keys from OS entropy.
 fn new_stream() -> u64 {
     RandomState::new().hash_one("meridian metadata log")
 }

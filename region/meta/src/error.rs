@@ -1,4 +1,4 @@
-//! Why a store does not open, and why one must stop.
+//! Startup errors and fatal errors of the metadata store.
 
 use base::ErrorClass;
 use std::io;
@@ -14,13 +14,13 @@ pub struct IoFailure {
 }
 
 impl IoFailure {
-    /// A sync that failed. Whatever the reason, also a full disk: the system forgets the bytes that it could not write, and
-    /// the next sync would succeed without them.
+    /// A failed fsync. Never retryable, even on a full disk: the kernel drops the pages that it could not write, and the next
+    /// fsync would succeed without them.
     pub(crate) fn fsync_failed(what: &'static str, path: PathBuf, source: io::Error) -> Self {
         Self { what, path, source: io::Error::other(source) }
     }
 
-    /// Whether there is no room, on the disk or among the open files, and nothing else is wrong.
+    /// Whether the only problem is a full disk or exhausted file descriptors.
     pub fn is_full(&self) -> bool {
         files::is_full(&self.source) || files::is_out_of_files(&self.source)
     }
@@ -31,7 +31,7 @@ impl IoFailure {
 pub enum OpenError {
     #[error(transparent)]
     Io(#[from] IoFailure),
-    /// Bytes that were once durable are not what was written.
+    /// Previously durable data is corrupt.
     #[error(
         "the metadata file {path} is damaged at byte {offset}: {what}. Nothing was changed. With a majority of the \
          other voters alive, wipe its directory, remove the node from the region and let it join again as a new node, \
@@ -58,7 +58,7 @@ impl OpenError {
     }
 }
 
-/// The process must end: what the metadata store answered so far is durable, and it answers nothing more.
+/// An error that must end the process. All acknowledged writes are durable, and the store serves no more requests.
 #[derive(Debug, thiserror::Error)]
 pub enum MetaFatal {
     #[error("{0}; what the disk holds is uncertain now, so the process ends: check the disk and start again")]

@@ -1,31 +1,31 @@
-//! Who follows a leader at once of whom a majority knows that its process is gone (ADR 0020).
+//! Fast election after a majority has seen the leader's process exit (ADR 0020).
 //!
-//! **What**  A leader's lease keeps one confused voter from deposing it. When most voters have seen its connections end, there is
-//! nobody to protect: they compare their logs, one of them stands, and the others vote although the lease has not run out.
+//! The leader lease stops a single confused voter from deposing the leader. Once most voters have seen its connections close,
+//! there is no leader to protect: they compare logs, one campaigns, and the others vote although the lease has not expired.
 //!
 //! **Invariants**
-//! - I1  a voter stands only when a majority, itself among them, misses the same leader in the same term and holds no more of the log
-//!   than it does: what a minority believes raises no term.
-//! - I2  of voters that have heard the same testimonies at most one stands: of those that could lead the one with the longest log,
-//!   then with the greatest number. None does when a later term has begun.
-//! - I3  a voter gives up the lease only of a leader that it misses itself, and only for a candidate that can have its vote.
+//! - I1  a voter campaigns only when a majority, itself included, has lost the same leader in the same term and has no longer log
+//!   than its own: a minority never raises the term.
+//! - I2  of voters with the same pre-vote responses at most one campaigns: among those that could lead, the one with the longest
+//!   log, then the highest id. None does once a later term has begun.
+//! - I3  a voter ends a lease only for a leader that it has lost itself, and only for a candidate that can get its vote.
 //!
-//! **Not here**  Asking (`canvass`). What happens when no majority agrees (`succession`). Safety: votes are counted by raft, and no
-//! read relies on a lease (`read_queue`), so that wrong testimonies cost an election and nothing else.
+//! **Out of scope**  Polling (`pre_vote`). The fallback without a majority (`staggered_election`). Safety: Raft counts the votes
+//! and no read relies on a lease (`read_queue`), so a wrong pre-vote costs only an election.
 
 use crate::raft_types::LogId;
 use base::NodeId;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a voter says of its leader and of itself.
+/// A voter's report on its leader and its own log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PreVoteResponse {
     pub(crate) term: u64,
-    /// Its leader, if that one's process is gone.
+    /// The voter's leader, if that process has exited.
     pub(crate) lost_leader: Option<NodeId>,
     pub(crate) last_log: Option<LogId>,
-    /// Its log has room, and it holds all that it has promised.
+    /// The voter's log has space and no active vote floor.
     pub(crate) could_lead: bool,
 }
 
@@ -36,7 +36,7 @@ impl PreVoteResponse {
     }
 }
 
-/// Whether `me` stands now; `heard` has its own testimony too.
+/// Whether `me` should campaign now; `responses` includes its own.
 pub(crate) fn should_campaign(
     me: NodeId,
     responses: &BTreeMap<NodeId, PreVoteResponse>,
@@ -58,13 +58,13 @@ mod tests {
     use base::NodeId;
     use openraft::CommittedLeaderId;
 
-    /// Of a voter that misses node 1, the leader of term 5.
+    /// The response of a voter that has lost node 1, the leader of term 5.
     fn lost_leader_at(index: u64) -> PreVoteResponse {
         let last_log = Some(LogId::new(CommittedLeaderId::new(5, 1), index));
         PreVoteResponse { term: 5, lost_leader: Some(NodeId(1)), last_log, could_lead: true }
     }
 
-    /// Who stands among voters 1 to `voters`, when nodes 2, 3, … say this.
+    /// The nodes that campaign among voters 1 to `voters`, given the responses of nodes 2, 3 and so on.
     fn candidates(voters: u64, from_voters: &[PreVoteResponse]) -> Vec<u64> {
         let responses = (2..).map(NodeId).zip(from_voters.iter().copied()).collect();
         let voters = (1..=voters).map(NodeId).collect();

@@ -1,11 +1,11 @@
-//! The one way in which the store ends the process.
+//! The fatal error callback, the only way in which the store ends the process.
 
 use crate::error::MetaFatal;
 use std::sync::{Arc, Mutex, PoisonError};
 
 type FatalCall = Box<dyn FnOnce(MetaFatal) + Send>;
 
-/// Calls what the owner of the store gave for the worst case: at most once, whoever meets it first.
+/// Calls the owner's fatal error callback at most once, from the first thread that fails.
 #[derive(Clone)]
 pub(crate) struct FatalSwitch {
     call: Arc<Mutex<Option<FatalCall>>>,

@@ -1,4 +1,4 @@
-//! What the rest of the process holds of the metadata store.
+//! The client handle of the metadata store.
 
 use crate::applied::SharedApplied;
 use crate::chunking::Reassembler;
@@ -41,7 +41,7 @@ pub(crate) struct HandleParts {
     pub(crate) role: watch::Receiver<MetaRole>,
     pub(crate) leadership: watch::Receiver<Leadership>,
     pub(crate) connectivity: watch::Sender<Option<Connectivity>>,
-    /// See `arrival`.
+    /// Whether the election hold-off after startup has ended (`rejoin`).
     pub(crate) has_rejoined: watch::Sender<bool>,
     pub(crate) writes: Arc<WriteCounters>,
     pub(crate) wal: Arc<WalCounters>,
@@ -69,15 +69,15 @@ pub struct MetaMetrics {
 }
 
 impl MetaHandle {
-    /// Answers one request, at any node of the region. Writes that wait at the same time share one log record and one
-    /// fsync, or one message to the leader; a read costs no fsync, and no message where one node decides alone.
+    /// Serves one request, on any node of the region. Concurrent writes share one log record and one fsync, or one message to the
+    /// leader; a read costs no fsync, and no message on a sole voter.
     ///
-    /// A node whose log has no room for what the leader has sends its reads there.
+    /// A node whose log has no space for the leader's entries forwards its reads to the leader.
     ///
-    /// What certainly was not tried waits up to five seconds for a leader. A write that is answered `Unavailable` says
-    /// whether nothing was written or its outcome is unknown; it is never made twice.
+    /// A request that was certainly not attempted waits up to five seconds for a leader. An `Unavailable` response to a write
+    /// says whether nothing was written or the outcome is unknown; a write is never applied twice.
     ///
-    /// A future that is dropped does not take its write back.
+    /// Dropping the future does not cancel a write.
     pub async fn request(&self, request: MetaRequest) -> MetaResponse {
         if let Some(reason) = request.limit_violation() {
             return MetaResponse::Refused { reason };
@@ -92,8 +92,8 @@ impl MetaHandle {
         }
     }
 
-    /// Makes a write that only the leader may make, while this node is the leader: it is not passed on, and does not wait
-    /// behind this node's writes that are. `Unavailable` where it does not lead.
+    /// Proposes a write only if this node is the leader: it is never forwarded, and does not queue behind this node's forwarded
+    /// writes. `Unavailable` on any other node.
     pub async fn write_as_leader(&self, request: MetaRequest) -> MetaResponse {
         match request.limit_violation() {
             Some(reason) => MetaResponse::Refused { reason },
@@ -116,11 +116,11 @@ impl MetaHandle {
         }
     }
 
-    /// The keys under the prefixes now, and every change of them from here on.
+    /// The current keys under the prefixes, and all later changes to them.
     ///
     /// # Errors
-    /// [`WatchClosed`] when the store has stopped, cannot prove that it is current, is behind as long as its log has no room, or has
-    /// too many watchers.
+    /// [`WatchClosed`] if the store has stopped, cannot confirm that it is current, lags because its log is full, or has too many
+    /// watchers.
     pub async fn watch(&self, prefixes: &[&str]) -> Result<Watch, WatchClosed> {
         self.ensure_current().await.map_err(|reason| match reason {
             ReadIndexError::Behind => WatchClosed::Behind,
@@ -129,49 +129,49 @@ impl MetaHandle {
         self.parts.applied.write().watch(prefixes)
     }
 
-    /// Answers another node. Each request of another node is handed over once.
+    /// Handles a request from another node. The transport must deliver each request at most once.
     ///
     /// # Errors
-    /// [`PeerError`] when this node cannot answer; what became of the request is unknown then.
+    /// [`PeerError`] if this node cannot respond; the outcome of the request is then unknown.
     pub async fn handle_peer_request(&self, request: PeerRequest) -> Result<PeerResponse, PeerError> {
         handle_request(&self.parts, request).await
     }
 
-    /// Says which other nodes this process is connected with now, and which are gone. A voter that reaches no majority does
-    /// not stand for election, and [`Leadership::apart`] tells it; one whose leader is gone stands as soon as it may. A
-    /// process that never says is held back by nothing.
+    /// Reports which peers are connected and which have exited. A voter that reaches no majority does not campaign, and reports
+    /// [`Leadership::isolated`]; one whose leader has exited campaigns as early as it may. If this is never called, no
+    /// restriction applies.
     pub fn set_connectivity(&self, nodes: Connectivity) {
         self.parts.connectivity.send_if_modified(|known| known.replace(nodes.clone()).as_ref() != Some(&nodes));
     }
 
-    /// Adds a node without a vote: the leader begins to send it everything. Nothing to do when it is in the region.
+    /// Adds a learner, to which the leader starts replicating. No-op if the node is already a member.
     ///
     /// # Errors
-    /// [`MemberError`]; a change that is in doubt may be asked again, here or at any other node.
+    /// [`MemberError`]; a change with an unknown outcome may be retried on any node.
     pub async fn add_learner(&self, node: NodeId) -> Result<(), MemberError> {
         self.parts.members.change(MemberChange::AddLearner(node)).await
     }
 
-    /// Gives a learner a vote, and waits up to ten seconds until it has caught up. Nothing to do when it has one.
+    /// Promotes a learner to voter, waiting up to ten seconds for it to catch up. No-op for a voter.
     ///
     /// # Errors
-    /// [`MemberError`]; a change that is in doubt may be asked again, here or at any other node.
+    /// [`MemberError`]; a change with an unknown outcome may be retried on any node.
     pub async fn promote(&self, node: NodeId) -> Result<(), MemberError> {
         self.parts.members.change(MemberChange::Promote(node)).await
     }
 
-    /// Takes a voter's vote away; it stays in the region as a learner. Nothing to do when it has none.
+    /// Demotes a voter to learner. No-op if the node is not a voter.
     ///
     /// # Errors
-    /// [`MemberError`]; a change that is in doubt may be asked again, here or at any other node.
+    /// [`MemberError`]; a change with an unknown outcome may be retried on any node.
     pub async fn demote(&self, node: NodeId) -> Result<(), MemberError> {
         self.parts.members.change(MemberChange::Demote(node)).await
     }
 
-    /// Takes a node out of the region, also the leader and also this one. Nothing to do when it is not in it.
+    /// Removes a node, which may be the leader or this node. No-op if it is not a member.
     ///
     /// # Errors
-    /// [`MemberError`]; a change that is in doubt may be asked again, here or at any other node.
+    /// [`MemberError`]; a change with an unknown outcome may be retried on any node.
     pub async fn remove(&self, node: NodeId) -> Result<(), MemberError> {
         self.parts.members.change(MemberChange::Remove(node)).await
     }
@@ -180,12 +180,12 @@ impl MetaHandle {
         status(&self.parts)
     }
 
-    /// Who leads, as it changes. The sender is gone when the store has stopped.
+    /// Watches the current leader. The channel closes when the store stops.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.parts.leadership.clone()
     }
 
-    /// What this node is to its region, as it changes. The sender is gone when the store has stopped.
+    /// Watches this node's Raft role. The channel closes when the store stops.
     pub fn role(&self) -> watch::Receiver<MetaRole> {
         self.parts.role.clone()
     }
@@ -206,7 +206,7 @@ impl MetaHandle {
         }
     }
 
-    /// Makes sure that the applied state holds every write that has been answered, here or by any other node.
+    /// Waits until the applied state contains every write that any node has acknowledged.
     async fn ensure_current(&self) -> Result<(), ReadIndexError> {
         if self.parts.leader_tracker.is_sole_leader() {
             return Ok(());
@@ -216,7 +216,7 @@ impl MetaHandle {
 }
 
 impl HandleParts {
-    /// Answers a read from what is applied.
+    /// Serves a read from the applied state.
     pub(crate) fn read(&self, request: &MetaRequest) -> MetaResponse {
         let response = self.applied.read().state.read(request);
         response.unwrap_or_else(|| MetaResponse::Refused { reason: "not a read".to_owned() })

@@ -1,7 +1,7 @@
-//! Whose directory this is: one small file that outlives every rewrite of the log.
+//! The identity file: names the node that owns a directory, and survives log rewrites.
 //!
-//! **What**  It makes a missing log visible: without it, a directory that lost its log would look like a new one, and a
-//! node that forgot its vote and its entries would vote again.
+//! It makes a missing log detectable. Without it, a directory that lost its log would look new, and a node that forgot its vote
+//! and entries would vote again.
 
 use crate::error::{IoFailure, OpenError};
 use crate::wal::{NEW, sync_dir};
@@ -18,7 +18,7 @@ const FORMAT: u32 = 1;
 pub(crate) struct Identity {
     format: u32,
     pub(crate) node: u64,
-    /// Number of the log that belongs here.
+    /// Stream id of the log that belongs to this directory.
     pub(crate) stream: u64,
 }
 
@@ -27,10 +27,10 @@ impl Identity {
         Self { format: FORMAT, node, stream }
     }
 
-    /// The identity in this file, `None` when there is no such file.
+    /// Reads the identity file; `None` if it does not exist.
     ///
     /// # Errors
-    /// [`OpenError`] when it cannot be read or is none.
+    /// [`OpenError`] if it is unreadable or malformed.
     pub(crate) fn read(path: &Path) -> Result<Option<Self>, OpenError> {
         let bytes = match std::fs::read(path) {
             Ok(bytes) => bytes,

@@ -1,4 +1,4 @@
-//! Where the leader is, and waiting until that changes.
+//! Leader tracking: the current Raft leader, waiting for a change, and requests to peers.
 
 use crate::applied::SharedApplied;
 use crate::chunking::PeerClient;
@@ -14,14 +14,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// How long a request that could not be tried waits for news of the leader before it is tried again.
+/// How long a request that could not be sent waits for a leader change before it is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
-/// How long a request that was certainly not proposed waits for a leader that takes it.
+/// How long a request that was certainly not proposed waits for a leader to accept it.
 pub(crate) const LEADER_WAIT_MAX: Duration = Duration::from_secs(5);
-/// Writes for the leader that have more bytes go in pieces of so many.
+/// Larger forwarded writes are sent in chunks of this size.
 const CHUNK_BYTES: usize = 512 << 10;
 
-/// The leader as this node knows it. It may be wrong: whoever is asked says so.
+/// The leader as this node knows it. May be stale; the addressed node then rejects the request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LeaderAt {
     Local,
@@ -29,7 +29,7 @@ pub(crate) enum LeaderAt {
     Unknown,
 }
 
-/// Finds the leader.
+/// Tracks the Raft leader.
 #[derive(Clone)]
 pub(crate) struct LeaderTracker {
     node: u64,
@@ -37,7 +37,7 @@ pub(crate) struct LeaderTracker {
     client: Option<PeerClient>,
     role: watch::Receiver<MetaRole>,
     applied: SharedApplied,
-    /// This node leads and is about to stop (`office`).
+    /// This node is the leader and is stepping down (`leadership_transfer`).
     resigning: Arc<AtomicBool>,
 }
 
@@ -64,17 +64,17 @@ impl LeaderTracker {
         }
     }
 
-    /// While this is set a node that leads says that nobody does.
+    /// While set, a leader reports the leader as unknown.
     pub(crate) fn set_resigning(&self, resigning: bool) {
         self.resigning.store(resigning, Ordering::Relaxed);
     }
 
-    /// Whether this node decides alone: its applied state holds everything that was ever answered.
+    /// Whether this node is the sole voter and has applied every acknowledged write.
     pub(crate) fn is_sole_leader(&self) -> bool {
         self.applied.read().is_sole_leader(self.node)
     }
 
-    /// Why nothing can be asked through this node any more.
+    /// The error text for all requests once this node has been removed from the region.
     pub(crate) fn removal_reason(&self) -> Option<String> {
         let removed = *self.role.borrow() == MetaRole::Removed;
         removed.then(|| format!("node {} was removed from the metadata of its region", self.node))
@@ -86,7 +86,7 @@ impl LeaderTracker {
         metrics.borrow_and_update();
         let changed = async {
             if metrics.changed().await.is_err() {
-                // Raft has stopped: there is none, and whoever asks must not spin.
+                // Raft has stopped: wait for the timeout, so that callers do not spin.
                 std::future::pending::<()>().await;
             }
         };
@@ -98,10 +98,10 @@ impl LeaderTracker {
         self.client.as_ref().is_some_and(|client| client.has_hung_up(node))
     }
 
-    /// Asks another node.
+    /// Sends a request to another node.
     ///
     /// # Errors
-    /// [`PeerError`] when no answer came in time.
+    /// [`PeerError`] if no response came in time.
     pub(crate) async fn call(&self, to: NodeId, request: PeerRequest) -> Result<PeerResponse, PeerError> {
         let Some(client) = &self.client else { return Err(PeerError::not_sent(to, NO_TRANSPORT)) };
         match &request {
@@ -113,7 +113,7 @@ impl LeaderTracker {
     }
 }
 
-/// A leader that was removed, and has stepped down, still stands in its own vote.
+/// Checks the server state too, because a removed leader that stepped down is still named in its own vote.
 pub(crate) fn leader_of(metrics: &RaftServerMetrics<u64, openraft::EmptyNode>, node: u64) -> LeaderAt {
     match metrics.current_leader {
         Some(leader) if leader != node => LeaderAt::Peer(NodeId(leader)),

@@ -1,16 +1,16 @@
-//! Giving up the lead of the metadata when this node's log has no room and another voter's has.
+//! Leadership transfer when this node's log is full and another voter's is not.
 //!
-//! **What**  Only the leader's log decides whether the region's metadata can be written. A leader whose disk is full takes no
-//! more requests, waits for what it has proposed, and sends no more heartbeats until another voter was elected; what waited
-//! goes there. Where nobody has room it stays: it can still prove reads.
+//! Whether the region's metadata is writable depends only on the leader's log. A leader with a full disk stops accepting
+//! requests, waits for its proposals, and stops sending heartbeats until another voter is elected; queued requests then go there.
+//! If no voter has space it stays leader, so that it can still serve reads.
 //!
 //! **Invariants**
-//! - I1  nothing is proposed and no read is proven while the lead is being given up, so that no outcome is lost by it.
+//! - I1  nothing is proposed and no read is confirmed during a transfer, so that no outcome is lost.
 //!
-//! **Not here**  A follower without room, which stores nothing and hears heartbeats (`answers`), does not stand for election
-//! (`standing`), and has the leader answer its reads (`handle`).
+//! **Out of scope**  A follower without space, which stores nothing but accepts heartbeats (`peer_handler`), does not campaign
+//! (`role`), and forwards its reads to the leader (`handle`).
 //!
-//! **Tests**  `office/tests.rs`; on real disks `chaos/live/python/full_metadata.py`.
+//! **Tests**  `leadership_transfer/tests.rs`; on real disks `chaos/live/python/full_metadata.py`.
 
 use crate::leader_tracker::{LeaderAt, LeaderTracker};
 use crate::peer_messages::{PeerRequest, PeerResponse};
@@ -22,27 +22,27 @@ use std::time::Duration;
 use tokio::sync::{Mutex, RwLock, RwLockReadGuard, watch};
 use tokio::time::Instant;
 
-/// Room that a node must have in its log to lead or to stand for election, in bytes.
+/// Free log space that a node needs to lead or to campaign, in bytes.
 pub(crate) const LEADER_SPACE_BYTES: u64 = 64 << 10;
 /// Bytes that an entry takes in the log beside its requests.
 pub(crate) const ENTRY_OVERHEAD: u64 = 256;
-/// How long one voter may take to say whether it has room.
+/// How long one voter may take to report whether it has space.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the others may take to elect another leader.
 const ELECTION_WAIT_MAX: Duration = Duration::from_secs(3);
-/// After a try that failed the next one waits so long.
+/// Delay after a failed transfer.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// See the module.
+/// Hands leadership to another voter when the local log is full.
 pub(crate) struct LeadershipTransfer {
     raft: Raft,
     leader_tracker: LeaderTracker,
     space: WalSpace,
-    /// When it could not be done; held while it is tried.
+    /// When the last transfer failed; locked during a transfer.
     failed_at: Mutex<Option<Instant>>,
-    /// Read by each proposal as long as it is under way (I1).
+    /// Read-locked by each proposal in flight (I1).
     proposals: RwLock<()>,
-    /// The log had no room for the last entries that the leader sent.
+    /// The log had no space for the last entries that the leader sent.
     is_behind: watch::Sender<bool>,
 }
 
@@ -52,12 +52,12 @@ impl LeadershipTransfer {
         Self { raft, leader_tracker, space, failed_at, proposals, is_behind: watch::Sender::new(false) }
     }
 
-    /// Notes whether entries of the leader had room in the log.
+    /// Records whether the leader's last entries fit into the log.
     pub(crate) fn record_stored(&self, stored: bool) {
         self.is_behind.send_if_modified(|behind| std::mem::replace(behind, !stored) == stored);
     }
 
-    /// Whether the applied state stays as it is, because the log has no room for what the leader sends.
+    /// Whether the applied state is stalled because the log has no space for the leader's entries.
     pub(crate) fn is_behind(&self) -> watch::Receiver<bool> {
         self.is_behind.subscribe()
     }
@@ -66,13 +66,13 @@ impl LeadershipTransfer {
         &self.space
     }
 
-    /// Keeps the lead for a proposal, as long as the guard is held; `None` when this node does not lead.
+    /// Blocks a transfer while the guard is held; `None` if this node is not the leader.
     pub(crate) async fn hold_leadership(&self) -> Option<RwLockReadGuard<'_, ()>> {
         let guard = self.proposals.read().await;
         (self.leader_tracker.leader() == LeaderAt::Local).then_some(guard)
     }
 
-    /// Leaves the lead to a voter whose log has room; answers whether this node has ceased to lead.
+    /// Transfers leadership to a voter with log space; returns whether this node is no longer the leader.
     pub(crate) async fn resign(&self) -> bool {
         let mut failed_at = self.failed_at.lock().await;
         if self.raft.server_metrics().borrow().state != ServerState::Leader {
@@ -102,7 +102,7 @@ impl LeadershipTransfer {
         false
     }
 
-    /// Is silent until somebody else leads.
+    /// Stops heartbeats until another node is elected.
     async fn step_down(&self) -> bool {
         tracing::warn!(
             node = self.leader_tracker.node().0,

@@ -1,23 +1,22 @@
-//! The metadata store of a region: `meta-api` on openraft with a durable log of our own.
+//! The metadata store of a region: `meta-api` replicated with openraft, on a custom write-ahead log.
 //!
-//! **What**  [`MetaStore`] opens a directory, replays it and runs one openraft node on a thread of its own, so that it
-//! needs no runtime and no spawn function from its caller. [`MetaHandle`] is the cheap clone that everybody else holds.
-//! One node founds the metadata of a region and decides alone; others join as learners and become voters. Every node
-//! answers every request: it sends writes on to the leader, and reads from its own applied state once the leader has
-//! told how far that must be. Writes that arrive together travel as one raft entry and cost one fdatasync.
+//! [`MetaStore`] opens a directory, replays it and runs one openraft node on its own thread, so the caller supplies no runtime or
+//! spawn function. [`MetaHandle`] is the cheap clone that the rest of the process uses. A seed node bootstraps the region as its
+//! sole voter; other nodes join as learners and are promoted to voters. Every node serves every request: it forwards writes to
+//! the leader, and serves reads from its own applied state after a ReadIndex. Concurrent writes are batched into one Raft entry
+//! and cost one fdatasync.
 //!
-//! **Promises**
-//! - a write is answered after its log record is on the disks of a majority and applied; a read sees every write
-//!   answered before it, by whichever node;
-//! - a write is made once, or not at all; when nobody can tell which, its answer says so;
-//! - a watcher sees every change of its prefixes, once and in order, or is told that it does not any more;
-//! - damage to the log is told from a torn tail: the first refuses to start, the second is cut, for it was never
-//!   answered;
-//! - the first failed write or fsync ends the store: nothing is answered after it.
+//! **Guarantees**
+//! - a write is acknowledged after its log record is durable on a majority and applied; a read sees every write that any node
+//!   acknowledged before it;
+//! - a write is applied at most once; if the outcome is unknown, the response says so;
+//! - a watcher sees every change under its prefixes, once and in order, or is closed with a reason;
+//! - log corruption is distinguished from a torn tail: corruption prevents startup, while a torn tail, which was never
+//!   acknowledged, is truncated;
+//! - the first failed write or fsync stops the store: nothing is acknowledged after it.
 //!
-//! **Not here**  The state machine itself (`meta-api`), the network between nodes ([`PeerTransport`]), who becomes
-//! a member and when, the lock on the
-//! data directory (`server`).
+//! **Out of scope**  The state machine (`meta-api`), the network between nodes ([`PeerTransport`]), membership policy and the
+//! lock on the data directory (`server`).
 
 mod admission;
 mod applied;

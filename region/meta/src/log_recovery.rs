@@ -1,16 +1,16 @@
-//! The log as a start finds it, and whether it goes with the snapshot beside it.
+//! Log recovery at startup: replays the log and aligns it with the snapshot.
 //!
-//! **What**  A process may die at any moment while it installs the snapshot of another voter:
+//! A process may crash at any point while it installs a received snapshot:
 //!
 //! ```text
-//! the log ends before the snapshot's last entry,    died before the purge: what is left of the log is of no use,
-//! or has another one in its place                   the log goes on behind the snapshot
-//! the log begins behind the snapshot                an older version purged first: see `debt`
+//! the log ends before the snapshot's last entry,    crashed before the purge: the remaining log is discarded
+//! or has a different entry at that index            and continues after the snapshot
+//! the log starts after the snapshot ends            an older version purged first: see `vote_floor`
 //! ```
 //!
-//! **Not here**  Replaying records (`mem_log`), openraft's traits (`log_store`).
+//! **Out of scope**  Replaying records (`mem_log`), openraft's traits (`log_store`).
 //!
-//! **Tests**  `found_log/tests.rs`.
+//! **Tests**  `log_recovery/tests.rs`.
 
 use crate::error::{IoFailure, OpenError};
 use crate::mem_log::MemLog;
@@ -19,10 +19,9 @@ use crate::wal::{FileOptions, LogFile, LogRecord, OpenedLog, StoredRecord};
 use bytes::BytesMut;
 use std::path::Path;
 
-/// Where a node may get what it does not hold.
+/// Whether the node can fetch lost entries from other nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Peers {
-    /// Nowhere.
     None,
     Reachable,
 }
@@ -35,7 +34,7 @@ pub(crate) struct RecoveredLog {
     pub(crate) options: FileOptions,
 }
 
-/// Why a log cannot go on.
+/// Why a log cannot be aligned with the snapshot.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AlignError {
     #[error(transparent)]
@@ -62,10 +61,10 @@ impl RecoveredLog {
         Ok(Self { file, memory, options })
     }
 
-    /// Makes the log go on where the snapshot ends.
+    /// Makes the log continue where the snapshot ends.
     ///
     /// # Errors
-    /// [`AlignError`] when nothing holds the entries between the two.
+    /// [`AlignError`] if the entries between the two are lost.
     pub(crate) fn align_with_snapshot(&mut self, snapshot: Option<LogId>, peers: Peers) -> Result<(), AlignError> {
         let index = |log_id: Option<LogId>| log_id.map(|log_id| log_id.index);
         if index(self.memory.purged()) > index(snapshot) {
@@ -80,7 +79,7 @@ impl RecoveredLog {
         }
     }
 
-    /// Writes records that the next start would find again if they were lost.
+    /// Appends records without an fsync: the next start would derive them again.
     fn append_records(&mut self, records: impl Iterator<Item = LogRecord>) -> Result<(), IoFailure> {
         let mut body = BytesMut::new();
         for record in records {
@@ -90,12 +89,12 @@ impl RecoveredLog {
         self.file.append(&[body.freeze()])
     }
 
-    /// Keeps the vote, and the end of what was promised, and nothing else (`debt`).
+    /// Resets the log, keeping only the vote and the vote floor (`vote_floor`).
     fn reset_with_vote_floor(&mut self, snapshot: Option<LogId>, peers: Peers) -> Result<(), AlignError> {
         let (vote, floor) = (self.memory.vote(), self.memory.last());
         let from = floor.map_or(0, |last| last.index);
         let gap = format!("the log starts behind entry {from}, and no snapshot holds what came before");
-        // Who has led holds what nobody else may have.
+        // A former leader may have held entries that no other node has.
         let me = self.file.node();
         let Some(vote) = vote.filter(|vote| vote.leader_id().node_id != me && peers == Peers::Reachable) else {
             return Err(AlignError::Gap(gap));

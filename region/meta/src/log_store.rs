@@ -1,13 +1,13 @@
-//! openraft's log on our file: keeps the entries in memory, hands the bytes to the writer thread.
+//! openraft's log storage: keeps the entries in memory and passes their bytes to the WAL writer thread.
 //!
 //! **Invariants**  those of [`crate::wal`] and [`crate::mem_log`], and
 //! - I1  memory and file see the same records in the same order.
-//! - I2  entries are purged only once a snapshot on disk covers them. Openraft asks for the purge while it installs the
-//!   snapshot of another voter: until that is durable the purge waits, and a start finds the old snapshot and the whole log.
+//! - I2  entries are purged only once a snapshot on disk covers them. Openraft requests the purge while it installs a received
+//!   snapshot; the purge waits until that is durable, so a restart finds the old snapshot and the whole log.
 //!
-//! **Not here**  The file format (`wal`), what a start makes of the file (`log_recovery`), the applied state (`state_machine`).
+//! **Out of scope**  The file format (`wal`), startup recovery (`log_recovery`), the applied state (`state_machine`).
 //!
-//! **Tests**  `log_store/tests.rs`: openraft's own suite, also with a reopened file around each call; every kill point.
+//! **Tests**  `log_store/tests.rs`: openraft's own suite, also with the file reopened around each call; every kill point.
 
 use crate::error::OpenError;
 use crate::fatal::FatalSwitch;
@@ -25,7 +25,7 @@ use std::ops::RangeBounds;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::oneshot;
 
-/// What one read for another voter answers at most, in bytes.
+/// Maximum bytes of one read for replication.
 const READ_BYTES_MAX: u64 = 4 << 20;
 
 /// The durable log of one node.
@@ -34,7 +34,7 @@ pub(crate) struct LogStore {
     memory: SharedLog,
     writer: WalWriter,
     options: FileOptions,
-    /// The newest commit mark, to be written with the next record: it only spares work after a restart.
+    /// The newest commit mark, written lazily with the next record: it only saves work after a restart.
     committed_unwritten: Option<LogRecord>,
     covered: SnapshotCoverage,
     /// A purge that waits for its snapshot (I2).
@@ -47,10 +47,10 @@ pub(crate) struct LogStore {
 pub(crate) struct SharedLog(Arc<Mutex<MemLog>>);
 
 impl LogStore {
-    /// Starts the writer of a log that was found.
+    /// Starts the writer thread for a recovered log.
     ///
     /// # Errors
-    /// [`OpenError`] when the system refuses a thread.
+    /// [`OpenError`] if the thread cannot be spawned.
     pub(crate) fn start(
         recovered: RecoveredLog,
         covered: SnapshotCoverage,
@@ -78,12 +78,12 @@ impl LogStore {
         self.vote_floor.clone()
     }
 
-    /// Makes the purge that has waited for its snapshot (I2).
+    /// Performs the pending purge once a snapshot covers it (I2).
     fn purge_when_covered(&mut self) {
         let Some(upto) = self.purge_pending.filter(|upto| self.covered.reaches(*upto)) else { return };
         self.purge_pending = None;
         let purged = self.memory.lock().purge(upto);
-        // A purge that is lost only leaves entries that a snapshot holds too, so nobody waits for it.
+        // No fsync: a lost purge only leaves entries that the snapshot also holds.
         let mut body = BytesMut::new();
         LogRecord::Purged(upto).encode(&mut body);
         self.writer.append_unsynced(body.freeze());
@@ -93,7 +93,7 @@ impl LogStore {
         self.rewrite_when_mostly_dead();
     }
 
-    /// Applies records to memory and gives the bodies that hold them.
+    /// Applies records in memory and returns their encoded group bodies.
     fn record(&mut self, records: impl Iterator<Item = LogRecord>) -> Result<Vec<Bytes>, NonContiguous> {
         let committed = self.committed_unwritten.take();
         let mut memory = self.memory.lock();
@@ -128,7 +128,7 @@ impl LogStore {
         Ok(durable.await.map_err(stopped)?)
     }
 
-    /// Rewrites the file once most of it is of no use any more.
+    /// Rewrites the file once most of it is garbage.
     fn rewrite_when_mostly_dead(&mut self) {
         let used = self.writer.counters().used_bytes.load(std::sync::atomic::Ordering::Relaxed);
         let live = self.memory.lock().live_bytes();
@@ -163,7 +163,7 @@ impl RaftLogStorage<RaftTypes> for LogStore {
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
         if self.vote_floor.is_active() {
-            return Ok(()); // The mark says how much is owed.
+            return Ok(()); // The commit mark stores the vote floor.
         }
         let mark = LogRecord::Committed(committed);
         self.committed_unwritten = Some(mark.clone());
@@ -229,7 +229,7 @@ impl RaftLogReader<RaftTypes> for SharedLog {
 
 impl Drop for LogStore {
     fn drop(&mut self) {
-        // Not needed for safety; they spare the next start the question what had been committed, and a purge.
+        // Not needed for safety: this saves the next start a purge and rediscovering the commit index.
         self.purge_when_covered();
         if let Ok(bodies) = self.record(std::iter::empty()) {
             bodies.into_iter().for_each(|body| self.writer.append_unsynced(body));
@@ -248,7 +248,7 @@ impl SharedLog {
     }
 }
 
-/// Openraft broke a rule of its own; it stops when it is told so.
+/// Openraft violated its own log contract; this error stops it.
 fn storage_error(error: NonContiguous) -> StorageError {
     StorageIOError::write_logs(AnyError::new(&error)).into()
 }

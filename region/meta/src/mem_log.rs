@@ -1,14 +1,14 @@
-//! What the log file says, in memory: the vote, the entries that are not purged, and the marks.
+//! In-memory copy of the Raft log: the vote, the unpurged entries, and the commit and purge marks.
 //!
-//! **What**  Applies the same records in the same order while the node runs and when it starts, so that what a start
-//! finds is what the node knew. A long log keeps its committed entries packed as in the file, which takes a third of the memory:
-//! they are read again only for a voter that lags.
+//! The same records are applied in the same order at run time and at startup, so a restart recovers the same state. A long log
+//! keeps its committed entries in encoded form, which takes a third of the memory; they are decoded again only for a lagging
+//! voter.
 //!
 //! **Invariants**
 //! - I1  entries have consecutive indexes.
 //! - I2  no entry is at or below the purge mark, and the purge mark only grows.
 //!
-//! **Not here**  Files (`wal`), openraft's traits (`log_store`).
+//! **Out of scope**  Files (`wal`), openraft's traits (`log_store`).
 //!
 //! **Tests**  below, and `log_store/tests.rs`.
 
@@ -30,7 +30,7 @@ pub(crate) struct MemLog {
     entries: BTreeMap<u64, StoredEntry>,
     /// Bytes that the entries take in the file.
     live_bytes: u64,
-    /// The index at which packing goes on.
+    /// The next index to pack.
     next_packed: u64,
 }
 
@@ -60,7 +60,7 @@ impl StoredEntry {
     }
 }
 
-/// Entries that the log holds no more.
+/// Purged entries, returned so that the caller can drop them on another thread.
 #[derive(Debug, Default)]
 #[expect(dead_code, reason = "it is there to be dropped")]
 pub(crate) struct Purged(BTreeMap<u64, StoredEntry>);
@@ -103,7 +103,7 @@ impl MemLog {
         self.entries.last_key_value().map(|(_, stored)| stored.log_id).or(self.purged)
     }
 
-    /// What this node once had and has no more: a commit mark behind the last entry is written for nothing else.
+    /// The last entry that this node had and lost. Only then is a commit mark beyond the last entry written.
     pub(crate) fn vote_floor(&self) -> Option<LogId> {
         self.committed.filter(|committed| Some(*committed) > self.last())
     }
@@ -116,7 +116,7 @@ impl MemLog {
         self.entries.first_key_value().map(|(_, stored)| stored.log_id)
     }
 
-    /// What stands at an index, if that is known: an entry, or the purge mark.
+    /// The id at an index, if known from an entry or the purge mark.
     pub(crate) fn at(&self, index: u64) -> Option<LogId> {
         let entry = self.entries.get(&index).map(|stored| stored.log_id);
         entry.or_else(|| self.purged.filter(|purged| purged.index == index))
@@ -146,7 +146,7 @@ impl MemLog {
         entries
     }
 
-    /// The fewest records that say the same as this state.
+    /// The minimal records that reproduce this state.
     pub(crate) fn to_records(&self) -> Vec<LogRecord> {
         let vote = self.vote.map(LogRecord::Vote);
         let purged = self.purged.map(LogRecord::Purged);
@@ -155,7 +155,7 @@ impl MemLog {
         vote.into_iter().chain(purged).chain(committed).chain(entries).collect()
     }
 
-    /// Removes all entries up to this one. Gives them back: to let go of many takes time.
+    /// Removes all entries up to `upto`. Returns them, because dropping many takes time.
     pub(crate) fn purge(&mut self, upto: LogId) -> Purged {
         if self.purged.is_some_and(|purged| purged.index >= upto.index) {
             return Purged::default(); // MemLog I2: a purge that arrives late changes nothing.
@@ -171,7 +171,7 @@ impl MemLog {
         Purged(purged)
     }
 
-    /// Packs about so many bytes of the oldest entries that are whole and stand before the commit mark.
+    /// Packs about `bytes` of the oldest decoded entries below the commit mark.
     pub(crate) fn pack(&mut self, bytes: usize) {
         let Some(committed) = self.committed.filter(|_| self.live_bytes >= PACK_FROM_BYTES) else { return };
         let (mut packed, mut record) = (0, BytesMut::new());

@@ -1,13 +1,13 @@
-//! Changing who is in the region.
+//! Raft membership changes.
 //!
-//! **What**  The leader makes one change at a time; another node sends its change to the leader. Every change may be
-//! asked again: it looks at what stands and does what is missing, also what an earlier leader left half done.
+//! The leader makes one change at a time; other nodes forward theirs to it. Changes are idempotent: each inspects the current
+//! membership and does what is missing, including what an earlier leader left half done.
 //!
 //! **Invariants**
-//! - I1  a change of voters starts from a membership that is committed, applied here, and no joint one.
-//! - I2  a removed voter is first made a learner: so it learns, if it can be reached, that its vote does not count.
+//! - I1  a voter change starts from a membership that is committed, applied here, and not joint.
+//! - I2  a voter is demoted to learner before it is removed, so that it learns, if reachable, that its vote no longer counts.
 //!
-//! **Not here**  When to change (the server), what a node makes of its own removal (`standing`).
+//! **Out of scope**  When to change (the server), how a node detects its own removal (`role`).
 //!
 //! **Tests**  `tests/membership.rs`.
 
@@ -25,15 +25,15 @@ use std::time::Duration;
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::Instant;
 
-/// Changes that wait for their turn; more wait at the door.
+/// Queue capacity; further callers wait to enqueue.
 const PENDING_MAX: usize = 64;
-/// How long a change is tried: it may have to outlive an election.
+/// How long a change is retried: it may have to outlast an election.
 const CHANGE_WAIT_MAX: Duration = Duration::from_secs(10);
 /// How long the leader waits for the quorums of one change.
 const QUORUM_WAIT_MAX: Duration = LEADER_WAIT_MAX;
-/// When a change that was not made is worth asking again.
+/// Suggested retry delay for a failed change.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// A learner that lacks more entries than this does not get a vote: the region might have to wait for it.
+/// A learner that lags by more entries is not promoted, because it could delay commits.
 const BEHIND_ENTRIES_MAX: u64 = 64;
 
 /// A change of the membership.
@@ -45,7 +45,7 @@ pub enum MemberChange {
     Demote(NodeId),
 }
 
-/// Why the membership is not what was asked for.
+/// Why a membership change failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum MemberError {
     #[error("node {node} is not in the region's metadata: add it as a learner first")]
@@ -73,8 +73,8 @@ impl MemberError {
 
 type ChangeResult = Result<(), MemberError>;
 
-/// The door for changes. Those of other nodes have a queue of their own: two nodes that take each other for the leader
-/// would wait for each other otherwise.
+/// Submits membership changes. Forwarded ones have their own queue; otherwise two nodes that each consider the other the leader
+/// would deadlock.
 #[derive(Clone, Debug)]
 pub(crate) struct MemberSender {
     own: mpsc::Sender<PendingChange>,
@@ -87,7 +87,7 @@ struct PendingChange {
     done: oneshot::Sender<ChangeResult>,
 }
 
-/// Makes the changes.
+/// Executes membership changes.
 pub(crate) struct MemberWorker {
     parts: Arc<WorkerParts>,
     own: mpsc::Receiver<PendingChange>,
@@ -98,7 +98,7 @@ struct WorkerParts {
     raft: Raft,
     leader_tracker: LeaderTracker,
     applied: SharedApplied,
-    /// Held by whoever changes something.
+    /// Held for the duration of a change.
     change_lock: Mutex<()>,
 }
 
@@ -134,7 +134,7 @@ impl MemberWorker {
         (MemberSender { own: own_sender, peers: peers_sender }, Self { parts, own, peers })
     }
 
-    /// Serves until every door is gone.
+    /// Runs until every sender is dropped.
     pub(crate) async fn run(self) {
         let Self { parts, mut own, mut peers } = self;
         let serve_own = async {
@@ -152,12 +152,12 @@ impl MemberWorker {
 }
 
 impl WorkerParts {
-    /// Tries until it is done, or refused, or too late.
+    /// Retries until the change succeeds, is rejected, or times out.
     async fn change_with_retry(&self, change: MemberChange) -> ChangeResult {
         let since = Instant::now();
         loop {
             if let Some(reason) = self.leader_tracker.removal_reason() {
-                // Its own removal is what it may have asked for.
+                // The requested change may have been this node's own removal.
                 let is_done = change == MemberChange::Remove(self.leader_tracker.node());
                 return if is_done { Ok(()) } else { Err(unavailable(&reason)) };
             }
@@ -193,7 +193,7 @@ impl WorkerParts {
     async fn apply_locked(&self, change: MemberChange) -> ChangeResult {
         let mut membership = self.committed_membership().await?;
         if membership.get_joint_config().len() > 1 {
-            // An earlier leader did not get to the end: its newer set of voters it is.
+            // An earlier leader left a joint configuration: finish the move to its new voter set.
             self.propose_voters(ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
             membership = self.committed_membership().await?;
         }
@@ -231,13 +231,13 @@ impl WorkerParts {
         self.propose_voters(ChangeMembers::AddVoterIds(BTreeSet::from([node.0]))).await
     }
 
-    /// The leader's log behind what it knows the node to have.
+    /// How many entries the node's match index lags behind the leader's log.
     fn entries_behind(&self, node: NodeId) -> u64 {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
         let end = metrics.last_log_index.map_or(0, |last| last + 1);
         let known = metrics.replication.as_ref().and_then(|replication| replication.get(&node.0).copied().flatten());
-        // A node that has never answered may not even be there.
+        // A node that has never responded may not exist.
         known.map_or(u64::MAX, |known| end.saturating_sub(known.index + 1))
     }
 
@@ -262,7 +262,7 @@ impl WorkerParts {
     }
 
     async fn propose_voters(&self, change: ChangeMembers<u64, openraft::EmptyNode>) -> ChangeResult {
-        // From here until the change is applied, this node may be outvoted without having noticed.
+        // Until the change is applied, this node may be outvoted without noticing.
         self.applied.write().expect_other_voters();
         let changed = self.raft.change_membership(change, true).await;
         changed.map(|_| ()).map_err(member_error)

@@ -1,27 +1,27 @@
-//! What a metadata node has to be told.
+//! Configuration of a metadata node.
 
 use crate::peers::PeerTransport;
 use base::NodeId;
 use meta_api::Admission;
 use std::sync::Arc;
 
-/// What a node does when its directory is empty. A directory that is not goes on with what it holds.
+/// What a node does if its directory is empty. Ignored if the directory has state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
-    /// Found the metadata of a region, with this node as its only voter. At most one node of a region ever does so: two
-    /// founders make two regions.
+    /// Bootstrap the region's metadata with this node as the only voter. At most one node may ever do so: two seed nodes create
+    /// two regions.
     Bootstrap,
-    /// Wait until a voter adds this node. Until then nothing is answered.
+    /// Wait until a voter adds this node. No request is served until then.
     Join,
 }
 
-/// Who this node is and how it reaches the others.
+/// This node's identity and its transport to the others.
 #[derive(Clone)]
 pub struct MetaOptions {
-    /// Never given to another node, not even after its directory was lost: a voter that forgot its votes is a new node.
+    /// Never reused, even after the directory is lost: a voter that forgot its votes is a new node.
     pub node: NodeId,
     pub start: Start,
-    /// The way to the other nodes; one that stays alone needs none.
+    /// The transport to other nodes; a single node needs none.
     pub transport: Option<Arc<dyn PeerTransport>>,
     /// The size limits that this node enforces while it leads.
     pub admission: Admission,

@@ -1,4 +1,4 @@
-//! Answering another metadata node.
+//! Handling of Raft RPCs and forwarded requests from other metadata nodes.
 
 use crate::chunking::RequestChunk;
 use crate::handle::HandleParts;
@@ -19,19 +19,18 @@ use openraft::{Snapshot, SnapshotMeta};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What a node says that has to store something and cannot.
+/// Error text when the log has no space for entries or a snapshot.
 const NO_SPACE: &str = "its metadata log has no room: free some space on its disk";
-/// What it says to a leader that sends a snapshot again too soon.
+/// Error text for a leader that resends a snapshot too soon.
 const STILL_WRITING: &str = "it still writes the snapshot that came before";
-/// What it says to a candidate that must not have its vote.
+/// Error text for a candidate whose log ends below this node's vote floor.
 const BELOW_VOTE_FLOOR: &str = "it waits for the metadata that it had, which this candidate does not hold";
-/// Bytes of what stands in the way of transactions, in one message. A write whose answer does not fit is answered
-/// without.
+/// Maximum bytes of conflicting values in one response. A write whose conflict does not fit gets `Unavailable`.
 const CONFLICT_BYTES_MAX: usize = FRAME_BYTES_MAX / 2;
-/// While entries or a snapshot are put to disk openraft answers nobody, and their sender sends nothing else.
+/// While entries or a snapshot are written, openraft responds to nothing and the leader sends no heartbeats.
 const LEASE_RENEW_EVERY: Duration = Duration::from_millis(HEARTBEAT_MS);
 
-/// Hands another node's request to whoever answers it here.
+/// Dispatches a peer's request.
 pub(crate) async fn handle_request(parts: &HandleParts, request: PeerRequest) -> Result<PeerResponse, PeerError> {
     if matches!(request, PeerRequest::Append(_) | PeerRequest::Snapshot(_)) {
         crate::rejoin::mark_rejoined(parts);
@@ -66,20 +65,20 @@ pub(crate) async fn handle_request(parts: &HandleParts, request: PeerRequest) ->
     }
 }
 
-/// Answers a candidate, without regard to the lease of a leader that is gone (`heir`).
+/// Handles a vote request, ignoring the lease of a leader that has exited (`fast_election`).
 async fn vote(parts: &HandleParts, request: VoteRequest<u64>) -> Result<PeerResponse, PeerError> {
     let term = request.vote.leader_id().term;
     if local_pre_vote(parts).await.is_some_and(|own| own.yields_to(term, request.last_log_id)) {
-        // Openraft has no call that ends a lease, but takes the greater term that comes with a snapshot, and installs none that
-        // covers nothing. A candidate's vote names no leader, and is granted only by raft's own comparison of the logs below.
+        // Openraft has no call that ends a lease, but it adopts a higher term from a snapshot and skips an empty snapshot. A
+        // candidate's vote names no leader, and is granted only by Raft's own log comparison below.
         let empty = Snapshot { meta: SnapshotMeta::default(), snapshot: Box::default() };
         parts.raft.install_full_snapshot(request.vote, empty).await.map_err(|error| failed(parts.node, error))?;
     }
     parts.raft.vote(request).await.map(PeerResponse::Vote).map_err(|error| failed(parts.node, error))
 }
 
-/// Takes a part of a snapshot, if there is room for the whole. It says as much as a heartbeat: while a leader sends one, it says
-/// nothing else.
+/// Accepts a snapshot chunk if there is space for the whole snapshot. Each chunk counts as a heartbeat, because the leader sends
+/// nothing else meanwhile.
 async fn snapshot(parts: &HandleParts, request: InstallSnapshotRequest<RaftTypes>) -> Result<PeerResponse, PeerError> {
     let vote = request.vote;
     renew_lease(parts, vote).await;
@@ -110,13 +109,13 @@ async fn snapshot(parts: &HandleParts, request: InstallSnapshotRequest<RaftTypes
             parts.transfer.record_stored(true);
             Ok(PeerResponse::Snapshot(response))
         }
-        // The sender has to hear this one in full: it starts the snapshot again from its first chunk.
+        // The sender needs this exact error: it restarts the snapshot from the first chunk.
         Err(RaftError::APIError(error)) => Ok(PeerResponse::SnapshotRefused(error)),
         Err(RaftError::Fatal(error)) => Err(failed(parts.node, error)),
     }
 }
 
-/// Takes a part of a request, and answers the request when it is whole.
+/// Buffers a chunk, and handles the request once it is complete.
 async fn receive_chunk(parts: &HandleParts, chunk: &RequestChunk) -> Result<PeerResponse, PeerError> {
     if let Some(leader) = chunk.leader {
         renew_lease(parts, leader).await;
@@ -131,7 +130,7 @@ async fn receive_chunk(parts: &HandleParts, chunk: &RequestChunk) -> Result<Peer
     }
 }
 
-/// Does what may take longer than this node waits for its leader, who sends nothing else meanwhile.
+/// Runs work that may outlast the election timeout, during which the leader sends no heartbeats.
 async fn while_renewing_lease<T>(parts: &HandleParts, vote: Vote, work: impl Future<Output = T>) -> T {
     let mut work = std::pin::pin!(work);
     loop {
@@ -142,15 +141,14 @@ async fn while_renewing_lease<T>(parts: &HandleParts, vote: Vote, work: impl Fut
     }
 }
 
-/// Lets raft know that the leader has shown itself, in words that it does not count.
+/// Resets the election timer by passing Raft a synthetic empty heartbeat from the leader.
 async fn renew_lease(parts: &HandleParts, vote: Vote) {
     let heartbeat = AppendEntriesRequest { vote, prev_log_id: None, entries: Vec::new(), leader_commit: None };
-    // Handing it over takes no time. Raft may be too busy to answer, and the answer does not matter.
+    // Only enqueue it: Raft may be too busy to respond, and the response is irrelevant.
     let _ = tokio::time::timeout(Duration::ZERO, parts.raft.append_entries(heartbeat)).await;
 }
 
-/// Entries that the log has no room for are not stored, and their sender is told so. It tries again; until there is room this
-/// node at least hears that it leads.
+/// Appends entries. If the log has no space, the request counts only as a heartbeat and the leader gets an error and retries.
 async fn append(parts: &HandleParts, request: AppendEntriesRequest<RaftTypes>) -> Result<PeerResponse, PeerError> {
     let fits = request.entries.is_empty() || parts.transfer.space().ensure(log_bytes(&request.entries)).await;
     if !request.entries.is_empty() {
@@ -158,8 +156,8 @@ async fn append(parts: &HandleParts, request: AppendEntriesRequest<RaftTypes>) -
     }
     let mut request = if fits { request } else { AppendEntriesRequest { entries: Vec::new(), ..request } };
     if request.entries.is_empty() && parts.vote_floor.is_active() {
-        // The leader may remember what this node had. Then it must not hear that this is gone, for it would take it for a
-        // broken promise; it sends a snapshot anyway.
+        // The leader may remember this node's old match index and would treat a conflict as a log reversion. Do not report one;
+        // it sends a snapshot anyway.
         request.prev_log_id = None;
     }
     match parts.raft.append_entries(request).await {

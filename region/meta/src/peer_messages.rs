@@ -1,16 +1,16 @@
-//! What the metadata nodes of a region say to each other, and its bytes.
+//! Messages between the metadata nodes of a region, and their encoding.
 //!
 //! ```text
 //! message = format u8 (1), body (postcard), CRC32C of all before it, little-endian
 //! ```
 //!
 //! **Invariants**
-//! - I1  a message has at most [`PEER_MESSAGE_BYTES_MAX`] bytes; what is larger is neither made nor read.
+//! - I1  a message has at most [`PEER_MESSAGE_BYTES_MAX`] bytes; larger ones are neither encoded nor decoded.
 //!
-//! **Not here**  Who sends them (`peers`, `write_queue`, `read_queue`, `members`), who answers (`answers`), what
-//! carries them ([`crate::PeerTransport`]).
+//! **Out of scope**  Sending (`peers`, `write_queue`, `read_queue`, `members`), handling (`peer_handler`), the transport
+//! ([`crate::PeerTransport`]).
 //!
-//! **Tests**  `peer_messages/tests.rs`: golden bytes, round trips, every damaged byte refused.
+//! **Tests**  `peer_messages/tests.rs`: golden bytes, round trips, every damaged byte rejected.
 
 use crate::chunking::RequestChunk;
 use crate::fast_election::PreVoteResponse;
@@ -29,54 +29,54 @@ use std::time::Duration;
 /// Bytes of one message. The largest are appends and forwarded writes: 4 MiB of writes, or a single one, which has at
 /// most 8 MiB of puts, 4 MiB of keys to delete and 4 MiB of keys in conditions.
 pub const PEER_MESSAGE_BYTES_MAX: usize = 32 << 20;
-/// What every transport takes at once, in bytes. Larger requests go in pieces (`parcels`), answers have lower limits.
+/// Frame size that every transport supports, in bytes. Larger requests are chunked; responses have lower limits.
 pub(crate) const FRAME_BYTES_MAX: usize = 15 << 20;
-/// State in one message of a snapshot, in bytes.
+/// Snapshot bytes per message.
 pub(crate) const SNAPSHOT_CHUNK_BYTES: u64 = 256 << 10;
-/// How long the answer to a message may take that is not a snapshot's last. A leader gives up a write a second earlier.
+/// Response timeout, except for a snapshot's last chunk. A leader times out a write one second earlier.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
-/// A snapshot is decoded, written and synced before its last message is answered: at this pace at least.
+/// Assumed minimum rate of decoding, writing and fsyncing a snapshot before its last chunk is acknowledged.
 const INSTALL_BYTES_PER_SECOND: u64 = 8 << 20;
-/// How long that takes with the largest state.
+/// Install timeout for the largest state.
 pub(crate) const INSTALL_WAIT_MAX: Duration =
     Duration::from_secs(RESPONSE_TIMEOUT.as_secs() + 2 * STATE_BYTES_MAX / INSTALL_BYTES_PER_SECOND);
 /// The format that this version writes and reads.
 const FORMAT: u8 = 1;
 const CRC_LEN: usize = 4;
 
-/// What one node asks of another.
+/// A request from one metadata node to another.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum PeerRequest {
     Append(AppendEntriesRequest<RaftTypes>),
     Vote(VoteRequest<u64>),
     Snapshot(InstallSnapshotRequest<RaftTypes>),
-    /// Writes that the leader is to propose. A transport that delivers this twice makes them twice.
+    /// Forwarded writes for the leader to propose. Not idempotent: a duplicate delivery applies them twice.
     Write(WriteBatch),
-    /// How much of the log a linearizable read must have seen.
+    /// The log index that a linearizable read must wait for.
     ReadIndex,
-    /// A change of who is in the region; safe to ask again.
+    /// A membership change; idempotent.
     Change(MemberChange),
-    /// Who is in the region, as far as this node has applied it.
+    /// The membership that the receiver has applied.
     Membership,
-    /// Whether this node's log has room for what a leader writes.
+    /// Whether the receiver's log has enough space to lead.
     HasSpace,
-    /// A read, for a node that cannot apply what the leader has.
+    /// A forwarded read, from a node that cannot apply the leader's entries.
     Read(MetaRequest),
-    /// A part of a larger request. The last one is answered like the whole.
+    /// A chunk of a larger request. The response to the last chunk is the response to the whole.
     Chunk(RequestChunk),
-    /// Whether this node misses its leader, and how far its log goes.
+    /// Whether the receiver has lost its leader, and where its log ends.
     PreVote,
-    /// Whether this node can decode [`MetaRequest::admitted_marker`]. An older one cannot decode the question.
+    /// Whether the receiver can decode [`MetaRequest::admitted_marker`]. An older node cannot decode this request.
     SupportsAdmitted,
 }
 
-/// The answer to the request of the same name, unless it says otherwise.
+/// The response to the request of the same name, unless noted otherwise.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum PeerResponse {
     Append(AppendEntriesResponse<u64>),
     Vote(VoteResponse<u64>),
     Snapshot(InstallSnapshotResponse<u64>),
-    /// A chunk of a snapshot that does not follow the one before.
+    /// A snapshot chunk arrived out of order.
     SnapshotRefused(InstallSnapshotError),
     /// One outcome per write, in their order.
     Write(Vec<WriteOutcome>),
@@ -87,21 +87,21 @@ pub enum PeerResponse {
     NotLeader,
     HasSpace(bool),
     Read(MetaResponse),
-    /// To a piece that is not the last one.
+    /// To any chunk but the last.
     ChunkAck,
     PreVote(PreVoteResponse),
     SupportsAdmitted,
 }
 
-/// What became of one write.
+/// The outcome of one write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WriteOutcome {
     Completed(MetaResponse),
-    /// It is in no log and never will be: whoever holds it may try again.
+    /// The write is in no log and never will be, so the sender may retry it.
     NotProposed,
 }
 
-/// Bytes that are no message, or a message that has no bytes.
+/// A failure to encode or decode a message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PeerCodecError {
     #[error("a metadata message of {bytes} bytes, the limit is {PEER_MESSAGE_BYTES_MAX}")]
@@ -115,7 +115,7 @@ pub enum PeerCodecError {
 }
 
 impl PeerRequest {
-    /// How long its answer may take. Whoever carries it need not wait longer.
+    /// How long a transport needs to wait for the response.
     pub fn response_timeout(&self) -> Duration {
         match self {
             Self::Snapshot(request) if request.done => {

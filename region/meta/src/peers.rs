@@ -1,7 +1,7 @@
-//! The way between metadata nodes: what openraft wants sent, behind a trait that some transport fills in.
+//! openraft's network layer, on top of a pluggable transport.
 //!
-//! **What**  [`PeerTransport`] carries one [`PeerRequest`] to another node and brings its answer; the other side hands
-//! the request to [`crate::MetaHandle::handle_peer_request`]. How both are put on a wire is the transport's business.
+//! [`PeerTransport`] delivers one [`PeerRequest`] to another node and returns the response; the receiving side passes the request
+//! to [`crate::MetaHandle::handle_peer_request`]. Framing is up to the transport.
 
 use crate::chunk_size::ChunkSize;
 use crate::chunking::PeerClient;
@@ -21,14 +21,14 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long openraft leaves a node alone that could not be reached. Less than an election takes, so that a voter that
-/// comes back hears its leader before it stands against it.
+/// Backoff for an unreachable node. Shorter than the election timeout, so that a returning voter hears from the leader before it
+/// campaigns.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(100);
-/// The same, in addition, for a node that does not take a snapshot: until it does, the leader sends it nothing else.
+/// Additional backoff for a node that rejects a snapshot: the leader sends it nothing else until it accepts.
 const SNAPSHOT_PAUSE: Duration = Duration::from_millis(400);
 pub(crate) const NO_TRANSPORT: &str = "this node has no transport to others";
 
-/// No answer came.
+/// No response arrived.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("metadata node {to} did not answer: {reason}")]
 pub struct PeerError {
@@ -45,7 +45,7 @@ impl PeerError {
         Self { to, sent: false, reason: reason.into() }
     }
 
-    /// The request was, or may have been, sent; what became of it is unknown.
+    /// The request was, or may have been, sent; its outcome is unknown.
     pub fn unanswered(to: NodeId, reason: impl Into<String>) -> Self {
         Self { to, sent: true, reason: reason.into() }
     }
@@ -54,36 +54,36 @@ impl PeerError {
 /// A future that a transport returns.
 pub type PeerFuture<'a> = Pin<Box<dyn Future<Output = Result<PeerResponse, PeerError>> + Send + 'a>>;
 
-/// Carries requests between metadata nodes.
+/// Transports requests between metadata nodes.
 ///
-/// A request is delivered at most once: a transport never sends it again on its own. Requests may overtake each other.
-/// A dropped future means that nobody waits for the answer any more; the request may be dropped or delivered.
+/// A request is delivered at most once: a transport never retries on its own. Requests may be reordered. If the future is
+/// dropped, the caller no longer waits, and the request may or may not be delivered.
 pub trait PeerTransport: Send + Sync + 'static {
     fn exchange(&self, to: NodeId, request: PeerRequest) -> PeerFuture<'_>;
 
-    /// Whether it is certain that the node has no connection on which it could speak to this one. A transport that cannot tell
-    /// says no: then a dead leader's lease is waited out.
+    /// Whether the node certainly has no open connection to this one. A transport that cannot tell returns false, and a dead
+    /// leader's lease is then waited out.
     fn has_hung_up(&self, _node: NodeId) -> bool {
         false
     }
 }
 
-/// Makes openraft's connections out of the transport; without one nobody is reachable.
+/// openraft's network factory; without a transport every node is unreachable.
 pub(crate) struct PeerNetwork(pub(crate) Option<PeerClient>);
 
 /// openraft's connection to one node.
 ///
-/// **What**  Openraft waits one heartbeat for the answer to an append, whatever its size, and then asks for the same again. So
-/// what is under way stays so, and the next call goes on waiting for it.
+/// Openraft times out an append after one heartbeat interval, whatever its size, and then retries it. So an append stays in
+/// flight across calls, and the retry keeps waiting for it.
 pub(crate) struct PeerConnection {
     to: NodeId,
     client: Option<PeerClient>,
     chunk_size: ChunkSize,
-    /// The lock is for the compiler: only the owner looks.
+    /// The lock only makes the type `Sync`; access is exclusive.
     in_flight: Mutex<Option<InFlightAppend>>,
 }
 
-/// Entries that were sent and not yet answered.
+/// Entries that were sent and not yet acknowledged.
 struct InFlightAppend {
     vote: Vote,
     prev_log_id: Option<LogId>,
@@ -105,7 +105,7 @@ impl RaftNetworkFactory<RaftTypes> for PeerNetwork {
 }
 
 impl InFlightAppend {
-    /// Sends as many of the entries as the line takes, at least one.
+    /// Sends as many entries as fit into the chunk size, at least one.
     fn begin(client: PeerClient, to: NodeId, mut request: AppendEntriesRequest<RaftTypes>, chunk_size: usize) -> Self {
         let (mut bytes, mut count) = (0, 0);
         for entry in &request.entries {
@@ -145,7 +145,7 @@ impl PeerConnection {
         RPCError::Unreachable(Unreachable::new(&PeerError::not_sent(self.to, reason)))
     }
 
-    /// Sends entries, or goes on waiting for the answer to those that are under way. Tells the last entry that was sent.
+    /// Sends entries, or keeps waiting for the append in flight. Also returns the last entry sent.
     async fn replicate(
         &mut self,
         request: AppendEntriesRequest<RaftTypes>,

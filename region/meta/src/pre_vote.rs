@@ -1,9 +1,9 @@
-//! Asks the other voters whether they miss the leader too, and stands for election when that makes this one the heir.
+//! Pre-vote after the leader's process exits: polls the other voters, and campaigns if this node is the best candidate.
 //!
-//! **What**  Voters learn of a death within moments of each other, so the question is repeated, at most until the lease has run out
-//! by itself. A node of a version that does not know the question gives no testimony.
+//! Voters notice the exit within moments of each other, so the poll repeats, at most until the leader's lease has expired anyway.
+//! Nodes of older versions do not respond to it.
 //!
-//! **Not here**  The decision (`heir`), voting (`answers`).
+//! **Out of scope**  The decision (`fast_election`), voting (`peer_handler`).
 //!
 //! **Tests**  `tests/voters.rs`.
 
@@ -20,31 +20,31 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// Between two rounds of questions.
+/// Delay between two pre-vote rounds.
 const ROUND_INTERVAL: Duration = Duration::from_millis(5);
 /// A voter that takes longer is left out of the round.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Canvasses whenever the process has news of other nodes, until it is dropped.
+/// Runs a pre-vote whenever peer connectivity changes, until dropped.
 pub(crate) async fn run(parts: Arc<HandleParts>) {
     let mut reached = parts.connectivity.subscribe();
     while reached.changed().await.is_ok() {
         if timeout(LEASE, wins_pre_vote(&parts)).await == Ok(true) {
             tracing::info!(node = parts.node.0, "most voters say that the leader is gone: standing for election");
-            // The error would say that raft has stopped, which its metrics tell.
+            // An error means that Raft has stopped, which its metrics report.
             let _ = parts.raft.trigger().elect().await;
         }
     }
 }
 
-/// What this node says; `None` when raft has stopped.
+/// This node's pre-vote response; `None` if Raft has stopped.
 pub(crate) async fn local_pre_vote(parts: &HandleParts) -> Option<PreVoteResponse> {
     let could_lead = !parts.vote_floor.is_active() && parts.transfer.space().ensure(LEADER_SPACE_BYTES).await;
-    // Raft answers behind what the leader sent last, so that this counts as part of the log.
+    // This call queues behind the leader's last append, so `last_log` includes it.
     let vote = parts.raft.with_raft_state(|state| *state.vote_ref()).await.ok()?;
     let leader = vote.leader_id().voted_for().filter(|_| vote.is_committed()).map(NodeId);
     let last_log = parts.raft.data_metrics().borrow().last_log;
-    // A leader that is refused in one direction may speak in the other.
+    // A leader that refuses our connections may still be connected to us.
     let lost_leader = leader.filter(|leader| is_gone(parts, *leader) && parts.leader_tracker.has_hung_up(*leader));
     Some(PreVoteResponse { term: vote.leader_id().term, lost_leader, last_log, could_lead })
 }
@@ -53,7 +53,7 @@ fn is_gone(parts: &HandleParts, node: NodeId) -> bool {
     parts.connectivity.borrow().as_ref().is_some_and(|reached| reached.exited.contains(&node))
 }
 
-/// Asks as long as this node has a vote and follows a leader that is gone.
+/// Polls while this node is a voter and its leader has exited.
 async fn wins_pre_vote(parts: &HandleParts) -> bool {
     loop {
         let membership = Arc::clone(&parts.raft.server_metrics().borrow().membership_config);
@@ -63,7 +63,7 @@ async fn wins_pre_vote(parts: &HandleParts) -> bool {
             return false;
         }
         let mut responses = poll_voters(parts, &voters).await;
-        // Its own comes last: it may have voted meanwhile.
+        // Take our own response last: this node may have voted meanwhile.
         responses.extend(local_pre_vote(parts).await.map(|own| (parts.node, own)));
         if should_campaign(parts.node, &responses, &voters) {
             return true;

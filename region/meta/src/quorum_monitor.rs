@@ -1,54 +1,54 @@
-//! Whether this node reaches enough voters to decide anything.
+//! Quorum monitoring: whether this node is connected to a majority of the voters.
 //!
-//! **What**  The process says which nodes it is connected with. A voter that cannot win an election does not stand for one:
-//! each try would raise the term, and the first thing that the region would hear of it when the network heals is that its leader
-//! must go. A node that has reached a majority and lost it is *apart*: others may decide without it.
+//! The process reports its connected peers. A voter that cannot win an election does not campaign: each attempt would raise the
+//! term and depose the leader when the partition heals. A node that had a majority and lost it is *isolated*: the others may
+//! commit without it.
 //!
-//! **States**  unknown (until a majority was reached once) → together ⇄ apart
+//! **States**  unknown (until a majority was first reached) → connected ⇄ isolated
 //!
 //! **Invariants**
-//! - I1  a node that was never connected with a majority is not held back here: at a region's start all must stand.
-//! - I2  a node is apart [`ISOLATED_AFTER`] after it lost the majority, and together as soon as it has it again.
-//! - I3  it stands for election again [`CAMPAIGN_AFTER`] after it has it again: a leader that exists has shown itself by then.
+//! - I1  a node that never had a majority is not held back: when a region starts, all must be able to campaign.
+//! - I2  a node is isolated [`ISOLATED_AFTER`] after it lost the majority, and connected as soon as it regains it.
+//! - I3  it may campaign [`CAMPAIGN_AFTER`] after regaining it: an existing leader has sent a heartbeat by then.
 //!
-//! **Not here**  Detecting that a connection is dead (`peer`).
+//! **Out of scope**  Detecting dead connections (`peer`).
 
 use base::NodeId;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// A connection that breaks and is made again at once is no reason to stop serving.
+/// Grace period, so that a quick reconnect does not interrupt service.
 pub(crate) const ISOLATED_AFTER: Duration = Duration::from_millis(300);
 /// Ten heartbeats.
 pub(crate) const CAMPAIGN_AFTER: Duration = Duration::from_secs(1);
 
-/// The machine. Times are since any fixed moment.
+/// The state machine. Times are relative to an arbitrary epoch.
 #[derive(Debug, Default)]
 pub(crate) struct QuorumMonitor {
     had_majority: bool,
-    /// Since when the majority is lost.
+    /// When the majority was lost.
     lost_at: Option<Duration>,
-    /// Since when it is there again.
+    /// When the majority was regained.
     regained_at: Option<Duration>,
 }
 
-/// What follows from it now.
+/// The result of an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct QuorumStatus {
     pub(crate) may_campaign: bool,
     pub(crate) isolated: bool,
-    /// When to ask again, at the latest.
+    /// The latest time for the next update.
     pub(crate) recheck_at: Option<Duration>,
 }
 
-/// Whether `me` and the nodes it reaches hold a majority of the voters; a region without voters is one that is not known.
+/// Whether `me` and the nodes it reaches are a majority of the voters; false if the voters are unknown (empty).
 pub(crate) fn is_majority(me: NodeId, reached: &BTreeSet<NodeId>, voters: &BTreeSet<NodeId>) -> bool {
     let there = voters.iter().filter(|voter| **voter == me || reached.contains(voter)).count();
     there * 2 > voters.len()
 }
 
 impl QuorumMonitor {
-    /// Takes over whether a majority is reached, and says what follows.
+    /// Records whether a majority is reachable, and returns the resulting status.
     pub(crate) fn update(&mut self, now: Duration, majority: bool) -> QuorumStatus {
         if majority {
             if self.lost_at.take().is_some() {

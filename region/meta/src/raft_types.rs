@@ -6,8 +6,8 @@ use std::io::Cursor;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// What one raft entry carries: the writes that waited while the entry before it was made durable.
-/// Shared, because openraft clones entries on their way to the log, the state machine and other voters.
+/// The payload of one Raft entry: the writes that queued while the previous entry was made durable. Shared, because openraft
+/// clones entries for the log, the state machine and other voters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WriteBatch(Arc<BatchParts>);
 
@@ -51,8 +51,8 @@ impl WriteBatch {
         }
     }
 
-    /// Openraft answers "not the leader" before it logs a batch and after it had to drop one from its log. Only the
-    /// first of them means that no voter can ever commit it; this mark tells them apart.
+    /// Openraft returns "not the leader" both before it logs a batch and after it truncates one from its log. Only in the first
+    /// case can no voter ever commit it; this mark distinguishes the two.
     pub(crate) fn mark_logged(&self) {
         self.0.logged.0.store(true, Ordering::Release);
     }
@@ -62,12 +62,12 @@ impl WriteBatch {
     }
 }
 
-/// One answer per write of the batch, in its order; none for entries that carry no batch.
+/// One response per write of the batch, in order; empty for entries without a batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WriteResponses(pub(crate) Vec<MetaResponse>);
 
 openraft::declare_raft_types!(
-    /// Voters are numbered; where they live is the transport's business.
+    /// Nodes are identified by number; their addresses are up to the transport.
     pub RaftTypes:
         D = WriteBatch,
         R = WriteResponses,

@@ -1,15 +1,15 @@
-//! Where concurrent reads share one proof that the applied state is current.
+//! Linearizable reads with batched ReadIndex.
 //!
-//! **What**  The leader proves with one heartbeat to a quorum that it still leads, and its log says how far a read must
-//! see. Another node asks the leader for that, waits until it has applied as much, and reads from its own state. Reads
-//! that arrive while a proof is under way share the next one.
+//! The leader confirms its leadership with one heartbeat round to a quorum, and its log gives the read index. Another node
+//! requests that index from the leader, waits until it has applied that far, and reads its own state. Reads that arrive while a
+//! ReadIndex is in flight share the next one.
 //!
 //! **Invariants**
-//! - I1  a proof that answers a read began after the read was asked.
-//! - I2  no read of another node waits for an answer of another node: two that ask each other, as may be when the lead
-//!   changes, would wait for each other.
+//! - I1  the ReadIndex that serves a read started after the read was submitted.
+//! - I2  a peer's read never waits for a response from another node: during a leader change, two nodes that query each other
+//!   would deadlock.
 //!
-//! **Not here**  A node that decides alone needs no proof (`applied`) and does not come here.
+//! **Out of scope**  A sole voter, which needs no ReadIndex (`applied`).
 //!
 //! **Tests**  `tests/voters.rs`.
 
@@ -23,12 +23,12 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-/// Reads that wait for their proof; more wait at the door.
+/// Queue capacity; further readers wait to enqueue.
 const PENDING_MAX: usize = 4096;
-/// How long a read waits until this node has applied what it must see.
+/// How long a read waits for this node to apply up to the read index.
 const APPLY_WAIT_MAX: Duration = LEADER_WAIT_MAX;
 
-/// The door for readers.
+/// Submits reads to the queue.
 #[derive(Clone)]
 pub(crate) struct ReadSender {
     own: mpsc::Sender<PendingRead>,
@@ -43,7 +43,7 @@ struct PendingRead {
     since: Instant,
 }
 
-/// How far a read must see, or why that cannot be told.
+/// The read index, or why it is unavailable.
 type ReadIndexResult = Result<Option<LogId>, ReadIndexError>;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -56,7 +56,7 @@ pub(crate) enum ReadIndexError {
     Unavailable(String),
 }
 
-/// Proves for all readers that wait, one proof at a time for those here and one for those of other nodes.
+/// Runs ReadIndex for all pending reads: one at a time for local reads, and one for those of peers.
 pub(crate) struct ReadQueue {
     own: mpsc::Receiver<PendingRead>,
     peers: mpsc::Receiver<PendingRead>,
@@ -70,7 +70,7 @@ struct ReadIndexer {
 }
 
 impl ReadSender {
-    /// Returns when the applied state holds every write that was answered before the call, by any node.
+    /// Waits until the applied state contains every write that any node acknowledged before the call.
     ///
     /// # Errors
     /// [`ReadIndexError`].
@@ -78,7 +78,7 @@ impl ReadSender {
         Self::queue(&self.own, false).await.map(|_| ())
     }
 
-    /// The same at the leader for another node, which waits for nobody but this one.
+    /// Like `ensure_current`, on the leader for a forwarded read; never forwards again.
     ///
     /// # Errors
     /// [`ReadIndexError`].
@@ -87,7 +87,7 @@ impl ReadSender {
         self.indexer.wait_for(read_index).await.map(|_| ())
     }
 
-    /// How far a read of another node must see.
+    /// The read index for a peer's read.
     ///
     /// # Errors
     /// [`ReadIndexError`].
@@ -116,7 +116,7 @@ impl ReadQueue {
         (sender, Self { own, peers, indexer })
     }
 
-    /// Serves until every door is gone.
+    /// Runs until every sender is dropped.
     pub(crate) async fn run(self) {
         let Self { own, peers, indexer } = self;
         tokio::join!(indexer.run(own), indexer.run(peers)); // I2
@@ -127,7 +127,7 @@ impl ReadIndexer {
     async fn run(&self, mut queue: mpsc::Receiver<PendingRead>) {
         let mut reads = Vec::new();
         while queue.recv_many(&mut reads, PENDING_MAX).await > 0 {
-            // ReadQueue I1: whoever comes from here on waits for the next proof.
+            // ReadQueue I1: reads that arrive from here on wait for the next ReadIndex.
             self.serve(std::mem::take(&mut reads)).await;
         }
     }
@@ -163,7 +163,7 @@ impl ReadIndexer {
         }
     }
 
-    /// Proves that this node leads, and tells where its log is committed.
+    /// Confirms leadership with a quorum and returns the read index.
     async fn confirm_leadership(&self) -> ReadIndexResult {
         match self.raft.get_read_log_id().await {
             Ok((read_index, _applied)) => Ok(read_index),
@@ -181,7 +181,7 @@ impl ReadIndexer {
         }
     }
 
-    /// Returns when this node has applied as much, or will not as long as its log has no room.
+    /// Waits until the read index is applied; fails early if the log is full.
     async fn wait_for(&self, read_index: Option<LogId>) -> ReadIndexResult {
         let index = read_index.map(|log_id| log_id.index);
         let wait = self.raft.wait(Some(APPLY_WAIT_MAX));
@@ -196,7 +196,7 @@ impl ReadIndexer {
         }
     }
 
-    /// Answers those who have waited long enough, and other nodes, which ask again themselves.
+    /// Fails the reads that have timed out, and those of peers, which retry themselves.
     fn fail_expired(reads: Vec<PendingRead>, reason: &ReadIndexError) -> Vec<PendingRead> {
         complete_some(reads, |read| {
             let is_over = read.is_peer || read.since.elapsed() >= LEADER_WAIT_MAX;
@@ -205,7 +205,7 @@ impl ReadIndexer {
     }
 }
 
-/// Answers whoever gets one and gives back the others.
+/// Completes the reads for which there is a result, and returns the rest.
 fn complete_some(
     reads: Vec<PendingRead>,
     result_of: impl Fn(&PendingRead) -> Option<ReadIndexResult>,

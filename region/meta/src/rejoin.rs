@@ -1,11 +1,12 @@
-//! Keeps a process that has just started out of elections until it hears a leader, or finds that there is none.
+//! Election hold-off after startup, until the node hears from a leader or finds that there is none.
 //!
-//! **What**  A node that comes back at another address reaches the others at once, and they reach it only when its name resolves
-//! anew. It would stand for election all that time, and its term would depose the leader when they meet. So it asks first.
+//! A node that restarts at a new address reaches the others at once, but they reach it only after its name resolves again. It
+//! would campaign all that time, and its higher term would then depose the leader. So it probes the voters first.
 //!
 //! **Invariants**
-//! - I1  but for its first rounds it is held back only while it could not win: a leader proves its office, or no majority answers.
-//! - I2  once it has arrived nothing here holds it back again.
+//! - I1  after its first rounds, it is held back only while it could not win: a leader confirms its leadership, or no majority
+//!   responds.
+//! - I2  once it has rejoined, this module never holds it back again.
 //!
 //! **Tests**  `tests/voters.rs`.
 
@@ -20,16 +21,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// Between two rounds of questions.
+/// Delay between two probe rounds.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
-/// Rounds in a row that find no leader: in one, its connection may not be made yet, or its proof be late.
+/// Consecutive leaderless rounds required: in a single one, the leader may be unconnected or slow to confirm.
 const LEADERLESS_ROUNDS: u32 = 5;
-/// Longer than raft waits for a vote.
+/// Longer than Raft waits for a vote.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Longer than a leader takes to connect again.
 const WARN_AFTER: Duration = Duration::from_secs(3);
 
-/// Ends when the node has arrived (I2).
+/// Probes the voters until the node has rejoined (I2).
 pub(crate) async fn run(parts: Arc<HandleParts>) {
     let mut warn_at = Some(Instant::now() + WARN_AFTER);
     let mut leaderless = 0;
@@ -57,17 +58,17 @@ pub(crate) async fn run(parts: Arc<HandleParts>) {
     }
 }
 
-/// From now on the node stands for election like any other.
+/// Allows the node to campaign from now on.
 pub(crate) fn mark_rejoined(parts: &HandleParts) {
     parts.has_rejoined.send_if_modified(|has| !std::mem::replace(has, true));
 }
 
-/// The voter if it is there, and whether it leads.
+/// The voter and whether it is the leader; `None` if it does not respond.
 async fn probe(leader_tracker: &LeaderTracker, voter: NodeId) -> Option<(NodeId, bool)> {
     let send = |request| async move { timeout(PROBE_TIMEOUT, leader_tracker.call(voter, request)).await.ok()?.ok() };
     match send(PeerRequest::ReadIndex).await {
         Some(replies) => Some((voter, matches!(replies, PeerResponse::ReadIndex(_)))),
-        // A leader without a majority gives no proof, but would give its vote.
+        // A leader without a quorum cannot serve a ReadIndex, but would grant its vote.
         None => send(PeerRequest::Membership).await.map(|_| (voter, false)),
     }
 }

@@ -1,8 +1,9 @@
-//! What this node is to its region, and who leads it.
+//! This node's Raft role and the current leader.
 //!
-//! **What**  Publishes both as they change, and lets a voter stand for election only when it can win (`reach`, `arrival`) and could
-//! lead: its log has room, or nobody else leads. It need not wait for raft's timer when its leader is gone (`succession`). A node that was removed is told by nobody: the leader stops talking to it.
-//! So a node that hears no leader asks the others who is in the region.
+//! Publishes both as they change, and lets a voter campaign only when it can win (`quorum_monitor`, `rejoin`) and could lead: its
+//! log has space, or there is no leader. It need not wait for Raft's timer when its leader has exited (`staggered_election`). A
+//! removed node is not notified, the leader just stops sending to it; so a node that hears no leader queries the others for the
+//! membership.
 //!
 //! **States**
 //! ```text
@@ -13,7 +14,7 @@
 //! **Invariants**
 //! - I1  a node counts as removed only when a committed membership without it is newer than a committed one with it.
 //!
-//! **Not here**  Changing the membership (`members`), what a removed node does with itself (the server).
+//! **Out of scope**  Changing the membership (`members`), what a removed node does next (the server).
 
 use crate::applied::SharedApplied;
 use crate::compaction::Compaction;
@@ -35,14 +36,14 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// How often a node looks whether it still hears a leader, and whether its log has grown.
+/// How often a node checks for a live leader and for log growth.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// A node that has not heard a leader for this long asks the others whether it was removed.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
-/// How long it waits for the answer of each.
+/// Response timeout for each of those queries.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What a node is to its region.
+/// A node's role in the Raft membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetaRole {
     /// Not added yet, as far as it knows.
@@ -50,7 +51,7 @@ pub enum MetaRole {
     /// It has all data and no vote.
     Learner,
     Voter,
-    /// It takes no part any more. Its directory is of no use: it would join again under a new number.
+    /// No longer a member. Its directory is useless: it would rejoin under a new id.
     Removed,
 }
 
@@ -71,37 +72,37 @@ pub struct Leadership {
     pub leader: Option<NodeId>,
     /// Grows with every election.
     pub term: u64,
-    /// Whether this node had a majority of the voters within reach and has lost it: others may decide without it.
+    /// Whether this node was connected to a majority of the voters and has lost it: the others may commit without it.
     pub isolated: bool,
 }
 
-/// What the process knows of the other nodes.
+/// The process's view of its peer connections.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Connectivity {
-    /// It is connected with these.
+    /// Connected peers.
     pub connected: BTreeSet<NodeId>,
-    /// Their systems reset or refused the connection, which says that the process has ended, and there is none since.
+    /// Peers that reset or refused the connection, which means that their process exited, and have not reconnected.
     pub exited: BTreeSet<NodeId>,
 }
 
-/// Publishes standing and leadership.
+/// Publishes role and leadership, and enables or disables elections.
 pub(crate) struct RoleTask {
     node: NodeId,
     raft: Raft,
     applied: SharedApplied,
     parts: RoleTaskParts,
-    /// Whether no leader spoke to it when it last looked, and whether its log had room then.
+    /// As of the last check: whether no leader was heard, and whether the log had space.
     leaderless: bool,
     has_space: bool,
-    /// It stood for no election when it last looked: see `debt`.
+    /// The vote floor was active at the last check, so the node may not campaign.
     has_vote_floor: bool,
     role: watch::Sender<MetaRole>,
     leadership: watch::Sender<Leadership>,
-    /// `None` until the process says so.
+    /// `None` until the process first reports it.
     connectivity: watch::Receiver<Option<Connectivity>>,
     quorum: QuorumMonitor,
     staggered: StaggeredElection,
-    /// It is its turn to follow a leader that is gone.
+    /// It is this node's turn to campaign after the leader exited.
     campaign_now: bool,
     started: Instant,
     /// The newest committed membership with this node that it has applied.
@@ -110,7 +111,7 @@ pub(crate) struct RoleTask {
     absent_at: Option<LogId>,
 }
 
-/// What the task works with.
+/// The dependencies of [`RoleTask`].
 pub(crate) struct RoleTaskParts {
     pub(crate) transport: Option<Arc<dyn PeerTransport>>,
     pub(crate) compaction: Arc<Compaction>,
@@ -161,7 +162,7 @@ impl RoleTask {
             let recheck = self.publish();
             if std::mem::take(&mut self.campaign_now) && self.is_silent_for(LEASE).await {
                 tracing::info!(node = self.node.0, "the leader's process is gone: standing for election");
-                // The error would say that raft has stopped, which its metrics tell.
+                // An error means that Raft has stopped, which its metrics report.
                 let _ = self.raft.trigger().elect().await;
             }
             let recheck = async {
@@ -186,7 +187,7 @@ impl RoleTask {
         }
     }
 
-    /// Tells everybody what changed; `Some`: when to do so again, as time since `born`.
+    /// Publishes any changes. Returns when to run again, as time since `started`.
     pub(crate) fn publish(&mut self) -> Option<Duration> {
         if self.has_vote_floor && !self.parts.vote_floor.is_active() {
             self.has_vote_floor = false;
@@ -220,7 +221,7 @@ impl RoleTask {
         !self.has_vote_floor && *self.parts.has_rejoined.borrow()
     }
 
-    /// What follows from the nodes within reach and those that are gone; `None` while the process has not named them.
+    /// Evaluates connectivity for elections; `None` until the process has reported it.
     fn evaluate(&mut self, known: Leadership) -> Option<QuorumStatus> {
         let connectivity = self.connectivity.borrow().clone()?;
         let voters: BTreeSet<NodeId> = {
@@ -230,7 +231,7 @@ impl RoleTask {
         };
         let now = self.started.elapsed();
         let mut status = self.quorum.update(now, is_majority(self.node, &connectivity.connected, &voters));
-        // A leader without room in its log would have to go again; it is better than none.
+        // A leader without log space would have to step down again, but is better than none.
         let could_lead = self.has_space || self.leaderless;
         status.may_campaign &= could_lead && self.is_eligible();
         let Leadership { leader, term, .. } = known;
@@ -243,7 +244,7 @@ impl RoleTask {
         Some(status)
     }
 
-    /// Learns from a committed membership. Only what this node has applied itself makes it a member (I1).
+    /// Records a committed membership. Only one that this node applied itself makes it a member (I1).
     fn record_membership(&mut self, membership: &StoredMembership, is_own: bool) {
         let Some(log_id) = *membership.log_id() else { return };
         if membership.membership().get_node(&self.node.0).is_some() {
@@ -271,7 +272,7 @@ impl RoleTask {
         }
     }
 
-    /// Whether no leader speaks to this node.
+    /// Whether this node hears from no leader.
     async fn is_leaderless(&self) -> bool {
         match leader_of(&self.raft.server_metrics().borrow(), self.node.0) {
             LeaderAt::Local => return false,
@@ -281,7 +282,7 @@ impl RoleTask {
         self.is_silent_for(SILENCE_MAX).await
     }
 
-    /// Whether no leader has spoken to this node for so long.
+    /// Whether no leader has contacted this node for the given time.
     async fn is_silent_for(&self, long: Duration) -> bool {
         let heard = self.raft.with_raft_state(|state| state.vote_last_modified()).await;
         heard.is_ok_and(|heard| heard.is_none_or(|at| at.elapsed() >= long))

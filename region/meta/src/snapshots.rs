@@ -4,15 +4,15 @@
 //! file = magic "MDNSNAP\x01", meta length u32, meta (JSON), state length u64, state (meta-api's bytes), CRC32C
 //! ```
 //!
-//! **What**  A snapshot begins as a [`Draft`], which holds the space that it will take: whether there is room is known before
-//! anybody relies on the snapshot.
+//! A snapshot starts as a [`Draft`], a preallocated temporary file, so that a full disk is detected before Raft relies on the
+//! snapshot.
 //!
 //! **Invariants**
-//! - I1  the file has its name only once it is whole and durable, so that a start finds the old one or the new one.
-//! - I2  [`SnapshotCoverage`] never says more than the file with the name holds.
-//! - I3  while a received snapshot is written no other is expected: its draft would empty the same file.
+//! - I1  the file is renamed into place only once it is complete and durable, so a restart finds the old or the new one.
+//! - I2  [`SnapshotCoverage`] never exceeds what the renamed file holds.
+//! - I3  while a received snapshot is being written no other is accepted: its draft would truncate the same file.
 //!
-//! **Not here**  When to take a snapshot (`compaction`), what the state's bytes mean (`meta-api`).
+//! **Out of scope**  When to take a snapshot (`compaction`), the encoding of the state (`meta-api`).
 
 use crate::error::{IoFailure, OpenError};
 use crate::raft_types::{LogId, SnapshotMeta};
@@ -27,9 +27,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 const MAGIC: &[u8; 8] = b"MDNSNAP\x01";
 const CRC_LEN: usize = 4;
-/// What a file has beside the state, in bytes, unless a region has hundreds of members.
+/// File overhead beside the state, in bytes; enough unless a region has hundreds of members.
 const HEAD_BYTES: u64 = 16 << 10;
-/// Extensions of drafts: of what this node holds, and of what another voter sends. Both may be under way.
+/// File extensions of local and received drafts. Both may exist at once.
 pub(crate) const DRAFTS: [&str; 2] = ["new", "received"];
 
 /// The snapshot file of one node.
@@ -37,13 +37,13 @@ pub(crate) const DRAFTS: [&str; 2] = ["new", "received"];
 pub(crate) struct Snapshots {
     path: PathBuf,
     options: FileOptions,
-    /// Held while a draft takes the name.
+    /// Held while a draft is renamed into place.
     rename_lock: Mutex<()>,
     current: Mutex<Current>,
     covered: SnapshotCoverage,
     /// Space for the snapshot that another voter is sending.
     incoming: Mutex<Incoming>,
-    /// The last one was put off because the disk is full.
+    /// The last snapshot was deferred because the disk is full.
     lacks_space: AtomicBool,
 }
 
@@ -60,7 +60,7 @@ struct Incoming {
     draft: Option<Draft>,
     /// I3
     is_writing: bool,
-    /// Bytes of the one that had no room.
+    /// Size of the last snapshot rejected for lack of space.
     rejected_bytes: Option<u64>,
 }
 
@@ -72,7 +72,7 @@ pub(crate) struct StoredSnapshot {
     pub(crate) state: Vec<u8>,
 }
 
-/// How far the snapshot on disk reaches, for those who must not wait while one is written.
+/// The last index in the snapshot on disk, readable without a lock while another is written.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SnapshotCoverage(Arc<AtomicU64>);
 
@@ -92,7 +92,7 @@ impl SnapshotCoverage {
     }
 }
 
-/// A file without a name that has the space for one snapshot. It goes when it is dropped.
+/// A preallocated temporary file for one snapshot. Deleted on drop unless it was renamed.
 #[derive(Debug)]
 pub(crate) struct Draft {
     path: PathBuf,
@@ -140,22 +140,22 @@ impl Draft {
 impl Drop for Draft {
     fn drop(&mut self) {
         if !self.is_renamed {
-            // It holds space that the log may need; a start removes what is left here.
+            // Free the space, which the log may need. If this fails, the next start removes the file.
             let _ = std::fs::remove_file(&self.path);
         }
     }
 }
 
-/// What is said of the snapshot that another voter sends.
+/// The result of reserving space for an incoming snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reservation {
     Granted,
     NoSpace,
-    /// The one that came before is still written (I3): the sender comes again.
+    /// The previous snapshot is still being written (I3); the sender retries.
     Busy,
 }
 
-/// Whose snapshot it is.
+/// Where a snapshot comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Origin {
     Local,
@@ -174,7 +174,7 @@ impl Snapshots {
         let damaged = |offset, what| OpenError::Damaged { path: path.to_owned(), offset, what };
         let (mut current, mut found) = (Current::default(), None);
         if let Some(bytes) = read_file(path)? {
-            // It may have got its name right before the process died.
+            // The process may have crashed between the rename and the directory fsync.
             sync_dir(dir_of(path))?;
             let stored = decode(bytes).map_err(|(offset, what)| damaged(offset, what))?;
             let state = MetaState::from_snapshot(&stored.state).map_err(|error| damaged(0, error.to_string()))?;
@@ -195,7 +195,7 @@ impl Snapshots {
         Ok((snapshots, found))
     }
 
-    /// Takes the space for a snapshot with so many bytes of state. Blocks.
+    /// Preallocates a draft for a snapshot with `bytes` of state. Blocks.
     ///
     /// # Errors
     /// The failed file operation, most likely because the disk is full.
@@ -235,8 +235,8 @@ impl Snapshots {
         Ok(())
     }
 
-    /// Whether there is room for the snapshot whose chunk this is, of which `bytes` have come with it. The space is taken with
-    /// the last chunk, and until [`Self::release`]; after a refusal the next try is refused at its first chunk already. Blocks.
+    /// Checks space for an incoming snapshot, of which `bytes` have arrived. Space is reserved at the last chunk, until
+    /// [`Self::release`]; after a rejection, the retry is already checked at its first chunk. Blocks.
     pub(crate) fn reserve(&self, bytes: u64, is_first: bool, is_last: bool) -> Reservation {
         let mut incoming = lock(&self.incoming);
         if incoming.is_writing {
@@ -259,7 +259,7 @@ impl Snapshots {
                 self.record_deferred(&failure);
                 Reservation::NoSpace
             }
-            // Whoever writes the snapshot meets it again, and ends the process.
+            // Writing the snapshot will hit the same error and end the process.
             Err(_) => Reservation::Granted,
         }
     }
@@ -283,19 +283,19 @@ impl Snapshots {
         incoming.draft.take()
     }
 
-    /// Gives back the space that a snapshot did not need, for it was not installed.
+    /// Frees the space reserved for a snapshot that was not installed.
     pub(crate) fn release(&self) {
         lock(&self.incoming).draft = None;
     }
 
-    /// Says once that snapshots wait for space.
+    /// Records that a snapshot was deferred for lack of space; warns once.
     pub(crate) fn record_deferred(&self, failure: &IoFailure) {
         if !self.lacks_space.swap(true, Ordering::Relaxed) {
             tracing::warn!("{failure}; the metadata's snapshot waits, and its log grows, until there is space again");
         }
     }
 
-    /// There was space.
+    /// Records that a snapshot had enough space.
     pub(crate) fn record_success(&self) {
         if self.lacks_space.swap(false, Ordering::Relaxed) {
             tracing::info!("there is space for the metadata's snapshot again");
@@ -339,7 +339,7 @@ impl Snapshots {
     }
 }
 
-/// A value behind a lock stays whole even if a holder panicked: assignments do not.
+/// Ignores poisoning: the guarded values are only ever assigned whole.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -356,7 +356,7 @@ fn read_file(path: &Path) -> Result<Option<Vec<u8>>, IoFailure> {
     }
 }
 
-/// What stands before a state of so many bytes.
+/// The file header for a state of `state_bytes`.
 fn head(meta: &SnapshotMeta, state_bytes: u64) -> io::Result<Vec<u8>> {
     let meta = serde_json::to_vec(meta).map_err(io::Error::other)?;
     let mut head = Vec::with_capacity(meta.len() + 32);
@@ -367,7 +367,7 @@ fn head(meta: &SnapshotMeta, state_bytes: u64) -> io::Result<Vec<u8>> {
     Ok(head)
 }
 
-/// Takes the file apart in place: its state may be large. The error tells offset and description of what does not read.
+/// Decodes in place, because the state may be large. The error gives the offset and a description.
 fn decode(mut file: Vec<u8>) -> Result<StoredSnapshot, (u64, String)> {
     let cut = || (0, "it is shorter than a snapshot".to_owned());
     let (body, crc) = file.split_at_checked(file.len().saturating_sub(CRC_LEN)).ok_or_else(cut)?;

@@ -1,54 +1,54 @@
-//! When a voter may stand for election because the leader's process is gone, where the voters agree on no heir (`heir`).
+//! Staggered election after the leader's process exits: the fallback when `fast_election` finds no candidate.
 //!
-//! **What**  Raft's own timer counts from the leader's last word and ends at a random moment, so two voters may stand at once,
-//! split the votes and wait another timeout. A process that is known to be gone needs no such guess: its voters stand one
-//! after the other, in the order of their numbers, as soon as none of them is bound by the leader's lease any more.
+//! Raft's own timer runs from the leader's last message and fires at a random moment, so two voters may campaign at once, split
+//! the vote and wait another timeout. If the process is known to have exited, the voters instead campaign one after another, in
+//! id order, as soon as the leader's lease has expired on all of them.
 //!
 //! **Invariants**
-//! - I1  a voter stands [`LEASE`] and [`SLACK`] after it heard that the leader's process is gone, and [`STAGGER`] later for each living voter
-//!   with a smaller number. The order matters: of two candidates for one term openraft prefers the greater number, so one
-//!   whose log is too short spoils nothing for the next.
-//! - I2  it stands once for a leader that is gone; what comes after is left to raft's timer.
-//! - I3  a leader that is connected again, or another one, ends it.
+//! - I1  a voter campaigns [`LEASE`] plus [`SLACK`] after it learned of the exit, plus [`STAGGER`] for each live voter with a
+//!   lower id. The order matters: of two candidates for one term openraft prefers the higher id, so one whose log is too short
+//!   does not block the next.
+//! - I2  it campaigns once per exited leader; after that, Raft's timer takes over.
+//! - I3  a reconnected or new leader cancels the campaign.
 //!
-//! **Not here**  Whether the voter reaches a majority (`reach`), has room to lead, and has really heard nothing: a leader whose
-//! connection is refused in one direction may speak in the other (`standing`).
+//! **Out of scope**  Whether the voter reaches a majority (`quorum_monitor`), has log space, and has really heard nothing: a
+//! leader that refuses connections may still be connected in the other direction (`role`).
 
 use base::NodeId;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Openraft's lease (`ELECTION_MS_MAX`), which the leader's last word began.
+/// Openraft's leader lease (`ELECTION_MS_MAX`), counted from the leader's last message.
 pub(crate) const LEASE: Duration = Duration::from_millis(600);
-/// For what the leader said last and is still on its way, and for the other voters' clocks.
+/// Margin for leader messages still in transit, and for the other voters' clocks.
 const SLACK: Duration = Duration::from_millis(20);
-/// An election that is won takes two syncs of a disk and a round trip.
+/// A successful election takes two fsyncs and a round trip.
 pub(crate) const STAGGER: Duration = Duration::from_millis(150);
 
-/// What the machine is shown.
+/// The inputs of one update.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ElectionInputs<'a> {
     pub(crate) me: NodeId,
-    /// Whom the voter follows.
+    /// The voter's current leader.
     pub(crate) leader: Option<NodeId>,
     pub(crate) term: u64,
-    /// Nodes of which it is known that their processes have ended.
+    /// Nodes whose processes are known to have exited.
     pub(crate) exited: &'a BTreeSet<NodeId>,
     pub(crate) voters: &'a BTreeSet<NodeId>,
 }
 
-/// The machine. Times are since any fixed moment.
+/// The state machine. Times are relative to an arbitrary epoch.
 #[derive(Debug, Default)]
 pub(crate) struct StaggeredElection {
-    /// The leader that is gone, its term, and since when that is known.
+    /// The exited leader, its term, and when the exit became known.
     exited_leader: Option<(NodeId, u64, Duration)>,
     campaigned: bool,
 }
 
-/// What follows from it now.
+/// When to campaign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Campaign {
-    /// Nothing: the leader lives, or the voter has stood.
+    /// The leader is alive, or the voter has already campaigned.
     None,
     At(Duration),
     Now,
@@ -89,7 +89,7 @@ mod tests {
         ids.iter().copied().map(NodeId).collect()
     }
 
-    /// Asks voter `me` of 1, 2 and 3 who follows `leader` in `term`.
+    /// Updates voter `me` of 1, 2 and 3, which follows `leader` in `term`.
     fn update(
         election: &mut StaggeredElection,
         now: Duration,

@@ -1,10 +1,10 @@
-//! openraft's state machine: the applied state in memory, snapshots of it on disk.
+//! openraft's state machine: the applied state in memory, with snapshots on disk.
 //!
-//! **What**  Applying touches no file: the log is durable already. A start loads the snapshot and applies the rest of
-//! the log again. Openraft applies, and shows itself to the other voters, on one thread: what a large state costs there is
-//! done in small pieces, or by a thread that may wait.
+//! Applying touches no file, because the log is already durable. Startup loads the snapshot and reapplies the rest of the log.
+//! Openraft applies entries and sends heartbeats on one thread, so work proportional to the state size is done in small steps or
+//! on a blocking thread.
 //!
-//! **Not here**  What a request does (`meta-api`), the snapshot file (`snapshots`).
+//! **Out of scope**  Request semantics (`meta-api`), the snapshot file (`snapshots`).
 //!
 //! **Tests**  `log_store/tests.rs` runs openraft's suite on it.
 
@@ -77,7 +77,7 @@ impl StateMachine {
         Arc::clone(&self.snapshots)
     }
 
-    /// Does something with the files on a thread that may wait.
+    /// Runs file I/O on a blocking thread.
     async fn on_disk<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Snapshots) -> Result<T, IoFailure> + Send + 'static,
@@ -87,7 +87,7 @@ impl StateMachine {
         Ok(done.map_err(|error| StorageIOError::write_snapshot(None, AnyError::new(&error)))?)
     }
 
-    /// The same for what can wait until there is space; `None` when there is none.
+    /// Like `on_disk`, for work that can be deferred; `None` if the disk is full.
     async fn on_disk_unless_full<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Snapshots) -> Result<T, IoFailure> + Send + 'static,
@@ -165,13 +165,13 @@ impl RaftStateMachine<RaftTypes> for StateMachine {
         let unread = |error: AnyError| StorageIOError::read_snapshot(signature.clone(), error);
         let read = read.await.map_err(|error| unread(AnyError::new(&error)))?;
         let (received, state, events) = read.map_err(|error| unread(AnyError::new(&error)))?;
-        // On disk before it is in use: a start must not find less than what was answered from it.
+        // Persist before use: a restart must not find older state than reads have returned.
         let saved = meta.clone();
         let saved = self.on_disk(move |snapshots| snapshots.install(&saved, &received));
-        // Openraft counts on it from here on. Its space was taken before.
+        // Openraft relies on the snapshot from here on. Its space was reserved earlier.
         saved.await?.map_err(|failure| self.fail(failure))?;
         let before = self.applied.write().replace(state, meta.last_log_id, meta.last_membership.clone(), &events);
-        // Letting go of a large state takes time, too. Nobody waits for it.
+        // Dropping a large state is slow, so do it in the background.
         drop(tokio::task::spawn_blocking(move || drop((before, events))));
         Ok(())
     }
@@ -182,7 +182,7 @@ impl RaftStateMachine<RaftTypes> for StateMachine {
 }
 
 impl RaftSnapshotBuilder<RaftTypes> for SnapshotBuilder {
-    /// Writes the snapshot. Openraft wants to know what it covers and nothing else; whoever sends it reads the file.
+    /// Writes the snapshot. Openraft needs only its metadata; replication reads the data from the file.
     async fn build_snapshot(&mut self) -> Result<Snapshot<RaftTypes>, StorageError> {
         let is_saved = self.build().await?;
         // Openraft ignores a snapshot that is no newer than the one it knows, and then purges nothing.
@@ -192,7 +192,7 @@ impl RaftSnapshotBuilder<RaftTypes> for SnapshotBuilder {
 }
 
 impl SnapshotBuilder {
-    /// Whether the snapshot was written: it may be put off for lack of space, or out of date.
+    /// Returns whether the snapshot was written: it may be deferred for lack of space, or obsolete.
     async fn build(&mut self) -> Result<bool, StorageError> {
         let (machine, meta) = (&self.machine, self.meta.clone());
         let Some(bytes) = machine.applied.read().frozen_bytes(self.view) else { return Ok(false) };

@@ -1,4 +1,4 @@
-//! What a node tells about the metadata of its region.
+//! Raft status of a metadata node.
 
 use crate::handle::HandleParts;
 use crate::leader_tracker::{LeaderAt, leader_of};

@@ -1,7 +1,7 @@
-//! Opening and closing a metadata node.
+//! Startup and shutdown of a metadata node.
 //!
-//! **What**  One thread, `meta-raft`, runs a runtime of its own on which everything of openraft lives; `meta-wal`
-//! writes the log. Callers keep their own runtime, and a busy one does not delay raft's timers.
+//! The `meta-raft` thread runs a dedicated runtime for all of openraft; `meta-wal` writes the log. Callers keep their own
+//! runtime, so a busy one does not delay Raft's timers.
 
 use crate::admission::AdmissionControl;
 use crate::chunking::{PeerClient, Reassembler};
@@ -30,15 +30,15 @@ use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
-/// A leader shows itself this often, in milliseconds; it is also the pace of raft's own clock.
+/// Heartbeat interval in milliseconds; also the pace of Raft's own clock.
 pub(crate) const HEARTBEAT_MS: u64 = 100;
-/// Silence after which a voter stands for election, in milliseconds. Openraft adds a lease of the maximum after a
-/// leader was lost, so that a new one leads within a second and a half.
+/// Election timeout in milliseconds. Openraft adds a lease of the maximum after a leader is lost, so a new one is elected within
+/// a second and a half.
 const ELECTION_MS_MIN: u64 = 300;
 const ELECTION_MS_MAX: u64 = 600;
-/// Entries that stay in the log behind a snapshot, so that a voter that was away for a moment need not take all of it.
+/// Entries kept in the log after a snapshot, so that a briefly absent voter does not need the snapshot.
 const ENTRIES_KEPT_FOR_PEERS: u64 = 256;
-/// A sole voter that does not lead itself within this will not do so any more.
+/// Startup timeout for a sole voter to become leader.
 const READY_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A running metadata node. Dropping it stops the node as well, without waiting for the end.
@@ -50,12 +50,12 @@ pub struct MetaStore {
 }
 
 impl MetaStore {
-    /// Opens the directory, creates it when absent, and returns when the node can answer; where it does not decide
-    /// alone, when it has begun to look for the others. `fatal` is called at most once, from a thread of the store, and
-    /// is expected to end the process.
+    /// Opens the directory, creating it if absent. Returns when a sole voter can serve requests, or when any other node has
+    /// started contacting its peers. `fatal` is called at most once, from a thread of the store, and is expected to end the
+    /// process.
     ///
     /// # Errors
-    /// [`OpenError`] when the directory is damaged, foreign or unreadable, or the options contradict themselves.
+    /// [`OpenError`] if the directory is damaged, foreign or unreadable, or the options are contradictory.
     pub async fn open(
         dir: &Path,
         options: MetaOptions,
@@ -78,7 +78,7 @@ impl MetaStore {
         let (end, ended) = oneshot::channel();
         let files = Files { dir: dir.to_owned(), options: file_options, fatal: FatalSwitch::new(fatal) };
         let run = move || {
-            // A failure to start is told through `opened`, which is dropped with the closure.
+            // A startup failure is signalled by dropping `opened` with the closure.
             let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
             if let Ok(runtime) = runtime {
                 runtime.block_on(run_node(files, options, opened, stopped));
@@ -96,7 +96,7 @@ impl MetaStore {
         self.handle.clone()
     }
 
-    /// Stops the node and waits until its files are closed. Requests that were not answered end as unavailable.
+    /// Stops the node and waits until its files are closed. Pending requests end as unavailable.
     pub async fn close(self) {
         let Self { handle, stop, ended } = self;
         drop((handle, stop));
@@ -111,7 +111,7 @@ struct Files {
     fatal: FatalSwitch,
 }
 
-/// The node's life, from its files to its last answer.
+/// Runs the node from opening its files to shutdown.
 async fn run_node(
     files: Files,
     options: MetaOptions,
@@ -125,7 +125,7 @@ async fn run_node(
     };
     let Tasks { writes, reads, members, role } = tasks;
     let (raft, applied) = (handle.parts.raft.clone(), handle.parts.applied.clone());
-    // They end with this set, whoever still waits for them.
+    // Dropping the set aborts these tasks, even if callers are still waiting.
     let mut background = JoinSet::new();
     background.spawn(reads.run());
     background.spawn(members.run());
@@ -140,12 +140,12 @@ async fn run_node(
         }
     }
     drop(background);
-    // The error would say that raft's task has panicked, which is no reason to stay.
+    // An error means that the Raft task panicked; shut down regardless.
     let _ = raft.shutdown().await;
     applied.write().close_watchers();
 }
 
-/// Returns when raft has ended although nobody asked for it, and says why: the node would look alive and take no part.
+/// Returns the cause when Raft stops unexpectedly; the node would otherwise look alive without participating.
 async fn failure(raft: &Raft) -> MetaFatal {
     let mut metrics = raft.server_metrics();
     // Its sender lives as long as raft does.
@@ -240,20 +240,20 @@ fn raft_config(has_peers: bool) -> openraft::Config {
         heartbeat_interval: HEARTBEAT_MS,
         election_timeout_min: ELECTION_MS_MIN,
         election_timeout_max: ELECTION_MS_MAX,
-        // `RoleTask` allows them.
+        // `RoleTask` enables elections.
         enable_elect: false,
-        // Shorter ones are `PeerConnection`'s business.
+        // `PeerConnection` applies shorter timeouts.
         install_snapshot_timeout: u64::try_from(INSTALL_WAIT_MAX.as_millis()).unwrap_or(u64::MAX),
         snapshot_max_chunk_size: SNAPSHOT_CHUNK_BYTES,
-        // `Compaction` asks for them.
+        // `Compaction` triggers snapshots.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: if has_peers { ENTRIES_KEPT_FOR_PEERS } else { 0 },
         ..openraft::Config::default()
     }
 }
 
-/// Founds the region's metadata when that is asked of an empty directory; a sole voter then waits until it leads itself
-/// and has applied its whole log. Tells whether it is one.
+/// Initializes the region's metadata if requested and the directory is empty. A sole voter then waits until it is leader and has
+/// applied its whole log. Returns whether this node is the sole voter.
 async fn bootstrap(raft: &Raft, me: u64, start: Start) -> Result<bool, OpenError> {
     let is_sole = if raft.is_initialized().await.map_err(raft_error)? {
         let is_sole = is_sole_voter(&raft.metrics().borrow(), me);

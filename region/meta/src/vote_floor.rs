@@ -1,25 +1,25 @@
-//! What this node has promised to the other voters and does not hold any more.
+//! Vote floor: protects log entries that this node acknowledged and then lost.
 //!
-//! **What**  A log may begin behind what the snapshot beside it covers: a process of an older version died while it installed
-//! the snapshot of another voter. What the node had acknowledged before is gone, and the others count on it. So it begins
-//! anew from what it has, and takes everything from the leader again. Until its log reaches as far as it once did, it helps
-//! nobody to the lead whose log does not, and does not stand for election itself.
+//! A log may start after the end of its snapshot if an older version crashed while installing a received snapshot. The entries
+//! that the node had acknowledged are gone, but the other voters count on them. So it restarts from what it has and replicates
+//! everything from the leader again. Until its log is as long as it once was, it neither votes for a candidate with a shorter log
+//! nor campaigns itself.
 //!
-//! **States**  open → settled, for good
+//! **States**  active → lifted, permanently
 //!
 //! **Invariants**
-//! - I1  as long as the debt is open, no candidate gets this node's vote whose log ends before what was promised.
-//! - I2  it outlives the process: the log keeps the end of what was promised as its commit mark (`MemLog::floor`).
+//! - I1  while the floor is active, no candidate whose log ends below it gets this node's vote.
+//! - I2  the floor survives restarts: the log stores it as its commit mark (`MemLog::vote_floor`).
 //!
-//! **Not here**  Finding it out (`log_recovery`).
+//! **Out of scope**  Detecting the loss (`log_recovery`).
 //!
-//! **Tests**  `found_log/tests.rs`.
+//! **Tests**  `log_recovery/tests.rs`.
 
 use crate::log_store::SharedLog;
 use crate::raft_types::LogId;
 use crate::snapshots::SnapshotCoverage;
 
-/// See the module.
+/// The log position that a candidate must reach while this node recovers lost entries.
 #[derive(Clone, Debug)]
 pub(crate) struct VoteFloor {
     floor: Option<LogId>,
@@ -36,12 +36,12 @@ impl VoteFloor {
         self.floor.is_some_and(|promised| !self.covered.reaches(promised) && self.log.last() < Some(promised))
     }
 
-    /// Whether a candidate whose log ends here must not have this node's vote (I1).
+    /// Whether a candidate whose log ends here must be denied this node's vote (I1).
     pub(crate) fn forbids(&self, candidate: Option<LogId>) -> bool {
         candidate < self.floor && self.is_active()
     }
 
-    /// The last entry that the node had.
+    /// The last entry that the node had before the loss.
     pub(crate) fn floor(&self) -> Option<LogId> {
         self.floor
     }

@@ -1,11 +1,11 @@
-//! Watching prefixes.
+//! Prefix watches.
 //!
 //! **Invariants**
-//! - I1  a watcher gets every event of its prefixes, revisions in order, or is closed with a reason and gets no more.
-//! - I2  what waits for a watcher is bounded by [`QUEUE_MAX`] deliveries and [`QUEUE_BYTES_MAX`] bytes.
+//! - I1  a watcher gets every event of its prefixes in revision order, or is closed with a reason and gets no more.
+//! - I2  a watcher's queue is bounded by [`QUEUE_MAX`] deliveries and [`QUEUE_BYTES_MAX`] bytes.
 //!
-//! A snapshot of another node that replaces the state reaches a watcher as one delivery of what differs (`applied`):
-//! the last put of each changed key, and deletions at the snapshot's revision.
+//! A received snapshot reaches a watcher as one delivery of the difference (`applied`): the last put of each changed key, and
+//! deletions at the snapshot's revision.
 //!
 //! **Tests**  `watch/tests.rs`, and `tests/store.rs` through the whole store.
 
@@ -18,10 +18,10 @@ use tokio::sync::mpsc;
 pub(crate) const QUEUE_MAX: usize = 4096;
 /// Bytes of keys and values that may wait for one watcher. One delivery is taken whatever its size.
 pub(crate) const QUEUE_BYTES_MAX: usize = 32 << 20;
-/// Watchers at the same time: a handful per machine of a node.
+/// Maximum concurrent watchers; each state machine of a node uses a handful.
 pub(crate) const WATCHERS_MAX: usize = 1024;
 
-/// A watch: what stood under the prefixes when it began, and everything after.
+/// A watch: the items under the prefixes when it began, and all later changes.
 #[derive(Debug)]
 pub struct Watch {
     /// The keys under the prefixes at `revision`, in order.
@@ -30,7 +30,7 @@ pub struct Watch {
     pub events: WatchReceiver,
 }
 
-/// Why no more events come. Whoever needs the state watches anew and compares.
+/// Why a watch ended. To resynchronize, watch again and compare the items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WatchClosed {
     #[error("the watcher fell behind: its queue is full, so it is closed rather than given gaps")]
@@ -43,14 +43,14 @@ pub enum WatchClosed {
     Stopped,
 }
 
-/// Delivers the events behind [`Watch::items`].
+/// Delivers the events that follow [`Watch::items`].
 #[derive(Debug)]
 pub struct WatchReceiver {
     queue: mpsc::Receiver<Vec<MetaEvent>>,
     gauge: Arc<QueueGauge>,
 }
 
-/// What both ends of a watch's queue know.
+/// State shared by both ends of a watch's queue.
 #[derive(Debug, Default)]
 struct QueueGauge {
     bytes: AtomicUsize,
@@ -71,10 +71,10 @@ pub(crate) struct Watchers {
 }
 
 impl WatchReceiver {
-    /// The next events, revisions in order and never split over two calls. Cancel-safe.
+    /// The next events, in revision order; a revision is never split over two calls. Cancel-safe.
     ///
     /// # Errors
-    /// [`WatchClosed`] behind the last event that could be delivered without a gap.
+    /// [`WatchClosed`] after the last event that could be delivered without a gap.
     pub async fn next(&mut self) -> Result<Vec<MetaEvent>, WatchClosed> {
         let Some(events) = self.queue.recv().await else {
             return Err(self.gauge.closed.get().copied().unwrap_or(WatchClosed::Stopped));
@@ -101,14 +101,13 @@ impl Watchers {
         Ok(WatchReceiver { queue, gauge })
     }
 
-    /// Hands the events to everybody whom they concern, and closes who cannot take them.
+    /// Delivers the events to all matching watchers, and closes those whose queue is full.
     pub(crate) fn deliver(&mut self, events: &[MetaEvent]) {
         if !events.is_empty() {
             self.list.retain(|watcher| watcher.send(events));
         }
     }
 
-    /// Closes everybody.
     pub(crate) fn close_all(&mut self, reason: WatchClosed) {
         for watcher in self.list.drain(..) {
             let _ = watcher.gauge.closed.set(reason);
@@ -121,7 +120,7 @@ impl Watchers {
 }
 
 impl Watcher {
-    /// Whether the watcher goes on.
+    /// Queues the matching events; returns whether the watcher stays open.
     fn send(&self, events: &[MetaEvent]) -> bool {
         let concerns = |event: &&MetaEvent| self.prefixes.iter().any(|prefix| event.key.starts_with(prefix.as_str()));
         let events: Vec<MetaEvent> = events.iter().filter(concerns).cloned().collect();

@@ -1,25 +1,22 @@
-//! Where concurrent writes become one raft entry.
+//! Write batching: concurrent writes become one Raft entry.
 //!
-//! **What**  While one entry is on its way to the disk, the writes that arrive wait here; then all of them travel as
-//! the next entry, or, when another node leads, as one message to it. So the disk sets the pace, and a lone write waits
-//! for nobody.
+//! Writes queue here while an entry is being made durable; then they all form the next entry or, if another node leads, one
+//! message to it. So the disk sets the batch size, and a lone write is not delayed.
 //!
 //! **Invariants**
-//! - I1  the writes of one node are proposed in the order in which it sent them, its decisions apart; each gets its own answer.
-//! - I2  what waits is bounded by [`PENDING_MAX`] writes and [`PENDING_KIB_MAX`] KiB of this node, and as many of others and
-//!   decisions; more wait at the door.
-//! - I3  nothing is proposed that the log has no room for: then another node leads (`office`) or the write is refused, and the
-//!   process goes on.
-//! - I4  a write is tried again only while it certainly is in no log: no write is ever proposed twice.
-//! - I5  a write that came from another node is never sent on: only its sender knows whether it may try again. Nor is a decision,
-//!   which is the leader's alone and void when another one leads. Nor do they wait
-//!   for an answer of another node: two that send to each other, as may be when the lead changes, would wait for each other.
+//! - I1  a node's writes, except leader-only ones, are proposed in submission order; each gets its own response.
+//! - I2  each of the two queues (own writes; forwarded and leader-only writes) is bounded by [`PENDING_MAX`] writes and
+//!   [`PENDING_KIB_MAX`] KiB; further callers wait to enqueue.
+//! - I3  nothing is proposed that the log has no space for: leadership is transferred (`leadership_transfer`) or the write is
+//!   rejected, and the process keeps running.
+//! - I4  a write is retried only while it is certainly in no log: no write is ever proposed twice.
+//! - I5  a forwarded write is never forwarded again: only its sender knows whether it may be retried. Nor is a leader-only write,
+//!   which is void under another leader. Neither waits for another node's response: during a leader change, two nodes that
+//!   forward to each other would deadlock.
 //!
-//! **Not here**  Applying (`applied`), making durable (`wal`), snapshots (`compaction`), finding the leader
-//! (`compass`).
+//! **Out of scope**  Applying (`applied`), durability (`wal`), snapshots (`compaction`), finding the leader (`leader_tracker`).
 //!
-//! **Tests**  `write_queue/tests.rs` for the full disk, `tests/store.rs` for order and sharing, `tests/forwarding.rs`
-//! for I4.
+//! **Tests**  `write_queue/tests.rs` for the full disk, `tests/store.rs` for ordering and batching, `tests/forwarding.rs` for I4.
 
 use crate::admission::AdmissionControl;
 use crate::compaction::Compaction;
@@ -39,26 +36,26 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 
-/// Writes that wait for their turn.
+/// Maximum queued writes.
 const PENDING_MAX: usize = 16384;
-/// KiB of writes that wait for their turn; the largest legal write takes half of it.
+/// Maximum KiB of queued writes; the largest legal write takes half of it.
 const PENDING_KIB_MAX: u32 = 32 << 10;
-/// Writes of one entry: half of those that may wait, so that the next entry gathers while this one is on its way.
+/// Maximum writes per entry: half the queue, so that the next batch fills while this one is in flight.
 const BATCH_WRITES_MAX: usize = PENDING_MAX / 2;
 /// An entry is closed when it has this many bytes.
 const BATCH_BYTES_MAX: u64 = 4 << 20;
-/// How long a proposed write waits for a quorum. One voter never waits; several may have lost each other.
+/// How long a proposed write waits for a quorum. A sole voter never waits; several may be partitioned.
 const QUORUM_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// The door for writers.
+/// Submits writes to the queue.
 #[derive(Clone, Debug)]
 pub(crate) struct WriteSender {
     own: BoundedSender,
-    /// Other nodes' writes and this node's decisions: made here or not at all.
+    /// Forwarded and leader-only writes, which are proposed here or not at all.
     local: BoundedSender,
 }
 
-/// One way in.
+/// The sending side of one queue, bounded by count and bytes.
 #[derive(Clone, Debug)]
 struct BoundedSender {
     queue: mpsc::Sender<PendingWrite>,
@@ -73,22 +70,22 @@ struct PendingWrite {
     _space: OwnedSemaphorePermit,
 }
 
-/// Who waits for the outcome of a write.
+/// The caller waiting for a write's outcome.
 #[derive(Debug)]
 struct Waiter {
     outcome: oneshot::Sender<WriteOutcome>,
-    /// It is made here or not at all (I5).
+    /// The write is proposed here or not at all (I5).
     local_only: bool,
     since: Instant,
 }
 
-/// Writes on their way, and who waits for each.
+/// A batch of writes and their waiters.
 struct Batch {
     requests: Vec<MetaRequest>,
     waiters: Vec<Waiter>,
 }
 
-/// What the queue has done.
+/// Write queue counters.
 #[derive(Debug, Default)]
 pub(crate) struct WriteCounters {
     pub(crate) writes: AtomicU64,
@@ -102,7 +99,7 @@ pub(crate) struct WriteQueue {
     parts: WriteQueueParts,
 }
 
-/// What the queue works with.
+/// The dependencies of [`WriteQueue`].
 pub(crate) struct WriteQueueParts {
     pub(crate) raft: Raft,
     pub(crate) leader_tracker: LeaderTracker,
@@ -114,7 +111,7 @@ pub(crate) struct WriteQueueParts {
 }
 
 impl WriteSender {
-    /// Queues a write and waits for its answer.
+    /// Queues a write and waits for its response.
     pub(crate) async fn write(&self, request: MetaRequest) -> MetaResponse {
         let Some(outcome) = self.own.queue(request, false).await else {
             return unavailable("nothing was written: the metadata store has stopped");
@@ -126,7 +123,7 @@ impl WriteSender {
         }
     }
 
-    /// Queues a write that is made here or not at all, and waits for its answer.
+    /// Queues a write that is proposed here or not at all, and waits for its response.
     pub(crate) async fn write_as_leader(&self, request: MetaRequest) -> MetaResponse {
         let outcome = self.local.queue(request, true).await;
         let outcome = match outcome {
@@ -182,7 +179,7 @@ impl WriteQueue {
         (WriteSender { own: own_sender, local: local_sender }, Self { own, local, parts })
     }
 
-    /// Serves until every door is gone or raft has stopped.
+    /// Runs until every sender is dropped or Raft has stopped.
     pub(crate) async fn run(self) {
         let Self { own, local, parts } = self;
         tokio::select! {
@@ -204,7 +201,7 @@ impl WriteQueueParts {
         }
     }
 
-    /// Brings the batch to the leader, wherever it is, and answers everybody in it.
+    /// Proposes or forwards the batch until every write in it has an outcome.
     async fn serve(&self, mut batch: Batch) -> Result<(), MetaFatal> {
         loop {
             batch = match self.leader_tracker.leader() {
@@ -221,7 +218,7 @@ impl WriteQueueParts {
         }
     }
 
-    /// Makes one entry of the batch; what comes back was certainly not proposed (I4).
+    /// Proposes the batch as one entry; returns the writes that were certainly not proposed (I4).
     async fn propose(&self, batch: Batch) -> Result<Batch, MetaFatal> {
         let plan = self.admission.plan(&batch.requests).await;
         let Batch { mut requests, waiters } = batch.without_rejected(plan.rejections);
@@ -264,7 +261,7 @@ impl WriteQueueParts {
         }
     }
 
-    /// Sends the batch to the leader, once; what comes back was certainly not proposed (I4).
+    /// Forwards the batch to the leader once; returns the writes that were certainly not proposed (I4).
     async fn forward(&self, leader: NodeId, batch: Batch) -> Batch {
         let Batch { requests, waiters } = batch;
         if waiters.is_empty() {
@@ -297,7 +294,7 @@ impl WriteQueueParts {
 }
 
 impl Batch {
-    /// The first write and what waits behind it, in order (I1).
+    /// Batches the first write with those queued after it, in order (I1).
     fn take(first: PendingWrite, queue: &mut mpsc::Receiver<PendingWrite>) -> Self {
         let mut bytes = first.bytes;
         let mut batch = Self::empty();
@@ -314,7 +311,7 @@ impl Batch {
         Self { requests: Vec::new(), waiters: Vec::new() }
     }
 
-    /// The space at the door is given back here: from now on the batch's own bound holds.
+    /// Releases the write's queue permit: the batch's own bound applies from here.
     fn push(&mut self, write: PendingWrite) {
         self.put(write.request, write.waiter);
     }
@@ -324,12 +321,12 @@ impl Batch {
         self.waiters.push(waiter);
     }
 
-    /// Without the writes that stay here, which are told so (I5).
+    /// Completes local-only writes as not proposed, and returns the rest (I5).
     fn forwardable(self) -> Self {
         self.without(|waiter| if waiter.local_only { Some(WriteOutcome::NotProposed) } else { None })
     }
 
-    /// Without those who need not wait for a leader any longer, which are told why.
+    /// Fails the writes that should no longer wait for a leader, and returns the rest.
     fn without_expired(self, removal: Option<String>) -> Self {
         self.without(|waiter| match &removal {
             _ if waiter.local_only => Some(WriteOutcome::NotProposed),
@@ -341,7 +338,7 @@ impl Batch {
         })
     }
 
-    /// Answers the writes that admission control has refused, and returns the others.
+    /// Fails the writes that admission control rejected, and returns the rest.
     fn without_rejected(self, mut rejections: BTreeMap<usize, String>) -> Self {
         if rejections.is_empty() {
             return self;
@@ -356,7 +353,7 @@ impl Batch {
         let mut rest = Self::empty();
         for (request, waiter) in self.requests.into_iter().zip(self.waiters) {
             match outcome(&waiter) {
-                // Whoever does not listen any more does not want to know.
+                // The caller may have stopped waiting.
                 Some(outcome) => drop(waiter.outcome.send(outcome)),
                 None => rest.put(request, waiter),
             }

@@ -1,4 +1,4 @@
-//! A transport that loses answers: a forwarded write is made once or not at all, and its answer does not lie.
+//! Tests with lost responses: a forwarded write is applied at most once, and its response is truthful.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -32,7 +32,7 @@ async fn a_joiner_waits_to_be_added_and_then_serves_requests() {
     assert_eq!(value(&cluster.node(1), "/key").await.as_deref(), Some("2"));
     let status = cluster.node(2).status();
     assert_eq!((status.leader, status.voters, status.learners), (Some(NodeId(1)), ids(&[1]), ids(&[2])));
-    // It goes on with what it is, whatever it is told at its start.
+    // A node with state ignores the start mode.
     cluster.stop(NodeId(2)).await;
     cluster.start(2, Start::Bootstrap).await;
     assert_eq!(value(&cluster.node(2), "/key").await.as_deref(), Some("2"));
@@ -66,7 +66,7 @@ async fn changes_that_make_no_sense_are_refused_with_the_remedy() {
     assert_eq!(cluster.node(1).promote(NodeId(9)).await, Err(MemberError::NotLearner { node: NodeId(9) }));
     assert_eq!(cluster.node(1).remove(NodeId(1)).await, Err(MemberError::LastVoter { node: NodeId(1) }));
     assert_eq!(cluster.node(1).demote(NodeId(1)).await, Err(MemberError::LastVoter { node: NodeId(1) }));
-    // One that nobody can reach gets no vote.
+    // An unreachable learner is not promoted.
     cluster.start(2, Start::Join).await;
     cluster.network.cut(NodeId(2));
     cluster.node(1).add_learner(NodeId(2)).await.unwrap();
@@ -181,7 +181,7 @@ async fn a_watcher_at_a_learner_that_fell_far_behind_gets_the_difference_of_a_sn
     must_put(&seed, "/w/new", "after").await;
     let delete = MetaRequest::Txn { compare: vec![], writes: vec![Write::Delete { key: "/w/deleted".to_owned() }] };
     assert!(matches!(seed.request(delete).await, MetaResponse::Committed { .. }));
-    // So much that the log begins behind what the learner has: two snapshots, and more entries than are kept for peers.
+    // Enough to purge the log past the learner: two snapshots, and more entries than are kept for peers.
     let big = "x".repeat(64 << 10);
     for _ in 0..700 {
         must_put(&seed, "/big", &big).await;

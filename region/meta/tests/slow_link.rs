@@ -1,4 +1,4 @@
-//! Nodes behind a line that takes longer for one large message than they wait to hear of each other.
+//! Tests on a link where one large message takes longer than the connection timeout.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -62,7 +62,7 @@ async fn the_largest_legal_write_reaches_every_voter() {
     let largest = MetaRequest::Txn { compare, writes };
     assert!(largest.encoded_len() > 16 << 20 && largest.limit_violation().is_none());
     let [writer, reader] = cluster.followers().await;
-    // Made twice it says the same. A busy machine may take so long for it that another voter leads meanwhile.
+    // The write is idempotent. On a busy host it may take long enough for the leader to change.
     while let response = cluster.node(writer).request(largest.clone()).await
         && !matches!(response, MetaResponse::Committed { .. })
     {

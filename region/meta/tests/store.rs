@@ -80,7 +80,7 @@ async fn a_process_that_died_in_its_first_election_is_ready_all_the_same() {
     let dir = tempfile::tempdir().unwrap();
     open(dir.path()).await.close().await;
     let log = std::fs::read(dir.path().join("log")).unwrap();
-    // Every group of the first start is a place to die; at each of them the next start must find its way.
+    // Crash at every group of the first start; the next start must recover each time.
     let starts = (64..log.len()).step_by(8).filter(|at| log[*at..].starts_with(b"MDGP"));
     for at in starts {
         let died = tempfile::tempdir().unwrap();
@@ -202,7 +202,7 @@ async fn the_log_is_compacted_while_writes_go_on_and_a_restart_finds_everything(
         handle.request(request).await;
     }
     let snapshot = dir.path().join("snapshot");
-    // Each write gives the snapshot that runs beside it time to end and the log occasion to shrink.
+    // Each write gives the background snapshot time to finish and the log a chance to shrink.
     while handle.metrics().log_bytes > 20 << 20 || !snapshot.exists() {
         let request = put("/small", "s");
         expected.apply(&request);

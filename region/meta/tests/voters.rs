@@ -1,4 +1,4 @@
-//! A founder and two joiners in one process: everybody answers everything, and any one may be lost.
+//! Tests with three voters in one process: every node serves every request, and any one may be lost.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -52,7 +52,7 @@ async fn a_write_that_meets_an_election_waits_for_its_end() {
     assert!(matches!(response, MetaResponse::Committed { .. }), "{response:?}");
 }
 
-/// What a follower's process says that reaches the other follower and takes the leader for dead.
+/// The connectivity of a follower that reaches the other follower and saw the leader exit.
 fn without(leader: NodeId, other: u64) -> Connectivity {
     Connectivity { connected: [NodeId(other)].into(), exited: [leader].into() }
 }
@@ -103,7 +103,7 @@ async fn a_restarted_voter_that_is_still_unreachable_deposes_no_leader() {
             (cluster.node(moved.0).leadership(), cluster.network.sent_by_unreachable.subscribe());
         tokio::select! {
             known = own.wait_for(|known| known.term > before.term) => panic!("it stood: {:?}", *known.unwrap()),
-            // That takes it several times as long as raft waits for a leader.
+            // This many probes take several election timeouts.
             _ = asked.wait_for(|asked| *asked >= 100) => (),
         }
         cluster.network.set_unreachable(None);

@@ -1,14 +1,14 @@
-//! Requests of topics on their way to something that serves first come, first served: disks that read, the metadata.
+//! A weighted fair concurrency limiter for topics' requests to FIFO resources: disk reads and the metadata store.
 //!
-//! **What**  Only a window of them is under way. The others wait here, and tenants take turns by their weights.
+//! Only a window of requests is in flight. The rest wait here, and tenants are served by weighted round robin.
 //!
 //! **Invariants**
-//! - I1  a tenant with nothing under way never waits.
-//! - I2  nothing waits for much longer than the gate's patience, which is below the time-outs of those who ask. What got no answer in
-//!   that time no longer fills the window.
-//! - I3  `cost` and `by_class` are the sums of what is under way.
+//! - I1  a tenant with nothing in flight never waits.
+//! - I2  no request waits much longer than `wait_max`, which is below the requesters' timeouts. A request without a response in
+//!   that time no longer counts against the window.
+//! - I3  `cost` and `by_class` are the sums of the requests in flight.
 //!
-//! **Not here**  Who pays, and whether several tenants are at work (`broker::scheduling`).
+//! **Out of scope**  A request's scheduling class, and whether several tenants are active (`broker::scheduling`).
 
 use base::{Mono, RequestId};
 use broker::scheduling::{SchedulingClass, Share};
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::DeficitRoundRobin;
 
-/// A request, and what it takes of the window.
+/// A request and its cost in the window.
 #[derive(Debug)]
 pub(crate) struct Ticket<T> {
     pub id: RequestId,
@@ -50,7 +50,7 @@ impl<T> FairLimiter<T> {
         }
     }
 
-    /// Gives the request back if it may go now.
+    /// Returns the request if it may be sent now; otherwise queues it.
     pub(crate) fn admit(&mut self, Share { class, weight }: Share, ticket: Ticket<T>) -> Option<T> {
         let is_idle = !self.by_class.contains_key(&class) && !self.waiting.has_waiting(class); // I1
         if is_idle || (self.waiting.is_empty() && self.cost < self.window) {
@@ -63,7 +63,7 @@ impl<T> FairLimiter<T> {
         None
     }
 
-    /// Something was answered, of this gate or not.
+    /// Completes a request; unknown ids are ignored.
     pub(crate) fn complete(&mut self, id: RequestId) {
         let Some((class, cost, _)) = self.in_flight.remove(&id) else { return };
         let Some(sum) = self.by_class.get_mut(&class) else { panic!("Gate I3: what is under way is in the sums") };
@@ -74,7 +74,7 @@ impl<T> FairLimiter<T> {
         }
     }
 
-    /// The next that may go.
+    /// The next queued request that may be sent.
     pub(crate) fn next(&mut self, now: Mono) -> Option<T> {
         if self.waiting.is_empty() || self.cost >= self.window {
             return None;
@@ -88,7 +88,7 @@ impl<T> FairLimiter<T> {
         (!self.waiting.is_empty()).then_some(self.check_at)
     }
 
-    /// Those that go out of turn (I2).
+    /// The overdue requests, which are sent regardless of the window (I2).
     pub(crate) fn on_deadline(&mut self, now: Mono) -> Vec<T> {
         if self.next_deadline().is_none_or(|at| at > now) {
             return Vec::new();
@@ -102,7 +102,7 @@ impl<T> FairLimiter<T> {
     }
 
     fn start(&mut self, now: Mono, class: SchedulingClass, Ticket { id, cost, request, .. }: Ticket<T>) -> T {
-        self.complete(id); // Another copy is asked under the same name.
+        self.complete(id); // A retry on another replica reuses the id.
         let cost = cost.max(1);
         self.in_flight.insert(id, (class, cost, now));
         *self.by_class.entry(class).or_default() += cost;
@@ -124,7 +124,7 @@ mod tests {
         RequestId::new(OwnerId(1), number)
     }
 
-    /// Those that went at once.
+    /// Returns the requests that were admitted at once.
     fn admit(limiter: &mut FairLimiter<u64>, share: Share, numbers: std::ops::Range<u64>) -> Vec<u64> {
         let ticket = |number| Ticket { id: id(number), cost: 1, since: Mono(0), request: number };
         numbers.filter_map(|number| limiter.admit(share, ticket(number))).collect()

@@ -1,18 +1,18 @@
-//! The way between this node's broker and other regions, when one node of the region speaks for all (ADR 0010).
+//! Routing between this node's broker and other regions through the region's gateway node (ADR 0010).
 //!
-//! **What**  On the gateway: tells every node which regions are connected, sends what nodes want sent, and passes what
-//! arrives to the node that it concerns. On the others: the same words, through the gateway. A node alone in its region
-//! is its own gateway.
+//! The gateway reports the connected regions to every node, sends the nodes' frames, and forwards incoming frames to the right
+//! node. Other nodes exchange the same frames through it. A sole node is its own gateway.
 //!
 //! **States**  no gateway ⇄ this node ⇄ another node
 //!
 //! **Invariants**
-//! - I1  this node's broker takes a region as connected exactly while the present gateway says so and can be reached. What a
-//!   node said stays true while it cannot be reached: its own way here may never have ended, and then it does not repeat it.
-//! - I2  a link route ends with its node, its region's connection, or its link; the other side is told of the first, so that
-//!   it opens the link again.
+//! - I1  this node's broker sees a region as connected exactly while the current gateway reports it and is reachable. A node's
+//!   report is kept while it is unreachable: its own connection to this node may not have broken, and then it does not repeat the
+//!   report.
+//! - I2  a link route ends with its node, its region's connection, or its link. If the node is lost, the other side is notified
+//!   so that it reopens the link.
 //!
-//! **Not here**  Who the gateway is (`cluster`), what frames mean (`broker`, `link`), who owns a topic (asked for).
+//! **Out of scope**  Choosing the gateway (`cluster`), frame semantics (`broker`, `link`), topic ownership (passed in).
 
 use base::{NodeId, RegionName, TopicName};
 use broker::io::RegionEvent;
@@ -22,10 +22,10 @@ use tenancy::keys::PRIMARIES;
 use wire::cluster::ClusterFrame;
 use wire::region::RegionFrame;
 
-/// Links of one direction that a gateway routes; beyond that an `Open` is refused and asked again later.
+/// Maximum number of link routes per direction; a further `Open` is rejected and retried later.
 const ROUTES_MAX: usize = 1_000_000;
 
-/// What is to be done.
+/// An effect of the gateway state machine.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum GatewayEffect {
     /// For this node's broker.
@@ -38,7 +38,7 @@ pub(crate) enum GatewayEffect {
     Connect { active: bool },
 }
 
-/// A link as the gateway knows it: whose it is, and its last `link` field.
+/// A link's route: its local node and its last `link` field.
 #[derive(Clone, Copy, Debug)]
 struct LinkRoute {
     node: NodeId,
@@ -47,18 +47,18 @@ struct LinkRoute {
 
 type Routes = BTreeMap<(RegionName, u64), LinkRoute>;
 
-/// The machine.
+/// The gateway state machine; runs on every node.
 #[derive(Debug)]
 pub(crate) struct Gateway {
     me: NodeId,
     gateway: Option<NodeId>,
     /// Other nodes that can be reached.
     nodes: BTreeSet<NodeId>,
-    /// Other nodes that could be reached once and cannot now.
+    /// Other nodes that were reachable and no longer are.
     lost: BTreeSet<NodeId>,
-    /// Which regions are connected, by the node that says so.
+    /// The connected regions that each node has reported.
     reported: BTreeMap<NodeId, BTreeSet<RegionName>>,
-    /// What the broker believes.
+    /// The regions that the broker sees as connected.
     up: BTreeSet<RegionName>,
     /// Links on which nodes of this region send.
     sending: Routes,
@@ -67,7 +67,7 @@ pub(crate) struct Gateway {
 }
 
 impl Gateway {
-    /// Without a gateway until it is told of one.
+    /// Starts without a gateway.
     pub(crate) fn new(me: NodeId) -> Self {
         Self {
             me,
@@ -85,7 +85,7 @@ impl Gateway {
         self.gateway == Some(self.me)
     }
 
-    /// Another node is the gateway, or nobody.
+    /// Sets the gateway node, if any.
     pub(crate) fn set_gateway(&mut self, gateway: Option<NodeId>, out: &mut Vec<GatewayEffect>) {
         if self.gateway == gateway {
             return;
@@ -109,7 +109,7 @@ impl Gateway {
         self.refresh(MOVED, out);
     }
 
-    /// Brings the broker's view in line with what the gateway says (I1).
+    /// Updates the broker's view from the gateway's report (I1).
     fn refresh(&mut self, reason: &str, out: &mut Vec<GatewayEffect>) {
         let gateway = self.gateway.filter(|gateway| !self.lost.contains(gateway));
         let reported = gateway.and_then(|gateway| self.reported.get(&gateway)).cloned().unwrap_or_default();
@@ -128,7 +128,7 @@ impl Gateway {
 
     // ---- this node's own connections to regions ----
 
-    /// `owner` says which node serves a topic.
+    /// `owner` returns the node that owns a topic.
     pub(crate) fn handle_region(
         &mut self,
         event: RegionEvent,
@@ -166,7 +166,7 @@ impl Gateway {
         self.refresh(reason, out);
     }
 
-    /// A frame came over this node's own connection.
+    /// Routes a frame received on this node's own connection.
     pub(crate) fn handle_region_frame(
         &mut self,
         from: RegionName,
@@ -182,16 +182,16 @@ impl Gateway {
             | RegionFrame::Relay { .. } => return,
             // Records go into the metadata, which every node sees.
             RegionFrame::Policy { key, .. } => {
-                // A node that has just started serves no namespace as its home before another region has spoken.
+                // A newly started node acts as a namespace's primary only after another region has confirmed it.
                 if key.starts_with(PRIMARIES) || key == broker::USAGE_KEY {
                     self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
                 }
                 Some(self.me)
             }
-            // Where nobody serves the topic nobody waits for its messages.
+            // An unowned topic has no consumers waiting for its messages.
             RegionFrame::NonPersistent { topic, .. } | RegionFrame::Dropped { topic, .. } => owner(topic),
             RegionFrame::Open { link, topic } | RegionFrame::OpenBackfill { link, topic, .. } => {
-                // Nobody's topic is for this node's broker: it finds an owner, and the sender asks again.
+                // An unowned topic goes to this node's broker, which assigns an owner; the sender retries.
                 let node = owner(topic).unwrap_or(self.me);
                 self.accept(&from, *link, node)
             }
@@ -244,7 +244,7 @@ impl Gateway {
 
     // ---- nodes ----
 
-    /// This node's broker wants a frame sent.
+    /// Sends a frame for this node's broker.
     pub(crate) fn send(&mut self, to: RegionName, group: u64, frame: RegionFrame, out: &mut Vec<GatewayEffect>) {
         self.send_for(self.me, to, group, frame, out);
     }
@@ -271,12 +271,12 @@ impl Gateway {
         out.push(GatewayEffect::Region { to, group, frame });
     }
 
-    /// A frame came from another node.
+    /// Handles a frame from another node.
     pub(crate) fn handle_node_frame(&mut self, from: NodeId, frame: ClusterFrame, out: &mut Vec<GatewayEffect>) {
         match frame {
             ClusterFrame::RegionUp { region } => {
                 if self.gateway == Some(from) && self.up.remove(&region) {
-                    // Its way here ended meanwhile, and with it the routes of this node's links.
+                    // The gateway's connection to this node broke meanwhile, which dropped this node's link routes.
                     out.push(GatewayEffect::Broker(RegionEvent::Down {
                         region: region.clone(),
                         reason: LOST.to_owned(),
@@ -295,7 +295,7 @@ impl Gateway {
             ClusterFrame::Inbound { from: region, frame } if self.gateway == Some(from) => {
                 out.push(GatewayEffect::Broker(RegionEvent::Frame { from: region, frame }));
             }
-            // Loads and operators' questions are not the gateway's business.
+            // Load reports and admin requests are handled elsewhere.
             ClusterFrame::Inbound { .. }
             | ClusterFrame::Load { .. }
             | ClusterFrame::QuotaUsage { .. }
@@ -319,7 +319,7 @@ impl Gateway {
         }
     }
 
-    /// The node cannot be reached: its links end on both sides (I2).
+    /// Closes an unreachable node's links in both directions (I2).
     pub(crate) fn handle_node_down(&mut self, node: NodeId, out: &mut Vec<GatewayEffect>) {
         self.nodes.remove(&node);
         self.lost.insert(node);

@@ -1,4 +1,4 @@
-//! Two and three nodes of a region, told what happens, and what each passes on.
+//! Tests of the gateway's routing in regions of two and three nodes.
 
 use super::{Gateway, GatewayEffect};
 use base::{NodeId, Position, RegionName, TopicName};
@@ -91,7 +91,7 @@ fn i1_a_gateways_old_report_counts_again_after_a_reconnect() {
     assert!(matches!(lost.as_slice(), [GatewayEffect::Broker(RegionEvent::Down { .. })]), "{lost:?}");
     let back = effects_of(&mut two, |g, out| g.handle_node_up(ONE, out));
     assert_eq!(back, [GatewayEffect::Broker(RegionEvent::Up { region: west() })], "I1");
-    // When the gateway did lose this node it says so again, and the links begin anew.
+    // If the gateway did lose this node, it repeats its report and the links restart.
     let again = effects_of(&mut two, |g, out| g.handle_node_frame(ONE, up(), out));
     assert!(
         matches!(
@@ -112,7 +112,7 @@ fn links_are_routed_to_the_nodes_that_hold_their_ends() {
     assert_eq!(opened, [inbound(open)]);
     let came = effects_of(&mut one, |g, out| g.handle_region_frame(west(), entry(7), |_| None, out));
     assert_eq!(came, [inbound(entry(7))]);
-    // Node 2 sends on its own link, and the answers find it.
+    // Node 2 sends on its own link, and the responses are routed back to it.
     let own = RegionFrame::Open { link: link(9), topic: topic() };
     let outbound = ClusterFrame::Outbound { to: west(), group: 9, frame: own.clone() };
     let sent = effects_of(&mut one, |g, out| g.handle_node_frame(TWO, outbound, out));

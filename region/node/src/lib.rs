@@ -1,10 +1,10 @@
-//! One process: its machines and the only routing table.
+//! One process: its state machines and the only routing table.
 //!
-//! **What**  [`Node`] owns the broker, the bookie, the controller, the gateway and the admin API of one process. Inputs go to the machine that they concern;
-//! effects of one machine that are inputs of another are passed on here and nowhere else; what is left over leaves as
+//! [`Node`] owns the broker, the bookie, the controller, the gateway and the admin API of one process. It routes each input to
+//! its state machine. Effects of one state machine that are inputs of another are routed here and nowhere else; the rest leave as
 //! [`Output`], for a server or a simulator to execute.
 //!
-//! **Not here**  Decisions of any protocol; sockets, files, clocks.
+//! **Out of scope**  Protocol decisions; sockets, files, clocks.
 
 mod fair_limiter;
 mod gateway;

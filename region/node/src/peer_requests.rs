@@ -1,18 +1,18 @@
-//! Requests of this node to bookies of other nodes, until they are answered.
+//! This node's outstanding requests to the bookies of other nodes.
 //!
-//! **What**  When a node is lost, each request that it has not answered is answered for it: nobody knows. So ledgers go on at
-//! once instead of waiting for their timeouts.
+//! When a node is lost, its outstanding requests complete with an unknown outcome, so ledgers continue at once instead of waiting
+//! for their timeouts.
 //!
 //! **Invariants**
-//! - I1  at most [`REQUESTS_MAX`] requests to one node are kept; further ones have only their timeouts.
+//! - I1  at most [`REQUESTS_MAX`] requests to one node are tracked; further ones rely on their timeouts.
 //!
-//! **Not here**  What the asker makes of an unknown outcome (`ledger`).
+//! **Out of scope**  Handling an unknown outcome (`ledger`).
 
 use base::{EntryId, LedgerId, NodeId, RequestId};
 use std::collections::BTreeMap;
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome, ReadOutcome};
 
-/// Requests to one node that are remembered.
+/// Maximum number of tracked requests per node.
 const REQUESTS_MAX: usize = 100_000;
 
 #[derive(Clone, Copy, Debug)]
@@ -30,7 +30,7 @@ pub(crate) struct PeerRequests {
 }
 
 impl PeerRequests {
-    /// A request leaves. Nobody waits for the answers to the others.
+    /// Tracks a sent request, unless it is of a kind whose response is not awaited.
     pub(crate) fn record_sent(&mut self, to: NodeId, request: &BookieRequest) {
         let kind = match request {
             BookieRequest::Add { ledger, entry, .. } => RequestKind::Add(*ledger, *entry),
@@ -51,13 +51,13 @@ impl PeerRequests {
         }
     }
 
-    /// One request could not be sent: its answer.
+    /// The response for a request that could not be sent.
     pub(crate) fn fail_unsent(&mut self, to: NodeId, id: RequestId) -> Option<BookieResponse> {
         let kind = self.by_node.get_mut(&to)?.remove(&id)?;
         Some(unknown(id, kind))
     }
 
-    /// The node is lost: the answers to all that it was asked.
+    /// The responses for all outstanding requests to a lost node.
     pub(crate) fn fail_all(&mut self, node: NodeId) -> Vec<BookieResponse> {
         let requests = self.by_node.remove(&node).unwrap_or_default();
         requests.into_iter().map(|(id, kind)| unknown(id, kind)).collect()
@@ -69,7 +69,7 @@ fn unknown(id: RequestId, kind: RequestKind) -> BookieResponse {
         RequestKind::Add(ledger, entry) => BookieResponse::Added { id, ledger, entry, outcome: AddOutcome::Unknown },
         RequestKind::Read(ledger) => BookieResponse::Read { id, ledger, outcome: ReadOutcome::Unknown },
         RequestKind::Lac(ledger) => BookieResponse::Lac { id, ledger, outcome: LacOutcome::Unknown },
-        // Up to the first one: nothing is said.
+        // An empty range that ends at the first entry carries no information.
         RequestKind::Missing(ledger, until) => BookieResponse::Missing { id, ledger, until, ranges: Vec::new() },
     }
 }

@@ -1,8 +1,8 @@
-//! The routing table.
+//! The routing table between the state machines of a node.
 //!
 //! **Invariants**
-//! - I1  after each input every machine's effects are routed: nothing waits inside.
-//! - I2  outputs leave in the order in which the machines gave them.
+//! - I1  after each input every state machine's effects are routed; none stays queued.
+//! - I2  outputs are emitted in the order in which the state machines produced them.
 
 mod admin_api;
 mod balance;
@@ -36,12 +36,12 @@ pub const CONTROLLER_OWNER: OwnerId = OwnerId(9);
 
 /// The owner of the auditor's requests to the metadata and to bookies.
 pub(crate) const AUDITOR_OWNER: OwnerId = OwnerId(10);
-/// The owner of the bookie's questions to the metadata; their numbers are those of ledgers.
+/// The owner of the bookie's metadata requests; their sequence numbers are ledger ids.
 pub(crate) const BOOKIE_OWNER: OwnerId = OwnerId(11);
 /// The owner of the balancer's metadata requests.
 pub(crate) const BALANCER_OWNER: OwnerId = OwnerId(12);
 
-/// Everything that can happen to a node.
+/// All inputs of a node.
 #[derive(Debug)]
 pub enum Input {
     /// For the broker.
@@ -52,9 +52,9 @@ pub enum Input {
         response: MetaResponse,
     },
     MetaEvents(Vec<MetaEvent>),
-    /// Heard over this node's own connection to another region.
+    /// An event on this node's own connection to another region.
     Region(RegionEvent),
-    /// A frame for another region, or for the one on the way there, that the transport could not take.
+    /// The transport could not accept a frame for another region or its relay.
     RegionUnsent {
         to: RegionName,
         frame: RegionFrame,
@@ -63,40 +63,40 @@ pub enum Input {
         id: HttpId,
         request: HttpRequest,
     },
-    /// Another node of the region asks this node's bookie.
+    /// A request from another node to this node's bookie.
     PeerRequest {
         from: NodeId,
         request: BookieRequest,
     },
-    /// Another node's bookie answers.
+    /// A response from another node's bookie.
     PeerResponse {
         from: NodeId,
         response: BookieResponse,
     },
-    /// Several such answers that came together, in order.
+    /// Several such responses that arrived together, in order.
     PeerResponses(Vec<(NodeId, BookieResponse)>),
-    /// The transport could not take a request to another node's bookie, or a question to its admin API.
+    /// The transport could not accept a request for another node's bookie or admin API.
     PeerUnsent {
         to: NodeId,
         id: RequestId,
     },
-    /// Another node leads the metadata, or nobody is known to; `apart`: this node has lost the majority of its region.
+    /// The metadata leader changed, possibly to none. `isolated`: this node is partitioned from the majority.
     Leadership {
         leader: Option<NodeId>,
         term: u64,
         isolated: bool,
     },
-    /// Who votes on the metadata, and who only has it.
+    /// The voters and learners of the metadata Raft group.
     Members {
         voters: Vec<NodeId>,
         learners: Vec<NodeId>,
     },
-    /// A connection with this start of another node exists.
+    /// A connection to this incarnation of another node was established.
     PeerUp {
         node: NodeId,
         incarnation: u64,
     },
-    /// The connection ended; `refused`: nobody listens at the node's address.
+    /// The connection was lost. `refused`: no process listens at the node's address.
     PeerDown {
         node: NodeId,
         refused: bool,
@@ -105,7 +105,7 @@ pub enum Input {
     PeerActivity {
         node: NodeId,
     },
-    /// The answer to [`Output::FetchKeys`].
+    /// The response to [`Output::FetchKeys`].
     Keys {
         issuer: String,
         fetched: FetchedKeys,
@@ -117,7 +117,7 @@ pub enum Input {
     },
 }
 
-/// Everything that a node wants from the world.
+/// All effects that a node leaves to the I/O layer.
 #[derive(Debug)]
 pub enum Output {
     Client(ClientEffect),
@@ -126,7 +126,7 @@ pub enum Output {
         id: RequestId,
         request: MetaRequest,
     },
-    /// A write of the metadata's leader, which is not made while this node does not lead.
+    /// A metadata write that is made only while this node is the leader.
     LeaderWrite {
         id: RequestId,
         request: MetaRequest,
@@ -157,11 +157,11 @@ pub enum Output {
     ConnectRegions {
         active: bool,
     },
-    /// Fetch the keys of this issuer of tokens; answered whatever comes of it.
+    /// Fetch this issuer's token signing keys; always gets a response, even on failure.
     FetchKeys {
         issuer: String,
     },
-    /// An operator must hear this.
+    /// An alarm for the operator.
     Alarm {
         text: String,
     },
@@ -169,11 +169,11 @@ pub enum Output {
     Audit(Box<AuditEvent>),
     /// For a collector of traces.
     Spans(Box<broker::spans::Spans>),
-    /// The process is to end in order, as after SIGTERM.
+    /// Shut the process down gracefully, as after SIGTERM.
     Stop,
 }
 
-/// Work between two machines of this node.
+/// An effect that waits to be routed.
 enum Step {
     Broker(BrokerEffect),
     Bookie(BookieEffect),
@@ -183,7 +183,7 @@ enum Step {
     Gateway(GatewayEffect),
 }
 
-/// The machines of one process.
+/// The state machines of one process.
 pub struct Node {
     id: NodeId,
     broker: Broker,
@@ -194,18 +194,18 @@ pub struct Node {
     balancer: Balancer,
     gateway: Gateway,
     transit: RelayRouter,
-    /// What the auditor of a region's only node sees.
+    /// The auditor's view in a single-node region.
     sole_view: Option<View>,
-    /// What other nodes' bookies were asked.
+    /// Outstanding requests to other nodes' bookies.
     requests: PeerRequests,
     limiters: limiters::Limiters,
     steps: VecDeque<Step>,
-    /// Empty between calls; kept for its memory.
+    /// Empty between calls; kept to reuse its allocation.
     bookie_fx: Effects<BookieEffect>,
 }
 
 impl Node {
-    /// `listing` is what the metadata lists at start: what else the bookie holds of earlier ledgers is an orphan.
+    /// `listing`: the ledgers in the metadata at startup. Any other earlier ledger on the bookie is an orphan.
     pub fn new(
         now: Now,
         id: NodeId,
@@ -253,7 +253,7 @@ impl Node {
         self.broker.take_largest_touched_topic()
     }
 
-    /// How lost copies are given back; before the first input.
+    /// Configures re-replication; call before the first input.
     pub fn set_auditor_options(&mut self, options: AuditorOptions) {
         self.auditor.set_options(options);
     }
@@ -262,7 +262,7 @@ impl Node {
         &self.bookie
     }
 
-    /// Handles one input to its end.
+    /// Handles one input to completion.
     pub fn handle(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
         match input {
             Input::Client(input) => self.send_to_broker(now, BrokerInput::Client(input)),
@@ -338,7 +338,7 @@ impl Node {
         self.route(now, out);
     }
 
-    /// Closes every topic in order; done when [`Node::is_idle`].
+    /// Starts a graceful shutdown by closing every topic; finished when [`Node::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now, out: &mut Vec<Output>) {
         self.broker.begin_shutdown(now);
         self.collect();
@@ -373,12 +373,12 @@ impl Node {
         self.steps.extend(effects.into_iter().map(Step::Gateway));
     }
 
-    /// What this node knows of the others; `None` when it is the only one of its region.
+    /// This node's view of its region; `None` in a single-node region.
     fn view(&self) -> Option<&View> {
         self.broker.core().cluster.view()
     }
 
-    /// Passes effects on, first come first served, until only outputs are left (I1, I2).
+    /// Routes effects in FIFO order until only outputs are left (I1, I2).
     fn route(&mut self, now: Now, out: &mut Vec<Output>) {
         self.route_steps(now, out);
         while self.drain_limiters(now, out) {

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 type Failure = Box<dyn Error>;
 
-/// What the sender waits when its queue is full: there is no event for it, since a bookie's answers pace its clients.
+/// Backoff when the send queue is full. There is no event for free space, since a bookie's responses pace its clients.
 const FULL_PAUSE: Duration = Duration::from_millis(1);
 
 struct Echo;
@@ -79,7 +79,7 @@ async fn main() -> Result<(), Failure> {
     let sending = async {
         let mut sent = 0;
         while sent < count {
-            // A head and a body, as bookie frames have them.
+            // A header and a body, as in bookie frames.
             let body = vec![Bytes::from_static(&[1; 60]), frame.clone()];
             match a.send(NodeId(2), FrameKind::BookieRequest, body) {
                 SendOutcome::Queued => sent += 1,

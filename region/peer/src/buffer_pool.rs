@@ -1,33 +1,31 @@
-//! Buffers of large frames, filled again once their frames have been let go.
+//! Buffer pool for large frames.
 //!
-//! **What**  A large frame lies alone in its buffer. A fresh one would have to be mapped and cleared by the system page by
-//! page, for each frame again. The buffer that was filled last is asked for first: what was in it is still near the
-//! processor, and those that are not needed grow old and are forgotten.
+//! Each large frame has its own buffer, which is reused once the frame is dropped; a new one would cost a page fault per page.
+//! The most recently used buffer is tried first: it is probably still in the CPU cache, and unneeded buffers age out.
 //!
-//! **Bounds**  Buffers of at most [`POOL_BYTES_MAX`] are remembered per connection; the memory of others is freed with their
-//! frames.
+//! **Bounds**  At most [`POOL_BYTES_MAX`] are pooled per connection; other buffers are freed with their frames.
 
 use bytes::BytesMut;
 use std::collections::VecDeque;
 
-/// Remembered per connection, in bytes.
+/// Pool size per connection.
 const POOL_BYTES_MAX: usize = 4 << 20;
-/// So many buffers are asked for before a new one is made.
+/// Pooled buffers tried before a new one is allocated.
 const CANDIDATES_MAX: usize = 32;
-/// New ones are a multiple of this many bytes, so that frames of nearly the same size take each other's place.
+/// Capacities are rounded up to a multiple of this, so that frames of similar size can share buffers.
 const STEP_BYTES: usize = 16 * 1024;
 
-/// See the module.
+/// Reusable buffers of one connection.
 #[derive(Debug, Default)]
 pub(crate) struct BufferPool {
-    /// The empty ends of buffers, whose beginnings are frames, with the sizes of the whole.
+    /// The empty tail of each buffer (a frame holds the rest), with the buffer's total capacity.
     used: VecDeque<(BytesMut, usize)>,
     bytes: usize,
 }
 
 impl BufferPool {
-    /// An empty buffer with room for `bytes` bytes and at most twice as many. Give its empty end back to [`Self::put`], with
-    /// the size that comes with it.
+    /// Returns an empty buffer with a capacity of one to two times `bytes`, and that capacity. Pass its empty tail and the
+    /// capacity to [`Self::put`].
     pub(crate) fn take(&mut self, bytes: usize) -> (BytesMut, usize) {
         let from = self.used.len().saturating_sub(CANDIDATES_MAX);
         for at in (from..self.used.len()).rev() {
@@ -45,7 +43,7 @@ impl BufferPool {
         (fresh, size)
     }
 
-    /// Remembers a buffer by its empty end.
+    /// Adds a buffer to the pool by its empty tail.
     pub(crate) fn put(&mut self, end: BytesMut, size: usize) {
         debug_assert!(end.is_empty(), "what is in it would be lost");
         self.used.push_back((end, size));

@@ -1,10 +1,10 @@
-//! The frames of one connection that another node dialled, handed to the owner.
+//! Reader of an inbound bulk connection, which delivers frames to the owner.
 //!
-//! **States**  read by a task of the endpoint ⇄ read on the owner's thread, while it brings little and the owner is not busy.
+//! **States**  read by an endpoint task ⇄ read on the owner's thread, while traffic is light and the owner is not busy.
 //!
 //! **Invariants**
-//! - I1  whoever reads holds the lane's turn, wherever it reads: frames of an older connection never come after those of a
-//!   newer one (Face I2).
+//! - I1  the reader holds the read lock on either thread, so frames of an older connection never follow those of a
+//!   newer one (PeerState I2).
 
 use crate::event::PeerEvent;
 use crate::frame::Header;
@@ -19,7 +19,7 @@ use std::sync::atomic::Ordering;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::JoinSet;
 
-/// See the module.
+/// Reads the frames of one inbound bulk connection.
 pub(crate) struct BulkReader {
     shared: Arc<Shared>,
     node: NodeId,
@@ -32,11 +32,10 @@ pub(crate) struct BulkReader {
 
 /// Why reading stopped.
 enum StopReason {
-    /// It is to go on at the other place.
+    /// Reading should continue on the other thread.
     Migrate,
-    /// The connection is over.
     Closed,
-    /// This side ends it, with a sentence.
+    /// This side closes the connection, with a reason.
     Rejected(String),
 }
 
@@ -51,7 +50,7 @@ impl BulkReader {
         Self { shared, node, peer, reader, flow: TrafficMeter::default(), read_guard }
     }
 
-    /// Reads until the connection ends; a sentence when this side ends it, and the way to say it.
+    /// Reads until the connection ends. Returns the reader and a reason if this side rejects it.
     pub(crate) async fn serve(mut self) -> Option<(FrameReader, String)> {
         let mut task = JoinSet::new();
         loop {
@@ -63,7 +62,7 @@ impl BulkReader {
             let shared = Arc::clone(&self.shared);
             let owner = shared.owner_thread.get()?;
             task.spawn_on(self.read_on_owner_thread(), &owner.thread);
-            // If the owner's thread ends the reader goes with it, and the dialler comes again.
+            // If the owner's thread exits, the reader is dropped with it and the dialer reconnects.
             let (back, stop) = task.join_next().await?.ok()?.ok()?;
             self = back.migrate().ok()?;
             match stop {
@@ -74,7 +73,6 @@ impl BulkReader {
         }
     }
 
-    /// Reads on the owner's thread.
     async fn read_on_owner_thread(self) -> io::Result<(Self, StopReason)> {
         let mut migrated = self.migrate()?;
         let stop = migrated.read(true).await;
@@ -92,12 +90,12 @@ impl BulkReader {
                     self.peer.received_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
                     self.shared.record_activity(self.node, &self.peer);
                     self.flow.record_read(bytes.len());
-                    // The owner has to let go of enough others first. The budget is never closed.
+                    // Waits until the owner has released enough frames. The semaphore is never closed.
                     let Some(permit) = self.peer.bulk.acquire(bytes.len()).await else { return StopReason::Closed };
                     self.shared.emit(PeerEvent::Frame { from: self.node, kind, bytes, permit });
                 }
                 Ok((Header::Rejected, body)) => {
-                    // The dialler left with a sentence: this node's log has it too.
+                    // Log the reason that the dialer gave for closing the connection.
                     tracing::warn!(node = self.node.0, reason = rejection_reason(&body), "peer: node left");
                     return StopReason::Closed;
                 }

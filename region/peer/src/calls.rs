@@ -1,4 +1,4 @@
-//! Calls that wait for their answers on one connection.
+//! In-flight calls of one connection.
 
 use crate::event::CallError;
 use bytes::Bytes;
@@ -22,7 +22,7 @@ struct CallTable {
     closed: bool,
 }
 
-/// A call under way; dropping it gives it up.
+/// An in-flight call; dropping it cancels it.
 #[derive(Debug)]
 pub(crate) struct Call {
     calls: Arc<PendingCalls>,
@@ -35,7 +35,7 @@ impl PendingCalls {
         Arc::new(Self { table: Mutex::default(), calls_max })
     }
 
-    /// Registers a call; whoever begins one then sends it.
+    /// Registers a call, which the caller then sends.
     pub(crate) fn register(self: &Arc<Self>) -> Result<Call, CallError> {
         let mut table = self.lock();
         if table.closed {
@@ -51,16 +51,16 @@ impl PendingCalls {
         Ok(Call { calls: Arc::clone(self), id, receiver })
     }
 
-    /// Brings an answer to its call, if that still waits.
+    /// Delivers the response, if the call is still pending.
     pub(crate) fn complete(&self, id: u64, outcome: Outcome) {
         let call = self.lock().calls.remove(&id);
         if let Some(call) = call {
-            // The caller may have given up in this moment.
+            // The caller may just have canceled.
             let _ = call.send(outcome);
         }
     }
 
-    /// The connection is gone: no call will be answered.
+    /// Fails all pending and future calls, because the connection is closed.
     pub(crate) fn close(&self) {
         let mut table = self.lock();
         table.closed = true;

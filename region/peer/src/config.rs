@@ -1,4 +1,4 @@
-//! What an endpoint is told: its address, its region's identity, its limits, and what it says of itself.
+//! Endpoint configuration: address, region identity, limits and the node's hello.
 
 use base::{NodeId, RegionName};
 use identity::Identity;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// One endpoint. There is one per process.
+/// Configuration of the process's single endpoint.
 #[derive(Clone, Debug)]
 pub struct PeerConfig {
     /// TCP address to listen on.
@@ -14,55 +14,55 @@ pub struct PeerConfig {
     pub region: RegionName,
     /// The region's certificates, the same on all its nodes.
     pub identity: Identity,
-    /// Whether frames travel encrypted. They do unless both nodes of a connection say no: then it is opened with TLS and the
-    /// certificates of both, and goes on without. Pings and calls always travel encrypted.
+    /// Whether data frames are encrypted. If both nodes of a connection disable it, the connection is opened with mutual TLS and
+    /// continues in plaintext. Pings and calls are always encrypted.
     pub encrypt_bulk: bool,
     pub limits: PeerLimits,
-    /// What this node says of itself until [`crate::PeerEndpoint::set_hello`] changes it.
+    /// The initial hello; [`crate::PeerEndpoint::set_hello`] replaces it.
     pub hello: Hello,
 }
 
-/// What a node says of itself when a connection opens.
+/// A node's self-description, sent in the connection handshake.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
     pub region: RegionName,
-    /// `None`: it has not joined yet, so it may ask and nothing else.
+    /// `None`: the node has not joined yet and may only make single calls.
     pub node: Option<NodeId>,
-    /// One more with each start of the node.
+    /// Incremented at each start of the node.
     pub incarnation: u64,
-    /// The secret of the node's disk; see [`crate::PeerEndpoint::expect`].
+    /// The secret that identifies the node's disk; see [`crate::PeerEndpoint::expect_cookie`].
     pub cookie: u64,
-    /// `host:port` where others reach it.
+    /// The advertised `host:port`.
     pub address: String,
 }
 
-/// Bounds and times of an endpoint.
+/// Limits and timeouts of an endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerLimits {
-    /// Largest frame, call or answer, in bytes.
+    /// Maximum size of a frame, call or response.
     pub frame_bytes_max: u32,
-    /// Queued for one connection before frames are refused, in bytes; one frame may exceed it.
+    /// Send queue limit per connection; one frame may exceed it.
     pub queue_bytes_max: u64,
-    /// Bookie frames of one node handed out and not yet let go, in bytes (a frame counts for 1 KiB at least).
+    /// Bytes of one node's bookie frames that are delivered but not yet released (at least 1 KiB per frame).
     pub inbound_bytes_max: u32,
-    /// The same for calls. A node that lets none of them go for `silence_max` appears silent.
+    /// The same limit for calls. A node that releases none of them for `silence_max` appears unresponsive.
     pub control_inbound_bytes_max: u32,
-    /// Calls of ours to one node that wait for their answers.
+    /// In-flight outbound calls per node.
     pub calls_max: usize,
-    /// Calls of one node that are being answered here; more are told to come again.
+    /// Concurrent inbound calls per node; further callers are told to retry.
     pub inbound_calls_max: usize,
-    /// Connections whose certificate or hello is not yet known.
+    /// Connections whose certificate or hello is not yet verified.
     pub handshakes_max: usize,
-    /// Connections of nodes that ask before they have a number.
+    /// Single-call connections, used by nodes that have no id yet.
     pub single_calls_max: usize,
     /// Nodes that may be connected.
     pub nodes_max: usize,
-    /// TCP, TLS and hello of one attempt take at most this long.
+    /// Timeout for TCP connect, TLS and hello of one attempt.
     pub handshake_timeout: Duration,
     pub ping_interval: Duration,
-    /// A node that is heard nothing of for this long is down.
+    /// A node is down when nothing was received from it for this long.
     pub silence_max: Duration,
-    /// First pause between attempts to connect, at most 250 ms; doubled up to `backoff_max`, at most 1 s.
+    /// Initial reconnect backoff, at most 250 ms; doubles up to `backoff_max`, at most 1 s.
     pub backoff_min: Duration,
     pub backoff_max: Duration,
 }
@@ -88,7 +88,7 @@ impl PeerLimits {
         }
     }
 
-    /// Refuses what would never work.
+    /// Rejects invalid limits.
     pub(crate) fn check(&self) -> Result<(), OpenError> {
         let frame = self.frame_bytes_max;
         let rules = [

@@ -1,4 +1,4 @@
-//! One attempt to reach a node.
+//! A single attempt to connect to a node.
 
 use crate::config::Hello;
 use crate::frame::Header;
@@ -18,28 +18,28 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use transport::{BufferLimits, Socket, SocketReader, TlsSide, tls_error};
 
-/// What a dialler asks the system for at once: few and small things come back, but for a chain of certificates.
+/// Buffer limits of the dialing side: it receives little, apart from a certificate chain.
 const BUFFER_LIMITS: BufferLimits =
     BufferLimits { handshake_bytes_max: 96 * 1024, read_bytes_max: 96 * 1024, ciphertext_bytes_max: 256 * 1024 };
-/// After so long without a connection the next address of a name is tried as well (RFC 8305 §5).
+/// Delay before the next address of a name is tried in parallel (RFC 8305 §5).
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 /// Addresses of one name that are tried.
 const ADDRESSES_MAX: usize = 8;
 
-/// A connection that has been welcomed.
+/// A connection whose handshake the peer accepted.
 pub(crate) struct Dialled {
     pub(crate) reader: FrameReader,
     pub(crate) hello: Hello,
 }
 
-/// Why there is none.
+/// A failed connection attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct DialError {
-    /// What failed and how to mend it.
+    /// The cause and the remedy.
     pub(crate) reason: String,
-    /// The system there says that nobody listens.
+    /// The remote host refused or reset the TCP connection.
     pub(crate) refused: bool,
-    /// The certificates do not fit.
+    /// The certificates have different CAs or regions.
     pub(crate) untrusted: bool,
 }
 
@@ -48,17 +48,17 @@ impl DialError {
         Self { reason, refused: false, untrusted: false }
     }
 
-    /// TLS, or what is below it, failed.
+    /// A TLS or socket error.
     fn from_socket(error: &io::Error, shared: &Shared) -> Self {
         Self { untrusted: is_untrusted(error), ..Self::new(explain(error, shared)) }
     }
 }
 
-/// Reaches whoever listens at `address`. All that a name resolves to are tried, each a moment after the one before, and the
-/// first that shakes hands is greeted: one that leads nowhere costs that moment.
+/// Connects to `address`. All resolved addresses are tried with a short delay between them, and the first to complete TLS gets
+/// the node handshake, so a dead address costs only that delay.
 ///
 /// # Errors
-/// [`DialError`] of the last one, or of the one that says more than silence.
+/// The [`DialError`] of the last attempt, or of the first that was refused or untrusted.
 pub(crate) async fn dial(shared: &Shared, address: &str, opening: &HandshakeRequest) -> Result<Dialled, DialError> {
     let limit = shared.limits.handshake_timeout;
     let resolved = tokio::time::timeout(limit, tokio::net::lookup_host(address)).await;
@@ -68,7 +68,7 @@ pub(crate) async fn dial(shared: &Shared, address: &str, opening: &HandshakeRequ
     connected.map_err(|error| DialError { reason: format!("{address}: {}", error.reason), ..error })
 }
 
-/// The families of addresses one after the other, beginning with the one that the system prefers (RFC 8305 §4).
+/// Alternates address families, starting with the one that the system prefers (RFC 8305 §4).
 fn interleave_families(resolved: Vec<SocketAddr>) -> VecDeque<SocketAddr> {
     let first = resolved.first().is_some_and(SocketAddr::is_ipv6);
     let (preferred, others): (Vec<_>, Vec<_>) = resolved.into_iter().partition(|target| target.is_ipv6() == first);
@@ -120,11 +120,11 @@ async fn connect_any(
     }
 }
 
-/// Why there is no secured connection.
+/// Failure to establish a TLS connection.
 enum HandshakeError {
     Tcp(io::Error),
     Tls(rustls::Error),
-    /// TLS as it went on, or the socket below it.
+    /// An error during the TLS handshake, or on the underlying socket.
     Socket(io::Error),
 }
 
@@ -152,7 +152,7 @@ async fn connect_tls(
     Socket::open(tcp, end, BUFFER_LIMITS).await.map_err(HandshakeError::Socket)
 }
 
-/// Says who this node is, and checks who answers.
+/// Sends this node's hello and validates the peer's.
 async fn exchange_hellos(
     shared: &Shared,
     socket: SocketReader,
@@ -160,7 +160,7 @@ async fn exchange_hellos(
 ) -> Result<Dialled, DialError> {
     let mut reader = FrameReader::new(socket, shared.limits.frame_bytes_max);
     let written = handshake::write_frame(reader.socket(), Header::Handshake, encode(opening)).await;
-    // A listener that refuses the certificate may have gone before the opening was written: its words come first.
+    // A peer that rejects the certificate may close before the request is written, so the read error takes precedence.
     let welcome = match (handshake::read_response(&mut reader).await, written) {
         (Ok(welcome), _) => welcome,
         (Err(ReadError::Protocol(reason)), _) => return Err(DialError::new(reason)),
@@ -176,7 +176,7 @@ async fn exchange_hellos(
     }
     let checked = shared.validate_hello(&hello).and_then(|()| handshake::check_target(&hello, opening.to));
     if let Err(reason) = checked {
-        // Whoever listens learns why in its own log.
+        // Send the reason, so that the peer logs it too.
         let _ = handshake::write_frame(reader.socket(), Header::Rejected, reason.clone().into()).await;
         reader.socket().send_close_notify();
         return Err(DialError::new(reason));
@@ -184,7 +184,7 @@ async fn exchange_hellos(
     Ok(Dialled { reader, hello })
 }
 
-/// The opening of this node for one lane.
+/// This node's handshake request for one kind of connection.
 pub(crate) fn handshake_request(
     shared: &Shared,
     lane: ConnectionKind,
@@ -195,7 +195,7 @@ pub(crate) fn handshake_request(
     HandshakeRequest { clear, ..HandshakeRequest::new(lane, session, to, Hello::clone(&shared.hello())) }
 }
 
-/// Whether the two certificates are of different authorities or regions, whichever side says so.
+/// Whether either side rejected the other's certificate for its CA or region.
 fn is_untrusted(error: &io::Error) -> bool {
     match tls_error(error) {
         Some(rustls::Error::InvalidCertificate(error)) => matches!(
@@ -212,7 +212,7 @@ fn is_untrusted(error: &io::Error) -> bool {
     }
 }
 
-/// What went wrong with TLS or below, with its remedy.
+/// Describes a TLS or socket error and its remedy.
 pub(crate) fn explain(error: &io::Error, shared: &Shared) -> String {
     let remedy = format!(
         "every node of a region uses the same region certificates: copy the directory of a member (certificate authority \
@@ -221,7 +221,7 @@ pub(crate) fn explain(error: &io::Error, shared: &Shared) -> String {
     );
     let region = &shared.region;
     match tls_error(error) {
-        // Authorities of one region name have one name: then only the signature tells them apart.
+        // CAs for the same region name have the same subject, so only the signature distinguishes them.
         Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
             format!("the certificate presented comes from another authority than that of region {region}; {remedy}")
         }

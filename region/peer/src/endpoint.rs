@@ -1,4 +1,4 @@
-//! The handle of the owner: nodes in, frames and calls in, events out.
+//! The public endpoint API: set the nodes, send frames and calls, receive events.
 
 use crate::config::{Hello, OpenError, PeerConfig};
 use crate::dial::{dial, handshake_request};
@@ -22,16 +22,16 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// Connections that the system keeps until they are accepted.
+/// TCP listen backlog.
 const BACKLOG: u32 = 1024;
 
-/// One node's place in the endpoint.
+/// The endpoint's handle to the outbound link to one node.
 struct LinkHandle {
     state: Arc<LinkState>,
     cancel: watch::Sender<bool>,
 }
 
-/// This node's end of all connections to the others. Dropping it ends them at once, and the others hear that it is gone.
+/// This node's end of all peer connections. Dropping it closes them immediately, and the peers see the disconnect.
 pub struct PeerEndpoint {
     local: SocketAddr,
     shared: Arc<Shared>,
@@ -73,14 +73,14 @@ impl PeerEndpoint {
         self.local
     }
 
-    /// From now on connections that bring few and small frames are read on the owner's thread, and `events` is called there,
-    /// while it is not busy. Once and for good.
+    /// Lets the owner's thread read connections with few, small frames and call `events` while it is not busy. Only the first
+    /// call has an effect.
     pub fn set_owner_thread(&self, owner: OwnerThread) {
-        // A second one is not needed: there is one owner.
+        // There is only one owner, so later calls are ignored.
         let _ = self.shared.owner_thread.set(owner);
     }
 
-    /// Replaces what this node says of itself; its connections are opened anew.
+    /// Replaces this node's hello and reconnects its outbound connections.
     pub fn set_hello(&self, hello: Hello) {
         self.shared.hello.send_if_modified(|held| {
             let changed = **held != hello;
@@ -89,20 +89,20 @@ impl PeerEndpoint {
         });
     }
 
-    /// Only a node that shows this cookie may call itself `node`; whoever does so with another one is disconnected. A node
-    /// that nothing is expected of is believed.
+    /// Requires `node` to present this cookie, and closes connections that claim its id with another one. A node without an
+    /// expected cookie is accepted.
     pub fn expect_cookie(&self, node: NodeId, cookie: u64) {
         self.shared.expect_cookie(node, cookie);
     }
 
-    /// The nodes that are connected because they have dialled this one, and where they say that they listen (`host:port`):
-    /// known also to a node that knows nobody.
+    /// The nodes with an inbound connection to this one, and their advertised `host:port`. Available even before
+    /// [`Self::set_nodes`].
     pub fn inbound_peers(&self) -> BTreeMap<NodeId, String> {
         self.shared.inbound_peers()
     }
 
-    /// Replaces the nodes (`host:port` of each): new ones are dialled, missing ones are disconnected, those with another
-    /// address are connected anew at once. This node itself is passed over. At most `nodes_max` are taken.
+    /// Replaces the set of nodes and their `host:port`: dials new nodes, disconnects missing ones, and reconnects at once if an
+    /// address changed. Skips this node itself. Accepts at most `nodes_max` nodes.
     pub fn set_nodes(&self, nodes: BTreeMap<NodeId, String>) {
         let own = self.shared.hello().node;
         let mut known = self.nodes.write().unwrap_or_else(PoisonError::into_inner);
@@ -137,28 +137,27 @@ impl PeerEndpoint {
         }
     }
 
-    /// Queues a frame and has it written. Frames of one kind arrive in order, or not at all when the connection ends. Never
-    /// blocks.
+    /// Queues a frame and flushes. Frames of one kind arrive in order, or are lost when the connection ends. Never blocks.
     pub fn send(&self, to: NodeId, kind: FrameKind, bytes: impl Into<Chunks>) -> SendOutcome {
         let sent = self.queue(to, kind, bytes);
         self.flush(to, false);
         sent
     }
 
-    /// The same for the first of several frames: they need not be written before [`Self::flush`].
+    /// Queues a frame that may stay unwritten until [`Self::flush`].
     pub fn queue(&self, to: NodeId, kind: FrameKind, bytes: impl Into<Chunks>) -> SendOutcome {
         self.active_connection(to).map_or(SendOutcome::Down, |current| current.queue(kind, bytes.into()))
     }
 
-    /// Has the frames for a node written: by the caller, `here` and now, as far as they are few and the socket takes them at
-    /// once; else by a task of the endpoint. Never blocks.
+    /// Flushes the frames queued for a node. With `inline`, the caller writes them if they are small and the socket is writable;
+    /// otherwise an endpoint task does. Never blocks.
     pub fn flush(&self, to: NodeId, inline: bool) {
         if let Some(current) = self.active_connection(to) {
             current.flush(inline);
         }
     }
 
-    /// Asks a node and waits for its answer; bulk frames do not delay it.
+    /// Calls a node and waits for its response; bulk frames do not delay it.
     ///
     /// # Errors
     /// [`CallError`].
@@ -169,7 +168,7 @@ impl PeerEndpoint {
         }
     }
 
-    /// Asks whoever listens at `address` (`host:port`), over a connection of its own: for founding and joining.
+    /// Calls the node at `address` (`host:port`) over a dedicated connection; used for bootstrap and joining.
     ///
     /// # Errors
     /// [`CallError`].
@@ -196,7 +195,7 @@ impl PeerEndpoint {
             refused: error.refused,
             untrusted: error.untrusted,
         })?;
-        // What went wrong with writing shows when the answer is read.
+        // A write error surfaces when the response is read.
         let _ = handshake::write_frame(dialled.reader.socket(), Header::Call(0), bytes).await;
         let answer = dialled.reader.next().await;
         dialled.reader.socket().send_close_notify();
@@ -215,7 +214,7 @@ impl PeerEndpoint {
         }
     }
 
-    /// All nodes, in order of their numbers.
+    /// The status of all nodes, ordered by id.
     pub fn status(&self) -> Vec<PeerStatus> {
         let nodes = self.nodes.read().unwrap_or_else(PoisonError::into_inner);
         nodes.values().map(|known| known.state.status()).collect()
@@ -229,7 +228,7 @@ impl PeerEndpoint {
 
 fn listen_on(bind: SocketAddr) -> io::Result<TcpListener> {
     let socket = if bind.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    // A node that starts again takes its port back at once.
+    // Lets a restarted node rebind its port immediately.
     socket.set_reuseaddr(true)?;
     socket.bind(bind)?;
     socket.listen(BACKLOG)

@@ -1,4 +1,4 @@
-//! What goes in and out of an endpoint: frames, calls, events.
+//! The endpoint's public data types: frames, calls and events.
 
 use crate::Hello;
 use base::NodeId;
@@ -8,42 +8,42 @@ use std::pin::Pin;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
-/// What an endpoint reports. `Up` and `Down` of a node speak of the way to it; its frames come on the way from it, so they
-/// may come before `Up` and after `Down`.
+/// An event from the endpoint. `Up` and `Down` describe the outbound connection; frames use the inbound one, so they may arrive
+/// before `Up` and after `Down`.
 #[derive(Debug)]
 pub enum PeerEvent {
-    /// Frames and calls can be sent to it.
+    /// Frames and calls can be sent to the node.
     Up { node: NodeId, hello: Hello },
-    /// They cannot. Told once when a connection ends or the first attempt fails, and once more when silence turns out to be
-    /// a refusal.
+    /// The node is unreachable. Emitted once when a connection ends or the first attempt fails, and once more if a timeout is
+    /// followed by a refused connection.
     Down {
         node: NodeId,
         reason: String,
-        /// The system of the other node says that the process is gone, as opposed to silence.
+        /// The remote host reports that the process is gone, as opposed to a timeout.
         refused: bool,
     },
-    /// Something came from it; told at most every 50 ms.
+    /// Data was received from the node; emitted at most every 50 ms.
     Activity { node: NodeId },
-    /// One frame, in order per sender and kind. Keep `permit` until the bytes are let go: it is what bounds them.
+    /// One frame, ordered per sender and kind. Hold `permit` as long as the bytes: it limits their memory.
     Frame { from: NodeId, kind: FrameKind, bytes: Bytes, permit: FramePermit },
 }
 
-/// Whom a frame is for, on the other side.
+/// The recipient of a frame on the remote node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FrameKind {
     /// For the bookie.
     BookieRequest,
-    /// For the ledgers that asked.
+    /// For the ledger client that sent the request.
     BookieResponse,
     /// Frames of other regions, between the gateway and the other nodes.
     Cluster,
 }
 
-/// Holds a share of a sender's inbound bound until dropped.
+/// Holds part of a sender's inbound byte budget until dropped.
 #[derive(Debug)]
 pub struct FramePermit(#[expect(dead_code, reason = "dropping it is its use")] pub(crate) OwnedSemaphorePermit);
 
-/// The bytes of one frame, in one piece or several that are written one after the other without copying.
+/// A frame's payload as one or more chunks, written in sequence without copying.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Chunks {
     One(Bytes),
@@ -71,29 +71,29 @@ impl From<Vec<Bytes>> for Chunks {
     }
 }
 
-/// What became of a frame that was sent.
+/// The result of queuing a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendOutcome {
     /// It will be written, unless the connection ends before.
     Queued,
-    /// Not taken: the queue is full.
+    /// Rejected: the queue is full.
     Full,
-    /// Not taken: there is no connection to that node.
+    /// Rejected: there is no connection to that node.
     Down,
-    /// Not taken: it is above `frame_bytes_max`.
+    /// Rejected: the frame exceeds `frame_bytes_max`.
     TooLarge,
 }
 
-/// The future of an answer.
+/// The pending response to a call.
 pub type CallFuture<'a> = Pin<Box<dyn Future<Output = Result<Bytes, String>> + Send + 'a>>;
 
-/// Answers the calls of other nodes.
+/// Handles calls from other nodes.
 pub trait CallHandler: Send + Sync + 'static {
-    /// `from` is `None` for a node that has not joined. An error is a sentence that the caller is told.
+    /// `from` is `None` for a node that has not joined. The error message is sent to the caller.
     fn handle_call(&self, from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_>;
 }
 
-/// Why a call has no answer. Only after `Down`, `Full` and `TooLarge` is it certain that it was not carried out.
+/// A failed call. Only `Down`, `Full` and `TooLarge` guarantee that it was not executed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     #[error("there is no connection to the node")]
@@ -106,33 +106,33 @@ pub enum CallError {
     Timeout(Duration),
     #[error("the connection ended before the answer came")]
     Lost,
-    /// The other node answered that it cannot.
+    /// The other node responded with an error.
     #[error("{0}")]
     Failed(String),
-    /// Of `call_address`: nobody there, or somebody who refuses.
+    /// From `call_address`: the connection failed or was rejected.
     #[error("{reason}")]
     Unreachable {
         reason: String,
         refused: bool,
-        /// The certificates of the two are not of one authority: trying again changes nothing.
+        /// The two nodes' certificates have different CAs, so retrying cannot help.
         untrusted: bool,
     },
 }
 
-/// One node, for people and metrics.
+/// The status of one peer, for operators and metrics.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerStatus {
     pub node: NodeId,
     pub address: String,
-    /// Of the connection in use.
+    /// The peer's hello on the active connection.
     pub hello: Option<Hello>,
-    /// Why there is none.
+    /// The reason why there is no connection.
     pub reason: Option<String>,
-    /// Of the last ping, in microseconds; 0 before the first.
+    /// Round-trip time of the last ping; 0 before the first.
     pub rtt_us: u64,
     /// Not yet written, in bytes.
     pub queued_bytes: u64,
-    /// Bytes of frames, calls and answers since the node was first known.
+    /// Bytes of frames, calls and responses since the node was first seen.
     pub sent_bytes: u64,
     pub received_bytes: u64,
 }

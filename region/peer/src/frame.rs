@@ -1,12 +1,12 @@
-//! How frames lie on the wire.
+//! Wire format of frames.
 //!
-//! **What**  Layout, big-endian: u32 length of everything behind it, u8 kind, then for pings, calls and answers a u64 number,
-//! then the bytes. TLS protects them, so there is no checksum.
+//! Big-endian: u32 length of the rest, u8 kind, a u64 number for pings, calls and responses, then the payload. TLS provides
+//! integrity, so there is no checksum.
 
 use crate::event::FrameKind;
 use bytes::{Buf, Bytes};
 
-/// Kinds on the wire; numbers are never given twice.
+/// Frame kinds on the wire; numbers are never reused.
 mod kind {
     pub(super) const HANDSHAKE: u8 = 1;
     pub(super) const ACCEPTED: u8 = 2;
@@ -25,23 +25,23 @@ mod kind {
 pub(crate) const LENGTH_BYTES: usize = 4;
 /// Kind and number.
 const FIELDS_BYTES: usize = 9;
-/// What stands in front of the bytes, at most.
+/// Maximum size of the header, including the length field.
 pub(crate) const HEADER_BYTES_MAX: usize = LENGTH_BYTES + FIELDS_BYTES;
 
-/// What a frame says beside its bytes.
+/// A frame header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Header {
-    /// The first frame of a connection, by the dialler: who it is.
+    /// The dialer's handshake request, the first frame of a connection.
     Handshake,
-    /// The answer: who listens.
+    /// The listener's handshake response.
     Accepted,
-    /// A sentence; the connection ends.
+    /// Carries a reason; the connection then closes.
     Rejected,
     Ping(u64),
     Pong(u64),
     Call(u64),
     Response(u64),
-    /// The answer is a sentence that says why there is none.
+    /// The call failed; the payload is the error message.
     Failed(u64),
     Data(FrameKind),
 }
@@ -63,7 +63,7 @@ impl Header {
         }
     }
 
-    /// Appends what stands in front of `body_bytes` bytes, which are at most 16 MiB.
+    /// Appends the header for a payload of `body_bytes`, at most 16 MiB.
     pub(crate) fn encode(self, body_bytes: usize, out: &mut impl bytes::BufMut) {
         let (kind, number) = self.parts();
         let fields = if number.is_some() { FIELDS_BYTES } else { 1 };
@@ -75,10 +75,10 @@ impl Header {
         }
     }
 
-    /// Reads a frame without its length.
+    /// Decodes a frame whose length field has been removed.
     ///
     /// # Errors
-    /// A sentence: the frame is none of this build.
+    /// When the header is truncated or its kind is unknown.
     pub(crate) fn decode(mut frame: Bytes) -> Result<(Self, Bytes), String> {
         let truncated = |_| "a frame ends inside its head".to_owned();
         let kind = frame.try_get_u8().map_err(truncated)?;

@@ -1,8 +1,8 @@
-//! The first words on a connection, and the rules that they must obey.
+//! The node-to-node handshake that follows TLS, and its validation.
 //!
-//! **What**  The dialler sends an opening: version, lane, session, whom it wants, who it is. The listener answers with its own
-//! hello or with a sentence. Both are JSON, so that a later version can add fields. TLS has proved the region before;
-//! the number of a node is proved by the cookie of its disk.
+//! The dialer sends a request: version, connection kind, session, target node and its hello. The listener responds with its own
+//! hello or a rejection. Request and response are JSON, so later versions can add fields. TLS has already authenticated the
+//! region; the disk's cookie authenticates the node id.
 
 use crate::config::Hello;
 use crate::frame::Header;
@@ -14,19 +14,19 @@ use std::collections::VecDeque;
 use std::io;
 use transport::Socket;
 
-/// Of the opening and of the frames behind it.
+/// Version of the handshake and of the frames that follow it.
 const VERSION: u32 = 1;
-/// Largest opening, welcome or refusal, in bytes.
+/// Maximum size of a handshake request, response or rejection.
 const HANDSHAKE_BYTES_MAX: usize = 64 * 1024;
 
-/// What a connection is for.
+/// The purpose of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ConnectionKind {
     /// Pings and calls.
     Control,
     /// Bookie frames, one way.
     Bulk,
-    /// One call of a node that may not have joined.
+    /// A single call from a node that may not have joined.
     Ask,
 }
 
@@ -35,11 +35,11 @@ pub(crate) enum ConnectionKind {
 pub(crate) struct HandshakeRequest {
     pub(crate) version: u32,
     pub(crate) lane: ConnectionKind,
-    /// Control and bulk of one session belong together.
+    /// Pairs the control and bulk connections of one session.
     pub(crate) session: u64,
-    /// Who is believed to listen.
+    /// The node that the dialer expects to reach.
     pub(crate) to: Option<NodeId>,
-    /// Whether the dialler would go on in clear once it is welcomed.
+    /// Whether the dialer offers to continue in plaintext after the handshake.
     #[serde(default)]
     pub(crate) clear: bool,
     pub(crate) hello: Hello,
@@ -51,20 +51,20 @@ impl HandshakeRequest {
     }
 }
 
-/// What a listener answers to an opening that it accepts.
+/// The listener's response to an accepted handshake.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HandshakeResponse {
-    /// Whether everything else that the dialler says is to come in clear: only if it offered that.
+    /// Whether the dialer must continue in plaintext; only set if it offered to.
     #[serde(default)]
     pub(crate) clear: bool,
     #[serde(flatten)]
     pub(crate) hello: Hello,
 }
 
-/// Writes one frame of a greeting.
+/// Writes one frame directly to the socket.
 ///
 /// # Errors
-/// Those of the socket.
+/// Socket errors.
 pub(crate) async fn write_frame(socket: &Socket, head: Header, body: Bytes) -> io::Result<()> {
     let mut first = BytesMut::new();
     head.encode(body.len(), &mut first);
@@ -73,12 +73,12 @@ pub(crate) async fn write_frame(socket: &Socket, head: Header, body: Bytes) -> i
     socket.write(&mut pieces).await
 }
 
-/// JSON of an opening or a hello, which always has one.
+/// Encodes a handshake message as JSON, which cannot fail for these types.
 pub(crate) fn encode(value: &impl Serialize) -> Bytes {
     serde_json::to_vec(value).unwrap_or_default().into()
 }
 
-/// Says a refusal and waits until the other side has gone.
+/// Sends a rejection and waits for the peer to close.
 pub(crate) async fn send_rejection(reader: FrameReader, reason: &str) {
     let reason = Bytes::copy_from_slice(reason.as_bytes());
     if write_frame(reader.socket(), Header::Rejected, reason).await.is_ok() {
@@ -87,7 +87,7 @@ pub(crate) async fn send_rejection(reader: FrameReader, reason: &str) {
     }
 }
 
-/// The opening of whoever dialled.
+/// Reads the dialer's handshake request.
 ///
 /// # Errors
 /// [`ReadError`].
@@ -104,14 +104,14 @@ fn parse_request(body: &Bytes) -> Result<HandshakeRequest, String> {
     #[derive(Deserialize)]
     struct Version {
         version: u32,
-        /// Whatever that is in its version.
+        /// Untyped, because its format depends on the version.
         #[serde(default)]
         hello: serde_json::Value,
     }
     let damaged = |error: serde_json::Error| format!("the opening cannot be read: {error}");
     let Version { version, hello } = serde_json::from_slice(body).map_err(damaged)?;
     if version != VERSION {
-        // Both nodes log this sentence.
+        // Both nodes log this message.
         let who = hello["address"].as_str().map_or_else(|| "that dialled".to_owned(), |at| format!("at {at}"));
         return Err(format!(
             "the node {who} speaks version {version} between nodes, and the one that it dialled speaks {VERSION} (Meridian \
@@ -122,10 +122,10 @@ fn parse_request(body: &Bytes) -> Result<HandshakeRequest, String> {
     serde_json::from_slice(body).map_err(damaged)
 }
 
-/// What the listener answers: its welcome, or why it refuses.
+/// Reads the listener's handshake response.
 ///
 /// # Errors
-/// [`ReadError`]; a refusal is `Protocol` with the listener's sentence.
+/// [`ReadError`]; a rejection is `Protocol` with the listener's reason.
 pub(crate) async fn read_response(reader: &mut FrameReader) -> Result<HandshakeResponse, ReadError> {
     match reader.next().await? {
         (Header::Accepted, body) if body.len() <= HANDSHAKE_BYTES_MAX => serde_json::from_slice(&body)
@@ -135,12 +135,12 @@ pub(crate) async fn read_response(reader: &mut FrameReader) -> Result<HandshakeR
     }
 }
 
-/// A sentence from the other side.
+/// Formats the reason that the peer sent.
 pub(crate) fn rejection_reason(body: &[u8]) -> String {
     format!("the other node refused: {}", String::from_utf8_lossy(&body[..body.len().min(HANDSHAKE_BYTES_MAX)]))
 }
 
-/// Whether `other` may be what it says, as seen by `own`; `expected` is the cookie that its number is known by.
+/// Validates the peer's hello against this node's. `expected` is the cookie registered for the peer's node id.
 pub(crate) fn validate_hello(own: &Hello, other: &Hello, expected: Option<u64>) -> Result<(), String> {
     if own.region != other.region {
         return Err(format!(
@@ -172,10 +172,10 @@ pub(crate) fn validate_hello(own: &Hello, other: &Hello, expected: Option<u64>) 
     Ok(())
 }
 
-/// Whether whoever dialled reached the node that it wanted.
+/// Checks that the dialer reached the node that it intended.
 pub(crate) fn check_target(own: &Hello, wanted: Option<NodeId>) -> Result<(), String> {
     let Some(node) = wanted.filter(|node| own.node != Some(*node)) else { return Ok(()) };
-    // One that has no number yet may be about to learn that it is this node.
+    // A node without an id may be about to learn that it is the intended node.
     let or_else = own.node.map(|_| format!(", or if it is gone for good: meridian admin cluster remove-node {node}"));
     let (own, or_else) = (describe(own), or_else.unwrap_or_default());
     Err(format!(
@@ -183,7 +183,7 @@ pub(crate) fn check_target(own: &Hello, wanted: Option<NodeId>) -> Result<(), St
     ))
 }
 
-/// A node in words.
+/// Describes a node for error messages.
 fn describe(hello: &Hello) -> String {
     match hello.node {
         Some(node) => format!("node {} at {}", node.0, hello.address),
@@ -224,7 +224,7 @@ mod tests {
         let mut older = serde_json::to_value(&opening).unwrap();
         older.as_object_mut().unwrap().remove("clear");
         assert_eq!(parse_request(&older.to_string().into()), Ok(HandshakeRequest { clear: false, ..opening }));
-        // Nor does a word more in a welcome harm who does not know it.
+        // Older versions ignore the additional field in the response.
         let known: Hello =
             serde_json::from_slice(&encode(&HandshakeResponse { clear: true, hello: hello.clone() })).unwrap();
         assert_eq!(known, hello);

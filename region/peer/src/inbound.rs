@@ -1,9 +1,9 @@
-//! One connection that another node dialled.
+//! Inbound connections from other nodes.
 //!
-//! **States**  stranger (TLS and opening, bounded in number and time), then by its lane: control, bulk, ask.
+//! **States**  unauthenticated (TLS and handshake, limited in number and time), then control, bulk or single call.
 //!
-//! **What**  Pings are answered, calls are handed to the answerer, frames to the owner with a permit. A newer session of the
-//! same node ends the older one before its first frame is handed out.
+//! Pings get pongs, calls go to the call handler, and frames go to the owner with a permit. A newer session of a node closes the
+//! older one before its first frame is delivered.
 
 use crate::bulk::BulkReader;
 use crate::config::Hello;
@@ -26,22 +26,22 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::JoinSet;
 use transport::{BufferLimits, Socket, TlsSide};
 
-/// What a listener asks the system for at once; answers are few and small.
+/// Buffer limits of the accepting side; its responses are few and small.
 const BUFFER_LIMITS: BufferLimits =
     BufferLimits { handshake_bytes_max: 256 * 1024, read_bytes_max: 256 * 1024, ciphertext_bytes_max: 256 * 1024 };
-/// A control connection without pings for this many times `silence_max` is forgotten.
+/// A control connection without pings for this many times `silence_max` is closed.
 const IDLE_TIMEOUT_FACTOR: u32 = 3;
-/// How long one call of a node without a number may take.
+/// Timeout for a call from a node that may have no id yet.
 const SINGLE_CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A connection whose opening was accepted.
+/// A connection whose handshake was accepted.
 struct Admitted {
     reader: FrameReader,
     request: HandshakeRequest,
     from: SocketAddr,
 }
 
-/// Serves a connection to its end. `stranger` is its place among those that are not known yet.
+/// Serves a connection until it closes. `handshake_permit` counts it against the limit of pending handshakes.
 pub(crate) async fn serve(
     shared: Arc<Shared>,
     tcp: TcpStream,
@@ -54,7 +54,7 @@ pub(crate) async fn serve(
         Ok(Err((reason, reader))) => {
             shared.log_rejection(from, &reason);
             if let Some(reader) = reader {
-                // It stays a stranger, and has as much time again to read why.
+                // It keeps its handshake permit, and gets the same timeout again to read the reason.
                 let _ = tokio::time::timeout(limit, handshake::send_rejection(reader, &reason)).await;
             }
             return;
@@ -73,7 +73,7 @@ pub(crate) async fn serve(
     }
 }
 
-/// TLS and opening. A refusal comes with the way to say it, if there is one.
+/// Runs the TLS and node handshakes. An error includes the reader if the reason can still be sent to the peer.
 async fn admit(shared: &Shared, tcp: TcpStream, from: SocketAddr) -> Result<Admitted, (String, Option<FrameReader>)> {
     let end =
         TlsSide::server(Arc::clone(&shared.server)).map_err(|error| (format!("TLS cannot begin: {error}"), None))?;
@@ -93,7 +93,7 @@ async fn admit(shared: &Shared, tcp: TcpStream, from: SocketAddr) -> Result<Admi
     }
 }
 
-/// Refuses a connection with a sentence, in this node's log too.
+/// Logs the reason, sends it to the peer and closes the connection.
 async fn reject(shared: &Shared, reader: FrameReader, from: SocketAddr, reason: &str) {
     shared.log_rejection(from, reason);
     let refusing = handshake::send_rejection(reader, reason);
@@ -105,7 +105,7 @@ async fn send_accept(shared: &Shared, reader: &FrameReader, plaintext: bool) -> 
     handshake::write_frame(reader.socket(), Header::Accepted, encode(&welcome)).await.is_ok()
 }
 
-/// A control connection of a node with a number.
+/// An inbound control connection from a node that has an id.
 struct InboundControl<'a> {
     shared: &'a Arc<Shared>,
     node: NodeId,
@@ -143,17 +143,17 @@ async fn bulk(shared: &Arc<Shared>, node: NodeId, admitted: Admitted) {
     let plaintext = request.clear && !shared.encrypt_bulk;
     let refused = tokio::select! {
         refused = serve_bulk(shared, node, &peer, reader, plaintext) => refused,
-        // The dialler sees the end of control, which says why.
+        // The dialer learns the reason when the control connection closes.
         _ = stop.changed() => None,
     };
-    // Both or none: the dialler opens a new session.
+    // Close both connections; the dialer opens a new session.
     peer.close_session(order);
     if let Some((reader, reason)) = refused {
         reject(shared, reader, from, &reason).await;
     }
 }
 
-/// Reads until the connection ends; a sentence when this side ends it, and the way to say it. `clear`: it goes on so.
+/// Reads until the connection ends. Returns the reader and a reason if this side rejects it. `plaintext`: TLS ends here.
 async fn serve_bulk(
     shared: &Arc<Shared>,
     node: NodeId,
@@ -161,7 +161,7 @@ async fn serve_bulk(
     mut reader: FrameReader,
     plaintext: bool,
 ) -> Option<(FrameReader, String)> {
-    let read_guard = peer.bulk.read_lock().await; // Face I2
+    let read_guard = peer.bulk.read_lock().await; // PeerState I2
     if plaintext && !reader.switch_to_plaintext() {
         return Some((reader, "it sent more before it was welcomed".to_owned()));
     }
@@ -172,7 +172,7 @@ async fn serve_bulk(
 }
 
 impl InboundControl<'_> {
-    /// Reads and answers until the connection ends; a sentence when this side ends it.
+    /// Reads and responds until the connection ends. Returns the reason if this side rejects it.
     async fn serve_control(&self, reader: &mut FrameReader) -> Option<String> {
         let _read_guard = self.peer.control.read_lock().await; // I2
         if !send_accept(self.shared, reader, false).await {
@@ -200,7 +200,7 @@ impl InboundControl<'_> {
             self.peer.received_bytes.fetch_add(body.len() as u64, Ordering::Relaxed);
             self.shared.record_activity(self.node, &self.peer);
             match head {
-                // When there is no room for it, answers are on their way, and they say as much.
+                // If the queue is full, the queued responses prove liveness instead.
                 Header::Ping(number) => drop(outbox.push(Header::Pong(number), Bytes::new().into())),
                 Header::Call(id) => {
                     while handlers.try_join_next().is_some() {}
@@ -234,14 +234,14 @@ impl InboundControl<'_> {
         }
     }
 
-    /// The dialler left with a sentence: this node's log has it too.
+    /// Logs the reason that the dialer gave for closing the connection.
     fn log_peer_left(&self, body: &[u8]) -> Option<String> {
         tracing::warn!(node = self.node.0, reason = rejection_reason(body), "peer: node left");
         None
     }
 }
 
-/// Answers the one call of a node that may have no number.
+/// Serves a single call from a node that may have no id yet.
 async fn serve_single_call(shared: &Shared, admitted: Admitted) {
     let Admitted { mut reader, request, from } = admitted;
     let Ok(_permit) = Arc::clone(&shared.inbound_single_calls).try_acquire_owned() else {
@@ -259,11 +259,11 @@ async fn serve_single_call(shared: &Shared, admitted: Admitted) {
             }
         }
     };
-    // Whoever asked has its own deadline and tells it to its owner.
+    // The caller has its own timeout and reports it.
     let _ = tokio::time::timeout(SINGLE_CALL_TIMEOUT, exchange).await;
 }
 
-/// What the answerer says, within the bound of frames.
+/// Runs the call handler and limits its result to the maximum frame size.
 async fn run_handler(shared: &Shared, from: Option<NodeId>, id: u64, bytes: Bytes) -> (Header, Bytes) {
     let max = shared.limits.frame_bytes_max;
     match shared.handler.handle_call(from, bytes).await {

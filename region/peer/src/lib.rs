@@ -1,18 +1,17 @@
-//! Connections between the nodes of one region: TCP with mutual TLS 1.3 under the region's own certificate authority.
+//! Connections between the nodes of one region: TCP with mutual TLS 1.3 under the region's own CA.
 //!
-//! **What**  [`PeerEndpoint`] dials every other node and keeps two connections to each: control for pings and calls,
-//! bulk for frames. A node sends on what it dialled and takes frames from what the others dialled. What is little the owner's
-//! thread may write and read itself ([`OwnerThread`]). Silence, refusals and lost connections become events; what they mean is
-//! decided elsewhere.
+//! [`PeerEndpoint`] dials every other node and keeps two connections to each: control for pings and calls, bulk for frames. A
+//! node sends on its outbound connections and receives frames on inbound ones. The owner's thread may read and write light
+//! traffic directly ([`OwnerThread`]). Timeouts, refused connections and disconnects become events, which the owner interprets.
 //!
-//! **Bounds**  What is sent waits in a queue of so many bytes per connection and is refused beyond. What is received holds a
-//! [`FramePermit`]; who holds too many stops the reading of that sender's connection, and TCP stops the sender. Each
-//! connection has at most 256 KiB staged, 256 KiB encrypted and 4 MiB of buffers that are filled again. Strangers are
-//! bounded in number and time until their certificate and their [`Hello`] are known.
+//! **Bounds**  Each connection has a send queue limited in bytes; frames beyond it are rejected. Each received frame holds a
+//! [`FramePermit`]; when a sender's permits run out, its connection is not read, and TCP applies backpressure. Each connection
+//! has at most 256 KiB staged, 256 KiB encrypted and 4 MiB of pooled buffers. Connections are limited in number and time until
+//! their certificate and [`Hello`] are verified.
 //!
-//! **Not here**  What the bytes mean (`wire::bookie`, `meta`), who is alive (the controller), certificates (`identity`).
+//! **Out of scope**  Payloads (`wire::bookie`, `meta`), liveness decisions (the controller), certificates (`identity`).
 //!
-//! **Tests**  `tests/` on loopback: trust, order, loss, silence, bounds; `examples/peer_throughput.rs` measures.
+//! **Tests**  `tests/` on loopback: trust, order, loss, timeouts, limits; `examples/peer_throughput.rs` is a benchmark.
 
 mod config;
 mod endpoint;

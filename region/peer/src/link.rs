@@ -1,13 +1,13 @@
-//! The way to one other node: dialled, kept, dialled again.
+//! The outbound link to one node: connect, monitor, reconnect.
 //!
-//! **States**  waiting (this node has no number yet, or the pause between attempts), dialling, up.
+//! **States**  waiting (this node has no id yet, or backoff), dialing, up.
 //!
-//! **What**  Two connections to the node, both or none. Control carries pings and calls and brings pongs and
-//! answers; bulk carries frames. A node whose control connection brings nothing for `silence_max` is down; a connection
-//! that its system ends is down at once.
+//! A link has both of its connections or neither. Control sends pings and calls and receives pongs and responses; bulk sends
+//! frames. A node is down after `silence_max` without data on the control connection, or immediately when the remote host closes
+//! a connection.
 //!
 //! **Invariants**
-//! - I3  `Up` and `Down` of a node alternate, but for a `Down` that adds a refusal to a silence.
+//! - I3  `Up` and `Down` of a node alternate, except for a second `Down` when a refused connection follows a timeout.
 
 use crate::calls::PendingCalls;
 use crate::config::Hello;
@@ -29,7 +29,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
-/// The connections in use.
+/// The control and bulk connections of an established link.
 pub(crate) struct ActiveConnection {
     hello: Hello,
     control: SendQueue,
@@ -41,7 +41,7 @@ pub(crate) struct ActiveConnection {
 }
 
 impl ActiveConnection {
-    /// Queues a frame, which leaves with the next [`Self::flush`] at the latest.
+    /// Queues a frame, which is written at the next [`Self::flush`] at the latest.
     pub(crate) fn queue(&self, kind: FrameKind, body: Chunks) -> SendOutcome {
         if body.len() > self.frame_bytes_max as usize {
             return SendOutcome::TooLarge;
@@ -75,14 +75,14 @@ impl ActiveConnection {
     }
 }
 
-/// What others see of one node. The locks guard single assignments and are never held across an await.
+/// Link state shared with the endpoint. The locks guard single assignments and are never held across an await.
 pub(crate) struct LinkState {
     pub(crate) node: NodeId,
     peer: Arc<PeerState>,
-    /// Where to dial; the link ends when the slot is given up.
+    /// The address to dial; the link ends when the node is removed.
     pub(crate) address: watch::Sender<String>,
     current: Mutex<Option<Arc<ActiveConnection>>>,
-    /// Why there is none.
+    /// The reason why there is no connection.
     reason: Mutex<Option<String>>,
 }
 
@@ -142,7 +142,7 @@ impl From<ReadError> for Disconnect {
     }
 }
 
-/// The task of one node.
+/// The task that maintains the link to one node.
 pub(crate) struct Link {
     shared: Arc<Shared>,
     state: Arc<LinkState>,
@@ -150,7 +150,7 @@ pub(crate) struct Link {
     hello: watch::Receiver<Arc<Hello>>,
     /// Attempts that failed since the last connection.
     failures: u32,
-    /// I3: what `Down` was told since the last `Up`: nothing, silence, refusal.
+    /// I3: `refused` of the last `Down` emitted since the last `Up`, if any.
     reported_down: Option<bool>,
 }
 
@@ -160,7 +160,7 @@ impl Link {
         Self { shared, state, address, hello, failures: 0, reported_down: None }
     }
 
-    /// Runs until the node is given up: until `given_up` has changed.
+    /// Runs until `canceled` becomes true.
     pub(crate) async fn run(mut self, mut canceled: watch::Receiver<bool>) {
         tokio::select! {
             () = self.reconnect_loop() => (),
@@ -196,7 +196,7 @@ impl Link {
         }
     }
 
-    /// Both connections of a new session.
+    /// Opens both connections of a new session.
     async fn connect(&self, address: &str) -> Result<(Dialled, Dialled), DialError> {
         let session = self.shared.next_session();
         let opening = |kind| handshake_request(&self.shared, kind, session, Some(self.state.node));
@@ -205,7 +205,7 @@ impl Link {
         Ok((control, bulk))
     }
 
-    /// Waits before the next attempt, unless there is news.
+    /// Waits before the next attempt; a peer restart or a new address or hello ends the wait.
     async fn back_off(&mut self) {
         let limits = &self.shared.limits;
         let pause = limits.backoff_min.saturating_mul(1 << self.failures.min(16)).min(limits.backoff_max);
@@ -244,7 +244,7 @@ impl Link {
         }
         tasks.spawn(read_control(Arc::clone(&self.shared), Arc::clone(&self.state), Arc::clone(&current), reader));
         tasks.spawn(read_bulk(bulk.reader));
-        // Whoever hears of the node can send to it at once.
+        // Publish the connection before `Up`, so that the owner can send immediately.
         lock(&self.state.current).replace(Arc::clone(&current));
         lock(&self.state.reason).take();
         self.reported_down = None;
@@ -281,7 +281,7 @@ impl Link {
     }
 }
 
-/// Pings, and ends when nothing comes back or the node turns out to be another one.
+/// Pings until the node times out or its hello is no longer accepted.
 async fn ping_loop(shared: &Shared, node: NodeId, current: &ActiveConnection) -> Disconnect {
     let limits = &shared.limits;
     let mut ticks = tokio::time::interval(limits.ping_interval);
@@ -289,7 +289,7 @@ async fn ping_loop(shared: &Shared, node: NodeId, current: &ActiveConnection) ->
     let mut ticked = Instant::now();
     loop {
         ticks.tick().await;
-        // A process that was stopped itself has not heard anybody: it must not blame the others.
+        // This process was paused and could not receive, so the silence is not the peer's fault.
         if ticked.elapsed() > limits.silence_max / 2 + limits.ping_interval {
             current.activity.record();
         }
@@ -300,7 +300,7 @@ async fn ping_loop(shared: &Shared, node: NodeId, current: &ActiveConnection) ->
         if let Err(reason) = shared.validate_hello(&current.hello) {
             return Disconnect::other(reason);
         }
-        // A full queue is pinged by what it holds.
+        // If the queue is full, its frames act as pings.
         let _ = current.control.push(Header::Ping(current.activity.now_us()), Bytes::new().into());
     }
 }
@@ -335,7 +335,7 @@ async fn read_control(
     }
 }
 
-/// Nothing comes on bulk but its end.
+/// Waits for the bulk connection to close; the peer sends no data on it.
 async fn read_bulk(mut reader: FrameReader) -> Disconnect {
     match reader.next().await {
         Ok((Header::Rejected, body)) => Disconnect::other(rejection_reason(&body)),
@@ -344,7 +344,7 @@ async fn read_bulk(mut reader: FrameReader) -> Disconnect {
     }
 }
 
-/// A value behind a lock stays whole even if a holder panicked: assignments do not.
+/// Ignores poisoning: the guarded assignments cannot leave a value inconsistent.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

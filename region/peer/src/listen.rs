@@ -1,4 +1,4 @@
-//! Takes connections, so many strangers at a time.
+//! The accept loop, with a limit on pending handshakes.
 
 use crate::inbound;
 use crate::shared::Shared;
@@ -8,10 +8,10 @@ use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-/// How long to wait when the system has no socket left.
+/// Backoff after an accept error, such as running out of file descriptors.
 const EXHAUSTED_PAUSE: Duration = Duration::from_millis(50);
 
-/// Serves until dropped; every connection ends with it.
+/// Accepts until dropped, which also closes every connection.
 pub(crate) async fn run(shared: Arc<Shared>, listener: TcpListener) {
     let handshakes = Arc::new(Semaphore::new(shared.limits.handshakes_max));
     let mut connections = JoinSet::new();

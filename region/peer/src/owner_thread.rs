@@ -1,4 +1,4 @@
-//! The owner's thread, where connections that bring little are read: a frame then wakes that thread and no other.
+//! The owner's thread, which reads low-traffic connections directly so that a frame wakes only one thread.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ pub struct OwnerThread {
     has_exited: Arc<AtomicBool>,
 }
 
-/// Dropped with the runtime that it lives in.
+/// Sets the flag when the owner's runtime shuts down.
 struct ExitGuard(Arc<AtomicBool>);
 
 impl Drop for ExitGuard {
@@ -22,7 +22,7 @@ impl Drop for ExitGuard {
 }
 
 impl OwnerThread {
-    /// The runtime of the owner's thread, and whether that has no time to spare.
+    /// Takes the runtime of the owner's thread and a function that reports whether it is busy.
     pub fn new(thread: Handle, is_busy: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         let has_exited = Arc::new(AtomicBool::new(false));
         let guard = ExitGuard(Arc::clone(&has_exited));

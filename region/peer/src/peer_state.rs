@@ -1,7 +1,7 @@
-//! What is kept of one other node, whoever dialled: its bounds, its counters, the connection it dialled.
+//! Per-peer state shared by both directions: inbound budgets, counters and the inbound session.
 //!
 //! **Invariants**
-//! - I2  frames of one node and lane come from one connection at a time: a newer one waits until the older one has stopped.
+//! - I2  one connection per node and kind delivers frames at a time: a newer one waits until the older one has stopped.
 
 use crate::config::PeerLimits;
 use crate::event::FramePermit;
@@ -10,31 +10,31 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, OwnedMutexGuard, Semaphore, watch};
 use tokio::time::Instant;
 
-/// `Heard` is told at most this often per node.
+/// Minimum interval between `Activity` events per node.
 const ACTIVITY_INTERVAL_MS: u64 = 50;
-/// What a frame that the owner holds costs at least, in bytes: bounds how many small ones there can be.
+/// Minimum budget charged per delivered frame, which limits the number of small frames.
 const INBOUND_FRAME_BYTES_MIN: usize = 1024;
 
-/// Which of two arrivals of one node is newer: incarnation, then the number of the session in that process.
+/// Orders the sessions of one node: incarnation, then the session number within that process.
 pub(crate) type SessionOrder = (u64, u64);
 
-/// The connections that a node dialled: control, and later bulk of the same session.
+/// A node's inbound session: the control connection, later joined by the bulk connection.
 #[derive(Debug)]
 struct InboundSession {
     order: SessionOrder,
     cookie: u64,
-    /// Where it says that it listens.
+    /// The node's advertised address.
     address: String,
-    /// Dropped when another one replaces it.
+    /// Dropped when a newer session replaces this one.
     stop: watch::Sender<()>,
 }
 
-/// Handed-out bytes of one node and lane.
+/// Limit on delivered but unreleased bytes, per node and connection kind.
 #[derive(Debug)]
 pub(crate) struct InboundBudget {
     bytes: Arc<Semaphore>,
     bytes_max: u32,
-    /// I2: whoever reads the lane holds it.
+    /// I2: held by the connection that is being read.
     read_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -47,36 +47,36 @@ impl InboundBudget {
         u32::try_from(bytes.max(INBOUND_FRAME_BYTES_MIN)).unwrap_or(u32::MAX).min(self.bytes_max)
     }
 
-    /// Waits until the owner has let go of enough.
+    /// Waits until the owner has released enough bytes.
     pub(crate) async fn acquire(&self, bytes: usize) -> Option<FramePermit> {
         Arc::clone(&self.bytes).acquire_many_owned(self.cost(bytes)).await.ok().map(FramePermit)
     }
 
-    /// The same, if it can be had now.
+    /// Acquires budget only if it is available now.
     pub(crate) fn try_acquire(&self, bytes: usize) -> Option<FramePermit> {
         Arc::clone(&self.bytes).try_acquire_many_owned(self.cost(bytes)).ok().map(FramePermit)
     }
 
-    /// Waits until the connection before has stopped: I2.
+    /// Waits until the previous connection has stopped reading (I2).
     pub(crate) async fn read_lock(&self) -> OwnedMutexGuard<()> {
         Arc::clone(&self.read_lock).lock_owned().await
     }
 }
 
-/// One other node.
+/// State kept for one other node.
 #[derive(Debug)]
 pub(crate) struct PeerState {
     started: Instant,
-    /// Milliseconds since `started` when `Heard` was told last, plus one; 0 before the first time.
+    /// Time of the last `Activity` event in milliseconds since `started`, plus one; 0 before the first.
     last_activity_ms: AtomicU64,
     pub(crate) sent_bytes: Arc<AtomicU64>,
     pub(crate) received_bytes: AtomicU64,
     pub(crate) bulk: InboundBudget,
     pub(crate) control: InboundBudget,
     session: Mutex<Option<InboundSession>>,
-    /// The newest start of the node that has dialled this one.
+    /// The highest incarnation seen on an inbound connection from the node.
     incarnation: AtomicU64,
-    /// A newer one has: it listens again, so that whoever waits to dial it need not.
+    /// Signaled when a higher incarnation connects: the node is listening again, so the reconnect backoff can end.
     pub(crate) restarted: Notify,
 }
 
@@ -95,7 +95,7 @@ impl PeerState {
         }
     }
 
-    /// Whether it is time to tell that the node was heard.
+    /// Whether an `Activity` event is due.
     pub(crate) fn should_report(&self) -> bool {
         self.should_report_at(1 + u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX - 1))
     }
@@ -103,12 +103,12 @@ impl PeerState {
     fn should_report_at(&self, now_ms: u64) -> bool {
         let last_ms = self.last_activity_ms.load(Ordering::Relaxed);
         let due = last_ms == 0 || now_ms.saturating_sub(last_ms) >= ACTIVITY_INTERVAL_MS;
-        // Of two tasks that see it due, one tells.
+        // If two tasks find it due, only one emits the event.
         due && self.last_activity_ms.compare_exchange(last_ms, now_ms, Ordering::Relaxed, Ordering::Relaxed).is_ok()
     }
 
-    /// A control connection comes: it replaces an older one. The receiver fails when it is replaced itself; `None` when it
-    /// is the older one.
+    /// Registers a control connection, replacing an older session. The receiver fails when this session is replaced in turn.
+    /// Returns `None` if a newer session exists.
     pub(crate) fn open_session(&self, order: SessionOrder, cookie: u64, address: &str) -> Option<watch::Receiver<()>> {
         let mut session = self.session();
         if session.as_ref().is_some_and(|before| before.order >= order) {
@@ -122,17 +122,17 @@ impl PeerState {
         Some(stopped)
     }
 
-    /// Where a node listens that has dialled this one and is still there.
+    /// The node's advertised address, if it has an inbound session.
     pub(crate) fn inbound_address(&self) -> Option<String> {
         self.session().as_ref().map(|session| session.address.clone())
     }
 
-    /// The bulk connection of the session that is there.
+    /// Attaches a bulk connection to the current session.
     pub(crate) fn join_session(&self, order: SessionOrder) -> Option<watch::Receiver<()>> {
         self.session().as_ref().filter(|session| session.order == order).map(|session| session.stop.subscribe())
     }
 
-    /// The control connection has ended, and with it its bulk connection.
+    /// Ends the session, which closes both of its connections.
     pub(crate) fn close_session(&self, order: SessionOrder) {
         let mut session = self.session();
         if session.as_ref().is_some_and(|session| session.order == order) {
@@ -140,7 +140,7 @@ impl PeerState {
         }
     }
 
-    /// Ends the connections that came with another cookie.
+    /// Closes a session that presented a different cookie.
     pub(crate) fn require_cookie(&self, cookie: u64) {
         let mut session = self.session();
         if session.as_ref().is_some_and(|session| session.cookie != cookie) {

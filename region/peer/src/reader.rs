@@ -1,8 +1,7 @@
-//! Cuts frames out of what a connection brings.
+//! Frame decoder for one connection.
 //!
-//! **What**  Bytes are collected in one growing buffer. A large frame gets a buffer of its own as
-//! soon as its length is known, and exactly the rest of it is read to there (`buffers`). Other frames are copied out, so
-//! that one that is kept does not keep a whole buffer.
+//! Bytes accumulate in one growing buffer. A large frame gets its own pooled buffer as soon as its length is known, and exactly
+//! its remainder is read into that. Small frames are copied out, so that a retained frame does not pin a whole buffer.
 
 use crate::buffer_pool::BufferPool;
 use crate::frame::{HEADER_BYTES_MAX, Header, LENGTH_BYTES};
@@ -14,17 +13,17 @@ use std::time::Duration;
 use tokio::time::Instant;
 use transport::{Socket, SocketReader};
 
-/// Bytes collected at once while no large frame has begun.
+/// Read size outside a large frame.
 const READ_BYTES: usize = 64 * 1024;
-/// The same behind a frame of at least [`LARGE_BYTES`]: another one probably follows, and only its length is needed to read
-/// it to where it stays.
+/// Read size after a frame of at least [`LARGE_BYTES`]: another probably follows, and reading only its length lets the rest go
+/// directly to its own buffer.
 const READ_BYTES_LARGE: usize = LENGTH_BYTES;
 const LARGE_BYTES: usize = 32 * 1024;
 
-/// After this many bytes other tasks have their turn: a socket that always has more would keep its thread for long.
+/// Yield after this many bytes, so that an always readable socket does not starve other tasks.
 const YIELD_AFTER_BYTES: usize = 512 * 1024;
 
-/// When something was last heard on a connection.
+/// Tracks when data was last received on a connection.
 #[derive(Debug)]
 pub(crate) struct ActivityTracker {
     started: Instant,
@@ -36,7 +35,7 @@ impl ActivityTracker {
         Arc::new(Self { started: Instant::now(), last_received_us: AtomicU64::new(0) })
     }
 
-    /// Microseconds since the pulse was made.
+    /// Microseconds since the tracker was created.
     pub(crate) fn now_us(&self) -> u64 {
         u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
@@ -53,10 +52,10 @@ impl ActivityTracker {
 /// Why no more frames come.
 #[derive(Debug)]
 pub(crate) enum ReadError {
-    /// The other side ended the connection in order.
+    /// The peer closed the connection cleanly.
     Closed,
     Socket(io::Error),
-    /// The other side speaks otherwise than this build; a sentence.
+    /// A protocol violation, with its description.
     Protocol(String),
 }
 
@@ -64,11 +63,10 @@ pub(crate) enum ReadError {
 pub(crate) struct FrameReader {
     socket: SocketReader,
     buffer: BytesMut,
-    /// Of `buffer` when a large frame lies alone in it, else 0.
+    /// Capacity of `buffer` if it is dedicated to a large frame, else 0.
     size: usize,
     buffers: BufferPool,
     read_bytes: usize,
-    /// Read since other tasks had their turn.
     bytes_since_yield: usize,
     frame_bytes_max: u32,
     activity: Arc<ActivityTracker>,
@@ -85,15 +83,15 @@ impl FrameReader {
         self.socket.socket()
     }
 
-    /// Goes on in the runtime of the caller; see [`SocketReader::migrate`].
+    /// Moves the socket to the caller's runtime; see [`SocketReader::migrate`].
     ///
     /// # Errors
-    /// Those of the system, which end the connection.
+    /// I/O errors, which end the connection.
     pub(crate) fn migrate(self) -> io::Result<Self> {
         Ok(Self { socket: self.socket.migrate()?, ..self })
     }
 
-    /// From now on what comes is not encrypted; `false` if some of that is here already, and it is too late.
+    /// Switches reading to plaintext. Returns `false` if more data has already been buffered.
     pub(crate) fn switch_to_plaintext(&mut self) -> bool {
         self.buffer.is_empty() && self.socket.switch_to_plaintext()
     }
@@ -102,7 +100,7 @@ impl FrameReader {
         &self.activity
     }
 
-    /// The next frame. May be cancelled and called again.
+    /// The next frame. Cancel-safe.
     pub(crate) async fn next(&mut self) -> Result<(Header, Bytes), ReadError> {
         loop {
             let missing = match self.length()? {
@@ -125,8 +123,8 @@ impl FrameReader {
         }
     }
 
-    /// Reads and forgets until the connection ends: what the other side has sent must not be answered with a reset, which
-    /// could overtake the last words of this side.
+    /// Discards input until the connection ends. Unread data would cause a TCP reset, which could overtake this side's last
+    /// frame.
     pub(crate) async fn drain(mut self) {
         loop {
             self.buffer.clear();
@@ -137,7 +135,7 @@ impl FrameReader {
         }
     }
 
-    /// The length of the frame that has begun.
+    /// The length of the current frame, if its length field is complete.
     fn length(&self) -> Result<Option<usize>, ReadError> {
         let Some(field) = self.buffer.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
         let length = u32::from_be_bytes(*field) as usize;
@@ -148,8 +146,8 @@ impl FrameReader {
         Ok(Some(length))
     }
 
-    /// Gives a large frame of `bytes` bytes, of which at least the length is there, a buffer of its own. Returns what is
-    /// missing of it.
+    /// Moves a large frame of `bytes` bytes, whose length field has been read, to its own buffer. Returns the number of missing
+    /// bytes.
     fn use_dedicated_buffer(&mut self, bytes: usize) -> usize {
         if self.size == 0 {
             let (mut own, size) = self.buffers.take(bytes);

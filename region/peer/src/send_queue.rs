@@ -1,13 +1,13 @@
-//! Frames waiting to be written to one connection, bounded in bytes.
+//! The send queue of one connection, limited in bytes.
 //!
-//! **What**  While nothing waits, the writer lends its socket. Then a little that is queued can be written by whoever queued it:
-//! waking the writer for it would take longer. Whatever is large, or finds the socket full, waits for the writer.
+//! While the queue is empty, the writer task lends its socket, so that a sender can write small frames inline, which is faster
+//! than waking the writer. Large frames, and frames that find the socket full, wait for the writer.
 //!
-//! **States**  own (the writer writes) ─nothing waits─▶ lent (`flush` may write) ─something is left─▶ own.
+//! **States**  owned (the writer writes) ─queue empty─▶ lent (`flush` may write) ─data remains─▶ owned.
 //!
 //! **Invariants**
-//! - I1  queued bytes ≤ `bytes_max` + one frame; what is being written still counts.
-//! - I2  bytes leave in the order in which they were queued: the socket is lent only while the writer holds none.
+//! - I1  queued bytes ≤ `bytes_max` + one frame; bytes being written still count.
+//! - I2  bytes are written in queue order: the socket is lent only while the writer holds no data.
 
 use crate::event::{Chunks, SendOutcome};
 use crate::frame::{HEADER_BYTES_MAX, Header};
@@ -19,16 +19,16 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 use transport::{DIRECT_BYTES_MAX, Gather, Socket};
 
-/// What a frame costs beside its bytes.
+/// Accounting overhead per frame.
 const FRAME_OVERHEAD_BYTES: u64 = 64;
-/// Frames written together, in bytes.
+/// Maximum size of one write batch.
 const BATCH_BYTES_MAX: u64 = 1 << 20;
 
-/// The queue of one connection: many push, one writes.
+/// A send queue with many producers and one writer task.
 pub(crate) struct SendQueue {
     queue: Mutex<Queue>,
     bytes_max: u64,
-    /// Bytes of bodies that have left.
+    /// Payload bytes written.
     sent_bytes: Arc<AtomicU64>,
     filled: Notify,
     emptied: Notify,
@@ -39,9 +39,9 @@ struct Queue {
     frames: VecDeque<(Header, Chunks)>,
     bytes: u64,
     closed: bool,
-    /// Lent.
+    /// The socket, while the writer lends it.
     socket: Option<Arc<Socket>>,
-    /// What came of a `flush` that could not write everything, for the writer.
+    /// The remainder or error of an incomplete inline `flush`, for the writer.
     unwritten: Option<io::Result<Batch>>,
 }
 
@@ -49,10 +49,10 @@ struct Queue {
 #[derive(Default)]
 struct Batch {
     frames: Vec<(Header, Chunks)>,
-    /// What is left of them once they are encoded.
+    /// Encoded bytes that are not written yet.
     chunks: VecDeque<Bytes>,
     cost: u64,
-    /// Bytes of bodies.
+    /// Payload bytes.
     body_bytes: u64,
 }
 
@@ -66,7 +66,7 @@ impl SendQueue {
         Self { queue: Mutex::default(), bytes_max, sent_bytes, filled, emptied }
     }
 
-    /// Queues a frame, and has the writer write it. Never blocks.
+    /// Queues a frame and wakes the writer. Never blocks.
     pub(crate) fn push(&self, head: Header, body: Chunks) -> SendOutcome {
         let sent = self.queue(head, body);
         if sent == SendOutcome::Queued {
@@ -75,7 +75,7 @@ impl SendQueue {
         sent
     }
 
-    /// Queues a frame that leaves with the next [`Self::flush`] at the latest. Never blocks.
+    /// Queues a frame, which is written at the next [`Self::flush`] at the latest. Never blocks.
     pub(crate) fn queue(&self, head: Header, body: Chunks) -> SendOutcome {
         let cost = cost(&body);
         let mut queue = self.lock();
@@ -87,7 +87,7 @@ impl SendQueue {
         }
         queue.bytes += cost;
         queue.frames.push_back((head, body));
-        // So much is the writer's in any case.
+        // Too much for an inline write: hand the socket back to the writer.
         let waiting = if queue.bytes > DIRECT_BYTES_MAX { queue.socket.take() } else { None };
         drop(queue);
         if waiting.is_some() {
@@ -96,14 +96,14 @@ impl SendQueue {
         SendOutcome::Queued
     }
 
-    /// Has everything written that is queued: `here`, if it is little and the socket takes it at once; else by the writer.
-    /// Never blocks.
+    /// Flushes the queue. With `inline`, the caller writes if the data is small and the socket is writable; otherwise the writer
+    /// does. Never blocks.
     pub(crate) fn flush(&self, inline: bool) {
         let mut queue = self.lock();
         if queue.frames.is_empty() {
             return;
         }
-        // If it is not lent the writer comes back by itself.
+        // If the socket is not lent, the writer is active and will check the queue again.
         let Some(socket) = queue.socket.take() else { return };
         if inline && queue.bytes <= DIRECT_BYTES_MAX {
             let mut batch = queue.take();
@@ -134,7 +134,7 @@ impl SendQueue {
         }
     }
 
-    /// Nothing is taken any more; what waits is dropped.
+    /// Drops the queued frames and rejects further ones.
     pub(crate) fn close(&self) {
         let mut queue = self.lock();
         queue.closed = true;
@@ -148,7 +148,7 @@ impl SendQueue {
         self.lock().bytes
     }
 
-    /// Writes what is pushed until the socket fails.
+    /// Writes queued frames until the socket fails.
     pub(crate) async fn write_to(&self, socket: &Arc<Socket>) -> io::Error {
         let mut gather = Gather::default();
         loop {
@@ -165,12 +165,12 @@ impl SendQueue {
                 return error;
             }
             self.record_written(self.lock(), &batch);
-            // A connection that takes everything at once must not keep its thread from the others.
+            // Yield, so that an always writable socket does not starve other tasks.
             tokio::task::yield_now().await;
         }
     }
 
-    /// What the writer is to write next; lends the socket if that is nothing.
+    /// Takes the next batch to write, or lends the socket if there is none.
     fn take_or_lend(&self, socket: &Arc<Socket>) -> Option<io::Result<Batch>> {
         let mut queue = self.lock();
         queue.socket = None;
@@ -211,7 +211,7 @@ impl Queue {
 }
 
 impl Batch {
-    /// Makes pieces of frames, behind what an earlier write left.
+    /// Encodes the frames after any chunks left from an earlier write.
     fn encode(&mut self, gather: &mut Gather) {
         gather.small().reserve(self.frames.len() * HEADER_BYTES_MAX);
         for (head, body) in std::mem::take(&mut self.frames) {

@@ -1,4 +1,4 @@
-//! What all tasks of an endpoint share.
+//! State shared by all tasks of an endpoint.
 
 use crate::config::{Hello, PeerConfig, PeerLimits};
 use crate::event::{CallHandler, PeerEvent};
@@ -15,9 +15,9 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 
-/// Chosen by both sides in the handshake; anything else is no node of a region.
+/// The ALPN protocol id that both sides must negotiate.
 const PROTOCOL: &[u8] = b"meridian-peer/1";
-/// Refused strangers are logged at most this often; the others are counted.
+/// Rejected connections are logged at most this often; the others are counted.
 const REJECTION_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) struct Shared {
@@ -25,13 +25,13 @@ pub(crate) struct Shared {
     pub(crate) limits: PeerLimits,
     pub(crate) client: Arc<rustls::ClientConfig>,
     pub(crate) server: Arc<rustls::ServerConfig>,
-    /// Of the region's certificate authority.
+    /// Fingerprint of the region's CA.
     pub(crate) fingerprint: String,
     pub(crate) encrypt_bulk: bool,
     pub(crate) hello: watch::Sender<Arc<Hello>>,
     pub(crate) handler: Arc<dyn CallHandler>,
     pub(crate) inbound_single_calls: Arc<Semaphore>,
-    /// Calls of ours to addresses.
+    /// Limits concurrent `call_address` calls.
     pub(crate) outbound_single_calls: Semaphore,
     pub(crate) owner_thread: OnceLock<OwnerThread>,
     events: Box<dyn Fn(PeerEvent) + Send + Sync>,
@@ -84,7 +84,7 @@ impl Shared {
         (self.events)(event);
     }
 
-    /// Tells that a node was heard, unless that was just told.
+    /// Emits a rate-limited `Activity` event.
     pub(crate) fn record_activity(&self, node: NodeId, peer: &PeerState) {
         if peer.should_report() {
             self.emit(PeerEvent::Activity { node });
@@ -95,19 +95,19 @@ impl Shared {
         Arc::clone(&self.hello.borrow())
     }
 
-    /// The number of a new session, larger than all before in this process.
+    /// Allocates a session number, increasing within this process.
     pub(crate) fn next_session(&self) -> u64 {
         self.sessions.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// What is kept of a node; `None` when there are too many.
+    /// Gets or creates a node's state; `None` when `nodes_max` is reached.
     pub(crate) fn peer(&self, node: NodeId) -> Option<Arc<PeerState>> {
         let mut peers = lock(&self.peers);
         if let Some(face) = peers.get(&node) {
             return Some(Arc::clone(face));
         }
         if peers.len() >= self.limits.nodes_max {
-            // Of nodes that nobody dials and that are not connected nothing has to be kept.
+            // Evict nodes that have neither a link nor an inbound connection.
             peers.retain(|_, face| Arc::strong_count(face) > 1);
         }
         if peers.len() >= self.limits.nodes_max {
@@ -118,7 +118,7 @@ impl Shared {
         Some(face)
     }
 
-    /// The nodes that have dialled this one and are still there, and where they say that they listen.
+    /// The nodes with an inbound session, and their advertised addresses.
     pub(crate) fn inbound_peers(&self) -> BTreeMap<NodeId, String> {
         lock(&self.peers).iter().filter_map(|(node, peer)| Some((*node, peer.inbound_address()?))).collect()
     }
@@ -131,16 +131,16 @@ impl Shared {
         }
     }
 
-    /// Whether the other side may speak as what its hello says.
+    /// Validates a peer's hello.
     ///
     /// # Errors
-    /// A sentence with rule and remedy.
+    /// A message with the rule and the remedy.
     pub(crate) fn validate_hello(&self, hello: &Hello) -> Result<(), String> {
         let expected = hello.node.and_then(|node| lock(&self.expected).get(&node).copied());
         handshake::validate_hello(&self.hello(), hello, expected)
     }
 
-    /// Logs why somebody was refused.
+    /// Logs a rejected connection, rate-limited.
     pub(crate) fn log_rejection(&self, from: SocketAddr, reason: &str) {
         let now = Instant::now();
         let mut log = lock(&self.rejection_log);
@@ -166,7 +166,7 @@ fn tls_configs(
     Ok((client, server))
 }
 
-/// The maps stay whole even if a holder panicked: single insertions do not.
+/// Ignores poisoning: single insertions cannot leave a map inconsistent.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

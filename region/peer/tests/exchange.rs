@@ -105,7 +105,7 @@ async fn an_idle_node_still_causes_activity_events() {
     }
 }
 
-/// Answers nothing until told.
+/// Responds only when the semaphore has a permit.
 struct BlockingHandler(Arc<Semaphore>);
 
 impl CallHandler for BlockingHandler {
@@ -163,7 +163,7 @@ async fn unconsumed_bulk_frames_are_bounded_and_do_not_delay_calls() {
         match a.endpoint.send(NodeId(2), FrameKind::BookieRequest, frame.clone()) {
             SendOutcome::Queued => (sent, fulls) = (sent + 1, 0),
             SendOutcome::Full => {
-                // Bulk stands still: a call still comes through, and gives the rest time to move.
+                // Bulk is stalled, but a call still succeeds, and gives the other tasks time to run.
                 let answer = a.endpoint.call(NodeId(2), Bytes::from_static(b"x"), TIMEOUT).await;
                 assert_eq!(answer, Ok(Bytes::from_static(b"x")));
                 fulls += 1;

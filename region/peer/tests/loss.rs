@@ -1,4 +1,4 @@
-//! Nodes that go, fall silent and come back.
+//! Nodes that exit, time out and restart.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 mod node;
@@ -18,7 +18,7 @@ async fn an_exited_node_is_reported_as_refused_long_before_the_timeout() {
     drop(b);
     let (reason, mut refused) = a.until_down(2).await;
     if !refused {
-        // The system may have ended the connection in order; the next attempt is refused.
+        // The connection may have closed cleanly; then the next attempt is refused.
         (_, refused) = a.until_down(2).await;
     }
     assert!(refused, "{reason}");
@@ -106,7 +106,7 @@ async fn a_node_that_left_the_region_is_disconnected() {
     assert_eq!(a.endpoint.send(NodeId(2), FrameKind::Cluster, Bytes::new()), SendOutcome::Down);
 }
 
-/// Never answers.
+/// Never responds.
 struct HangingHandler;
 
 impl CallHandler for HangingHandler {

@@ -14,10 +14,10 @@ use tokio::sync::{mpsc, oneshot};
 
 const KIND: FrameKind = FrameKind::BookieRequest;
 
-/// On which threads frames came, in order.
+/// The name of the thread that delivered each frame, in order.
 type Threads = Arc<Mutex<Vec<String>>>;
 
-/// Node 1, node 2 that is observed, and a way from 1 to 2.
+/// Node 1 connected to node 2, whose deliveries are recorded.
 async fn observed_pair(region: &Region) -> (Node, Node, Threads) {
     let threads = Threads::default();
     let (tx, events) = mpsc::channel(100_000);
@@ -123,8 +123,8 @@ async fn small_frames_are_written_inline_and_large_ones_are_not() {
     let (a, mut b) = Region::new("eu").pair().await;
     let queued = |a: &Node| a.endpoint.status()[0].queued_bytes;
     let mut next = 0;
-    // Only this thread runs tasks: what has left before the next await was written by the flush. It writes as soon as the
-    // writer, which has other things to do when a connection is new, has come to rest.
+    // Only this thread runs tasks, so data written before the next await was written by the flush. Inline writes start once the
+    // writer, which is busy on a new connection, becomes idle.
     let written_here = async {
         loop {
             assert_eq!(a.endpoint.queue(NodeId(2), KIND, frame(next, 100)), SendOutcome::Queued);

@@ -1,4 +1,4 @@
-//! Frames in clear: only where both nodes say so, and only frames.
+//! Plaintext bulk connections: only if both nodes opt in, and only for data frames.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 mod node;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 const FRAME: &[u8] = b"what a bookie is to keep";
 const CALL: &[u8] = b"what the metadata is to know";
 
-/// A node that dials another one through a relay which writes down what comes by.
+/// A node that dials another through a relay that records the traffic.
 async fn tapped(encrypted: [bool; 2]) -> (Region, Node, Node, Relay) {
     let mut region = Region::new("eu");
     region.encrypt_bulk = encrypted[0];

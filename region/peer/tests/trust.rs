@@ -1,4 +1,4 @@
-//! Who may connect: both sides prove themselves, and a refusal names rule and remedy.
+//! Mutual authentication of nodes; each rejection names the rule and the remedy.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 mod node;
@@ -27,7 +27,7 @@ async fn a_certificate_of_another_authority_is_refused_with_the_remedy() {
     assert!(matches!(asked, Err(CallError::Unreachable { refused: false, untrusted: true, .. })), "{asked:?}");
 }
 
-/// Writes the certificate of a region under an authority that several regions share.
+/// Writes a region's certificate under a CA that several regions share.
 fn issue(dir: &Path, region: &RegionName, ca: &str, issuer: &Issuer<'_, KeyPair>) -> Identity {
     let mut params = CertificateParams::new(vec![identity::region_host(region)]).unwrap();
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -76,13 +76,13 @@ async fn another_region_under_the_same_authority_is_refused_by_name() {
 async fn a_node_id_with_another_cookie_is_rejected_in_both_directions() {
     let region = Region::new("eu");
     let (mut a, mut b) = (region.start(1), region.start(2));
-    // Node 1 does not believe whoever listens.
+    // Node 1 rejects the node that it dials.
     a.endpoint.expect_cookie(NodeId(2), 7);
     a.dial(&[(2, b.address())]);
     let (reason, _) = a.until_down(2).await;
     assert!(reason.contains("node 2 joined with cookie"), "{reason}");
     assert!(reason.contains("start it with the disk of node 2"), "{reason}");
-    // Nor when it is dialled by it, which is told.
+    // It also rejects that node's inbound connection, and sends the reason.
     b.dial(&[(1, a.address())]);
     let (reason, _) = b.until_down(1).await;
     assert!(reason.contains("the other node refused: node 2 joined with cookie"), "{reason}");
@@ -90,7 +90,7 @@ async fn a_node_id_with_another_cookie_is_rejected_in_both_directions() {
     a.endpoint.expect_cookie(NodeId(2), region.hello(2).cookie);
     a.until_up(2).await;
     b.until_up(1).await;
-    // And it counts for connections in use.
+    // A new expected cookie also applies to established connections.
     a.endpoint.expect_cookie(NodeId(2), 8);
     assert!(a.until_down(2).await.0.contains("node 2 joined with cookie"));
     b.until_down(1).await;
@@ -115,7 +115,7 @@ async fn pending_handshakes_are_limited_in_number_and_time() {
     for _ in 0..3 {
         silent.push(TcpStream::connect(b.address()).await.unwrap());
     }
-    // The third is closed because the first two say nothing, and those when their time is over.
+    // The third is closed because the first two hold the permits; those two time out.
     for stream in silent.iter_mut().rev() {
         let ended = tokio::time::timeout(TIMEOUT, stream.read(&mut [0; 1])).await.unwrap();
         assert!(matches!(ended, Ok(0) | Err(_)));

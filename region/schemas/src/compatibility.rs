@@ -1,9 +1,9 @@
-//! Whether a new schema goes with those that a topic has.
+//! Compatibility of a new schema with a topic's existing versions.
 //!
-//! **What**  The strategies of Pulsar: BACKWARD wants the new schema to read what the old ones have written, FORWARD the old ones to read
-//! what the new one writes, FULL both; the transitive ones hold against all versions, the others against the newest.
+//! Pulsar's strategies: under BACKWARD the new schema must read data of the old ones, under FORWARD the old ones must read its
+//! data, under FULL both. Transitive strategies check all versions, the others only the newest.
 //!
-//! **Not here**  What a schema must be by itself ([`crate::validate`]).
+//! **Out of scope**  Validity of a single schema ([`crate::validate`]).
 
 use crate::Budget;
 use crate::avro::Resolution;
@@ -15,19 +15,19 @@ use tenancy::SchemaCompatibility as Strategy;
 use wire::pulsar::Schema;
 use wire::pulsar::schema::Type;
 
-/// Why a schema does not go with one that the topic has.
+/// Why a schema is incompatible with an existing version.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Incompatible(String);
 
-/// Who must be able to read whom.
+/// The read directions that a strategy requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Directions {
     new_reads_old: bool,
     old_reads_new: bool,
 }
 
-/// `None`: whatever comes is taken, or nothing is.
+/// `None` for the strategies that accept every schema or none.
 fn directions_of(strategy: Strategy) -> Option<Directions> {
     let (new_reads_old, old_reads_new) = match strategy {
         Strategy::Backward | Strategy::BackwardTransitive => (true, false),
@@ -38,7 +38,7 @@ fn directions_of(strategy: Strategy) -> Option<Directions> {
     Some(Directions { new_reads_old, old_reads_new })
 }
 
-/// How many of the newest versions a strategy holds a new schema against.
+/// How many of the newest versions a strategy checks a new schema against.
 pub fn versions_checked(strategy: Strategy) -> usize {
     match strategy {
         Strategy::AlwaysCompatible => 0,
@@ -83,7 +83,7 @@ impl Comparison {
         comparison
     }
 
-    /// Lets pass what only Java Avro trips over: defaults that do not fit their type, and aliases that it cannot apply.
+    /// Ignores failures specific to Java Avro: defaults that do not fit their type, and aliases that it cannot apply.
     #[must_use]
     pub fn lenient(mut self) -> Self {
         self.resolutions.iter_mut().for_each(|(_, resolution)| resolution.is_lenient = true);
@@ -101,7 +101,7 @@ impl Comparison {
         Poll::Ready(self.result.clone().map_err(Incompatible))
     }
 
-    /// Decides what needs no resolution and queues the rest. `half` is the message prefix for a half of a pair.
+    /// Decides what needs no resolution and queues the rest. `prefix` starts messages about the key or value of a pair.
     fn plan(&mut self, strategy: Strategy, old: &ParsedSchema, new: &ParsedSchema, prefix: &str) -> Result<(), String> {
         if old.kind != new.kind {
             let (before, after) = (old.kind.as_str_name(), new.kind.as_str_name());
@@ -120,7 +120,7 @@ impl Comparison {
                 return Err(format!("its id is '{after:.200}', that of the schema before '{before:.200}'"));
             }
             (Some(_), Some(_)) => return Ok(()),
-            // A topic whose first schema is of the old kind takes the new kind, as Pulsar does.
+            // As in Pulsar, a topic with a legacy JSON Schema accepts an Avro-style definition.
             (Some(_), None) if new.kind == Type::Json => return Ok(()),
             _ => (),
         }
@@ -151,7 +151,7 @@ impl Comparison {
     }
 }
 
-/// Whether two schemas are one: the same type and definition, whatever its comments, spaces and the order of its keys.
+/// Whether two schemas have the same type and definition, ignoring comments, whitespace and key order.
 pub fn same(one: &Schema, other: &Schema) -> bool {
     one.r#type == other.r#type && ParsedSchema::new(one).is_same(&ParsedSchema::new(other))
 }

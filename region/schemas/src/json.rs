@@ -1,7 +1,7 @@
 //! A compact JSON tree for schema definitions.
 //!
-//! **What**  `serde_json::Value` allocates a hash table per object, about 90 times the size of hostile input. This tree takes at most
-//! 16 times. The parser accepts what Java Avro's does and `serde_json` does not: comments, invalid UTF-8, unpaired surrogates and
+//! `serde_json::Value` allocates a hash table per object, about 90 times the size of hostile input. This tree takes at most 16
+//! times. The parser accepts what Java Avro's does and `serde_json` does not: comments, invalid UTF-8, unpaired surrogates and
 //! [`DEPTH_MAX`] levels of nesting. That limit bounds every recursive walk of the tree, including its drop.
 
 use serde_json::Number;

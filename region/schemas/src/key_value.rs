@@ -1,13 +1,13 @@
-//! Schemas of type KEY_VALUE: two schemas in one.
+//! Schemas of type KEY_VALUE: a key schema and a value schema in one.
 //!
-//! **What**  The definitions of both halves stand one after the other, each behind its length; their types, names and properties are
-//! properties of the whole.
+//! The two definitions are concatenated, each prefixed with its length; their types, names and properties are stored as
+//! properties of the outer schema.
 
 use crate::names;
 use wire::pulsar::schema::Type;
 use wire::pulsar::{KeyValue, Schema};
 
-/// Both halves.
+/// The key schema and the value schema.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KeyValueSchema {
     pub key: Schema,
@@ -15,10 +15,10 @@ pub struct KeyValueSchema {
 }
 
 impl KeyValueSchema {
-    /// Takes the halves out of the whole.
+    /// Splits a KEY_VALUE schema into its two parts.
     ///
     /// # Errors
-    /// A sentence that says what is missing.
+    /// A message that says what is missing.
     pub fn read(whole: &Schema) -> Result<Self, String> {
         let mut rest = whole.schema_data.clone();
         let mut half = |name: &str| -> Result<Schema, String> {
@@ -30,7 +30,7 @@ impl KeyValueSchema {
             };
             let kind = match property("type") {
                 Some(text) => type_of(text).ok_or_else(|| format!("its {name} has the unknown type '{text:.100}'"))?,
-                // What the REST API registers need not say it.
+                // Schemas registered through the REST API may omit the type.
                 None => guess(&schema_data),
             };
             let title = property("name").unwrap_or_default().to_owned();

@@ -1,19 +1,19 @@
-//! Which schemas a topic takes.
+//! Schema validation and compatibility checking.
 //!
-//! **What**  [`validate`] says whether a schema is one at all, [`check`] whether it goes with those that the topic has, under the
-//! strategy of its policies, and [`same`] whether two texts are one schema. AVRO, JSON and PROTOBUF schemas are Avro definitions; the
-//! first two are compared by Avro's rules of schema resolution. Of PROTOBUF_NATIVE the root message must stay; of KEY_VALUE each half
-//! is judged by itself; the other types are not compared.
+//! [`validate`] checks that a schema is well-formed, [`check`] that it is compatible with a topic's existing versions under its
+//! strategy, and [`same`] whether two definitions are the same schema. AVRO, JSON and PROTOBUF schemas are Avro definitions; the
+//! first two are compared by Avro's schema resolution rules. PROTOBUF_NATIVE must keep its root message; the key and value of
+//! KEY_VALUE are checked separately; other types are not compared.
 //!
-//! A server parses each schema once ([`ParsedSchema`]) and runs a [`Comparison`] in slices of a [`Budget`].
+//! A server parses each schema once ([`ParsedSchema`]) and runs a [`Comparison`] in slices limited by a [`Budget`].
 //!
-//! **Why not a library**  The verdicts must be those of Java Avro, which departs from the specification, and the work must be
-//! bounded and resumable.
+//! **Why not a library**  The results must match Java Avro, which departs from the specification, and the work must be bounded
+//! and resumable.
 //!
-//! **Not here**  Where schemas are kept, and who may register them (`broker`).
+//! **Out of scope**  Storing schemas and authorizing their registration (`broker`).
 //!
-//! **Tests**  `tests/`: the verdicts of Apache Pulsar, random evolutions, and bounds on hostile input. `oracle/` records
-//! Pulsar's verdicts.
+//! **Tests**  `tests/`: Apache Pulsar's verdicts, random evolutions, and bounds on hostile input. `oracle/` records Pulsar's
+//! verdicts.
 
 mod avro;
 mod compatibility;
@@ -34,7 +34,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use wire::pulsar::Schema;
 use wire::pulsar::schema::Type;
 
-/// Why a schema is none.
+/// Why a schema is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the definition of this {kind} schema is not valid: {reason}")]
 pub struct InvalidSchema {
@@ -53,10 +53,10 @@ pub(crate) fn is_avro(kind: Type) -> bool {
     matches!(kind, Type::Avro | Type::Json | Type::Protobuf)
 }
 
-/// Whether a schema is what its type says.
+/// Checks that the definition is valid for the schema's type.
 ///
 /// # Errors
-/// [`InvalidSchema`] with what is wrong in the definition.
+/// [`InvalidSchema`] with the defect in the definition.
 pub fn validate(schema: &Schema) -> Result<(), InvalidSchema> {
     ParsedSchema::new(schema).validate()
 }

@@ -1,4 +1,4 @@
-//! What tools and properties call the types of schemas, which is not always what the protocol calls them.
+//! Schema type names as tools and properties spell them, which can differ from the protocol's names.
 
 use wire::pulsar::schema::Type;
 

@@ -18,7 +18,7 @@ pub struct ParsedSchema {
     pub(crate) body: Result<Body, String>,
     /// The id, if the definition is a JSON Schema in place of an Avro definition.
     pub(crate) json_schema_id: Option<String>,
-    /// An Avro definition without what makes no difference.
+    /// The Avro definition without comments and other insignificant parts.
     normalized: Option<Json>,
 }
 
@@ -53,10 +53,10 @@ impl ParsedSchema {
         Self { kind, data, body, json_schema_id, normalized }
     }
 
-    /// Whether the schema is what its type says.
+    /// Checks that the definition is valid for the schema's type.
     ///
     /// # Errors
-    /// [`InvalidSchema`] with what is wrong in the definition.
+    /// [`InvalidSchema`] with the defect in the definition.
     pub fn validate(&self) -> Result<(), InvalidSchema> {
         match &self.body {
             Ok(Body::Avro(definition)) if self.kind == Type::Avro && definition.is_union() => {
@@ -81,7 +81,7 @@ impl ParsedSchema {
         }
     }
 
-    /// Whether two schemas are one: the same type and definition, whatever its comments, spaces and the order of its keys.
+    /// Whether two schemas have the same type and definition, ignoring comments, whitespace and key order.
     pub fn is_same(&self, other: &Self) -> bool {
         let is_equivalent = || self.normalized.is_some() && self.normalized == other.normalized;
         self.kind == other.kind && (self.data == other.data || is_equivalent())

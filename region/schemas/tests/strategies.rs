@@ -1,4 +1,4 @@
-//! Which schema may follow which: the verdicts of Apache Pulsar 4.2.4, and what must hold of any.
+//! Tests of schema compatibility: the verdicts of Apache Pulsar 4.2.4, and general properties.
 
 #[path = "../oracle/compare.rs"]
 mod compare;
@@ -226,7 +226,7 @@ fn kinds() -> impl proptest::strategy::Strategy<Value = Value> {
 }
 
 proptest! {
-    /// Whoever only adds fields with defaults, or leaves some out that have one, goes with every strategy.
+    /// Adding or removing only fields with defaults is compatible under every strategy.
     #[test]
     fn fields_with_defaults_come_and_go(kinds in prop::collection::vec((kinds(), any::<bool>(), any::<bool>()), 1..8)) {
         let fields = |wanted: &dyn Fn(&(Value, bool, bool)) -> bool| -> Value {
@@ -238,7 +238,7 @@ proptest! {
         prop_assert_eq!(check(Strategy::FullTransitive, [&old].into_iter(), &new), Ok(()));
     }
 
-    /// No text makes it panic, whatever it is.
+    /// No input causes a panic.
     #[test]
     fn arbitrary_text_never_panics(old in "\\PC{0,60}", new in "\\PC{0,60}") {
         let of = |text: &str| Schema { schema_data: Bytes::from(text.to_owned()), ..schema(Type::Json, &json!(0)) };

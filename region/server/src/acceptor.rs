@@ -1,12 +1,12 @@
-//! One port for clients, as a connection meets it: in clear or under TLS.
+//! Acceptor for one client port: protocol detection and the TLS handshake.
 //!
-//! **What**  Under TLS hands are shaken first. Whoever speaks otherwise than the port is told so in clear, and whoever cannot be
-//! let in is named in the log together with the remedy.
+//! A client that uses TLS on a plaintext port, or the reverse, gets a plaintext error. Every rejected connection is logged with
+//! the remedy.
 //!
-//! **Bounds**  A handshake has [`HANDSHAKE_TIME_MAX`] and at most [`BUFFER_LIMITS`] bytes; how many there are at once is bounded by the
-//! `entrance`, whose guest the connection is.
+//! **Bounds**  A handshake is limited to [`HANDSHAKE_TIME_MAX`] and [`BUFFER_LIMITS`]; `handshake_limiter` limits the number of
+//! concurrent handshakes.
 //!
-//! **Not here**  What the files of certificates say (`tls`), accepting (`boot::listeners`).
+//! **Out of scope**  Certificate files (`tls`), the accept loop (`boot::listeners`).
 
 #[cfg(test)]
 pub(crate) mod tests;
@@ -27,56 +27,56 @@ use wire::commands::unsolicited_error;
 use wire::frame::encode_command;
 use wire::pulsar::ServerError;
 
-/// Longest that a client may take to show what it speaks, and to shake hands.
+/// Timeout for a client's first byte, and again for its TLS handshake.
 pub(crate) const HANDSHAKE_TIME_MAX: Duration = Duration::from_secs(10);
-/// Keys that are computed at the same time: the pool has one more thread, for those who are in.
+/// Concurrent handshake computations. The pool has one more thread, which stays free for established connections.
 pub(crate) const CONCURRENT_KEY_EXCHANGES: usize = 1;
-/// Longest that somebody who is not let in may take to read why.
+/// How long a rejected client may take to read the error.
 const REJECTION_TIMEOUT: Duration = Duration::from_secs(2);
-/// Java, too, takes 32 KiB of handshake. Four records at once from then on: much less would cost time, and much more would be
-/// much for each of ten thousand clients that take nothing.
+/// Java also allows 32 KiB of handshake. After it, four TLS records are buffered: much less would be slow, and much more would be
+/// costly with ten thousand stalled clients.
 const BUFFER_LIMITS: BufferLimits =
     BufferLimits { handshake_bytes_max: 40 * 1024, read_bytes_max: 68 * 1024, ciphertext_bytes_max: 68 * 1024 };
-/// With this byte TLS begins, and nothing else that belongs on these ports.
+/// The first byte of a TLS handshake; no other protocol on these ports starts with it.
 const TLS_FIRST_BYTE: u8 = 0x16;
 
-/// What is spoken once a connection is let in.
+/// The application protocol of a port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Protocol {
     Pulsar,
     Http,
 }
 
-/// See the module.
+/// Prepares the new connections of one port.
 #[derive(Debug)]
 pub(crate) struct Acceptor {
     pub protocol: Protocol,
     pub port: u16,
-    /// `None`: in clear.
+    /// `None`: plaintext.
     pub tls: Option<ServerTls>,
-    /// The port that speaks the same protocol the other way.
+    /// The TLS port of the same protocol if this one is plaintext, and vice versa.
     pub other_port: Option<u16>,
-    /// Of all ports, [`CONCURRENT_KEY_EXCHANGES`] in number.
+    /// [`CONCURRENT_KEY_EXCHANGES`] permits, shared by all ports.
     pub handshake_permits: Arc<Semaphore>,
-    /// [`HANDSHAKE_TIME_MAX`], but for tests.
+    /// [`HANDSHAKE_TIME_MAX`], except in tests.
     pub timeout: Duration,
     pub log_limiter: LogLimiter,
     pub clock: Clock,
 }
 
-/// A connection that was let in.
+/// A connection that is ready for its application protocol.
 #[derive(Debug)]
 pub(crate) struct AcceptedConn {
     pub reader: SocketReader,
     pub tls: bool,
-    /// Of the certificate that the client has proved to own.
+    /// The common name of the verified client certificate.
     pub tls_common_name: Option<String>,
 }
 
-/// Why somebody is not let in.
+/// The reason why a connection is rejected.
 struct Rejection {
     reason: String,
-    /// Where it listens still.
+    /// The connection, if it is still open.
     reader: Option<SocketReader>,
 }
 
@@ -87,13 +87,13 @@ impl Rejection {
 }
 
 impl Acceptor {
-    /// Lets a connection in, unless it leaves, stalls or speaks otherwise.
+    /// Returns `None` if the client disconnects, stalls or uses the wrong protocol.
     pub(crate) async fn accept(&self, tcp: TcpStream, from: SocketAddr) -> Option<AcceptedConn> {
         if self.tls.is_none() && self.protocol == Protocol::Pulsar {
-            // Here the first frame shows what is spoken.
+            // On this port, the reader detects TLS from the first frame.
             return plain(tcp).ok();
         }
-        // Whoever says nothing is no news: a check of the port, a browser that prepares itself.
+        // Silent connections are not logged: they are port checks or browser preconnects.
         let is_tls = tokio::time::timeout(self.timeout, begins_with_tls(&tcp)).await.ok()??;
         let negotiated = tokio::time::timeout(self.timeout, self.negotiate(tcp, is_tls)).await;
         let stalled = |_| Err(Rejection::new(format!("it did not finish its handshake within {:?}", self.timeout)));
@@ -108,7 +108,7 @@ impl Acceptor {
         None
     }
 
-    /// Says in the log why a connection is of no use.
+    /// Logs a rejected connection, rate-limited.
     pub(crate) fn log_rejection(&self, from: SocketAddr, reason: &str) {
         if let Some(suppressed) = self.log_limiter.should_log(self.clock.now().mono, from.ip(), reason) {
             tracing::warn!(client = %from, port = self.port, suppressed, "a connection was refused: {reason}");
@@ -137,7 +137,7 @@ impl Acceptor {
         }
     }
 
-    /// Says in clear, in the words of the protocol, that this is the wrong port.
+    /// Sends a plaintext error in the port's protocol.
     async fn reject_wrong_port(&self, tcp: TcpStream, reason: String) -> Rejection {
         let response = match self.protocol {
             Protocol::Pulsar => encode_command(&unsolicited_error(ServerError::NotAllowedError, &reason)),
@@ -154,14 +154,14 @@ impl Acceptor {
         Rejection { reason, reader }
     }
 
-    /// For a client that came in clear to a port for TLS.
+    /// The message for a plaintext client on a TLS port.
     fn tls_required_message(&self) -> String {
         let (plain, secure, _) = self.schemes();
         let other = self.other_port.map_or_else(String::new, |port| format!(", or with {plain} to port {port}"));
         format!("port {} speaks TLS and the client does not: connect with {secure}{other}", self.port)
     }
 
-    /// For a client that came with TLS to a port in clear.
+    /// The message for a TLS client on a plaintext port.
     pub(crate) fn tls_unexpected_message(&self) -> String {
         let (plain, secure, setting) = self.schemes();
         let remedy = match self.other_port {
@@ -171,7 +171,7 @@ impl Acceptor {
         format!("the client speaks TLS and port {} does not: {remedy}", self.port)
     }
 
-    /// The beginnings of URLs, and what turns TLS on.
+    /// The plaintext and TLS URL schemes, and the setting that enables TLS.
     fn schemes(&self) -> (&'static str, &'static str, &'static str) {
         match self.protocol {
             Protocol::Pulsar => ("pulsar://", "pulsar+ssl://", "brokerServicePortTls"),
@@ -188,23 +188,23 @@ fn connection_lost(error: io::Error) -> Rejection {
     Rejection::new(format!("the connection was lost ({error})"))
 }
 
-/// Waits for the first byte, without reading it; `None` when there is none.
+/// Peeks at the first byte; `None` if the connection closes before it.
 async fn begins_with_tls(tcp: &TcpStream) -> Option<bool> {
     let mut first = [0];
     let seen = tcp.peek(&mut first).await.ok()?;
     (seen > 0).then_some(first[0] == TLS_FIRST_BYTE)
 }
 
-/// Whether a connection begins as TLS does.
+/// Whether these bytes start a TLS handshake.
 pub(crate) fn is_tls(first: &[u8]) -> bool {
     first.starts_with(&[TLS_FIRST_BYTE, 3])
 }
 
-/// Why hands were not shaken, with the remedy.
+/// Describes a failed TLS handshake and its remedy.
 fn explain(error: &io::Error) -> String {
     match tls_error(error) {
         Some(error) => tls::explain_client(error),
-        // Some clients say nothing when they refuse a certificate.
+        // Some clients close without an alert when they reject a certificate.
         None => {
             format!("it left in the middle of its TLS handshake ({error}): does it trust this server's certificate?")
         }

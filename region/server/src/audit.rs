@@ -1,14 +1,14 @@
-//! The audit log: who was not let in, who asked for what they may not do, who changed what.
+//! The audit log: failed authentications, denied requests and changes.
 //!
-//! **What**  [`AuditLog`] takes events from the node's thread. A thread of its own makes one line a second of a flood (`fold`) and
-//! writes lines of JSON into files that rotate (`files`): `changes.jsonl` and `refusals.jsonl`.
+//! [`AuditLog`] receives events from the node thread. A dedicated thread aggregates floods into one line per second (`aggregate`)
+//! and writes JSON lines to rotating files (`rotation`): `changes.jsonl` and `refusals.jsonl`.
 //!
 //! **Invariants**
-//! - I1  whoever gives an event never waits for a disk.
-//! - I2  refusals have at most [`DENIALS_MAX`] places of the queue, and files of their own: they push out no change.
-//! - I3  a change that cannot be written is in the server's own log instead; a refusal that cannot be is counted.
+//! - I1  submitting an event never waits for the disk.
+//! - I2  denials use at most [`DENIALS_MAX`] queue slots and have their own files, so they never displace a change.
+//! - I3  a change that cannot be written goes to the server log instead; a denial that cannot be written is counted.
 //!
-//! **Not here**  What an event says, and that it holds no secret (`auth::AuditEvent`); which deeds are told (`broker`, `admin`).
+//! **Out of scope**  Event contents and redaction (`auth::AuditEvent`); which actions are audited (`broker`, `admin`).
 
 mod aggregate;
 mod rotation;
@@ -29,13 +29,13 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::thread::JoinHandle;
 
-/// Events that may wait for the thread …
+/// Capacity of the queue to the writer thread.
 const QUEUE_MAX: usize = 8192;
-/// … and how many of them may be refusals.
+/// Maximum number of denials in the queue.
 const DENIALS_MAX: usize = 4096;
-/// A full queue is said at most this often.
+/// Minimum interval between warnings about a full queue.
 const WARN_INTERVAL_MS: u64 = 60_000;
-/// Refusals that are in no line.
+/// Metric that counts dropped denials.
 const DROPPED: &str = "meridian_audit_dropped_total";
 
 #[derive(Debug)]
@@ -44,18 +44,17 @@ enum QueueItem {
     Shutdown,
 }
 
-/// What both sides of the queue know.
+/// State shared by both ends of the queue.
 #[derive(Debug)]
 struct Shared {
-    /// Refusals in the queue.
     queued_denials: AtomicUsize,
     dropped: AtomicU64,
-    /// When the log has said that the queue is full; milliseconds, 0 for never.
+    /// Time of the last warning about a full queue; 0 for never.
     warned_ms: AtomicU64,
     metrics: ServerMetrics,
 }
 
-/// Takes events; a cheap handle. Where there is no audit log they are dropped.
+/// A cheap handle for submitting events. Drops them if the audit log is disabled.
 #[derive(Clone, Debug)]
 pub(crate) struct AuditLog(Option<Queue>);
 
@@ -66,15 +65,15 @@ struct Queue {
     shared: Arc<Shared>,
 }
 
-/// The thread that writes, for whoever ends it.
+/// Handle for stopping the writer thread.
 #[derive(Debug)]
 pub(crate) struct AuditThread(Option<(SyncSender<QueueItem>, JoinHandle<()>)>);
 
 impl AuditLog {
-    /// Starts the thread, when there is to be an audit log.
+    /// Starts the writer thread, if the audit log is enabled.
     ///
     /// # Errors
-    /// When the folder cannot be made for another reason than a full disk, which may have room later.
+    /// When the directory cannot be created, unless the disk is full, which may be temporary.
     pub(crate) fn start(
         config: &ServerConfig,
         clock: Clock,
@@ -105,7 +104,7 @@ impl AuditLog {
         (Self(Some(Queue { entries, clock, shared: Arc::new(shared) })), queued)
     }
 
-    /// Has an event written, some time soon (I1).
+    /// Queues an event without blocking (I1).
     pub(crate) fn write(&self, event: Box<AuditEvent>) {
         let Some(Queue { entries, clock, shared }) = &self.0 else { return };
         let (denied, wall_ms) = (event.kind != AuditKind::Change, clock.now().wall_ms);
@@ -138,7 +137,7 @@ impl AuditThread {
         if let Some((entries, thread)) = self.0
             && entries.send(QueueItem::Shutdown).is_ok()
         {
-            // A panic of the thread has been told by itself.
+            // The panic hook has already reported a panic of the thread.
             let _ = thread.join();
         }
     }
@@ -150,7 +149,7 @@ impl Shared {
         self.metrics.counter(DROPPED, "Events that the audit log could not keep.", &[], dropped as f64);
     }
 
-    /// Says that the queue is full, once in a while.
+    /// Logs a rate-limited warning that the queue is full.
     fn warn_queue_full(&self, wall_ms: u64) {
         let told_ms = self.warned_ms.load(Ordering::Relaxed);
         if wall_ms.saturating_sub(told_ms) >= WARN_INTERVAL_MS {
@@ -163,7 +162,7 @@ impl Shared {
     }
 }
 
-/// Changes that the audit log cannot take.
+/// Fallback for changes that the audit log cannot store.
 fn write_to_server_log(line: &str) {
     tracing::warn!(target: "audit", "{}", line.trim_end());
 }
@@ -177,11 +176,11 @@ impl AuditRecord {
 /// Writes one line.
 type Append = Box<dyn FnMut(&str) -> io::Result<()> + Send>;
 
-/// Where the lines of changes go, or those of refusals.
+/// The destination for either changes or denials.
 struct Sink {
     append: Append,
     name: String,
-    /// The last line could not be written, and the log has said so.
+    /// The last write failed, and that was logged.
     is_broken: bool,
 }
 
@@ -212,7 +211,7 @@ impl Sink {
         Self { append: Box::new(append), name: name.to_owned(), is_broken: false }
     }
 
-    /// Whether the line was written. Says once that it cannot be, and once that it can be again.
+    /// Returns whether the line was written. Logs once when writing starts to fail and once when it recovers.
     fn write(&mut self, line: &str) -> bool {
         let written = (self.append)(line);
         match &written {
@@ -229,7 +228,7 @@ impl Sink {
     }
 }
 
-/// The thread's side.
+/// State of the writer thread.
 struct Writer {
     aggregator: Aggregator,
     changes: Sink,

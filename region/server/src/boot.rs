@@ -1,4 +1,4 @@
-//! Starting a server, in the order in which its parts need each other, and stopping it.
+//! Server startup, in dependency order, and shutdown.
 
 pub(crate) mod data_dir;
 pub(crate) mod format;
@@ -46,11 +46,11 @@ use tenancy::BrokerDefaults;
 use tokio::runtime::{Builder, Handle, Runtime};
 use urls::Urls;
 
-/// A node that is alone in its region.
+/// The node id in a single-node region.
 const STANDALONE_NODE: NodeId = NodeId(1);
-/// How long an orphaned ledger stays on the disk of a node that has others beside it.
+/// How long a bookie keeps an orphaned ledger in a multi-node region.
 const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
-/// Turns that connections get on the node's thread when the node has ended.
+/// How often the node thread yields to its connections after the node has stopped.
 const SHUTDOWN_YIELDS: u32 = 64;
 
 /// Why a server did not start.
@@ -110,7 +110,7 @@ struct Storage {
 }
 
 impl Server {
-    /// Starts a server and returns when it answers.
+    /// Starts a server and returns when it is ready.
     ///
     /// # Errors
     /// [`BootError`] with its exit code.
@@ -118,7 +118,7 @@ impl Server {
         Self::start_with(config, None)
     }
 
-    /// The same, with somebody who answers under `/ui`.
+    /// Starts a server with an optional handler for the pages under `/ui`.
     ///
     /// # Errors
     /// [`BootError`] with its exit code.
@@ -130,8 +130,8 @@ impl Server {
         let pool = io_threads().map_err(io_error("start threads"))?;
         config.clamp_message_size();
         let name_detected = config.detect_host(&pool);
-        config.check()?; // The founders' list names this node, too.
-        // It names this server as it was just found.
+        config.check()?; // The seed node list must contain the resolved name.
+        // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
         let clock = Clock::start();
         let listeners = pool.block_on(Listeners::open(&config, pages))?;
@@ -199,12 +199,12 @@ impl Server {
         Ok(Self { region, ports, quic, data, node, thread, meta: storage.meta, pool, audit, last_spans, _lock: lock })
     }
 
-    /// The line that says that the server answers; scripts wait for it.
+    /// The line that reports readiness; scripts wait for it.
     pub fn ready_line(&self) -> String {
         format!("ready region={}{} quic={} data={}", self.region, self.ports, self.quic, self.data.display())
     }
 
-    /// Closes topics, writes what is queued, ends the threads; at most 8 s.
+    /// Closes topics, flushes queued writes and stops the threads; waits at most 8 s.
     pub fn stop(self) {
         self.node.send_blocking(ShardInput::Shutdown);
         let (done, finished) = std::sync::mpsc::sync_channel(1);
@@ -214,7 +214,7 @@ impl Server {
                 device.close();
             }
             audit.finish();
-            // Nobody listens any more when the wait below gave up.
+            // The receiver is gone if the wait below timed out.
             let _ = done.send(());
         });
         if waiter.is_ok() && finished.recv_timeout(Duration::from_secs(8)).is_err() {
@@ -226,7 +226,7 @@ impl Server {
     }
 }
 
-/// The numbers of the shell, and the audit log, which counts with them.
+/// Creates the server metrics and starts the audit log, which reports to them.
 fn open_audit(config: &ServerConfig, clock: Clock) -> Result<(ServerMetrics, AuditLog, AuditThread), BootError> {
     let metrics = ServerMetrics::new(&config.region).with_process(clock, config.network_gbps);
     let started = AuditLog::start(config, clock, &metrics);
@@ -234,7 +234,7 @@ fn open_audit(config: &ServerConfig, clock: Clock) -> Result<(ServerMetrics, Aud
     Ok((metrics, log, thread))
 }
 
-/// What runs for the region beside the machines.
+/// Spawns the background tasks of a multi-node region.
 fn spawn_cluster_tasks(
     startup: ClusterStartup,
     config: &ServerConfig,
@@ -260,7 +260,7 @@ fn io_threads() -> std::io::Result<Runtime> {
     Builder::new_multi_thread().worker_threads(2).thread_name("meridian-io").enable_all().build()
 }
 
-/// Makes the data folder, takes it for this process alone, and sees whether what it holds belongs together.
+/// Creates and locks the data directory, and checks that its contents are consistent.
 fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirState), BootError> {
     let data = config.data.display();
     files::create_dir_durable(&config.data).map_err(io_error(format!("create the data folder {data}")))?;
@@ -286,12 +286,12 @@ fn open_log(
     );
     let (device, log) = opened.map_err(|error| BootError::Storage(error.to_string()))?;
     if !config.node.is_multi_node() {
-        dir_state.check_meta_present(config, data_dir::count_ledgers(&log))?; // Folders I3
+        dir_state.check_meta_present(config, data_dir::count_ledgers(&log))?; // DataDirState I3
     }
     Ok((device, log))
 }
 
-/// Where the region's identity is: in this data folder, or in one that all of its nodes share.
+/// The directory of the region's identity: the configured one that all nodes share, or one in the data directory.
 pub(crate) fn identity_dir(config: &ServerConfig) -> PathBuf {
     config.node.identity.clone().unwrap_or_else(|| config.data.join("identity"))
 }
@@ -310,7 +310,7 @@ pub(crate) fn load_identity(config: &ServerConfig) -> Result<Identity, BootError
     Identity::load_or_create(&dir, &config.region).map_err(|error| BootError::Storage(error.to_string()))
 }
 
-/// A number that no other node draws: the standard library keys its hashers with the system's entropy.
+/// A random cookie; the standard library seeds its hashers with system entropy.
 fn random_cookie() -> u64 {
     RandomState::new().hash_one(0) | 1
 }
@@ -341,7 +341,7 @@ fn open_quic(
     GeoHandle::open(quic).map_err(|error| BootError::Storage(error.to_string()))
 }
 
-/// What all parts of the broker know.
+/// Builds the context that all parts of the broker share.
 fn broker_context(
     config: &ServerConfig,
     options: BrokerOptions,
@@ -377,13 +377,13 @@ fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: Loca
     }
 }
 
-/// With others beside it a bookie is slower to forget: a ledger that nobody lists may be in the hands of a slow node.
+/// In a multi-node region, orphans are kept longer: a slow node may still be using an unlisted ledger.
 fn bookie_options(me: LocalNode) -> BookieOptions {
     let standard = BookieOptions::standard();
     if me.shared { BookieOptions { orphan_grace: ORPHAN_GRACE, ..standard } } else { standard }
 }
 
-/// All machines of the process, and what they want first.
+/// Builds the node from its state machines, and returns its initial effects.
 fn build_node(
     config: &ServerConfig,
     clock: Clock,
@@ -405,7 +405,7 @@ fn build_node(
     (machines, first)
 }
 
-/// How a region of several nodes looks after itself.
+/// Configures the auditor and the balancer of a multi-node region.
 fn set_cluster_options(machines: &mut Node, config: &ServerConfig) {
     let (lost_after, rate) = (Duration::from_secs(config.node.lost_after_s), config.node.repair_bytes_per_s);
     machines.set_auditor_options(::cluster::AuditorOptions::new(lost_after, rate));
@@ -427,7 +427,7 @@ fn defaults(config: &ServerConfig) -> BrokerDefaults {
     }
 }
 
-/// Starts the node's thread; connections can be read on it, too.
+/// Starts the node thread, whose runtime can also serve connections.
 fn spawn_node(
     shard: Shard,
     inputs: tokio::sync::mpsc::Receiver<ShardInput>,
@@ -438,7 +438,7 @@ fn spawn_node(
     let context = ConnContext { node, thread: runtime.handle().clone(), load: shard.load(), message_bytes_max };
     let run = async move {
         let device = Box::pin(shard.run(inputs)).await;
-        // Connections that are read here go back to the pool with what their peers have not taken yet.
+        // Let the connections served here move back to the pool with their unsent data.
         for _ in 0..SHUTDOWN_YIELDS {
             tokio::task::yield_now().await;
         }

@@ -1,9 +1,9 @@
-//! The certificates of this process: made or read at the start, read again when their files change, warned of before they end.
+//! Certificate lifecycle: loading or generation at startup, reload on file changes, and expiry warnings.
 //!
-//! **What**  Two sets of files: those of the encrypted ports, and the region's identity, which other nodes and regions are shown.
-//! What was read before stays in use when new files cannot be.
+//! There are two sets of files: those of the TLS ports, and the region identity presented to other nodes and regions. If new
+//! files are invalid, the previous certificate stays in use.
 //!
-//! **Not here**  What the files hold and mean (`tls`, `identity`), who presents them (`transport`, `peer`, `quic`).
+//! **Out of scope**  Parsing and validation (`tls`, `identity`), handshakes (`transport`, `peer`, `quic`).
 
 mod expiry;
 
@@ -20,12 +20,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 use tls::{FileError, FileWatcher, ReloadOutcome, ServerTls, ServerTlsOptions, Validity, ensure_certificates};
 
-/// How often file times are looked at, unless Pulsar's setting asks for more: a change counts within twice this.
+/// Interval for polling file times, unless Pulsar's setting is shorter. A change takes effect within two intervals.
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(4);
-/// How often a certificate that this server made for itself is checked.
+/// How often a self-generated certificate is checked for renewal.
 const RENEWAL_CHECK_INTERVAL_S: u64 = 3600;
 
-/// Everything that ends one day.
+/// All certificates of this process.
 #[derive(Debug)]
 pub(crate) struct Certificates {
     ports: Option<ListenerCertificate>,
@@ -34,16 +34,16 @@ pub(crate) struct Certificates {
     poll_interval: Duration,
 }
 
-/// What the encrypted ports present.
+/// The certificate that the TLS ports present.
 #[derive(Debug)]
 struct ListenerCertificate {
     tls: ServerTls,
     expiry: ExpiryWarning,
-    /// Where lookups send clients.
+    /// The advertised host that lookups return.
     host: String,
 }
 
-/// Certificates that this server makes for itself.
+/// A certificate that this server generates for itself.
 #[derive(Debug)]
 struct GeneratedCertificate {
     dir: PathBuf,
@@ -62,7 +62,7 @@ struct RegionCertificate {
 }
 
 impl Certificates {
-    /// Reads what the encrypted ports need, after making it if that is wanted.
+    /// Loads the certificate of the TLS ports, generating it first if so configured.
     pub(crate) fn open(config: &ServerConfig) -> Result<Self, ConfigError> {
         config.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
         let mut tls = config.tls.clone();
@@ -85,12 +85,12 @@ impl Certificates {
         Ok(Self { ports, generated, region: None, poll_interval })
     }
 
-    /// For the listeners; `None` when none speaks TLS.
+    /// The listeners' TLS configuration; `None` without TLS ports.
     pub(crate) fn ports(&self) -> Option<ServerTls> {
         self.ports.as_ref().map(|ports| ports.tls.clone())
     }
 
-    /// Looks after the region's identity too, which was just read from `folder`.
+    /// Also watches the region identity, which was just loaded from `dir`.
     pub(crate) fn add_region(&mut self, identity: Identity, name: RegionName, dir: PathBuf) {
         let remedy = format!(
             "`meridian identity renew --region {name} --out {}` makes a new one, which the region's other nodes need too",
@@ -101,19 +101,19 @@ impl Certificates {
         self.region = Some(RegionCertificate { identity, name, dir, files, expiry });
     }
 
-    /// Looks after all certificates as long as the server runs, and tells `numbers` when they end.
+    /// Polls all certificates while the server runs, and reports their expiry times to `metrics`.
     pub(crate) async fn watch(mut self, clock: Clock, metrics: ServerMetrics) {
         let mut reloads = signals::reloads();
         loop {
             let (every, now_s, metrics) = (self.poll_interval, clock.now().wall_ms / 1000, metrics.clone());
-            // Files may lie on a disk that does not answer: sockets must not wait for it.
+            // File access may block on a hung disk, which must not stall sockets.
             let polled = tokio::task::spawn_blocking(move || {
                 self.poll(now_s, &metrics);
                 self
             });
-            let Ok(back) = polled.await else { return }; // The process is ending.
+            let Ok(back) = polled.await else { return }; // The process is exiting.
             self = back;
-            // SIGHUP asks for a look at once.
+            // SIGHUP triggers an immediate poll.
             let _ = tokio::time::timeout(every, reloads.next()).await;
         }
     }
@@ -207,13 +207,13 @@ impl RegionCertificate {
     }
 }
 
-/// What clients may call this server.
+/// The host names and addresses that clients may use for this server.
 fn subject_names(config: &ServerConfig) -> BTreeSet<String> {
     let mut names: BTreeSet<String> = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).into();
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let bind = (!config.bind.is_unspecified()).then(|| config.bind.to_string());
     let others = [Some(host.trim().to_owned()), bind, config.advertised.clone()];
-    // A certificate has addresses without brackets and in one spelling, and no place for other letters.
+    // Certificates hold addresses in canonical form without brackets, and only ASCII names.
     let plain = |name: String| {
         let bare = name.trim_matches(['[', ']']);
         bare.parse::<IpAddr>().map_or_else(|_| bare.to_owned(), |address| address.to_string())

@@ -29,7 +29,7 @@ impl Clock {
         tokio::time::Instant::from_std(self.start + std::time::Duration::from_nanos(at.0.min(u64::MAX / 4)))
     }
 
-    /// Ends at a deadline; never without one.
+    /// Sleeps until the deadline, or forever without one.
     pub(crate) async fn sleep_until(&self, at: Option<Mono>) {
         match at {
             Some(at) => tokio::time::sleep_until(self.instant(at)).await,
@@ -38,7 +38,7 @@ impl Clock {
     }
 }
 
-/// A timer for deadlines that change with every message. Setting a timer wakes its thread, so it is set only to ring sooner.
+/// A timer for deadlines that change with every message. A reset wakes the timer thread, so it only moves earlier.
 pub(crate) struct DeadlineTimer {
     clock: Clock,
     timer: Pin<Box<Sleep>>,
@@ -50,7 +50,7 @@ impl DeadlineTimer {
         Self { clock, timer: Box::pin(tokio::time::sleep_until(clock.instant(Mono::MAX))), armed_for: None }
     }
 
-    /// Ends at the deadline, or at one that was asked for before and is earlier. May be cancelled.
+    /// Completes at the deadline, or at an earlier one from a previous call. Cancel-safe.
     pub(crate) async fn wait(&mut self, deadline: Option<Mono>) {
         let Some(at) = deadline else { return std::future::pending().await };
         if self.armed_for.is_none_or(|set| at < set) {

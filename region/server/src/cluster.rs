@@ -1,10 +1,10 @@
-//! This process as one node of several: how it gets its place, and what runs for the region beside the machines.
+//! Membership in a multi-node region: bootstrap, joining and background tasks.
 //!
-//! **What**  `passport` (who this disk is), `founding` (who founds), `calls` and `answers` (what nodes ask each other),
-//! `entry` and `joining` (the start), `transport` (metadata messages), `stamps` (telling a copy of a disk from the disk),
-//! `voters` (members of the metadata), `pump` (events of the connections, for the node thread).
+//! `node_identity` (`node.json`), `bootstrap` (who creates the region), `calls` and `handler` (node-to-node RPC), `startup` and
+//! `joining` (the start), `transport` (metadata messages), `stamps` (detecting stale disk copies), `voters` (Raft membership),
+//! `events` (peer events for the node thread).
 //!
-//! **Not here**  Who is alive and who owns what (`cluster`, `broker`), connections (`peer`).
+//! **Out of scope**  Liveness and ownership (`cluster`, `broker`), connections (`peer`).
 
 mod bootstrap;
 mod calls;

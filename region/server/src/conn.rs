@@ -1,11 +1,11 @@
-//! One Pulsar connection: bytes in as frames, bytes out as they come.
+//! I/O for one Pulsar client connection.
 //!
-//! **What**  A reader that splits the stream into frames and hands them to the node, a writer that empties the outlet. The
-//! node decides everything; it may pause reading, raise the frame limit after the handshake, and close.
+//! A reader splits the stream into frames for the node, and a writer drains the write buffer. The node makes all decisions: it
+//! may pause reading, raise the frame limit after the handshake, and close.
 //!
-//! **States**  on the pool (read and written by its threads) ⇄ on the node's thread (read there, answers written there at once).
-//! Strangers, whoever brings or takes much, and everybody while the node is busy are served by the pool. Whoever brings little
-//! visits the node's thread, so that a message wakes that thread and the log's and no other.
+//! **States**  on the pool (read and written by its threads) ⇄ on the node thread (read and written inline). The pool serves
+//! unauthenticated and high-traffic connections, and all of them while the node is busy. Low-traffic connections migrate to the
+//! node thread, so that a message wakes only that thread and the log's.
 
 mod inbound;
 mod outbound;
@@ -28,10 +28,10 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use transport::SocketReader;
 
-/// How long a peer may take for its last bytes once the connection is to end.
+/// How long a peer may take to read the remaining bytes of a closing connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What all connections share.
+/// Context shared by all connections.
 #[derive(Clone, Debug)]
 pub(crate) struct ConnContext {
     pub node: NodeHandle,
@@ -41,7 +41,7 @@ pub(crate) struct ConnContext {
     pub message_bytes_max: u32,
 }
 
-/// Which connection this is, and where it came in.
+/// A newly accepted connection: its id, peer address and listener.
 #[derive(Clone, Debug)]
 pub(crate) struct NewConn {
     pub conn: ConnId,
@@ -49,7 +49,7 @@ pub(crate) struct NewConn {
     pub acceptor: Arc<Acceptor>,
 }
 
-/// Serves a connection to its end.
+/// Serves a connection until it closes.
 pub(crate) async fn serve(stream: TcpStream, new_conn: NewConn, pending: UnauthenticatedConn, context: ConnContext) {
     let (conn, peer) = (new_conn.conn, new_conn.from);
     let evicted = pending.evicted();
@@ -74,18 +74,18 @@ pub(crate) async fn serve(stream: TcpStream, new_conn: NewConn, pending: Unauthe
         () = evicted.notified() => Err(io::Error::other("too many connections before the handshake, and this is the oldest")),
     };
     write_buffer.reclaim();
-    node_task.shutdown().await; // Nothing of this connection may follow its end.
+    node_task.shutdown().await; // No input of this connection may follow `ConnClosed`.
     if let Err(error) = outcome {
         tracing::debug!(%peer, "connection ended: {error}");
     }
-    // The node is gone only when the process ends.
+    // The node is gone only when the process exits.
     let _ = context.node.send(ShardInput::ConnClosed { conn }).await;
 }
 
-/// The reader, and why it stopped.
+/// The reader returned by the node thread, and why it stopped.
 type NodeThreadResult = io::Result<(Inbound, StopReason)>;
 
-/// Carries bytes in both directions until either ends.
+/// Reads and writes until either direction ends.
 async fn run_io(
     reader: SocketReader,
     new_conn: NewConn,
@@ -97,7 +97,7 @@ async fn run_io(
     let mut inbound = Inbound::new(new_conn, reader, Arc::clone(write_buffer), context);
     loop {
         let socket = Arc::clone(inbound.socket());
-        // Whichever is dropped here goes on where it stopped.
+        // Both futures are cancel-safe.
         let stop = tokio::select! {
             stop = inbound.read() => stop?,
             outcome = outbound.write(&socket) => return outcome,
@@ -121,8 +121,7 @@ async fn run_io(
     }
 }
 
-/// Ends a connection that is to end and cannot: its writer waits for a peer that takes nothing, its reader for one that
-/// sends nothing.
+/// Forces a closing connection to end when its writer and reader are both blocked on the peer.
 async fn close_timeout(write_buffer: &WriteBuffer) -> io::Result<()> {
     write_buffer.wait_ended().await;
     if !write_buffer.is_aborted() {

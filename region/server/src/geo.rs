@@ -1,7 +1,7 @@
-//! Glue between the node and the QUIC endpoint: who the peers are, frames out, frames in.
+//! Adapter between the node and the QUIC endpoint: peer regions, outbound frames and inbound events.
 //!
 //! **Invariants**
-//! - I1  nothing waits here: the endpoint puts frames in their order, and the links of a region send no more than it has room for.
+//! - I1  nothing is queued here: the endpoint orders frames, and a region's links send no more than it has room for.
 
 use crate::metrics::ServerMetrics;
 use crate::shard::{NodeHandle, ShardInput};
@@ -15,10 +15,10 @@ use tenancy::ClusterData;
 use tokio::sync::mpsc;
 use wire::region::RegionFrame;
 
-/// Events of the endpoint that wait to be passed on; the endpoint's permits bound their bytes.
+/// Capacity of the event channel; the endpoint's permits limit its bytes.
 const EVENTS_MAX: usize = 65_536;
 
-/// Whom to connect to, and whether at all: only the gateway of a region does (ADR 0010).
+/// The peer regions, and whether to connect to them: only a region's gateway does (ADR 0010).
 #[derive(Debug, Default)]
 struct Peers {
     known: Vec<Peer>,
@@ -33,7 +33,7 @@ pub(crate) struct GeoHandle {
 }
 
 impl GeoHandle {
-    /// Opens the endpoint; what it reports is handed to [`pump`].
+    /// Opens the endpoint; pass the returned receiver to [`forward_events`].
     ///
     /// # Errors
     /// As [`QuicEndpoint::open`].
@@ -51,10 +51,10 @@ impl GeoHandle {
         self.endpoint.local_addr()
     }
 
-    /// Sends a frame. What a region that is not connected misses, links send again when it is back.
+    /// Sends a frame. Links resend what a disconnected region missed once it is back.
     ///
     /// # Errors
-    /// The frame, when nobody sends it again.
+    /// Returns the frame if it was not sent and no link will resend it.
     pub(crate) fn send(&self, to: &RegionName, group: u64, frame: RegionFrame) -> Result<(), Box<RegionFrame>> {
         match self.endpoint.send(to, group, frame) {
             Err(refused) if refused.frame.is_non_persistent() => return Err(refused.frame),
@@ -78,7 +78,7 @@ impl GeoHandle {
         self.endpoint.set_peers(if peers.active { peers.known.clone() } else { Vec::new() });
     }
 
-    /// Notes the regions that are registered as clusters with a replicator; the gateway connects to them.
+    /// Records the clusters that have a replicator URL; the gateway connects to them.
     pub(crate) fn set_peers(&self, own: &RegionName, clusters: &BTreeMap<RegionName, ClusterData>) {
         let peers =
             clusters.iter().filter(|(name, _)| *name != own).filter_map(|(name, data)| peer(name, data)).collect();

@@ -1,24 +1,24 @@
-//! Connections of peers that nobody knows yet: how many there may be, and which one goes when there are too many.
+//! Limits on unauthenticated connections, with eviction of the oldest.
 //!
-//! **What**  A connection enters as a [`UnauthenticatedConn`] and stops being one when it has said who it is (or what it wants, for HTTP).
-//! Beyond a bound the oldest guest is shown out: an honest peer needs milliseconds, so the oldest is the one that most
-//! probably never meant to go on, and a newcomer is served in the middle of a flood.
+//! A connection counts as an [`UnauthenticatedConn`] until it has authenticated (or, for HTTP, sent a request). At a limit the
+//! oldest one is evicted: a legitimate peer needs only milliseconds, so the oldest is most likely stalled, and new clients are
+//! still served during a flood.
 //!
 //! **Invariants**
-//! - I1  there are at most `total_max` guests.
-//! - I2  one address has at most `per_address_max` of them, so a flood from one address pushes out only its own.
+//! - I1  there are at most `total_max` unauthenticated connections.
+//! - I2  one address has at most `per_address_max` of them, so a flood from one address evicts only its own.
 //!
-//! **Not here**  The deadline of a handshake (the broker's session, the HTTP listener), the bound on all connections.
+//! **Out of scope**  Handshake timeouts (the broker's session, the HTTP listener), the limit on all connections.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Notify;
 
-/// After the first one, so many guests are shown out before the log says it again.
+/// The first eviction is logged, and then one in this many.
 const LOG_EVERY: u64 = 1000;
 
-/// The bounds on guests.
+/// Limits on unauthenticated connections.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct HandshakeLimits {
     pub total_max: usize,
@@ -47,7 +47,7 @@ impl PendingConns {
     }
 }
 
-/// The guests of one listener.
+/// Tracks the unauthenticated connections of one listener.
 #[derive(Debug)]
 pub(crate) struct HandshakeLimiter {
     listener: &'static str,
@@ -55,7 +55,7 @@ pub(crate) struct HandshakeLimiter {
     pending: Mutex<PendingConns>,
 }
 
-/// One connection whose peer is not known yet; no longer one when this is dropped.
+/// Counts a connection as unauthenticated until dropped.
 #[derive(Debug)]
 pub(crate) struct UnauthenticatedConn {
     limiter: Arc<HandshakeLimiter>,
@@ -68,7 +68,7 @@ impl HandshakeLimiter {
         Arc::new(Self { listener, limits, pending: Mutex::default() })
     }
 
-    /// Takes a connection in, at the price of the oldest guest when a bound is reached.
+    /// Registers a connection, evicting the oldest one if a limit is reached.
     pub(crate) fn admit(self: &Arc<Self>, address: IpAddr) -> UnauthenticatedConn {
         let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
         let same = pending.by_address.get(&address).filter(|same| same.len() >= self.limits.per_address_max);
@@ -108,7 +108,7 @@ impl HandshakeLimiter {
 }
 
 impl UnauthenticatedConn {
-    /// Resolves when the guest has to go, for one waiter; never after the guest was dropped.
+    /// Notifies one waiter when the connection is evicted; never after this guard was dropped.
     pub(crate) fn evicted(&self) -> Arc<Notify> {
         Arc::clone(&self.evicted)
     }

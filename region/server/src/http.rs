@@ -1,4 +1,4 @@
-//! HTTP and HTTPS: every request becomes plain data, for the admin API or for a session that publishes or reads.
+//! The HTTP and HTTPS listeners, which pass requests to the admin API or to a publishing or consuming session.
 
 mod client;
 mod dead_peers;
@@ -48,20 +48,19 @@ use transport::Stream;
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Largest request head, in bytes: a token of 32 KiB and the usual 16 KiB.
 const HEAD_BYTES_MAX: usize = 48 * 1024;
-/// Longest that the head of a connection's first request may take. Later ones have more time (`keep_alive`).
+/// Timeout for the head of a connection's first request. Later requests get more time (`keep_alive`).
 const HEAD_TIME_MAX: Duration = Duration::from_secs(10);
-/// Longest that the body of a request may take.
+/// Timeout for a request body.
 const BODY_TIME_MAX: Duration = Duration::from_secs(10);
-/// For whom a proxy asks, as Pulsar's proxy writes it.
+/// The header in which Pulsar's proxy names the original principal.
 const ORIGINAL_PRINCIPAL: &str = "x-original-principal";
-/// Longest that an answer may take.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Connections served at once; further ones wait to be accepted.
 const CONNECTIONS_MAX: usize = 8192;
-/// Connections without a whole request yet: they never take all places.
+/// Limits on connections without a complete request, so that they cannot use up all connection slots.
 const HTTP_HANDSHAKE_LIMITS: HandshakeLimits = HandshakeLimits { total_max: CONNECTIONS_MAX / 4, per_address_max: 512 };
 
-/// What both ports share.
+/// State shared by the HTTP and HTTPS listeners.
 #[derive(Clone)]
 pub(crate) struct HttpContext {
     node: NodeHandle,
@@ -74,7 +73,7 @@ pub(crate) struct HttpContext {
 }
 
 impl HttpContext {
-    /// `conns` numbers the clients of all ports.
+    /// `conns` is the connection id counter of all ports.
     pub(crate) fn new(context: &ConnContext, conns: Arc<AtomicU64>, metrics: ServerMetrics, pool: Handle) -> Self {
         let free_connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
         let (node, sessions) = (context.node.clone(), SessionRegistry::new(context, conns, pool.clone()));
@@ -89,21 +88,20 @@ impl HttpContext {
         }
     }
 
-    /// The same, with somebody who answers under `/ui`.
+    /// Sets the handler for the pages under `/ui`.
     pub(crate) fn with_pages(self, pages: Option<Arc<dyn Pages>>) -> Self {
         Self { pages, ..self }
     }
 }
 
-/// What the requests of one connection share.
+/// State shared by the requests of one connection.
 #[derive(Clone)]
 struct ConnState {
     node: NodeHandle,
     metrics: ServerMetrics,
-    /// Where it is connected here.
     local: SocketAddr,
     address: SocketAddr,
-    /// Until the first request is here.
+    /// Held until the first request is complete.
     pending: Arc<Mutex<Option<UnauthenticatedConn>>>,
     scheme: Scheme,
     tls_common_name: Option<String>,
@@ -181,7 +179,7 @@ async fn handle(State(state): State<ConnState>, request: Request) -> Response {
         Err(_) => return error_response(StatusCode::REQUEST_TIMEOUT, "the request body did not arrive within 10 s"),
     };
     drop(pending.lock().unwrap_or_else(PoisonError::into_inner).take());
-    // Pulsar's proxy adds its header behind one that its client made up.
+    // Pulsar's proxy appends its header after any that its client forged.
     if parts.headers.get_all(ORIGINAL_PRINCIPAL).iter().nth(1).is_some() {
         return error_response(
             StatusCode::BAD_REQUEST,
@@ -209,7 +207,7 @@ async fn handle(State(state): State<ConnState>, request: Request) -> Response {
     }
 }
 
-/// Has the admin API answer.
+/// Sends a request to the admin API and waits for its response.
 async fn call_admin(node: &NodeHandle, metrics: &ServerMetrics, request: HttpRequest, encoding: Encoding) -> Response {
     let (reply, admin_response) = oneshot::channel();
     if node.send(ShardInput::Http { request, reply }).await.is_err() {

@@ -1,11 +1,10 @@
-//! Process 1 of a container: not the server itself, but its parent.
+//! A minimal init process for running as PID 1 in a container.
 //!
-//! **What**  The kernel protects process 1 from those inside its container: no signal reaches it that it does not catch, not even
-//! SIGKILL, so that the watchdog could not end a server that stands still; and whoever loses his parent becomes its child and
-//! stays a zombie until it is asked about. So process 1 runs the same command again as its child, passes signals on, buries the
-//! dead, and ends as the server ended: then the kernel ends whatever is left in the container.
+//! The kernel delivers no unhandled signal to PID 1 from inside its container, not even SIGKILL, so the watchdog could not kill a
+//! stalled server. PID 1 also inherits orphans and must reap them. It therefore runs the same command as a child, forwards
+//! signals, reaps zombies and exits with the server's status; the kernel then kills the rest of the container.
 //!
-//! **Not here**  Processes with other numbers (started by a shell, by systemd, by `docker run --init`): they are the server.
+//! **Out of scope**  Other PIDs (started by a shell, systemd or `docker run --init`): such a process is the server itself.
 
 use crate::stop;
 use rustix::io::Errno;
@@ -15,7 +14,7 @@ use std::process::Command;
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// What is passed on to the server, which decides what it means.
+/// The signals that are forwarded to the server.
 const FORWARDED_SIGNALS: [(SignalKind, Signal); 6] = [
     (SignalKind::terminate(), Signal::TERM),
     (SignalKind::interrupt(), Signal::INT),
@@ -25,7 +24,7 @@ const FORWARDED_SIGNALS: [(SignalKind, Signal); 6] = [
     (SignalKind::user_defined2(), Signal::USR2),
 ];
 
-/// As process 1, runs this command again as a child and ends when that has ended; otherwise returns at once.
+/// As PID 1, runs this command as a child and exits when it does; otherwise returns immediately.
 ///
 /// # Errors
 /// When the child cannot be started or waited for.
@@ -34,7 +33,7 @@ pub fn supervise_if_pid1() -> io::Result<()> {
         return Ok(());
     }
     let runtime = Builder::new_current_thread().enable_io().build()?;
-    // Caught before there is a child, so that none is lost.
+    // Install the handlers before spawning the child, so that no signal is lost.
     let caught = runtime.block_on(async {
         let catch = |(kind, passed)| Ok::<_, io::Error>((signal(kind)?, passed));
         FORWARDED_SIGNALS.into_iter().map(catch).collect::<Result<Vec<_>, _>>()
@@ -47,7 +46,7 @@ pub fn supervise_if_pid1() -> io::Result<()> {
             passing.spawn_on(
                 async move {
                     while signal.recv().await.is_some() {
-                        // It may have ended just now.
+                        // The server may just have exited.
                         let _ = kill_process(server, passed);
                     }
                 },
@@ -65,7 +64,7 @@ pub fn supervise_if_pid1() -> io::Result<()> {
     }
 }
 
-/// As a shell says it: 128 and the signal for whoever was killed.
+/// The exit code as a shell reports it: 128 plus the signal number for a killed process.
 fn exit_code(status: WaitStatus) -> i32 {
     let killed = status.terminating_signal().map(|signal| 128 + signal);
     status.exit_status().or(killed).unwrap_or(stop::EXIT_IO)

@@ -1,14 +1,14 @@
-//! Fetches the keys of OpenID Connect issuers.
+//! Key fetching for OpenID Connect issuers.
 //!
-//! **What**  [`fetch`] asks one issuer; [`Issuers`] keeps a task for each, which asks at the start, before the keys age, after a
-//! failure, and when somebody brings a token with an unknown key.
+//! [`fetch`] queries one issuer. [`Issuers`] runs one task per issuer, which fetches at startup, before the keys expire, after a
+//! failure, and when a token has an unknown key id.
 //!
 //! **Invariants**
-//! - F1  nobody waits for an issuer but those who want its keys: neither the start nor another issuer.
-//! - F2  what an issuer sends and how long it takes is bounded; it cannot send this server elsewhere.
-//! - F3  at most one request is under way to an issuer, however many ask.
+//! - F1  a slow issuer delays only the clients that need its keys, not startup or other issuers.
+//! - F2  an issuer's responses are limited in size and time, and redirects are not followed.
+//! - F3  at most one request per issuer is in flight, however many clients need its keys.
 //!
-//! **Not here**  What the documents mean, whether keys are still good, how often somebody may ask (`auth`).
+//! **Out of scope**  Parsing the documents, key expiry, rate limits on refreshes (`auth`).
 
 use crate::config::{ConfigError, IssuersConfig, ServerConfig};
 use crate::shard::{NodeHandle, ShardInput};
@@ -32,20 +32,20 @@ use tokio::time::{Instant, timeout};
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
 /// Kubernetes serves its keys only as the first type, and most other issuers as the second.
 const KEY_SET_TYPES: &str = "application/jwk-set+json, application/json";
-/// After a failure an issuer is asked again, each time after twice as long.
+/// Initial retry delay after a failure; doubles with each further one.
 const RETRY_MIN: Duration = Duration::from_secs(5);
 const RETRY_MAX: Duration = Duration::from_secs(300);
 
-/// How issuers are reached.
+/// The HTTP client for issuers.
 pub(crate) struct IssuerClient {
     http: Client,
 }
 
 impl IssuerClient {
-    /// `None` when tokens of issuers are not accepted.
+    /// `None` when OpenID Connect is disabled.
     ///
     /// # Errors
-    /// [`ConfigError`] when nobody vouches for issuers that are reached over https.
+    /// [`ConfigError`] when no CA is available for issuers that use HTTPS.
     pub(crate) fn of(config: &ServerConfig) -> Result<Option<Self>, ConfigError> {
         let wanted = config.auth.authentication_enabled && config.auth.is_open_id_enabled()?;
         wanted.then(|| Self::new(&config.auth.issuers)).transpose()
@@ -80,7 +80,7 @@ impl IssuerClient {
         Ok(Self { http })
     }
 
-    /// The body of a document, from the address that is given and no other (F2).
+    /// Fetches a document without following redirects (F2).
     async fn get(&self, url: &str, accept: &str) -> Result<Bytes, IssuerError> {
         let failed = |cause: String| IssuerError::Unreachable(format!("{url}: {cause}"));
         let request = Request::get(url).header(ACCEPT, accept).body(Bytes::new());
@@ -105,41 +105,41 @@ impl IssuerClient {
     }
 }
 
-/// Asks an issuer where its keys are, and for them.
+/// Fetches an issuer's discovery document, then its key set.
 async fn fetch(client: &IssuerClient, issuer: &str) -> FetchedKeys {
     let configuration = client.get(&discovery_url(issuer), "application/json").await?;
     let keys = client.get(&keys_url(issuer, &configuration)?, KEY_SET_TYPES).await?;
     IssuerKeys::parse(&keys)
 }
 
-/// The issuers that are looked after.
+/// Handle to the refresh tasks of all issuers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Issuers {
     triggers: Arc<BTreeMap<String, Arc<Notify>>>,
 }
 
 impl Issuers {
-    /// Looks after the issuers of a server's configuration, and tells the node what comes of it.
+    /// Starts a refresh task for each configured issuer; the results go to the node.
     pub(crate) fn start(client: Option<IssuerClient>, config: &ServerConfig, pool: &Handle, node: &NodeHandle) -> Self {
         let Some(client) = client else { return Self::default() };
         let node = node.clone();
         Self::spawn_all(pool, client, &config.auth.issuers, move |issuer, fetched| {
             let node = node.clone();
             async move {
-                // An error means that the process is ending.
+                // An error means that the process is exiting.
                 let _ = node.send(ShardInput::Node(Input::Keys { issuer, fetched })).await;
             }
         })
     }
 
-    /// Starts a task for each issuer and returns at once (F1). `deliver` is given whatever comes of a request.
+    /// Starts a task for each issuer and returns immediately (F1). `deliver` receives the result of every fetch.
     fn spawn_all<D, F>(pool: &Handle, client: IssuerClient, config: &IssuersConfig, deliver: D) -> Self
     where
         D: Fn(String, FetchedKeys) -> F + Clone + Send + Sync + 'static,
         F: Future<Output = ()> + Send + 'static,
     {
         let client = Arc::new(client);
-        // Keys that end sooner are fetched sooner.
+        // Refresh before the keys expire.
         let refresh_s = config.refresh_s.min(config.rules.keys_ttl_s / 4 * 3).max(1);
         let mut wanted = BTreeMap::new();
         for issuer in &config.rules.issuers {
@@ -157,7 +157,7 @@ impl Issuers {
         Self { triggers: Arc::new(wanted) }
     }
 
-    /// Somebody wants the keys of an issuer now. Several calls become one request (F3).
+    /// Triggers an immediate refresh. Concurrent calls are coalesced into one request (F3).
     pub(crate) fn refresh(&self, issuer: &str) {
         if let Some(trigger) = self.triggers.get(issuer) {
             trigger.notify_one();
@@ -165,7 +165,7 @@ impl Issuers {
     }
 }
 
-/// Looks after one issuer.
+/// The refresh task of one issuer.
 struct KeyRefresher {
     issuer: String,
     client: Arc<IssuerClient>,
@@ -174,13 +174,13 @@ struct KeyRefresher {
     trigger: Arc<Notify>,
 }
 
-/// How an issuer stands; the log tells of each change once.
+/// An issuer's health; each change is logged once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum IssuerHealth {
     Healthy,
-    /// It does not answer, and its keys are still good.
+    /// Fetches fail, but the cached keys are still valid.
     Stale,
-    /// It does not answer, and there are no keys.
+    /// Fetches fail, and there are no valid keys.
     NoKeys,
 }
 
@@ -207,7 +207,7 @@ impl KeyRefresher {
                 self.log_health(health, &fetched);
             }
             logged = health;
-            // Whoever asked meanwhile is answered by this.
+            // This result also serves the triggers that arrived meanwhile.
             let _ = timeout(Duration::ZERO, self.trigger.notified()).await;
             deliver(self.issuer.clone(), fetched).await;
             let pause = match failures {

@@ -1,10 +1,10 @@
-//! The server shell: listeners, threads, configuration, supervision.
+//! The server's I/O layer: listeners, threads, configuration and supervision.
 //!
-//! **What**  Executes what a [`node::Node`] wants: bytes to sockets, operations to the log device, requests to the metadata
-//! store, frames to other regions, answers to HTTP clients. It decides nothing about a protocol.
+//! Executes the effects of a [`node::Node`]: socket writes, log device operations, metadata requests, frames to other regions and
+//! HTTP responses. It contains no protocol logic.
 //!
-//! **Threads**  One for the node (all machines of the process), one writer and readers of the log device, one of the metadata
-//! store, and a small pool for sockets, HTTP and QUIC.
+//! **Threads**  One for the node (all state machines of the process), one writer and several readers for the log device, one for
+//! the metadata store, and a small pool for sockets, HTTP and QUIC.
 
 mod acceptor;
 mod audit;
@@ -40,7 +40,7 @@ pub use boot::{BootError, Ports, Server};
 pub use config::ServerConfig;
 pub use http::pages::{PageRequest, Pages};
 
-/// Makes the identity of a region in `dir`, unless it is there: all of its nodes share it.
+/// Creates the identity that all nodes of a region share in `dir`, unless it exists.
 ///
 /// # Errors
 /// When files cannot be written, or hold the identity of another region.
@@ -48,10 +48,10 @@ pub fn create_identity(dir: &std::path::Path, region: &base::RegionName) -> Resu
     quic::Identity::load_or_create(dir, region).map(|_| ()).map_err(|error| error.to_string())
 }
 
-/// Makes a new certificate of a region under its own authority: nodes that run take it within seconds.
+/// Issues a new certificate under the region's own CA. Running nodes load it within seconds.
 ///
 /// # Errors
-/// When files cannot be read or written, or the authority's key is not there.
+/// When files cannot be read or written, or the CA key is missing.
 pub fn renew_identity(dir: &std::path::Path, region: &base::RegionName) -> Result<(), String> {
     quic::Identity::renew(dir, region).map_err(|error| error.to_string())
 }

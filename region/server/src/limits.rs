@@ -1,10 +1,10 @@
-//! The limits that the system sets to this process: open files, and the size of a file.
+//! Process resource limits: open files and file size.
 //!
-//! **What**  [`prepare`] raises the limit of open files as far as this process may. When there are too many all the same,
-//! connections are refused first ([`FdBudget`]), so that storage and the other nodes always find a descriptor.
+//! [`prepare`] raises the open file limit to its maximum. Near that limit, client connections are rejected first ([`FdBudget`]),
+//! so that storage and peer connections can always get a descriptor.
 //!
 //! **Invariants**
-//! - I1  a connection stays only while [`reserve_of`] descriptors are free beside it.
+//! - I1  a client connection is kept only if [`reserve_of`] descriptors remain free.
 
 use crate::clock::Clock;
 use base::Mono;
@@ -16,16 +16,16 @@ use std::os::fd::AsRawFd;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// Descriptors that connections of clients never take: for log files, metadata, other nodes and regions.
+/// Descriptors reserved for log files, metadata, other nodes and regions.
 const RESERVE_MAX: u64 = 256;
-/// Between two log lines about the same want.
+/// Minimum interval between log lines about a descriptor shortage.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// Between two attempts to accept a connection for which there is no descriptor: others must close first.
+/// Delay before retrying an accept that failed for lack of descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 const REMEDY: &str = "raise LimitNOFILE= of its systemd unit, --ulimit nofile= of its container, or ulimit -n";
 
-/// A limit with which no server can run.
+/// The file size limit is too low to run a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "this process may make files of at most {limit} bytes, and the message log has files of {needed}: raise ulimit -f, or \
@@ -36,10 +36,10 @@ pub struct FileSizeLimitError {
     needed: u64,
 }
 
-/// Raises the limit of open files as far as this process may.
+/// Raises the open file limit to its maximum.
 ///
 /// # Errors
-/// When files may not be as large as the server's.
+/// When the file size limit is below the size of a log file.
 pub fn prepare() -> Result<(), FileSizeLimitError> {
     let files = getrlimit(Resource::Nofile);
     let raised = Rlimit { current: files.maximum, maximum: files.maximum };
@@ -54,17 +54,17 @@ pub fn prepare() -> Result<(), FileSizeLimitError> {
     }
 }
 
-/// How many descriptors are kept from connections of clients.
+/// The number of descriptors that client connections may not use.
 fn reserve_of(limit: u64) -> u64 {
     RESERVE_MAX.min(limit / 4)
 }
 
-/// Whether a descriptor with this number leaves the reserve alone. The system gives the lowest free number: as many are in use.
+/// Whether this descriptor leaves the reserve free. The kernel assigns the lowest free number, so it equals the number in use.
 fn fits(number: u64, limit: u64) -> bool {
     number < limit - reserve_of(limit)
 }
 
-/// The connections of one listener, as far as there are descriptors for them.
+/// Admits one listener's connections while enough descriptors are free.
 #[derive(Debug)]
 pub(crate) struct FdBudget {
     listener: &'static str,
@@ -72,7 +72,7 @@ pub(crate) struct FdBudget {
     log_throttle: Mutex<LogThrottle>,
 }
 
-/// What the log was told, and what it was not.
+/// Rate limit for a repeated log line.
 #[derive(Debug, Default)]
 struct LogThrottle {
     last: Option<Mono>,
@@ -80,7 +80,7 @@ struct LogThrottle {
 }
 
 impl LogThrottle {
-    /// Counts one more; the number to tell, when it is time to.
+    /// Counts one occurrence. Returns the total since the last line if a line is due.
     fn count(&mut self, now: Mono) -> Option<u64> {
         self.unlogged += 1;
         let wait = u64::try_from(LOG_INTERVAL.as_nanos()).unwrap_or(u64::MAX);
@@ -97,9 +97,9 @@ impl FdBudget {
         Self { listener, clock: Clock::start(), log_throttle: Mutex::default() }
     }
 
-    /// Whether a connection that was accepted just now may stay (I1). Otherwise drop it: the log says why.
+    /// Whether a newly accepted connection may be kept (I1). If not, the reason is logged and the caller drops it.
     pub(crate) fn admits(&self, connection: &impl AsRawFd) -> bool {
-        // Asked anew each time, because it can be changed from outside while the server runs.
+        // Read each time, because the limit can be changed while the server runs.
         let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
         let fits = fits(u64::try_from(connection.as_raw_fd()).unwrap_or(0), limit);
         if !fits && let Some(refused) = self.count() {
@@ -114,10 +114,10 @@ impl FdBudget {
         fits
     }
 
-    /// After a connection could not be accepted: waits as long as that helps.
+    /// Backs off after an accept error, if waiting can help.
     pub(crate) async fn back_off(&self, error: &io::Error) {
         if error.raw_os_error() == Some(Errno::CONNABORTED.raw_os_error()) {
-            return; // Its peer has gone; the next one may be there.
+            return; // That peer has gone; the next connection may be ready.
         }
         if let Some(failed) = self.count() {
             let (listener, reason) = (self.listener, files::explain(error));

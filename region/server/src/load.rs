@@ -1,25 +1,24 @@
-//! How busy the node's thread is, and whether it has time to serve sockets itself.
+//! Utilization of the node thread, which decides whether it serves sockets itself.
 //!
-//! **What**  While little happens, a connection that is read and written by the node's own thread saves two wake-ups of other
-//! threads per message. When much happens, there is somebody awake anyway, and the node's thread is the one that must not be
-//! kept from its work: then sockets belong to the pool.
+//! Under low load, reading and writing on the node thread saves two thread wake-ups per message. Under high load the pool threads
+//! are awake anyway and the node thread is the bottleneck, so the pool serves the sockets.
 //!
 //! **Invariants**
-//! - I1  between becoming busy and becoming idle lies a whole window of little work, so connections do not go to and fro.
+//! - I1  the thread becomes idle again only after a whole window of low load, so connections do not flap between threads.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Above this share of its time, in percent, the thread is busy …
+/// Utilization at which the thread becomes busy.
 const BUSY_PERCENT: u128 = 50;
-/// … and below this one it is idle again.
+/// Utilization below which it becomes idle again.
 const IDLE_PERCENT: u128 = 25;
-/// Over so much time the share is taken: busy is noticed soon, idleness late.
+/// Measurement windows: high load is detected quickly, low load slowly.
 const BUSY_WINDOW: Duration = Duration::from_millis(100);
 const IDLE_WINDOW: Duration = Duration::from_secs(1);
 
-/// Read by connections.
+/// The busy flag, read by connections.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Load(Arc<AtomicBool>);
 
@@ -29,7 +28,7 @@ impl Load {
     }
 }
 
-/// Kept up by the node's thread.
+/// Updated by the node thread.
 #[derive(Debug, Default)]
 pub(crate) struct LoadMeter {
     load: Load,
@@ -38,12 +37,12 @@ pub(crate) struct LoadMeter {
 }
 
 impl LoadMeter {
-    /// Where others read what this one finds.
+    /// The shared flag that this meter sets.
     pub(crate) fn load(&self) -> Load {
         self.load.clone()
     }
 
-    /// At `now`, the thread has worked for `worked` in all; both since the process began.
+    /// Records the thread's total busy time `worked` at `now`; both count from the start of the process.
     pub(crate) fn record(&mut self, now: Duration, worked: Duration) {
         let busy = self.load.is_busy();
         let window = now.saturating_sub(self.since);

@@ -1,11 +1,11 @@
-//! One process at a time on a data folder.
+//! Exclusive lock on the data directory.
 
 use rustix::fs::{FlockOperation, flock};
 use std::fs::File;
 use std::io;
 use std::path::Path;
 
-/// Held until dropped; the kernel lets go of it when the process dies.
+/// Held until dropped; the kernel releases it when the process exits.
 #[derive(Debug)]
 pub(crate) struct DataLock {
     _file: File,

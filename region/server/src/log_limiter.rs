@@ -1,6 +1,6 @@
-//! What is wrong with connections, said once each and never in floods.
+//! Deduplication and rate limiting of connection error logs.
 //!
-//! **Bounds**  In any [`WINDOW`] at most [`LINES_MAX`] lines, and the same reason once for each address.
+//! **Bounds**  At most [`LINES_MAX`] lines per [`WINDOW`], and each reason once per address.
 
 use base::Mono;
 use std::net::IpAddr;
@@ -14,16 +14,16 @@ const LINES_MAX: usize = 20;
 struct LogWindow {
     since: Option<Mono>,
     lines: Vec<(IpAddr, String)>,
-    /// Connections of which nothing was said, since the last line.
+    /// Errors suppressed since the last logged line.
     suppressed: u64,
 }
 
-/// What was said of late.
+/// Tracks recently logged connection errors.
 #[derive(Debug, Default)]
 pub(crate) struct LogLimiter(Mutex<LogWindow>);
 
 impl LogLimiter {
-    /// Whether this one is to be said now; then how many were not since the last one.
+    /// If this error should be logged, returns the number of errors suppressed since the last line.
     pub(crate) fn should_log(&self, now: Mono, address: IpAddr, reason: &str) -> Option<u64> {
         let mut window = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if window.since.is_none_or(|since| now.since(since) >= WINDOW) {

@@ -1,4 +1,4 @@
-//! The files of master keys, and the system's entropy for all keys at rest.
+//! Master key files, and system entropy for encryption at rest.
 
 use crate::config::{ConfigError, ServerConfig};
 use broker::keyring::{EncryptionScope, Keyring};
@@ -12,20 +12,20 @@ use zeroize::Zeroizing;
 
 const NEWEST: &str = "[encryption] master_key_file";
 const PREVIOUS: &str = "[encryption] previous_master_key_files";
-/// What is read of a file: one that is longer is something else.
+/// Maximum bytes read; a longer file is not a key file.
 const FILE_BYTES_MAX: u16 = 4096;
 
-/// Where the master keys are. The default encrypts nothing.
+/// Encryption at rest settings. The default encrypts nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EncryptionConfig {
     pub master_key_file: Option<PathBuf>,
-    /// Those that may still wrap keys.
+    /// Older master keys that may still wrap keys.
     pub previous_files: Vec<PathBuf>,
-    /// Every tenant gets a key unasked.
+    /// Encrypt every tenant by default.
     pub all_tenants: bool,
 }
 
-/// Writes a new master key, durably and for its owner alone, and answers its id.
+/// Durably writes a new master key with mode 0600, and returns its id.
 ///
 /// # Errors
 /// When the file exists or cannot be written.
@@ -69,7 +69,7 @@ fn read(path: &Path, data: &Path) -> Result<MasterKey, String> {
     let text = Zeroizing::new(tls::plain_text(&bytes).unwrap_or_default());
     let key = MasterKey::parse(&text)
         .map_err(|error| format!("{shown}: {error}, as `meridian master-key create` writes it"))?;
-    // A group may read it: so containers are given their secrets.
+    // Group access is allowed, because container secrets are mounted that way.
     if file.metadata().map_err(unreadable)?.permissions().mode() & 0o007 != 0 {
         return Err(format!("{shown} is open to every user of this machine: run `chmod 600` on it"));
     }

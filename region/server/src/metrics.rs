@@ -1,12 +1,12 @@
-//! Numbers of the shell for `/metrics`: what no machine of the node can know, such as when a certificate ends.
+//! Metrics of the I/O layer: values that the node's state machines cannot know, such as certificate expiry.
 //!
-//! **What**  Whoever has a number keeps a [`ServerMetrics`] and sets it; the HTTP listener puts them behind the numbers of the
-//! node, in the same text format.
+//! Components set their values through a [`ServerMetrics`] handle; the HTTP listener appends them to the node's metrics on
+//! `/metrics`.
 //!
 //! **Invariants**
-//! - I1  a name has at most [`LABELS_MAX`] sets of labels.
+//! - I1  a metric has at most [`LABELS_MAX`] label sets.
 //!
-//! **Not here**  The numbers of the node (`admin::metrics`). No name may be in both: Prometheus refuses a family that comes twice.
+//! **Out of scope**  The node's metrics (`admin::metrics`). No name may be in both: Prometheus rejects a duplicate family.
 
 mod encoding;
 pub(crate) mod metadata;
@@ -27,23 +27,23 @@ use std::fmt::Write;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Semaphore;
 
-/// Sets of labels that one name may have; more would be a label without a bound.
+/// Maximum label sets per metric, a guard against unbounded cardinality.
 const LABELS_MAX: usize = 1000;
-/// Reports that are written at once, each by a thread; further ones wait.
+/// Reports rendered concurrently, each on its own thread; further ones wait.
 const WRITERS_MAX: usize = 4;
 
-/// `key`, `value` pairs beside `cluster`.
+/// Label pairs in addition to `cluster`.
 pub(crate) type Labels<'a> = &'a [(&'static str, &'a str)];
 
 #[derive(Debug)]
 struct Family {
     kind: &'static str,
     help: &'static str,
-    /// The labels as they are written → the value.
+    /// Values by their formatted label set.
     samples: BTreeMap<String, f64>,
 }
 
-/// A cheap handle on all of them.
+/// A cheap handle to the metric registry.
 #[derive(Clone, Debug)]
 pub(crate) struct ServerMetrics {
     cluster: Arc<str>,
@@ -64,17 +64,17 @@ impl ServerMetrics {
         }
     }
 
-    /// The same, and what the process uses from now on. `network_gbps`: the speed of its network, where somebody said it.
+    /// Also measures the process's resource usage from now on. `network_gbps` overrides the detected network speed.
     pub(crate) fn with_process(self, clock: Clock, network_gbps: Option<f64>) -> Self {
         Self { process: Process::new(clock, network_gbps), ..self }
     }
 
-    /// Sets a number that may go up and down.
+    /// Sets a gauge.
     pub(crate) fn gauge(&self, name: &'static str, help: &'static str, labels: Labels<'_>, value: f64) {
         self.set(name, help, "gauge", labels, value);
     }
 
-    /// Sets a number that only grows; its name ends in `_total`.
+    /// Sets a counter; its name ends in `_total`.
     pub(crate) fn counter(&self, name: &'static str, help: &'static str, labels: Labels<'_>, value: f64) {
         self.set(name, help, "counter", labels, value);
     }
@@ -96,7 +96,7 @@ impl ServerMetrics {
         }
     }
 
-    /// All of them, as `/metrics` has them.
+    /// All metrics in Prometheus text format.
     pub(crate) fn text(&self) -> String {
         let mut text = String::new();
         for (name, family) in &*self.families.lock().unwrap_or_else(PoisonError::into_inner) {
@@ -108,7 +108,7 @@ impl ServerMetrics {
         text
     }
 
-    /// The body of an answer; the page of metrics gets the numbers of the shell, and `encoding`. `None`: too many are reading that.
+    /// Renders a response body. The metrics page gets these metrics appended and `encoding` applied. `None`: too many scrapes.
     pub(crate) async fn body(&self, answer: HttpBody, encoding: Encoding) -> Option<Body> {
         match answer {
             HttpBody::Compressed(_) => unreachable!("an answer is unpacked before it is rendered"),

@@ -1,7 +1,7 @@
-//! Tells a service manager how the server stands, as systemd's `Type=notify` wants it.
+//! Service manager notifications (`sd_notify`) for systemd's `Type=notify`.
 //!
-//! **What**  One datagram for each change, to the socket that `NOTIFY_SOCKET` names: a path, or `@` and an abstract name. Without the
-//! variable nothing is sent. A manager that cannot be told is a warning, and holds the server up for [`SEND_TIMEOUT`] at most.
+//! Sends one datagram per change to the socket in `NOTIFY_SOCKET`: a path, or `@` and an abstract name. Without the variable
+//! nothing is sent. A failure is logged as a warning and delays the server by at most [`SEND_TIMEOUT`].
 
 use std::ffi::OsStr;
 use std::io;
@@ -11,25 +11,25 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
 const SEND_TIMEOUT: Duration = Duration::from_secs(1);
-/// Of a status: systemd drops a datagram of more than 4096 bytes.
+/// Maximum status length: systemd drops datagrams above 4096 bytes.
 const STATUS_CHARS_MAX: usize = 1000;
 
-/// The server answers.
+/// Reports that the server is ready.
 pub fn ready(status: &str) {
     notify(&message("READY=1\n", status));
 }
 
-/// The server has begun to stop in order.
+/// Reports that a graceful shutdown has begun.
 pub fn stopping() {
     notify(&message("STOPPING=1\n", "closing topics"));
 }
 
-/// What a start waits for, for `systemctl status`.
+/// Reports what startup is waiting for, for `systemctl status`.
 pub(crate) fn waiting(status: &str) {
     notify(&message("", status));
 }
 
-/// A status may quote other nodes: it stays one line, so that it says nothing else to the manager.
+/// A status may quote other nodes, so it is kept to one line and cannot inject other directives.
 fn message(state: &str, status: &str) -> String {
     let line = status.chars().take(STATUS_CHARS_MAX).map(|c| if c.is_control() { ' ' } else { c });
     format!("{state}STATUS={}\n", line.collect::<String>())

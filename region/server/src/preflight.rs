@@ -1,6 +1,6 @@
-//! What a start with a configuration would meet, found without starting: nothing is made, and nothing stays open.
+//! Preflight checks of a configuration without starting the server: they create nothing and keep nothing open.
 //!
-//! **Not here**  The machine's disk, limits and clock, and what all of it means (`meridian doctor`).
+//! **Out of scope**  The host's disk, limits and clock, and interpreting the results (`meridian doctor`).
 
 use crate::boot::data_dir::DataDirState;
 use crate::boot::{format, identity_dir, load_identity};
@@ -22,12 +22,12 @@ pub struct Port {
     pub bound: io::Result<()>,
 }
 
-/// One certificate that it would show.
+/// A certificate that the server would present.
 #[derive(Debug)]
 pub struct Certificate {
     /// Its label in the metrics.
     pub name: &'static str,
-    /// When it ends, Unix seconds, or why it cannot be used.
+    /// Its expiry time in Unix seconds, or why it cannot be used.
     pub expires_s: Result<u64, String>,
     pub warnings: Vec<String>,
 }
@@ -42,30 +42,30 @@ pub fn file_bytes() -> u64 {
     DiskOptions::standard().file_bytes
 }
 
-/// Whether keys and users can be used.
+/// Checks that keys and password files are usable.
 ///
 /// # Errors
-/// What a start would say.
+/// The error that startup would report.
 pub fn check_keys(config: &ServerConfig) -> Result<(), String> {
     let keys = config.authenticator().and_then(|_| crate::master_key::keyring(config));
     keys.and_then(|_| IssuerClient::of(config)).map(|_| ()).map_err(|error| error.to_string())
 }
 
-/// Whether a server runs on the data folder.
+/// Whether a server is running on the data directory.
 pub fn is_running(config: &ServerConfig) -> bool {
     config.data.join("LOCK").exists() && matches!(DataLock::try_acquire(&config.data), Ok(None))
 }
 
-/// Whether what the data folder holds belongs together, and is of a format that this version reads.
+/// Checks that the data directory is consistent and has a supported format.
 ///
 /// # Errors
-/// What a start would say.
+/// The error that startup would report.
 pub fn check_data_dir(config: &ServerConfig) -> Result<(), String> {
     let state = format::check(&config.data).and_then(|()| DataDirState::inspect(&config.data));
     state.and_then(|state| state.check(config)).map_err(|error| error.to_string())
 }
 
-/// Opens all ports at once, so that two settings with one number meet, and closes them.
+/// Binds all ports at once, which also detects two settings with the same port, and closes them.
 pub fn ports(config: &ServerConfig) -> Vec<Port> {
     let wanted = [
         ("--pulsar-port", config.pulsar_port),
@@ -84,7 +84,7 @@ pub fn ports(config: &ServerConfig) -> Vec<Port> {
     ports
 }
 
-/// Those that the server does not make itself at its start.
+/// Checks the certificates that the server does not generate itself.
 pub fn certificates(config: &ServerConfig) -> Vec<Certificate> {
     let mut found = Vec::new();
     if let Some(options) = config.tls.options() {
@@ -101,7 +101,7 @@ pub fn certificates(config: &ServerConfig) -> Vec<Certificate> {
         }
         found.push(Certificate { name: "client-port", expires_s: loaded.map(|tls| tls.expires_s()), warnings });
     }
-    // Without a key a node that is alone would make an identity here.
+    // Without a key, loading would create an identity on a standalone node.
     if config.node.is_multi_node() || identity_dir(config).join("key.pem").exists() {
         let expires_s = load_identity(config).map_err(|error| error.to_string()).and_then(|identity| {
             let validity = Validity::of(&identity.certificate());

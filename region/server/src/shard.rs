@@ -1,9 +1,9 @@
-//! The node thread: takes inputs, runs the machines, executes what they want.
+//! The node thread: the event loop that feeds inputs to the state machines and executes their effects.
 //!
-//! **What**  One thread owns the [`Node`]. Others reach it through [`NodeHandle`]; what the node wants is handed on without
-//! waiting: the log device and the outlets take it at once, metadata requests and HTTP answers go to their own tasks. While it
-//! is not busy, the thread also reads the connections that bring little (`conn`, `peer::bulk`): they get their turn between two
-//! batches. Several tenants take turns (`waiting`), and every step is timed (`steps`).
+//! One thread owns the [`Node`]; other threads reach it through [`NodeHandle`]. Effects never block: the log device and the write
+//! buffers accept them immediately, and metadata requests and HTTP responses go to their own tasks. While it is not busy, the
+//! thread also reads low-traffic connections between batches (`conn`, `peer::bulk`). Tenants are scheduled fairly (`fair_queue`),
+//! and every step is timed (`steps`).
 
 mod fair_queue;
 mod steps;
@@ -44,17 +44,18 @@ use wire::frame::RawFrame;
 const INPUTS_MAX: usize = 4096;
 /// Inputs handled before effects are flushed to sockets.
 const BATCH_MAX: usize = 512;
-/// For so long tenants take turns before effects are flushed and new inputs are looked at.
+/// Time slice for queued tenant inputs, after which effects are flushed and new inputs are received.
 const SLICE: Duration = Duration::from_micros(200);
 
-/// What other threads tell the node thread.
+/// An input from another thread to the node thread.
 #[derive(Debug)]
 pub(crate) enum ShardInput {
-    /// For the node as it is.
+    /// Passed to the node unchanged.
     Node(Input),
-    /// A frame of another region. Its permit goes when the node has taken it in: what it holds is then bounded by the link's credit.
+    /// A frame from another region. Its permit is released once the node has handled it; the link's credit limits it from then
+    /// on.
     Region(Input, FramePermit),
-    /// A frame of another node of this region; its permit goes likewise.
+    /// A frame from another node of this region; its permit is released likewise.
     Peer(Input, PeerPermit),
     ConnOpened {
         conn: ConnId,
@@ -64,7 +65,7 @@ pub(crate) enum ShardInput {
     Frames {
         conn: ConnId,
         frames: Vec<RawFrame>,
-        /// Goes when the node has taken them in: a reader is only so far ahead of a pause.
+        /// Released once the node has handled the frames, which limits how far a reader can run ahead of a pause.
         permit: OwnedSemaphorePermit,
     },
     ApiClientOpened {
@@ -86,13 +87,13 @@ pub(crate) enum ShardInput {
     Shutdown,
 }
 
-/// The way to the node thread.
+/// The sending side of the node thread's input channel.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeHandle {
     inputs: mpsc::Sender<ShardInput>,
 }
 
-/// The node thread has ended.
+/// The node thread has exited.
 #[derive(Debug)]
 pub(crate) struct NodeGone;
 
@@ -102,19 +103,19 @@ impl NodeHandle {
         (Self { inputs }, receiver)
     }
 
-    /// Whether the node thread has ended.
+    /// Whether the node thread has exited.
     pub(crate) fn is_gone(&self) -> bool {
         self.inputs.is_closed()
     }
 
-    /// Waits for room: this is how the node's load slows its sources down.
+    /// Waits for channel capacity, which applies backpressure to the sender.
     pub(crate) async fn send(&self, input: ShardInput) -> Result<(), NodeGone> {
         self.inputs.send(input).await.map_err(|_| NodeGone)
     }
 
     /// For threads outside of a runtime.
     pub(crate) fn send_blocking(&self, input: ShardInput) {
-        // An error means that the process is ending.
+        // An error means that the process is exiting.
         let _ = self.inputs.blocking_send(input);
     }
 }
@@ -130,11 +131,11 @@ pub(crate) struct Executors {
     pub issuers: Issuers,
     pub audit: AuditLog,
     pub spans: Option<crate::spans::SpanQueue>,
-    /// `None` for a node that is alone in its region.
+    /// `None` in a single-node region.
     pub peers: Option<Arc<PeerEndpoint>>,
 }
 
-/// The node and its surroundings.
+/// The node and its I/O state.
 pub(crate) struct Shard {
     node: Node,
     executors: Executors,
@@ -143,19 +144,19 @@ pub(crate) struct Shard {
     replies: FixedMap<HttpId, oneshot::Sender<HttpResponse>>,
     http_ids: u64,
     outputs: Vec<Output>,
-    /// Bytes for sockets of the batch being handled, by connection.
+    /// The current batch's outgoing data, by connection.
     sends: FixedMap<ConnId, Vec<Outgoing>>,
     touched: Vec<ConnId>,
-    /// What sockets took at once, told to the node behind the batch.
+    /// Bytes written inline, reported to the node after the batch.
     written: Vec<(ConnId, u64)>,
-    /// For the log device, of the batch being handled.
+    /// The current batch's operations for the log device.
     disk_ops: Vec<DiskOp>,
-    /// Answers of other nodes' bookies that follow each other in the batch.
+    /// Consecutive responses from remote bookies, handled together.
     bookie_responses: Vec<(NodeId, BookieResponse)>,
     meter: LoadMeter,
     /// Nodes that frames were queued for in this batch.
     peers_to_flush: BTreeSet<NodeId>,
-    /// What could not be handed over, of what the node is to hear of that.
+    /// Send failures to report back to the node.
     unsent: Vec<Input>,
     fair_queue: FairQueue,
     steps: StepMonitor,
@@ -203,7 +204,7 @@ impl Shard {
             let has_work = !self.written.is_empty() || !self.fair_queue.is_empty();
             let is_due = has_work || deadline.is_some_and(|at| at <= self.executors.clock.now().mono);
             if is_due || !inputs.is_empty() {
-                tokio::task::yield_now().await; // Connections that are read here have their turn.
+                tokio::task::yield_now().await; // Let the connections on this thread run.
             }
             tokio::select! {
                 biased;
@@ -321,7 +322,7 @@ impl Shard {
                 Input::Http { id, request }
             }
             ShardInput::Shutdown => {
-                // Acknowledgements that came before are to find their topics open.
+                // Handle earlier acknowledgements while their topics are still open.
                 while let Some((_, input)) = self.fair_queue.pop() {
                     self.handle_input(input);
                 }
@@ -332,7 +333,7 @@ impl Shard {
         self.node.handle(now, input, &mut self.outputs);
     }
 
-    /// Executes everything that the node wants, then flushes the sockets.
+    /// Executes all pending effects, then flushes the sockets.
     fn execute(&mut self) {
         if !self.outputs.is_empty() {
             self.switch_step(Some(Step::internal("effects")));
@@ -387,13 +388,13 @@ impl Shard {
             Output::PeerResponse { to, response } => {
                 let mut chunks = Vec::new();
                 wire::bookie::encode_response(&response, &mut chunks);
-                // Whoever asked asks again, or another copy.
+                // If this is lost, the requester retries or uses another replica.
                 self.send_to_node(to, FrameKind::BookieResponse, chunks);
             }
             Output::ClusterFrame { to, frame } => {
                 let mut chunks = Vec::new();
                 wire::cluster::encode(&frame, &mut chunks);
-                // Links notice the gap and go back; operators' questions are answered here then, and their answers are missed.
+                // On failure, links detect the gap and rewind, admin requests are answered locally, and admin responses are lost.
                 if !self.send_to_node(to, FrameKind::Cluster, chunks) {
                     match frame {
                         ClusterFrame::AdminRequest { id, .. } => {
@@ -440,7 +441,7 @@ impl Shard {
         }
     }
 
-    /// Has a request answered, and brings the answer back.
+    /// Runs a metadata request on the pool and feeds the response back to the node.
     fn spawn_meta_request<A>(&self, id: RequestId, ask: impl FnOnce(MetaHandle) -> A)
     where
         A: Future<Output = MetaResponse> + Send + 'static,
@@ -452,14 +453,14 @@ impl Shard {
         });
     }
 
-    /// Whether the frame is on its way.
+    /// Returns whether the frame was queued.
     fn send_to_node(&mut self, to: NodeId, kind: FrameKind, chunks: Vec<Bytes>) -> bool {
         let Some(peers) = &self.executors.peers else { return false };
         self.peers_to_flush.insert(to);
         peers.queue(to, kind, chunks) == SendOutcome::Queued
     }
 
-    /// Has the frames of this batch written: a few by this thread, while it has time to spare.
+    /// Flushes this batch's frames; small ones are written inline while the thread is not busy.
     fn flush_peers(&mut self) {
         let inline = !self.meter.load().is_busy();
         while let Some(to) = self.peers_to_flush.pop_first() {
@@ -481,7 +482,7 @@ impl Shard {
         }
     }
 
-    /// For a client over HTTP; dropped when this is none.
+    /// Pushes an item to an HTTP client's inbox; does nothing for other connections.
     fn push_to_inbox(&self, conn: ConnId, item: InboxItem) {
         if let Some(inbox) = self.inboxes.get(&conn) {
             inbox.push(item);

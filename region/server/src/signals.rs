@@ -1,17 +1,17 @@
-//! What signals do to a server.
+//! Signal handling.
 //!
-//! | signal | what happens |
+//! | signal | effect |
 //! |---|---|
-//! | SIGTERM, SIGINT | the server closes its topics and ends with 0; before it was ready, there is nothing to close |
-//! | SIGHUP | certificates that changed are read at once ([`reloads`]); when it says that the terminal is gone, as SIGTERM |
-//! | SIGUSR1, SIGUSR2 | nothing, and the log says so |
-//! | SIGPIPE, SIGXFSZ | nothing: whoever writes gets an error |
-//! | SIGQUIT | the process ends at once, with a core dump where the system keeps them: to see where it hangs |
+//! | SIGTERM, SIGINT | closes the topics and exits with code 0; during startup there is nothing to close |
+//! | SIGHUP | reloads changed certificates at once ([`reloads`]); acts as SIGTERM if the terminal is gone |
+//! | SIGUSR1, SIGUSR2 | logged and ignored |
+//! | SIGPIPE, SIGXFSZ | ignored: the write returns an error |
+//! | SIGQUIT | exits at once, with a core dump if enabled, to diagnose a hang |
 //!
-//! **States**  Starting → Serving → Stopping. A signal that comes while the server starts ends the process there and then,
-//! however long it would still have waited for others: what is on disk withstands that.
+//! **States**  Starting → Serving → Stopping. A stop signal during startup exits immediately, even while waiting for other nodes:
+//! the data on disk is crash-safe.
 //!
-//! **Not here**  What the server does to stop (`boot`), signals to process 1 (`init`).
+//! **Out of scope**  The shutdown sequence (`boot`), signals to PID 1 (`init`).
 
 use crate::stop;
 use std::io::{self, IsTerminal};
@@ -20,35 +20,35 @@ use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{Notify, watch};
 
-/// A file has reached the size that the process may give to one (`ulimit -f`). Linux' number for it on all common machines.
+/// SIGXFSZ: a file reached the size limit (`ulimit -f`). The number is the same on all common Linux architectures.
 const FILE_TOO_LARGE: SignalKind = SignalKind::from_raw(25);
 
 static RELOADS: LazyLock<watch::Sender<()>> = LazyLock::new(watch::Sender::default);
 static STOP: Notify = Notify::const_new();
-/// What the log names in place of a signal.
+/// Logged in place of a signal name.
 const ADMIN_REQUEST: &str = "a request of the admin API";
 
-/// Does what SIGTERM does.
+/// Starts a graceful shutdown, like SIGTERM.
 pub(crate) fn request_shutdown() {
     STOP.notify_one();
 }
 
-/// Tells when SIGHUP asks for files to be read again; requests that come before the next call count as one.
+/// A stream of SIGHUP reload requests; those that arrive between calls are coalesced.
 #[derive(Debug)]
 pub struct Reloads {
     receiver: watch::Receiver<()>,
 }
 
-/// Requests to read files again, from now on.
+/// Subscribes to reload requests.
 pub fn reloads() -> Reloads {
     Reloads { receiver: RELOADS.subscribe() }
 }
 
 impl Reloads {
-    /// Resolves when somebody asks. May be dropped and called again.
+    /// Waits for the next request. Cancel-safe.
     pub async fn next(&mut self) {
         if self.receiver.changed().await.is_err() {
-            std::future::pending::<()>().await; // Never: the sender lives as long as the process.
+            std::future::pending::<()>().await; // Unreachable: the sender is static.
         }
     }
 }
@@ -60,17 +60,17 @@ enum Phase {
     Stopping,
 }
 
-/// The signals of this process, caught.
+/// The process's signal handlers.
 #[derive(Clone, Debug)]
 pub struct Signals {
     phase: Arc<(Mutex<Phase>, Condvar)>,
 }
 
 impl Signals {
-    /// Catches the signals from now on; to be called before anything that may take long.
+    /// Installs the handlers; call it before anything that may take long.
     ///
     /// # Errors
-    /// When the system gives no thread, or refuses to have a signal caught.
+    /// When a thread or a signal handler cannot be created.
     pub fn install() -> io::Result<Self> {
         let signals = Self { phase: Arc::new((Mutex::new(Phase::Starting), Condvar::new())) };
         let runtime = Builder::new_current_thread().enable_io().build()?;
@@ -82,7 +82,7 @@ impl Signals {
         Ok(signals)
     }
 
-    /// The server answers; to be called before anybody is told so, who may stop it at once.
+    /// Marks the server as ready. Call it before announcing readiness, because a stop may follow immediately.
     pub fn set_serving(&self) {
         let mut phase = self.lock();
         if *phase == Phase::Starting {
@@ -100,7 +100,7 @@ impl Signals {
             match streams.next().await {
                 "SIGHUP" if had_terminal && !io::stderr().is_terminal() => self.stop("SIGHUP: the terminal is gone"),
                 "SIGHUP" => {
-                    // Whoever does not listen yet begins with a look.
+                    // Tasks that subscribe later poll once at their start.
                     RELOADS.send_replace(());
                     tracing::info!("SIGHUP: certificates are read if they changed");
                 }
@@ -135,7 +135,7 @@ struct SignalStreams {
     hang_up: Signal,
     user_1: Signal,
     user_2: Signal,
-    /// Caught so that it does not end the process.
+    /// Handled so that it does not kill the process.
     _file_too_large: Signal,
 }
 

@@ -1,10 +1,10 @@
-//! Spans on their way from the node's thread to a collector of OpenTelemetry.
+//! Span export from the node thread to an OpenTelemetry collector.
 //!
 //! **Invariants**
-//! - I1  the node's thread never waits: beyond [`QUEUED_SPANS_MAX`] spans new ones are dropped, and counted.
-//! - I2  a stop waits for the collector at most [`FLUSH_TIMEOUT`].
+//! - I1  the node thread never waits: beyond [`QUEUED_SPANS_MAX`], new spans are dropped and counted.
+//! - I2  shutdown waits for the collector for at most [`FLUSH_TIMEOUT`].
 //!
-//! **Not here**  Which spans there are (`broker::spans`), their bytes (`otlp`), the connection (`collector`).
+//! **Out of scope**  Span creation (`broker::spans`), encoding (`otlp`), the connection (`collector`).
 
 mod collector;
 mod otlp;
@@ -23,19 +23,18 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 
 const QUEUED_SPANS_MAX: usize = 16_384;
-/// A request leaves with so many spans, or so long after its first one.
+/// A batch is sent when it has this many spans, or [`BATCH_WAIT`] after its first span.
 const BATCH_SPANS: usize = 512;
 const BATCH_WAIT: Duration = Duration::from_millis(200);
-/// Between the tries of one request.
 const RETRY_DELAYS: [Duration; 3] = [Duration::from_millis(500), Duration::from_secs(2), Duration::from_secs(5)];
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// Between two log lines about partial successes.
 const PARTIAL_SUCCESS_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Spans with their places in the queue.
+/// Spans with their queue permits.
 type QueuedSpans = (Box<Spans>, OwnedSemaphorePermit);
 
-/// The node thread's end. When it is dropped, what waits is still sent.
+/// The node thread's end of the queue. Queued spans are still sent after it is dropped.
 #[derive(Debug)]
 pub(crate) struct SpanQueue {
     sender: mpsc::Sender<QueuedSpans>,
@@ -43,7 +42,7 @@ pub(crate) struct SpanQueue {
     overflowed: Arc<AtomicU64>,
 }
 
-/// Ends when the last spans have left.
+/// Waits for the exporter to finish.
 #[derive(Debug)]
 pub(crate) struct ExporterHandle(std::sync::mpsc::Receiver<()>);
 
@@ -59,7 +58,7 @@ struct Exporter {
     quiet_until: Instant,
 }
 
-/// Starts exporting, where a collector is named.
+/// Starts the exporter, if a collector is configured.
 pub(crate) fn start(
     config: &ServerConfig,
     node: NodeId,
@@ -103,9 +102,9 @@ impl SpanQueue {
 }
 
 impl ExporterHandle {
-    /// For when the queue is gone.
+    /// Call after the queue has been dropped.
     pub(crate) fn wait(self) {
-        // Nothing is ever sent: it ends with the exporter, or with the time (I2).
+        // Nothing is ever sent: this returns when the exporter exits, or on timeout (I2).
         let _ = self.0.recv_timeout(FLUSH_TIMEOUT);
     }
 }
@@ -125,11 +124,11 @@ impl Exporter {
             self.exported += accepted;
             self.rejected += count as u64 - accepted;
             self.update_metrics();
-            tokio::task::yield_now().await; // Sockets of this thread have their turn.
+            tokio::task::yield_now().await; // Let this thread's sockets run.
         }
     }
 
-    /// How many of them the collector has taken.
+    /// Returns the number of spans that the collector accepted.
     async fn export(&mut self, batch: Vec<Spans>, count: u64) -> u64 {
         let request = otlp::request(&self.resource, batch);
         let mut pauses = RETRY_DELAYS.into_iter();
@@ -163,7 +162,7 @@ impl Exporter {
         }
     }
 
-    /// Once, until it takes spans again.
+    /// Logs only the first failure until the collector recovers.
     fn log_failure(&mut self, error: &ExportError) {
         self.update_metrics();
         if !std::mem::replace(&mut self.is_failing, true) {

@@ -1,4 +1,4 @@
-//! Tasks with a name: the only place that spawns.
+//! Named tasks: the only place that spawns.
 
 use std::future::Future;
 use tokio::runtime::Handle;
@@ -10,7 +10,7 @@ pub(crate) fn spawn(pool: &Handle, name: &'static str, future: impl Future<Outpu
     pool.spawn(future.instrument(tracing::info_span!("task", name)));
 }
 
-/// The same on another runtime, for somebody who waits for it, or ends it by dropping `set`.
+/// Spawns a named task into `set` on another runtime; the caller joins it, or aborts it by dropping `set`.
 pub(crate) fn spawn_in_set<T: Send + 'static>(
     set: &mut JoinSet<T>,
     runtime: &Handle,
@@ -20,7 +20,7 @@ pub(crate) fn spawn_in_set<T: Send + 'static>(
     set.spawn_on(future.instrument(tracing::info_span!("task", name)), runtime);
 }
 
-/// Does long work on a thread that serves no sockets; `None` when the server ends first.
+/// Runs long work on a blocking thread; `None` if the server shuts down first.
 pub(crate) async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     tokio::task::spawn_blocking(work).await.ok()
 }

@@ -1,4 +1,4 @@
-//! The view of the metadata: one snapshot for the node, then every change, and the peers that follow from the clusters.
+//! The metadata watch: feeds the node a snapshot and then every change, and updates peer nodes and regions.
 
 use crate::clock::Clock;
 use crate::cluster::startup::{AddressBook, LocalNode};
@@ -23,7 +23,7 @@ fn apply_cluster_change(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &
     true
 }
 
-/// A node came, moved or went; this process ends when its own number was given to another start, or taken away.
+/// Applies a node record change. Exits if this node was removed, or another process has started with its id.
 fn apply_node_change(address_book: &AddressBook, me: LocalNode, key: &str, value: Option<&[u8]>) {
     let node = match Key::parse(key) {
         Some(Key::Node(node)) => node,
@@ -76,11 +76,11 @@ pub(crate) async fn watch(
     address_book: Option<(AddressBook, LocalNode)>,
 ) {
     if let Some((address_book, me)) = &address_book {
-        // Nodes that joined while this one was starting are in no event any more.
+        // Nodes that joined while this one was starting appear only in the snapshot.
         let known = watch.items.iter();
         known.for_each(|(key, found)| apply_node_change(address_book, *me, key, Some(&found.value)));
     }
-    watch.items = Vec::new(); // A record of every topic, and of no use any more.
+    watch.items = Vec::new(); // Free the snapshot, which has a record for every topic.
     loop {
         match watch.events.next().await {
             Ok(events) => {
@@ -99,7 +99,7 @@ pub(crate) async fn watch(
                     return;
                 }
             }
-            // The node thread ends before the metadata store on an orderly stop.
+            // In a graceful shutdown, the node thread exits before the metadata store.
             Err(_) if node.is_gone() => return,
             Err(reason) => stop::storage_failed("the view of the metadata ended", &reason),
         }

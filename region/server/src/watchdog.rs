@@ -1,11 +1,11 @@
-//! Ends this process when it stands still while its machine runs: stopped by a signal, held by a debugger.
+//! A watchdog process that kills the server when it is frozen, for example by a signal or a debugger.
 //!
-//! **What**  A process that stands still keeps its connections open, and nobody else can close them: clients wait for it although
-//! another node serves their topics. So a thread writes a beat into a pipe, and a child process kills this one when beats fail to
-//! come ([`StallDetector`]); the system then closes the connections, as after any `kill -9`. The child ends when the pipe ends.
+//! A frozen process keeps its connections open, so clients wait for it although another node serves their topics. A thread writes
+//! heartbeats to a pipe, and a child process kills the server when they stop ([`StallDetector`]); the kernel then closes the
+//! connections, as after any `kill -9`. The child exits when the pipe closes.
 //!
-//! **Not here**  Machines or groups of processes that stand still as a whole: the child stands still with them, and its judge
-//! takes its own pauses into account. Starting the process again: what started it does that.
+//! **Out of scope**  A frozen host or process group: the child freezes too, and the detector discounts its own pauses. Restarting
+//! the server, which is up to its supervisor.
 
 mod stall_detector;
 
@@ -20,16 +20,16 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// The subcommand of the program that the child runs, with the number of the process and of milliseconds.
+/// The subcommand that the child runs; its arguments are the server's PID and the limit in milliseconds.
 pub const SUBCOMMAND: &str = "watchdog";
 
-/// Beats and looks per limit.
+/// Heartbeats and checks per limit.
 const STEPS: u32 = 10;
 
-/// Starts the child and the thread that beats, for a node whose configuration gives a limit. The only node of a region must opt in.
+/// Starts the child and the heartbeat thread, if a limit is configured. A single-node region must opt in.
 ///
 /// # Errors
-/// When there can be no child or thread.
+/// When the child or the thread cannot be spawned.
 pub fn start(config: &ServerConfig) -> io::Result<()> {
     let limit = Duration::from_millis(config.node.watchdog_ms);
     if limit.is_zero() || !(config.node.is_multi_node() || config.node.watchdog_single_node) {
@@ -37,7 +37,7 @@ pub fn start(config: &ServerConfig) -> io::Result<()> {
     }
     let mut command = Command::new(std::env::current_exe()?);
     command.arg(SUBCOMMAND).arg(std::process::id().to_string()).arg(limit.as_millis().to_string());
-    // A group of its own: a terminal's Ctrl-C is for the server.
+    // A separate process group, so that Ctrl-C in a terminal reaches only the server.
     let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).process_group(0).spawn()?;
     std::thread::Builder::new().name("watchdog".to_owned()).spawn(move || send_heartbeats(child, limit / STEPS))?;
     Ok(())
@@ -53,15 +53,15 @@ fn send_heartbeats(mut child: Child, every: Duration) {
     tracing::warn!("the watchdog has ended ({ended:?}): if this process is stopped, its clients will wait for it");
 }
 
-/// What the child does: returns when the process has ended, by itself or killed here.
+/// The child's main loop. Returns when the server has exited or was killed.
 ///
 /// # Errors
-/// When the process cannot be watched: it is not known, or may not be signalled.
+/// When the PID is invalid, or the process may not be signaled.
 pub fn watch(process: i32, limit: Duration) -> io::Result<()> {
     let pid = Pid::from_raw(process).ok_or(io::ErrorKind::InvalidInput)?;
-    // As long as the pipe is open the process lives, so that its number is nobody else's.
+    // While the pipe is open the server is alive, so its PID cannot have been reused.
     let process_fd = match pidfd_open(pid, PidfdFlags::empty()) {
-        Err(Errno::SRCH) => return Ok(()), // A start that failed at once.
+        Err(Errno::SRCH) => return Ok(()), // Startup failed immediately.
         opened => opened?,
     };
     let clock = Clock::start();
@@ -83,15 +83,15 @@ pub fn watch(process: i32, limit: Duration) -> io::Result<()> {
     }
 }
 
-/// Says it on standard error, unless that would have to wait for somebody who reads.
+/// Writes to standard error, unless that would block.
 fn log(text: &str) {
     if is_ready(&io::stderr(), PollFlags::OUT, Duration::ZERO).unwrap_or(false) {
-        // Nobody reads any more: then nobody misses it.
+        // A failed write means that there is no reader.
         let _ = io::stderr().write_all(format!("{text}\n").as_bytes());
     }
 }
 
-/// Waits until something can be read, or written, or for so long.
+/// Waits until the pipe is readable or writable, or until the timeout.
 fn is_ready(pipe: &impl std::os::fd::AsFd, how: PollFlags, wait: Duration) -> io::Result<bool> {
     let seconds = i64::try_from(wait.as_secs()).unwrap_or(i64::MAX);
     let wait = Timespec { tv_sec: seconds, tv_nsec: i64::from(wait.subsec_nanos()) };

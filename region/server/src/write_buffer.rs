@@ -1,15 +1,14 @@
-//! The outbound bytes of one connection: filled by the node thread, emptied by the connection's writer.
+//! The write buffer of one connection: filled by the node thread, drained by the connection's writer.
 //!
-//! **What**  A connection lends its socket to the outlet while nothing waits for it. Then the node's thread writes
-//! small answers itself: waking a writer for a receipt would take longer than writing it. Whatever is large, or finds the
-//! socket full, waits for the writer.
+//! While the buffer is empty, the connection lends it the socket, so that the node thread can write small responses inline, which
+//! is faster than waking the writer. Large data, or data that finds the socket full, waits for the writer.
 //!
-//! **States**  own (the writer writes) ─lend, when nothing waits─▶ lent (the node writes) ─take back─▶ own.
+//! **States**  owned (the writer writes) ─lend, when empty─▶ lent (the node writes) ─reclaim─▶ owned.
 //!
 //! **Invariants**
-//! - I1  what waits is bounded by [`QUEUED_BYTES_MAX`]: a peer that lets more pile up is cut.
-//! - I2  bytes leave in the order in which they were pushed: the socket is lent only while the writer holds none, and the node
-//!   writes nothing more while the socket's session holds something.
+//! - I1  queued data is limited to [`QUEUED_BYTES_MAX`]; beyond that the connection is aborted.
+//! - I2  bytes are written in push order: the socket is lent only while the writer holds no data, and the node
+//!   writes nothing more while the TLS session has unsent data.
 
 use crate::handshake_limiter::UnauthenticatedConn;
 use broker::io::Outgoing;
@@ -20,18 +19,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 use transport::{DIRECT_BYTES_MAX, InlineWrite, Socket};
 
-/// Four times the window of dispatch, for answers on top of messages.
+/// Four times the dispatch window, to leave room for responses on top of messages.
 pub(crate) const QUEUED_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
 #[derive(Debug, Default)]
 struct BufferState {
     queue: VecDeque<Outgoing>,
     bytes: u64,
-    /// The writer has taken bytes and not come back since.
+    /// The writer has taken bytes and not finished them yet.
     writing: bool,
-    /// Lent.
+    /// The socket, while it is lent.
     socket: Option<Arc<Socket>>,
-    /// The node's thread wrote something that the socket's session still holds: the writer has to see to it.
+    /// An inline write left data in the TLS session, which the writer must flush.
     tls_pending: bool,
     /// The peer reads slowly: payloads are copied as they are queued.
     is_slow: bool,
@@ -42,16 +41,16 @@ struct BufferState {
 pub(crate) struct WriteBuffer {
     state: Mutex<BufferState>,
     filled: Notify,
-    /// Nothing more comes: write what waits, then close.
+    /// Flush the queue, then close.
     closing: AtomicBool,
-    /// Close at once.
+    /// Close immediately.
     aborted: AtomicBool,
-    /// Closing or cut, whatever the connection's tasks are doing at the time.
+    /// Signals a close or abort, whatever the connection's tasks are doing.
     ended: Notify,
     paused: AtomicBool,
     resumed: Notify,
     authenticated: AtomicBool,
-    /// Until the peer is known.
+    /// Held until the peer has authenticated.
     unauthenticated: Mutex<Option<UnauthenticatedConn>>,
 }
 
@@ -64,8 +63,8 @@ impl WriteBuffer {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Appends bytes; writes them at once if it may, else tells whoever waits; cuts the peer beyond I1. Answers how many
-    /// bytes have left.
+    /// Appends bytes and writes them inline if possible, else wakes the writer. Aborts the connection beyond the limit (I1).
+    /// Returns the number of bytes written inline.
     pub(crate) fn push_all(&self, items: impl Iterator<Item = Outgoing>) -> u64 {
         let mut state = self.state();
         let was_idle = state.is_idle();
@@ -90,7 +89,7 @@ impl WriteBuffer {
         written
     }
 
-    /// Everything that waits, for the writer, which has written what it took before.
+    /// Takes all queued data. The writer calls it after writing what it took before.
     pub(crate) fn take(&self) -> VecDeque<Outgoing> {
         let mut state = self.state();
         assert!(state.socket.is_none(), "Outlet I2: the node writes to this socket");
@@ -108,12 +107,12 @@ impl WriteBuffer {
         state.queue.iter_mut().for_each(detach);
     }
 
-    /// Whether nothing is on its way out.
+    /// Whether no data is queued or being written.
     pub(crate) fn is_idle(&self) -> bool {
         self.state().is_idle()
     }
 
-    /// Lets the node's thread write to a socket; refused while bytes wait (I2).
+    /// Lets the node thread write to the socket; fails while data is pending (I2).
     pub(crate) fn lend(&self, socket: &Arc<Socket>) -> bool {
         let mut state = self.state();
         let may = state.is_idle();
@@ -121,7 +120,7 @@ impl WriteBuffer {
         may
     }
 
-    /// The node's thread writes no more.
+    /// Stops inline writes by the node thread.
     pub(crate) fn reclaim(&self) {
         self.state().socket = None;
     }
@@ -137,7 +136,7 @@ impl WriteBuffer {
         self.resumed.notify_one();
     }
 
-    /// Waits until the connection is closed or cut from this side; for one waiter.
+    /// Waits until this side closes or aborts the connection; supports one waiter.
     pub(crate) async fn wait_ended(&self) {
         self.ended.notified().await;
     }
@@ -182,7 +181,7 @@ impl BufferState {
         self.queue.is_empty() && !self.writing && !self.tls_pending
     }
 
-    /// Writes what waits as far as a lent socket takes it. Errors are left to the writer, who meets them too.
+    /// Writes as much as the lent socket accepts. Errors are left to the writer, which will see them too.
     fn write_now(&mut self) -> u64 {
         if self.bytes == 0 || self.bytes > DIRECT_BYTES_MAX {
             return 0;
@@ -206,7 +205,7 @@ fn detach(item: &mut Outgoing) {
     }
 }
 
-/// A few small pieces as one; a single one as it is.
+/// Concatenates small chunks; a single one is not copied.
 fn concat(mut pieces: VecDeque<Outgoing>) -> Bytes {
     let mut all = BytesMut::new();
     match pieces.pop_front() {

@@ -1,4 +1,4 @@
-//! What leaves at once, what waits, and in which order.
+//! Inline writes, queuing and ordering in the write buffer.
 
 use super::*;
 use crate::acceptor::tests::secure_pair;

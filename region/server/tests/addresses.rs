@@ -1,4 +1,4 @@
-//! What a server with plain and encrypted ports tells of itself.
+//! The URLs that a server with plaintext and TLS ports advertises.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use base::RegionName;
@@ -28,7 +28,7 @@ fn every_open_port_is_advertised() {
     let ports = server.ports;
     let http = ports.http.unwrap();
     let url = |scheme: &str, port: Option<SocketAddr>| format!("{scheme}://127.0.0.1:{}", port.unwrap().port());
-    // The record is written at the start, and shown as soon as its change has come around.
+    // The record is written at startup, and visible once the watch has delivered it.
     let mut looks = std::iter::repeat_with(|| get(http, "/admin/v2/clusters/here")).take(10_000);
     let cluster = looks.find(|cluster| !cluster["serviceUrl"].is_null()).unwrap();
     let found = get(http, "/lookup/v2/topic/persistent/public/default/t");

@@ -1,4 +1,4 @@
-//! A server whose ports speak TLS, and clients of both versions that publish to it.
+//! Publishing to a server over TLS 1.2 and 1.3.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use base::RegionName;
@@ -20,7 +20,7 @@ use wire::pulsar::{BaseCommand, CommandConnect, CommandProducer, CommandSend, Me
 const BUFFER_LIMITS: BufferLimits =
     BufferLimits { handshake_bytes_max: 65_536, read_bytes_max: 65_536, ciphertext_bytes_max: 65_536 };
 
-/// Any free ports, none in clear for Pulsar clients.
+/// Starts a server on free ports, without a plaintext Pulsar port.
 fn start(data: &Path, version: &str) -> Server {
     let mut rules = ProtocolSettings::default();
     rules.set_versions(&[version.to_owned()], &mut Vec::new()).unwrap();
@@ -37,7 +37,7 @@ fn start(data: &Path, version: &str) -> Server {
     Server::start(config).unwrap()
 }
 
-/// A connection of somebody who trusts the authority in the data folder.
+/// Connects as a client that trusts the CA in the data directory.
 async fn dial(data: &Path, port: SocketAddr) -> SocketReader {
     let options = ClientTlsOptions { trust: Some(data.join("tls/ca.pem")), ..ClientTlsOptions::default() };
     let config = client_config(&options, &mut Vec::new()).unwrap();
@@ -57,7 +57,7 @@ impl Client {
         self.reader.socket().write(&mut VecDeque::from([encode_command(&command.into())])).await.unwrap();
     }
 
-    /// The next command, but for the server's pings.
+    /// The next command other than a ping.
     async fn receive(&mut self) -> Command {
         loop {
             if let Some(frame) = self.splitter.next(&mut self.buffer).unwrap() {
@@ -100,7 +100,7 @@ async fn publish_to(data: &Path, port: SocketAddr) {
     client.send(CommandProducer { topic, producer_id: 1, request_id: 1, ..CommandProducer::default() }).await;
     let received = client.receive().await;
     assert!(matches!(received, Command::ProducerSuccess(_)), "{received:?}");
-    // One by one, so that the node's thread reads and answers; then much at once, which goes back to the pool.
+    // First one by one, so that the node thread serves the connection; then in bulk, which moves it back to the pool.
     for sequence_id in 0..100 {
         client.publish(sequence_id..sequence_id + 1, 100).await;
     }

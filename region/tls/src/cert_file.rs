@@ -1,10 +1,9 @@
-//! Certificates and keys in the bytes of a file, in whatever form people saved them.
+//! Tolerant parsing of certificate and key files.
 //!
-//! **What**  PEM with anything around and between its blocks, PEM that lost its lines in a shell or is still in base64 as
-//! Kubernetes prints it, and DER. What is something else is recognised, so that a message can say how to make a certificate
-//! or key of it.
+//! Accepts PEM with any text around its blocks, PEM that lost its line breaks, Base64-encoded PEM as Kubernetes prints it, and
+//! DER. Other formats are recognized so that the error can explain how to convert them.
 //!
-//! **Not here**  Whether certificates and keys fit each other (`pair`), whom to trust (`clients`, `servers`).
+//! **Out of scope**  Matching certificates with keys (`pair`), trust decisions (`client_auth`, `client`).
 
 use crate::revoked::Revoked;
 use crate::text::plain_text;
@@ -17,7 +16,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-/// Largest file that is read: several times what all public authorities take.
+/// Maximum file size: several times a bundle of all public CAs.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 /// `-----BEGIN` in base64: a PEM file inside a Kubernetes secret.
 const PEM_IN_BASE64: &str = "LS0tLS1CRUdJTi";
@@ -27,7 +26,7 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// A file that cannot be used: which one, why, and what to do.
+/// An unusable file, with the cause and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}: {cause}", path.display())]
 pub struct FileError {
@@ -42,7 +41,7 @@ impl FileError {
     }
 }
 
-/// What a file holds that is neither a certificate nor a usable key.
+/// Recognized content that is neither a certificate nor a usable key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum UnsupportedContent {
     EncryptedKey,
@@ -54,10 +53,10 @@ enum UnsupportedContent {
     JavaKeystore,
 }
 
-/// What a file holds.
+/// The parsed contents of a file.
 #[derive(Debug, Default)]
 pub(crate) struct CertFile {
-    /// In their order in the file, none twice.
+    /// In file order, without duplicates.
     pub(crate) certificates: Vec<CertificateDer<'static>>,
     pub(crate) keys: Vec<PrivateKeyDer<'static>>,
     pub(crate) revoked: Revoked,
@@ -73,7 +72,7 @@ impl CertFile {
         Self::parse(&bytes).map_err(|cause| FileError::new(path, cause))
     }
 
-    /// Takes the bytes of a file; what is damaged is an error, what is of another kind only once something is missing.
+    /// Parses a file. Corrupt content is an error; unsupported content is reported only if a certificate or key is missing.
     pub(crate) fn parse(bytes: &[u8]) -> Result<Self, String> {
         let mut found = Self::default();
         if bytes.iter().all(u8::is_ascii_whitespace) {
@@ -91,7 +90,7 @@ impl CertFile {
         Ok(found)
     }
 
-    /// The certificates, or why there are none.
+    /// Fails with an explanation if the file has no certificate.
     pub(crate) fn expect_certificates(&self, path: &Path) -> Result<(), FileError> {
         if !self.certificates.is_empty() {
             return Ok(());
@@ -184,7 +183,7 @@ impl CertFile {
         if label == "X509 CRL" {
             self.has_damaged_crl |= !decode(body).is_some_and(|der| self.revoked.add(&der));
         }
-        Ok(()) // Parameters of keys, …
+        Ok(()) // Other blocks, such as key parameters, are ignored.
     }
 
     fn add_certificate(&mut self, der: &[u8]) -> bool {
@@ -212,13 +211,13 @@ impl CertFile {
     }
 }
 
-/// What else a file of bytes may be, by how it begins.
+/// Detects other binary formats by their first bytes.
 fn detect_unsupported(der: &[u8]) -> Option<UnsupportedContent> {
     const JKS: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
     const JCEKS: [u8; 4] = [0xce, 0xce, 0xce, 0xce];
     /// signedData
     const PKCS7: [u8; 11] = [0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x07, 0x02];
-    /// Everything below PKCS#5: encrypted by a password.
+    /// The PKCS#5 object identifier: encrypted with a password.
     const PKCS5: [u8; 9] = [0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x05, 0x0d];
     if der.starts_with(&JKS) || der.starts_with(&JCEKS) {
         return Some(UnsupportedContent::JavaKeystore);
@@ -235,7 +234,7 @@ fn detect_unsupported(der: &[u8]) -> Option<UnsupportedContent> {
     }
 }
 
-/// What stands in a DER sequence.
+/// The contents of a DER sequence.
 fn content(der: &[u8]) -> Option<&[u8]> {
     match der {
         [0x30, length @ 0x81..=0x84, rest @ ..] => rest.get(usize::from(*length) - 0x80..),
@@ -258,7 +257,7 @@ fn keystore(store: UnsupportedContent, path: &Path) -> String {
     }
 }
 
-/// Base64 with line ends, headers and written-out `\n` between.
+/// Decodes Base64, ignoring line breaks, headers and literal `\n`.
 fn decode(text: &str) -> Option<Vec<u8>> {
     let text = text.replace("\\r", "\n").replace("\\n", "\n");
     let lines = text.lines().filter(|line| !line.contains(':'));

@@ -1,12 +1,11 @@
-//! What a certificate says.
+//! Certificate fields: common name and validity.
 
 use rustls::pki_types::CertificateDer;
 use x509_parser::asn1_rs::Tag;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-/// The common name of a certificate's subject: what logging in by certificate takes for the role. Of several it is the last,
-/// which is the most specific one. Only a certificate that somebody vouches for may become a role: see
-/// [`ServerTls::client_name`](crate::ServerTls::client_name).
+/// The subject's common name, which TLS authentication uses as the role. If there are several, the last and most specific one is
+/// used. Only a trusted certificate may yield a role: see [`ServerTls::client_name`](crate::ServerTls::client_name).
 pub fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
     let attribute = parsed.subject().iter_common_name().last()?;
@@ -23,7 +22,7 @@ pub fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     (!name.is_empty()).then_some(name)
 }
 
-/// From when until when a certificate is valid, Unix seconds.
+/// A certificate's validity period, in Unix seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Validity {
     pub not_before_s: u64,

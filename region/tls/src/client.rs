@@ -1,8 +1,8 @@
-//! TLS as the command line speaks it to a server.
+//! Client TLS configuration, for the command line and outgoing HTTP.
 //!
 //! **Invariants**
-//! - I1  a server is taken for who it says only if somebody trusted vouches for its certificate and the certificate names the
-//!   host, unless the user said otherwise.
+//! - I1  a server is accepted only if its certificate is trusted and names the host, unless the user disabled
+//!   these checks.
 
 use crate::cert_file::FileError;
 use crate::pair::CertificateAndKey;
@@ -17,22 +17,22 @@ use rustls::{CipherSuite, DigitallySignedStruct, Error, ProtocolVersion, Signatu
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Whom a client trusts and what it shows.
+/// A client's trust store and certificate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClientTlsOptions {
-    /// Who vouches for servers; the authorities that this machine trusts when `None`.
+    /// CA file for servers; `None` uses the system trust store.
     pub trust: Option<PathBuf>,
-    /// The certificate to log in with.
+    /// The client certificate for TLS authentication.
     pub certificate: Option<PathBuf>,
     /// Its key, unless the file of the certificate holds it too.
     pub key: Option<PathBuf>,
-    /// Take any certificate.
+    /// Accept any certificate.
     pub allow_insecure: bool,
-    /// Take a certificate for another host.
+    /// Skip host name verification.
     pub any_host: bool,
 }
 
-/// Makes the settings of a client. What its user should know is added to `warnings`, one line each.
+/// Builds a client configuration, and appends one-line warnings for the user to `warnings`.
 ///
 /// # Errors
 /// [`FileError`] for the first file that cannot be used.
@@ -41,7 +41,7 @@ pub fn client_config(
     warnings: &mut Vec<String>,
 ) -> Result<Arc<rustls::ClientConfig>, FileError> {
     let mut provider = rustls::crypto::ring::default_provider();
-    // As between nodes: keys of 128 bits keep secrets as long as the key exchange does, in fewer rounds.
+    // As between nodes, prefer AES-128: it is as strong as the key exchange and needs fewer rounds.
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
     let provider = Arc::new(provider);
     let trust = match &options.trust {
@@ -56,7 +56,7 @@ pub fn client_config(
     let builder = rustls::ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_protocol_versions(rustls::ALL_VERSIONS)
         .map_err(|error| FileError::new(Path::new("TLS"), error.to_string()))?
-        .dangerous() // The verifier knows the same rules and two more kinds of certificates.
+        .dangerous() // The verifier applies the standard rules and accepts two more kinds of certificates.
         .with_custom_certificate_verifier(Arc::new(verifier));
     let Some(certificate) = &options.certificate else { return Ok(Arc::new(builder.with_no_client_auth())) };
     let pair = CertificateAndKey::read(certificate, options.key.as_ref().unwrap_or(certificate), &provider)?;
@@ -74,7 +74,7 @@ fn system_trust(provider: &CryptoProvider) -> Result<TrustStore, FileError> {
     Ok(TrustStore::of(found.certs, provider))
 }
 
-/// Judges certificates of servers.
+/// Verifies server certificates.
 #[derive(Debug)]
 struct ServerVerifier {
     trust: TrustStore,

@@ -1,7 +1,7 @@
-//! Which client certificates a listener takes, and which of them say who their owner is.
+//! Client certificate verification, and the role that a certificate grants.
 //!
 //! **Invariants**
-//! - I1  a name comes only from a certificate that the trust file vouches for, also where strangers are let in.
+//! - I1  only a certificate trusted by the trust file yields a name, even where untrusted ones are accepted.
 
 use crate::certificate::{Validity, common_name};
 use crate::trust::{TrustStore, verify_handshake_signature};
@@ -13,21 +13,21 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, ProtocolVersion, SignatureScheme};
 use std::sync::Arc;
 
-/// How much is asked of clients.
+/// The requirements for client certificates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClientAuth {
-    /// Without a certificate nobody comes in.
+    /// Reject clients without a certificate.
     pub required: bool,
-    /// Certificates of unknown issuers are let in, without a name.
+    /// Accept certificates from unknown issuers; they yield no name.
     pub allow_untrusted: bool,
 }
 
-/// Judges client certificates.
+/// Verifies client certificates.
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
     client_auth: ClientAuth,
     trust: TrustStore,
-    /// Absent when the trust file names no authority.
+    /// `None` when the trust file has no CA.
     authorities: Option<Arc<dyn ClientCertVerifier>>,
     algorithms: WebPkiSupportedAlgorithms,
 }
@@ -35,7 +35,7 @@ pub(crate) struct ClientVerifier {
 impl ClientVerifier {
     pub(crate) fn new(trust: TrustStore, client_auth: ClientAuth, provider: &Arc<CryptoProvider>) -> Self {
         let roots = Arc::clone(&trust.authorities);
-        // It fails only for want of authorities.
+        // This fails only if there is no CA.
         let authorities = WebPkiClientVerifier::builder_with_provider(roots, Arc::clone(provider)).build().ok();
         Self { client_auth, trust, authorities, algorithms: provider.signature_verification_algorithms }
     }
@@ -56,11 +56,11 @@ impl ClientVerifier {
     pub(crate) fn name(&self, presented: &[CertificateDer<'_>]) -> Option<String> {
         let (leaf, intermediates) = presented.split_first()?;
         let now = UnixTime::now();
-        // A resumed session brings the certificate that it began with.
+        // A resumed session reuses its original certificate, which may have expired since.
         if !Validity::of(leaf)?.contains(now.as_secs()) {
             return None;
         }
-        // I1: the handshake has checked everybody else.
+        // I1: in all other cases the handshake has verified the chain.
         if self.client_auth.allow_untrusted {
             self.verify_chain(leaf, intermediates, now).ok()?;
         }
@@ -74,7 +74,7 @@ impl ClientCertVerifier for ClientVerifier {
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        // Some clients keep their certificate to themselves when the list lacks its issuer, and strangers are welcome.
+        // Some clients withhold their certificate if its issuer is not listed, so send no list when untrusted ones are allowed.
         match &self.authorities {
             Some(authorities) if !self.client_auth.allow_untrusted => authorities.root_hint_subjects(),
             _ => &[],

@@ -1,4 +1,4 @@
-//! Why a handshake failed, in words that name the remedy.
+//! Error messages for failed handshakes, with the remedy.
 
 use crate::certificate::date;
 use rustls::{AlertDescription, CertificateError, Error};
@@ -21,7 +21,7 @@ pub(crate) enum Unusable {
     Signature,
 }
 
-/// Why this process refused a server, or the server this process. The names of settings are the caller's to add.
+/// Describes a handshake error on the client side. The caller adds the names of its settings.
 pub fn explain_server(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
@@ -61,7 +61,7 @@ pub fn explain_server(error: &Error) -> String {
     }
 }
 
-/// Why this process refused a client, or the client this process.
+/// Describes a handshake error on the server side.
 pub fn explain_client(error: &Error) -> String {
     match error {
         Error::InvalidMessage(_) => {
@@ -116,7 +116,7 @@ fn certificate_or(error: &Error, subject: &str) -> String {
     }
 }
 
-/// `DnsName("a")` and `IpAddress(…)` as people write them.
+/// Formats `DnsName("a")` and `IpAddress(…)` as plain names.
 pub(crate) fn names(presented: &[String]) -> String {
     let bare = |name: &String| match name.split_once('(') {
         Some((_, inner)) => inner.trim_end_matches(')').trim_matches('"').to_owned(),

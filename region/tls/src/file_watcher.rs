@@ -1,29 +1,29 @@
-//! Files that are read again when they change.
+//! Change detection and reload for a set of files.
 //!
 //! **Invariants**
-//! - I1  of one state of the files that cannot be used it is told once.
-//! - I2  the first failure after a change is kept to ourselves: certificate and key are rarely replaced at the same moment.
-//! - I3  what was refused is tried again: a certificate may not be valid yet, a file not readable for a moment.
+//! - I1  each invalid state of the files is reported once.
+//! - I2  the first failure after a change is not reported: certificate and key are rarely replaced at the same moment.
+//! - I3  a failed load is retried: a certificate may not be valid yet, or a file briefly unreadable.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// When and where the content of every file was written.
+/// The ctime, inode, device and size of each file.
 type FileVersions = Vec<Option<[i128; 4]>>;
 
-/// Some files that belong together, and what was seen of them.
+/// Watches files that are loaded together.
 #[derive(Debug)]
 pub struct FileWatcher {
     files: Vec<PathBuf>,
     loaded: FileVersions,
-    /// A state that could not be used, and whether that was told.
+    /// The state that failed to load, and whether that was reported.
     failed: Option<(FileVersions, bool)>,
 }
 
-/// What a look at the files found.
+/// The result of a poll.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReloadOutcome<T, E> {
-    /// Nothing to tell.
+    /// Nothing to report.
     Unchanged,
     Changed(T),
     /// They changed and cannot be used.
@@ -31,7 +31,7 @@ pub enum ReloadOutcome<T, E> {
 }
 
 impl FileWatcher {
-    /// Begins before the files are read for the first time, so that no change is missed.
+    /// Call before the first read of the files, so that no change is missed.
     pub fn new(files: Vec<PathBuf>) -> Self {
         let loaded = versions(&files);
         Self { files, loaded, failed: None }
@@ -65,10 +65,10 @@ fn versions(files: &[PathBuf]) -> FileVersions {
     files.iter().map(|file| version(file)).collect()
 }
 
-/// Links are followed: tools such as cert-manager change where they lead.
+/// Follows symlinks, which tools such as cert-manager repoint.
 fn version(file: &Path) -> Option<[i128; 4]> {
     let data = std::fs::metadata(file).ok()?;
-    // The time of the last change of any kind cannot be set back, as `cp -p` and `tar` do with that of the content.
+    // Unlike mtime, ctime cannot be set back by `cp -p` or `tar`.
     let changed = i128::from(data.ctime()) * 1_000_000_000 + i128::from(data.ctime_nsec());
     Some([changed, i128::from(data.ino()), i128::from(data.dev()), i128::from(data.size())])
 }

@@ -1,11 +1,11 @@
-//! Certificates and keys as people save them, what TLS settings make of them, when they end.
+//! TLS configuration for client-facing ports: certificate and key files, protocol settings and expiry.
 //!
-//! **What**  [`ServerTls`] is what the encrypted ports present and ask, always as the files say now. Whatever cannot be used is
-//! named in one line with its file, the cause and the remedy. [`client_config`] is the other side, for the command line.
+//! [`ServerTls`] is the server configuration, reloaded when its files change. Each error is one line with the file, the cause and
+//! the remedy. [`client_config`] is the client side, for the command line.
 //!
-//! **Not here**  Sockets (`transport`), certificates between nodes and regions (`identity`), who may do what (`auth`).
+//! **Out of scope**  Sockets (`transport`), certificates between nodes and regions (`identity`), authorization (`auth`).
 //!
-//! **Tests**  Beside each module; `tests` reads files of every form and shakes hands.
+//! **Tests**  Beside each module; `tests` covers all file formats and handshakes.
 
 mod cert_file;
 mod certificate;

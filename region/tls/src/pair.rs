@@ -1,4 +1,4 @@
-//! A certificate with its chain and its key, as a listener or a client presents them.
+//! A certificate chain with its private key, as a listener or a client presents them.
 //!
 //! **Invariants**
 //! - I1  the first certificate is the one that the key belongs to, whatever order the file has.
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use x509_parser::prelude::{FromDer, X509Certificate};
 use x509_parser::x509::SubjectPublicKeyInfo;
 
-/// A certificate and its key, and what an operator should know of them.
+/// A certificate chain and its key, with warnings for the operator.
 #[derive(Clone, Debug)]
 pub(crate) struct CertificateAndKey {
     pub(crate) certified: Arc<CertifiedKey>,
@@ -62,7 +62,7 @@ fn key_mismatch(certificate: &Path, key: &Path) -> FileError {
     FileError::new(key, cause)
 }
 
-/// The certificate of the key, then who issued it, and so on; what belongs to neither comes last.
+/// Orders the chain: the key's certificate, then each issuer in turn, then any unrelated certificates.
 fn chain(mut rest: Vec<CertificateDer<'static>>, key: &dyn SigningKey) -> Option<Vec<CertificateDer<'static>>> {
     let public = key.public_key()?;
     let (_, public) = SubjectPublicKeyInfo::from_der(&public).ok()?;
@@ -85,7 +85,7 @@ fn issuer_of(certificate: &CertificateDer<'_>, others: &[CertificateDer<'_>]) ->
     })
 }
 
-/// What to say of a certificate that clients refuse now.
+/// A warning if the certificate is expired or not yet valid.
 pub(crate) fn validity_warning(file: &Path, validity: Validity, now_s: u64) -> Option<String> {
     let name = file.display();
     if validity.not_after_s < now_s {

@@ -1,11 +1,11 @@
-//! A private authority and a certificate under it, for servers that nobody has given one.
+//! A generated private CA and server certificate, for servers without a configured certificate.
 //!
-//! **What**  Three files in one folder: `ca.pem`, which clients trust; `ca-key.pem`, which signs; `server.pem`, certificate and key
-//! of the server. The authority stays, so that clients trust whatever it signs later.
+//! Three files in one directory: `ca.pem`, which clients trust; `ca-key.pem`, which signs; `server.pem`, the server's certificate
+//! and key. The CA is kept, so that clients also trust renewed certificates.
 //!
 //! **Invariants**
-//! - I1  a file is there whole or not at all: it is written beside its place and renamed.
-//! - I2  an authority that clients may trust already is never replaced.
+//! - I1  files are written atomically, through a temporary file and a rename.
+//! - I2  a CA that clients may already trust is never replaced.
 
 use crate::cert_file::{CertFile, FileError};
 use crate::certificate::Validity;
@@ -27,25 +27,25 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 const DAY_S: u64 = 24 * 3600;
 /// Ten years.
 const CA_DAYS: u64 = 3653;
-/// As long as browsers and systems take certificates of servers.
+/// The longest validity that browsers and operating systems accept for server certificates.
 const SERVER_DAYS: u64 = 397;
-/// A server's certificate is made anew so long before it ends: nobody is ever warned of it.
+/// The server certificate is renewed this long before expiry, so the expiry warning never fires.
 const RENEW_DAYS: u64 = 60;
 
-/// Where the certificates are.
+/// Paths of the generated files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GeneratedCertificates {
-    /// For clients.
+    /// The CA certificate, for clients.
     pub trust: PathBuf,
     /// Certificate and key.
     pub server: PathBuf,
 }
 
-/// Makes what is missing in `folder`: the authority once, the certificate whenever it lacks one of `names` (host names and
-/// addresses) or comes near its end.
+/// Generates what is missing in `dir`: the CA once, and the server certificate whenever it lacks one of `names` (host names and
+/// addresses) or nears expiry.
 ///
 /// # Errors
-/// [`FileError`] when a file cannot be read or written, or is none of those that are made here.
+/// [`FileError`] when a file cannot be read or written, or was not generated here.
 pub fn ensure_certificates(dir: &Path, names: &BTreeSet<String>) -> Result<GeneratedCertificates, FileError> {
     let own = GeneratedCertificates { trust: dir.join("ca.pem"), server: dir.join("server.pem") };
     let key = dir.join("ca-key.pem");
@@ -65,13 +65,13 @@ pub fn ensure_certificates(dir: &Path, names: &BTreeSet<String>) -> Result<Gener
 fn generate_ca(trust: &Path, key_path: &Path) -> Result<(), FileError> {
     let failed = |error: rcgen::Error| FileError::new(trust, format!("it cannot be made: {error}"));
     let key = KeyPair::generate().map_err(failed)?;
-    // Two authorities on one machine's list can be told apart.
+    // A suffix distinguishes two such CAs in one trust store.
     let number: String = key.public_key_raw().iter().rev().take(4).map(|byte| format!("{byte:02x}")).collect();
     let mut params = ca_params(&format!("Meridian private authority {number}"));
     set_dates(&mut params, CA_DAYS);
     let certificate = params.self_signed(&key).map_err(failed)?;
     write(key_path, &key.serialize_pem(), 0o600)?;
-    write(trust, &certificate.pem(), 0o644) // I2: the key is safe before anybody can trust it.
+    write(trust, &certificate.pem(), 0o644) // I2: the key is durable before any client can trust the CA.
 }
 
 fn ca_params(name: &str) -> CertificateParams {
@@ -117,14 +117,14 @@ fn issue_server_certificate(
     write(&own.server, &format!("{}{}", certificate.pem(), key.serialize_pem()), 0o600)
 }
 
-/// From yesterday, for clocks that are behind.
+/// Validity starts one day ago, to tolerate clock skew.
 fn set_dates(params: &mut CertificateParams, days: u64) {
     let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(UnixTime::now().as_secs());
     params.not_before = now - Duration::from_secs(DAY_S);
     params.not_after = now + Duration::from_secs(days * DAY_S);
 }
 
-/// Whether the certificate that is there still serves.
+/// Whether the existing server certificate can still be used.
 fn is_usable(server: &Path, ca: &CertificateDer<'_>, names: &BTreeSet<String>, now_s: u64) -> bool {
     let provider = rustls::crypto::ring::default_provider();
     let Ok(pair) = CertificateAndKey::read(server, server, &provider) else { return false };

@@ -1,10 +1,10 @@
-//! Versions and cipher suites by the names that people know them by.
+//! TLS version and cipher suite selection by name.
 
 use rustls::crypto::CryptoProvider;
 use rustls::{CipherSuite, SupportedProtocolVersion};
 use std::sync::Arc;
 
-/// Every suite that is spoken here: its IANA name, as Java writes it, and OpenSSL's.
+/// Every supported suite with its IANA name, which Java uses, and its OpenSSL name.
 const SUITES: [(CipherSuite, &str, &str); 9] = [
     (CipherSuite::TLS13_AES_128_GCM_SHA256, "TLS_AES_128_GCM_SHA256", "TLS_AES_128_GCM_SHA256"),
     (CipherSuite::TLS13_AES_256_GCM_SHA384, "TLS_AES_256_GCM_SHA384", "TLS_AES_256_GCM_SHA384"),
@@ -41,7 +41,7 @@ const SUITES: [(CipherSuite, &str, &str); 9] = [
     ),
 ];
 
-/// Which versions and cipher suites one listener speaks; empty lists mean all.
+/// The versions and cipher suites of one listener; empty lists mean all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProtocolSettings {
     versions: Vec<rustls::ProtocolVersion>,
@@ -49,10 +49,10 @@ pub struct ProtocolSettings {
 }
 
 impl ProtocolSettings {
-    /// Takes versions (`TLSv1.3`) and adds what is not spoken here to `ignored`.
+    /// Sets the versions (`TLSv1.3`) and appends unsupported ones to `ignored`.
     ///
     /// # Errors
-    /// A sentence when none of them is.
+    /// When none of them is supported.
     pub fn set_versions(&mut self, names: &[String], ignored: &mut Vec<String>) -> Result<(), String> {
         let known = |name: &str| match name.to_lowercase().trim_start_matches("tls").trim_start_matches(['v', ' ']) {
             "1.3" => Some(rustls::ProtocolVersion::TLSv1_3),
@@ -65,10 +65,10 @@ impl ProtocolSettings {
         Ok(())
     }
 
-    /// Takes cipher suites by their IANA or OpenSSL names and adds what is not spoken here to `ignored`.
+    /// Sets the cipher suites by IANA or OpenSSL name and appends unsupported ones to `ignored`.
     ///
     /// # Errors
-    /// A sentence when none of them is.
+    /// When none of them is supported.
     pub fn set_suites(&mut self, names: &[String], ignored: &mut Vec<String>) -> Result<(), String> {
         let known = |name: &str| {
             let is_name = |known: &str| known.eq_ignore_ascii_case(name);
@@ -101,7 +101,7 @@ impl ProtocolSettings {
     }
 }
 
-/// The known ones of some names; `None` when there are names and all are unknown.
+/// Resolves the known names; `None` when there are names and all are unknown.
 fn pick<T>(names: &[String], known: impl Fn(&str) -> Option<T>, ignored: &mut Vec<String>) -> Option<Vec<T>> {
     let mut picked = Vec::new();
     let mut unknown = Vec::new();

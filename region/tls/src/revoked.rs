@@ -1,8 +1,8 @@
 //! Certificate revocation lists (CRLs) in a trust file.
 //!
-//! **What**  A list is as trusted as the CAs beside it, so its signature and dates are not checked: an outdated list still revokes
-//! what it names, and nothing else. The CRL support of rustls is not used, because it rejects version 1 lists and would not
-//! cover version 1 certificates. OpenSSL makes both by default.
+//! A list is as trusted as the CAs beside it, so its signature and dates are not checked: an outdated list still revokes what it
+//! names, and nothing else. The CRL support of rustls is not used, because it rejects version 1 lists and would not cover version
+//! 1 certificates. OpenSSL makes both by default.
 
 use std::collections::{BTreeMap, BTreeSet};
 use x509_parser::prelude::{CertificateRevocationList, FromDer, ReasonCode, X509Certificate};

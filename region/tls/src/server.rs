@@ -1,14 +1,14 @@
-//! What the encrypted ports present and ask, always as the files say now.
+//! Server TLS configuration with hot reload.
 //!
-//! **What**  [`ServerTls::config`] is asked for every new connection; [`ServerTls::reload_if_changed`] reads the files again once they
-//! changed. Connections that stand already are not touched.
+//! Each new connection calls [`ServerTls::config`]; [`ServerTls::reload_if_changed`] rereads the files after a change.
+//! Established connections are not affected.
 //!
 //! **Invariants**
-//! - I1  what cannot be used never takes the place of what can.
-//! - I2  a session is resumed only under the files that it began under: nobody comes in by a certificate of an authority that
-//!   is trusted no longer.
+//! - I1  invalid files never replace a valid configuration.
+//! - I2  a session can be resumed only under the configuration that created it, so a certificate from a CA that is no
+//!   longer trusted is never accepted.
 //!
-//! **Not here**  When to look (`server::certificates`), sockets (`transport`).
+//! **Out of scope**  When to reload (`server::certificates`), sockets (`transport`).
 
 use crate::cert_file::FileError;
 use crate::certificate::{Validity, date};
@@ -26,18 +26,18 @@ use rustls::{CertificateError, Error};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-/// What the encrypted ports are told.
+/// Settings of the TLS ports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ServerTlsOptions {
-    /// The certificate and those between it and its authority.
+    /// The certificate and its intermediates.
     pub certificate: PathBuf,
     pub key: PathBuf,
-    /// Who vouches for clients; without it they are asked for no certificate.
+    /// CA file for clients; without it, no client certificate is requested.
     pub client_trust: Option<PathBuf>,
     pub client_auth: ClientAuth,
-    /// Of the port for Pulsar clients.
+    /// For the Pulsar port.
     pub pulsar: ProtocolSettings,
-    /// Of the port for HTTPS.
+    /// For the HTTPS port.
     pub web: ProtocolSettings,
 }
 
@@ -48,7 +48,7 @@ enum Listener {
     Web,
 }
 
-/// The settings of TLS for one listener. Clones share them.
+/// The TLS configuration of one listener. Clones share it.
 #[derive(Clone, Debug)]
 pub struct ServerTls {
     shared: Arc<Shared>,
@@ -62,7 +62,7 @@ struct Shared {
     watched: Mutex<FileWatcher>,
 }
 
-/// What the files make.
+/// The configuration built from the current files.
 #[derive(Clone, Debug)]
 struct LoadedConfig {
     pulsar: Arc<rustls::ServerConfig>,
@@ -73,7 +73,7 @@ struct LoadedConfig {
     warnings: Vec<String>,
 }
 
-/// What new connections get since the files changed.
+/// The result of a successful reload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reloaded {
     pub expires_s: u64,
@@ -82,7 +82,7 @@ pub struct Reloaded {
 }
 
 impl ServerTls {
-    /// Reads the files. What an operator should know of them is added to `warnings`, one line each.
+    /// Loads the files, and appends one-line warnings for the operator to `warnings`.
     ///
     /// # Errors
     /// [`FileError`] for the first file that cannot be used.
@@ -94,12 +94,12 @@ impl ServerTls {
         Ok(Self { shared, listener: Listener::Pulsar })
     }
 
-    /// The same files under the rules for HTTPS.
+    /// The same certificates with the HTTPS protocol settings.
     pub fn for_web(&self) -> Self {
         Self { shared: Arc::clone(&self.shared), listener: Listener::Web }
     }
 
-    /// What a new connection is to use.
+    /// The configuration for a new connection.
     pub fn config(&self) -> Arc<rustls::ServerConfig> {
         let current = self.shared.current.read().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(match self.listener {
@@ -108,19 +108,19 @@ impl ServerTls {
         })
     }
 
-    /// The common name of a client's certificate after its handshake, `peer_certificates()` of the connection: the role that it
-    /// logs in with. `None` without a certificate, and for one that nobody vouches for.
+    /// The client's role: the common name from the connection's `peer_certificates()` after the handshake. `None` without a
+    /// certificate, or if it is not trusted.
     pub fn client_name(&self, presented: Option<&[CertificateDer<'_>]>) -> Option<String> {
         let clients = self.shared.current.read().unwrap_or_else(PoisonError::into_inner).client_verifier.clone();
         clients?.name(presented?)
     }
 
-    /// When the certificate ends, Unix seconds.
+    /// The certificate's expiry time, in Unix seconds.
     pub fn expires_s(&self) -> u64 {
         self.shared.current.read().unwrap_or_else(PoisonError::into_inner).pair.validity.not_after_s
     }
 
-    /// What the certificate names instead of `host`, `None` when it names it: clients compare both.
+    /// The certificate's names if they do not cover `host`, which clients verify; `None` if they do.
     pub fn host_mismatch(&self, host: &str) -> Option<String> {
         let pair = self.shared.current.read().unwrap_or_else(PoisonError::into_inner).pair.clone();
         let name = ServerName::try_from(host.trim_matches(['[', ']'])).ok()?;
@@ -135,7 +135,7 @@ impl ServerTls {
         }
     }
 
-    /// Reads the files again when they changed since. Costs a few system calls otherwise.
+    /// Reloads the files if they changed. Costs a few system calls otherwise.
     pub fn reload_if_changed(&self) -> ReloadOutcome<Reloaded, FileError> {
         let options = &self.shared.options;
         let mut watched = self.shared.watched.lock().unwrap_or_else(PoisonError::into_inner);
@@ -147,7 +147,7 @@ impl ServerTls {
         })
     }
 
-    /// I1: a certificate that clients refuse is no successor of one that they take.
+    /// I1: an expired or not yet valid certificate does not replace a valid one.
     fn check_replacement(&self, fresh: LoadedConfig) -> Result<LoadedConfig, FileError> {
         let now = UnixTime::now().as_secs();
         let current = self.shared.current.read().unwrap_or_else(PoisonError::into_inner);
@@ -172,7 +172,7 @@ impl LoadedConfig {
         let pair = CertificateAndKey::read(&options.certificate, &options.key, &provider)?;
         let trust = match &options.client_trust {
             Some(path) => Some(TrustStore::read(path, &provider)?),
-            // Any certificate will do, and none is a name.
+            // Any certificate is accepted, and none yields a name.
             None if options.client_auth.required => Some(TrustStore::of(Vec::new(), &provider)),
             None => None,
         };
@@ -200,7 +200,7 @@ fn config(
         None => builder.with_no_client_auth(),
     };
     let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&pair.certified))));
-    // Sessions live with their clients, under a key that is made here (I2): ten thousand of them take no memory.
+    // Stateless session tickets under a new key (I2), so sessions cost the server no memory.
     config.ticketer = rustls::crypto::ring::Ticketer::new()?;
     Ok(Arc::new(config))
 }

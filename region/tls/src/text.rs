@@ -1,8 +1,8 @@
-//! Text as editors and shells save it.
+//! Text decoding that tolerates different editors and shells.
 //!
-//! **What**  A byte-order mark, UTF-16 (which PowerShell writes) and the line ends of other systems are forms of the same text.
+//! Handles byte order marks, UTF-16 (which PowerShell writes) and all line endings.
 
-/// The text of a file: UTF-8 or UTF-16, without its byte-order mark and with `\n` at the ends of lines. `None` when it is no text.
+/// Decodes UTF-8 or UTF-16, strips the byte order mark and normalizes line endings to `\n`. `None` if it is not text.
 pub fn plain_text(bytes: &[u8]) -> Option<String> {
     let text = match bytes {
         [0xef, 0xbb, 0xbf, rest @ ..] => std::str::from_utf8(rest).ok()?.to_owned(),

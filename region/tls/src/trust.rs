@@ -1,12 +1,11 @@
-//! Whom a trust file vouches for.
+//! The trust store built from a CA file.
 //!
-//! **What**  Authorities vouch for what they signed, by the rules of the web's public keys. Two kinds of certificates that people
-//! do make are judged here besides: one that stands in the trust file itself (signed by its own key), and one of the first
-//! version of X.509, which `openssl x509 -req` makes when it is given no extensions.
+//! Chains are verified by Web PKI rules. Two more kinds of certificates are accepted: a self-signed one that is itself in the
+//! trust file, and X.509 version 1, which `openssl x509 -req` creates when given no extensions.
 //!
 //! **Invariants**
-//! - I1  a certificate that is no authority vouches for itself only: its owner cannot issue others.
-//! - I2  a certificate in a revocation list of the trust file is refused, and is no link of a chain.
+//! - I1  a non-CA certificate in the trust file is trusted only for itself: its owner cannot issue others.
+//! - I2  a certificate in a revocation list of the trust file is rejected, also as an intermediate.
 
 use crate::cert_file::{CertFile, FileError};
 use crate::certificate::Validity;
@@ -27,7 +26,7 @@ use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 /// The certificates of a trust file.
 #[derive(Clone, Debug)]
 pub(crate) struct TrustStore {
-    /// Those that may issue others.
+    /// The CA certificates.
     pub(crate) authorities: Arc<RootCertStore>,
     certificates: Vec<CertificateDer<'static>>,
     algorithms: WebPkiSupportedAlgorithms,
@@ -70,7 +69,8 @@ impl TrustStore {
         }
     }
 
-    /// The last word on a certificate, after `usual`, which checks it with the given intermediates by the rules of the web.
+    /// Verifies a certificate. `standard` checks it by Web PKI rules with the given intermediates; this adds revocation and the
+    /// exceptions.
     pub(crate) fn verify(
         &self,
         leaf: &CertificateDer<'_>,
@@ -85,7 +85,7 @@ impl TrustStore {
         match standard(&valid) {
             Err(_) if self.accepts_nonstandard(leaf, now) => Ok(()),
             Err(_) if valid.len() < intermediates.len() => Err(CertificateError::Revoked.into()),
-            // An authority that speaks for itself, or the first version of X.509: nobody here knows them.
+            // A self-signed CA certificate or X.509 version 1 that the trust file does not cover.
             Err(Error::InvalidCertificate(CertificateError::Other(_))) => Err(match self.unusable(leaf) {
                 Some(cause) => CertificateError::Other(OtherError(Arc::new(cause))).into(),
                 None => CertificateError::UnknownIssuer.into(),
@@ -105,7 +105,7 @@ impl TrustStore {
         (is_on_p521(&issuer) || is_signed_by_ecdsa_sha512(&leaf)).then_some(Unusable::Signature)
     }
 
-    /// Whether a certificate is one of the two kinds that the rules of the web do not know, and good.
+    /// Whether this is a valid certificate of one of the two kinds that Web PKI rules reject.
     fn accepts_nonstandard(&self, leaf: &CertificateDer<'_>, now: UnixTime) -> bool {
         let Ok((_, parsed)) = X509Certificate::from_der(leaf) else { return false };
         if !Validity::read(&parsed).contains(now.as_secs()) {
@@ -127,7 +127,7 @@ impl TrustStore {
     fn is_signed_by(&self, issuer: &X509Certificate<'_>, certificate: &X509Certificate<'_>) -> bool {
         let key = &issuer.public_key().subject_public_key.data;
         let message = certificate.tbs_certificate.as_ref();
-        // Whichever algorithm it was: a signature that fits by one of them was made by the issuer's key.
+        // A signature that verifies under any algorithm was made by the issuer's key.
         let signature = &certificate.signature_value.data;
         self.algorithms.all.iter().any(|algorithm| algorithm.verify_signature(key, message, signature).is_ok())
     }
@@ -155,7 +155,7 @@ fn unsupported_ca(certificate: &CertificateDer<'_>) -> Option<String> {
     Some(format!("the CA '{}' {problem}: use {SUPPORTED_SIGNATURES}", ca.subject()))
 }
 
-/// An authority by its own words. The first version of X.509 has none for it: there it is whoever signed itself, as everywhere.
+/// Whether a certificate is a CA. X.509 version 1 has no CA flag, so by convention a self-signed one counts.
 fn may_issue(certificate: &X509Certificate<'_>) -> bool {
     match certificate.version() {
         X509Version::V1 => certificate.subject().as_raw() == certificate.issuer().as_raw(),
@@ -163,7 +163,7 @@ fn may_issue(certificate: &X509Certificate<'_>) -> bool {
     }
 }
 
-/// Whether the owner of a certificate signed this handshake: as rustls checks it, but for every version of X.509.
+/// Verifies the handshake signature as rustls does, but also for X.509 version 1.
 pub(crate) fn verify_handshake_signature(
     version: ProtocolVersion,
     message: &[u8],

@@ -1,23 +1,23 @@
-//! What leaves a connection that many threads queue for and one task writes.
+//! Write coalescing for a connection with many senders and one writer task.
 //!
-//! **What**  [`Gather`] makes pieces for the system out of what was queued. The writer may lend its socket to whoever queues, as long
-//! as nothing is on its way out: a little, up to [`DIRECT_BYTES_MAX`], is written at once then, because waking the writer for it
-//! would take longer. The rest is the writer's.
+//! [`Gather`] turns queued data into chunks for vectored writes. While nothing is pending, the writer may lend its socket to the
+//! senders, who then write up to [`DIRECT_BYTES_MAX`] inline, which is faster than waking the writer. The writer handles the
+//! rest.
 //!
 //! **Invariants**
-//! - I1  pieces hold the bytes in the order in which they were added, and none of them is empty.
+//! - I1  chunks hold the bytes in the order in which they were added, and none of them is empty.
 //!
-//! **Not here**  The queues, their bounds, and when a socket is lent: that depends on what each queue owes to whom.
+//! **Out of scope**  The queues, their limits, and when a socket is lent, which differ per queue.
 
 use bytes::{Bytes, BytesMut};
 use std::collections::VecDeque;
 
-/// What whoever queues may write itself, in bytes: answers, receipts, a few small messages.
+/// The most that a sender may write inline: responses, receipts, a few small messages.
 pub const DIRECT_BYTES_MAX: u64 = 16 * 1024;
-/// Pieces up to this size are copied together; larger ones are written, or encrypted, where they lie.
+/// Chunks up to this size are coalesced; larger ones are written or encrypted without a copy.
 const GATHER_BYTES_MAX: usize = 1024;
 
-/// Pieces in the making. Used again, it keeps its memory.
+/// Builds a list of chunks. Reusing it keeps its allocation.
 #[derive(Debug, Default)]
 pub struct Gather {
     small: BytesMut,
@@ -34,12 +34,12 @@ impl Gather {
         }
     }
 
-    /// Where something small can be written that is in no piece yet; it comes behind all that was added.
+    /// The coalescing buffer, for appending small data after everything added so far.
     pub fn small(&mut self) -> &mut BytesMut {
         &mut self.small
     }
 
-    /// All pieces since the last call.
+    /// Takes all chunks added since the last call.
     pub fn take(&mut self) -> VecDeque<Bytes> {
         self.end_small();
         std::mem::take(&mut self.chunks)

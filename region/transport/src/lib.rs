@@ -1,13 +1,13 @@
-//! One TCP connection, in clear or under TLS, that any thread may read and write.
+//! A TCP connection, plaintext or TLS, that any thread may read and write.
 //!
-//! **What**  [`Socket`] writes and [`SocketReader`] reads, at the same time and without waiting if the caller wants it so; both
-//! move to another runtime with everything that has arrived. A connection that is in clear from the start has no session and
-//! no memory of its own: its bytes go from where the caller has them to the system and back.
+//! [`Socket`] writes and [`SocketReader`] reads, concurrently and optionally without blocking; both can move to another runtime
+//! with their buffered data. A plaintext connection has no session and no buffers: bytes go directly between the caller's memory
+//! and the kernel.
 //!
-//! **Bounds**  Each connection says how much it stages and how much it keeps encrypted ([`BufferLimits`]). That memory is the
-//! thread's and lent to a connection while something is in it: whoever is silent holds none.
+//! **Bounds**  Each connection limits its buffered ciphertext in both directions ([`BufferLimits`]). The buffers come from a
+//! thread-local pool and are held only while they contain data, so an idle connection holds none.
 //!
-//! **Not here**  Certificates and whom to trust (`identity`, `tls`), what the bytes mean, who may connect.
+//! **Out of scope**  Certificates and trust (`identity`, `tls`), the application protocol, admission.
 
 mod gather;
 mod reader;

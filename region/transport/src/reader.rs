@@ -1,11 +1,10 @@
-//! The reading half of a connection.
+//! The read half of a connection.
 //!
-//! **What**  In clear the system reads to where the caller wants its bytes. Under TLS the socket is read in large pieces, which
-//! are decrypted where they are staged, and each byte of plaintext is copied once from what TLS hands out to where the caller
-//! wants it. The session's lock is held for one record, and never while waiting.
+//! Plaintext is read directly into the caller's buffer. With TLS, the socket is read in large blocks that are decrypted in place,
+//! and each plaintext byte is copied once to the caller. The session lock is held for one record, and never while waiting.
 //!
 //! **Invariants**
-//! - I1  nobody waits for the system while something that has arrived could be read.
+//! - I1  the reader never waits for the socket while buffered data can be read.
 
 use crate::record_buffer::RecordBuffer;
 use crate::session::DecryptStatus;
@@ -18,16 +17,16 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
-/// Read at once of what nobody wants to know any more.
+/// Read size for discarding input.
 const DISCARD_BYTES: usize = 4 * 1024;
 
 /// The reading half. Only one task reads.
 pub struct SocketReader {
     socket: Arc<Socket>,
-    /// Read from the system and not yet decrypted.
+    /// Read from the socket and not yet decrypted.
     staged: RecordBuffer,
     staged_bytes_max: usize,
-    /// Decrypted and not yet asked for: at most the end of one record.
+    /// Decrypted but not yet returned: at most the tail of one record.
     rest: BytesMut,
     /// I1: nothing more can be decrypted without more bytes.
     starved: bool,
@@ -48,10 +47,10 @@ impl SocketReader {
         Self { socket, staged, staged_bytes_max, rest, starved: true, reads_plaintext }
     }
 
-    /// The same connection, in the runtime of the caller. Nobody else may hold its socket.
+    /// Moves the connection to the caller's runtime. There must be no other reference to its socket.
     ///
     /// # Errors
-    /// Those of the system, which end the connection.
+    /// I/O errors, which end the connection.
     pub fn migrate(self) -> io::Result<Self> {
         let socket = Arc::into_inner(self.socket).ok_or_else(|| io::Error::other("the socket is held elsewhere"))?;
         let tcp = TcpStream::from_std(socket.tcp.into_std()?)?;
@@ -62,11 +61,11 @@ impl SocketReader {
         &self.socket
     }
 
-    /// Shakes hands; from then on at most `read_bytes_max` bytes are asked of the system at once. Keys take long to compute:
-    /// each step of that waits for one of `turns`.
+    /// Runs the TLS handshake, then sets the read size to `read_bytes_max`. Key operations are expensive, so each such step takes
+    /// one of `permits`.
     ///
     /// # Errors
-    /// Those of the socket; those of TLS as `InvalidData` around a [`rustls::Error`], and the other side has been told.
+    /// Socket errors; TLS errors as `InvalidData` wrapping a [`rustls::Error`], after the alert was sent.
     pub async fn handshake(&mut self, read_bytes_max: usize, permits: &Semaphore) -> io::Result<()> {
         loop {
             self.socket.write(&mut VecDeque::new()).await?;
@@ -81,7 +80,7 @@ impl SocketReader {
                 }
                 self.socket.tcp.readable().await?;
             }
-            // Whoever was signed for has little left to do, and must not wait behind newcomers.
+            // After the signature little work remains, which must not queue behind new handshakes.
             let _permit = if self.socket.has_signed() { None } else { Some(permits.acquire().await) };
             while self.socket.is_handshaking() {
                 if self.decrypt_record(0, &mut BytesMut::new())? != DecryptStatus::Data {
@@ -91,8 +90,8 @@ impl SocketReader {
         }
     }
 
-    /// Ends a connection whose other side has been told why, and waits until that has gone: what it has sent must not be
-    /// answered with a reset, which could overtake the last words of this side.
+    /// Shuts down writing and discards input until the peer closes. Unread data would cause a TCP reset, which could overtake the
+    /// error sent to the peer.
     pub async fn lingering_close(mut self) {
         let _ = rustix::net::shutdown(&self.socket.tcp, Shutdown::Write);
         (self.reads_plaintext, self.starved) = (true, true);
@@ -102,15 +101,15 @@ impl SocketReader {
         }
     }
 
-    /// From now on what is read is not encrypted; `false` if some of it may be here already.
+    /// Switches reading to plaintext. Returns `false` if data is already buffered.
     pub fn switch_to_plaintext(&mut self) -> bool {
         self.reads_plaintext = self.staged.is_empty() && self.rest.is_empty();
         self.starved |= self.reads_plaintext;
         self.reads_plaintext
     }
 
-    /// Appends at most `bytes_max` bytes to `out`, as many as are there and `out` has room for. 0: the other side has ended
-    /// the connection in order. May be cancelled and called again.
+    /// Appends the available bytes to `out`, up to `bytes_max` and its capacity. Returns 0 when the peer has closed cleanly.
+    /// Cancel-safe.
     ///
     /// # Errors
     /// As [`Self::try_read`].
@@ -123,25 +122,23 @@ impl SocketReader {
         }
     }
 
-    /// Waits until it is worth to read.
+    /// Waits until a read may return data.
     ///
     /// # Errors
-    /// Those of the socket.
+    /// Socket errors.
     pub async fn readable(&self) -> io::Result<()> {
         if self.starved { self.socket.tcp.readable().await } else { Ok(()) } // I1
     }
 
-    /// The caller will not read for a while: what is staged is kept in little memory.
+    /// Shrinks the buffer, because the caller will not read for a while.
     pub fn shrink(&mut self) {
         self.staged.shrink();
     }
 
-    /// Reads what is there into the room that `out` has, which must be some. 0: the other side has ended the connection in
-    /// order.
+    /// Reads available bytes into `out`, which must have spare capacity. Returns 0 when the peer has closed cleanly.
     ///
     /// # Errors
-    /// `WouldBlock` when nothing is there, `UnexpectedEof` when the connection has ended without a word, else as
-    /// [`Socket::decrypt`].
+    /// `WouldBlock` when no data is available, `UnexpectedEof` on a close without close_notify, else as [`Socket::decrypt`].
     pub fn try_read(&mut self, out: &mut impl BufMut) -> io::Result<usize> {
         if self.reads_plaintext {
             return nonzero_read(self.socket.tcp.try_read_buf(out)?);
@@ -154,7 +151,7 @@ impl SocketReader {
         }
     }
 
-    /// Decrypts what is staged, `None` when that is not enough.
+    /// Decrypts staged records; `None` if more input is needed.
     fn decrypt_staged(&mut self, out: &mut impl BufMut) -> io::Result<Option<usize>> {
         let room = out.chunk_mut().len();
         let mut taken = self.rest.len().min(room);
@@ -179,7 +176,7 @@ impl SocketReader {
         Ok(Some(taken))
     }
 
-    /// Decrypts one record: at most `bytes_max` bytes go to `out`, the rest waits.
+    /// Decrypts one record: at most `bytes_max` bytes go to `out`, and the rest is buffered.
     fn decrypt_record(&mut self, bytes_max: usize, out: &mut impl BufMut) -> io::Result<DecryptStatus> {
         let Self { socket, staged, rest, .. } = self;
         let Some(session) = &socket.session else { return Ok(DecryptStatus::Closed) };
@@ -190,14 +187,14 @@ impl SocketReader {
             out.put_slice(asked);
             rest.extend_from_slice(more);
         });
-        // An alert, or a new key: it must not wait for this side to have something to say.
+        // Send any alert or key update now, without waiting for the next application write.
         let pushed = socket.flush_protocol_messages(&mut session);
         let (used, opened) = opened.map_err(invalid)?;
         staged.advance(used);
         pushed.map(|()| opened)
     }
 
-    /// Reads from the system, behind what is staged.
+    /// Appends data from the socket to the staged bytes.
     fn fill(&mut self) -> io::Result<()> {
         let room = self.staged_bytes_max.saturating_sub(self.staged.len());
         if room == 0 {
@@ -217,14 +214,14 @@ impl SocketReader {
     }
 }
 
-/// Nothing is how the system says that the connection has ended.
+/// Maps a zero-byte read, which means EOF, to an error.
 fn nonzero_read(read: usize) -> io::Result<usize> {
     if read == 0 { Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it ended without a word")) } else { Ok(read) }
 }
 
 #[cfg(test)]
 impl SocketReader {
-    /// What the connection holds for reading and for writing, in bytes.
+    /// The sizes of the read and write buffers, in bytes.
     pub(crate) fn memory(&self) -> (usize, usize) {
         let sealed = self.socket.session.as_ref().map_or(0, |session| lock(session).memory());
         (self.staged.memory() + self.rest.capacity(), sealed)

@@ -1,25 +1,25 @@
-//! Encrypted bytes on their way between a session and the system.
+//! Pooled buffers for ciphertext between a TLS session and its socket.
 //!
-//! **What**  They lie in a large block of memory that the thread lends to the connection while there are any. So the block that
-//! was used last is used next, still near the processor, whichever connection that is for, and a silent one holds nothing.
+//! A connection borrows a large block from a thread-local pool only while it has data. The most recently used block, still in the
+//! CPU cache, serves the next connection, and an idle connection holds none.
 //!
-//! **Bounds**  Each thread remembers [`SPARES_MAX`] blocks. A connection that waits keeps at most what it holds, rounded up to a
-//! block above [`SHRINK_BYTES_MAX`].
+//! **Bounds**  Each thread pools [`SPARES_MAX`] blocks. A waiting connection keeps only its data, or a whole block if it has more
+//! than [`SHRINK_BYTES_MAX`].
 
 use std::cell::RefCell;
 
-/// Twice what waits at most: what the system takes piece by piece is then moved at most once.
+/// Twice the maximum buffered data, so that partially written data is moved at most once.
 const BLOCK_BYTES: usize = 512 * 1024;
-/// One for each direction of a connection, and as many for whom it wakes.
+/// One for each direction of a connection, and as many for a connection that it wakes.
 const SPARES_MAX: usize = 4;
-/// Whoever waits with no more gives its block back: four records of TLS.
+/// A waiting connection with at most this much (four TLS records) releases its block.
 const SHRINK_BYTES_MAX: usize = 68 * 1024;
 
 thread_local! {
     static SPARES: RefCell<Vec<Vec<u8>>> = const { RefCell::new(Vec::new()) };
 }
 
-/// What is on its way: `bytes[from..to]`.
+/// The buffered data is `bytes[from..to]`.
 #[derive(Default)]
 pub(crate) struct RecordBuffer {
     bytes: Vec<u8>,
@@ -44,7 +44,7 @@ impl RecordBuffer {
         &mut self.bytes[self.from..self.to]
     }
 
-    /// At least `bytes` bytes to write to, behind what is on its way.
+    /// At least `bytes` writable bytes after the buffered data.
     pub(crate) fn room(&mut self, bytes: usize) -> &mut [u8] {
         if self.bytes.len() - self.to < bytes {
             let (filled, wanted) = (self.len(), self.len() + bytes);
@@ -60,13 +60,13 @@ impl RecordBuffer {
         &mut self.bytes[self.to..]
     }
 
-    /// So many bytes of [`Self::room`] were written.
+    /// Marks bytes of [`Self::room`] as filled.
     pub(crate) fn fill(&mut self, bytes: usize) {
         self.to += bytes;
         debug_assert!(self.to <= self.bytes.len(), "there was no room for them");
     }
 
-    /// The first `bytes` bytes have arrived.
+    /// Consumes the first `bytes` bytes.
     pub(crate) fn advance(&mut self, bytes: usize) {
         self.from += bytes;
         debug_assert!(self.from <= self.to, "they were never there");
@@ -75,7 +75,7 @@ impl RecordBuffer {
         }
     }
 
-    /// The connection will wait now, perhaps for long: a little is kept in as little memory.
+    /// Before a possibly long wait: moves little data to an allocation of its exact size.
     pub(crate) fn shrink(&mut self) {
         if self.bytes.len() == BLOCK_BYTES && self.len() <= SHRINK_BYTES_MAX {
             let held = self.filled().to_vec();
@@ -95,7 +95,7 @@ impl Drop for RecordBuffer {
     }
 }
 
-/// Memory of at least `bytes` bytes: a block of this thread, unless that is too small.
+/// At least `bytes` bytes: a pooled block, unless that is too small.
 fn block(bytes: usize) -> Vec<u8> {
     let spare = if bytes <= BLOCK_BYTES { SPARES.try_with(|spares| spares.borrow_mut().pop()) } else { Ok(None) };
     spare.ok().flatten().unwrap_or_else(|| vec![0; bytes.max(BLOCK_BYTES)])
@@ -105,7 +105,7 @@ fn release(block: Vec<u8>) {
     if block.len() != BLOCK_BYTES {
         return;
     }
-    // A thread that ends remembers nothing any more.
+    // The pool is gone while the thread exits.
     let _ = SPARES.try_with(|spares| {
         let mut spares = spares.borrow_mut();
         if spares.len() < SPARES_MAX {

@@ -1,16 +1,15 @@
-//! The TLS session of one connection, without its socket.
+//! The sans-I/O TLS session of one connection.
 //!
-//! **What**  Records are decrypted where the caller has staged them and their plaintext is handed out once; what is written is
-//! encrypted from the pieces that the caller has, in whole records where that costs no copy of much. Alerts, new keys and the
-//! handshake go the same way, in order.
+//! Records are decrypted in place in the caller's buffer. Writes are encrypted from the caller's chunks, in full records where
+//! that needs little copying. Alerts, key updates and handshake messages use the same output buffer, in order.
 //!
 //! **Invariants**
-//! - I1  Nothing is encrypted while more than `ciphertext_bytes_max` would wait for the system.
-//! - I2  rustls is given one record at a time, so that it is known to the byte what it has read and asks to be shown again
-//!   (`unfinished_bytes`): the beginning of a handshake message. Whoever writes shows it as many other bytes, which it skips.
-//! - I3  After an error rustls is only asked for its last words.
+//! - I1  Nothing is encrypted if the unsent ciphertext would exceed `ciphertext_bytes_max`.
+//! - I2  rustls gets one record at a time, so the size of the partial handshake message that it needs to see again is
+//!   known exactly (`unfinished_bytes`). Writes pass it that many dummy bytes, which it skips.
+//! - I3  After an error, rustls is used only to send its alert.
 //!
-//! **Not here**  The socket and who waits for it (`socket`).
+//! **Out of scope**  Socket I/O and waiting (`socket`).
 //!
 //! **Tests**  `session/tests.rs`, both ends in memory.
 
@@ -29,75 +28,74 @@ use rustls::{ClientConfig, CommonState, Error, HandshakeKind, ServerConfig};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Most plaintext of one record, in bytes.
+/// Maximum plaintext per record.
 pub(crate) const PLAIN_BYTES_MAX: usize = 16 * 1024;
-/// What a record has beside its plaintext, at most: header, nonce (TLS 1.2) or type (TLS 1.3), tag.
+/// Maximum overhead per record: header, nonce (TLS 1.2) or type (TLS 1.3), tag.
 pub(crate) const RECORD_OVERHEAD_BYTES: usize = 5 + 8 + 16;
 const RECORD_HEAD_BYTES: usize = 5;
 
-/// Which end of the connection this is; rustls has a type for each.
+/// The client or server side of a TLS connection; rustls has a type for each.
 pub enum TlsSide {
     Client(Box<UnbufferedClientConnection>),
     Server(Box<UnbufferedServerConnection>),
 }
 
 impl TlsSide {
-    /// The end that dials, and whom it wants to reach.
+    /// The client side of a connection to `name`.
     ///
     /// # Errors
-    /// When the settings allow no session.
+    /// When the configuration is invalid.
     pub fn client(config: Arc<ClientConfig>, name: ServerName<'static>) -> Result<Self, Error> {
         Ok(Self::Client(Box::new(UnbufferedClientConnection::new(config, name)?)))
     }
 
-    /// The end that is dialled.
+    /// The server side.
     ///
     /// # Errors
-    /// When the settings allow no session.
+    /// When the configuration is invalid.
     pub fn server(config: Arc<ServerConfig>) -> Result<Self, Error> {
         Ok(Self::Server(Box::new(UnbufferedServerConnection::new(config)?)))
     }
 }
 
-/// What opening staged bytes has brought.
+/// The result of decrypting staged bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DecryptStatus {
-    /// Plaintext was handed out, and more may be there.
+    /// Plaintext was returned, and more may be available.
     Data,
-    /// Nothing more without more bytes.
     NeedInput,
-    /// The other side has ended the connection in order.
+    /// The peer has sent close_notify.
     Closed,
 }
 
-/// One look at the state of a session.
+/// The outcome of one step of the rustls state machine.
 enum Step {
     Read(DecryptStatus),
-    /// rustls had something to say by itself, which is sealed now.
+    /// rustls produced a protocol message, which is now in the output buffer.
     Encoded,
 }
 
-/// What needs the state in which traffic may be written.
+/// An operation that needs the `WriteTraffic` state.
 #[derive(Clone, Copy)]
 enum WriteOp<'a> {
     Encrypt(&'a [u8]),
     CloseNotify,
 }
 
-/// See the module.
+/// A TLS session and its output buffer.
 pub(crate) struct Session {
     side: TlsSide,
-    /// What waits for the system.
+    /// Output that has not been written to the socket yet.
     ciphertext: RecordBuffer,
     ciphertext_bytes_max: usize,
-    /// What rustls has read of a handshake message that is not complete, in staged bytes; I2.
+    /// Staged bytes of a partial handshake message that rustls has already read (I2).
     unfinished_bytes: usize,
     ended: bool,
     failed: Option<Error>,
 }
 
 impl Session {
-    /// `ciphertext_bytes_max` is at least one record (I1).
+    /// The output limit is raised to at least one record (I1).
     pub(crate) fn new(side: TlsSide, ciphertext_bytes_max: usize) -> Self {
         let ciphertext_bytes_max = ciphertext_bytes_max.max(PLAIN_BYTES_MAX + RECORD_OVERHEAD_BYTES);
         Self {
@@ -125,31 +123,31 @@ impl Session {
         self.common().is_handshaking()
     }
 
-    /// The certificates that the other side has proved to own, its own one first.
+    /// The peer's certificate chain, leaf first.
     pub(crate) fn certificates(&self) -> &[CertificateDer<'static>] {
         self.common().peer_certificates().unwrap_or_default()
     }
 
-    /// What is to be given to the system.
+    /// The bytes to write to the socket.
     pub(crate) fn ciphertext(&self) -> &[u8] {
         self.ciphertext.filled()
     }
 
-    /// The system has taken so many bytes of [`Self::ciphertext`].
+    /// Marks bytes of [`Self::ciphertext`] as written.
     pub(crate) fn consume(&mut self, bytes: usize) {
         self.ciphertext.advance(bytes);
     }
 
-    /// The system takes no more for now.
+    /// Shrinks the output buffer while the socket is full.
     pub(crate) fn shrink(&mut self) {
         self.ciphertext.shrink();
     }
 
-    /// Decrypts records of `staged` in place until one has plaintext, and hands that to `plain`. With it comes how many bytes
-    /// of `staged` are done with.
+    /// Decrypts records of `staged` in place until one has plaintext, which is passed to `plain`. Also returns the number of
+    /// bytes consumed.
     ///
     /// # Errors
-    /// Those of TLS, again at every later call; what the other side is told of it is sealed.
+    /// TLS errors, repeated by every later call; the alert for the peer is in the output buffer.
     pub(crate) fn decrypt(
         &mut self,
         staged: &mut [u8],
@@ -162,7 +160,7 @@ impl Session {
         while !self.ended {
             let rest = &mut staged[used..];
             let whole = record_bytes(&rest[self.unfinished_bytes..]).map(|bytes| self.unfinished_bytes + bytes);
-            // The beginning of a record is shown too: it may be none.
+            // Pass a partial record too, so that rustls can reject data that is not TLS.
             let input = whole.unwrap_or(rest.len());
             let (step, result) = self.feed(&mut rest[..input], plain)?;
             self.unfinished_bytes = whole.unwrap_or(self.unfinished_bytes) - step; // I2
@@ -177,7 +175,7 @@ impl Session {
         Ok((staged.len(), DecryptStatus::Closed))
     }
 
-    /// Shows rustls at most one record.
+    /// Feeds at most one record to rustls.
     fn feed(&mut self, input: &mut [u8], plain: &mut dyn FnMut(&[u8])) -> Result<(usize, DecryptStatus), Error> {
         let mut used = 0;
         loop {
@@ -199,12 +197,12 @@ impl Session {
         }
     }
 
-    /// Seals what rustls has to say by itself: the handshake, alerts, new keys.
+    /// Encodes pending handshake messages, alerts and key updates.
     ///
     /// # Errors
-    /// Those of TLS.
+    /// TLS errors.
     pub(crate) fn encode_pending(&mut self) -> Result<(), Error> {
-        // While this holds rustls looks at no staged byte.
+        // While it wants to write, rustls reads no input.
         while self.common().wants_write() {
             let (_, outcome) = match &mut self.side {
                 TlsSide::Client(client) => {
@@ -219,22 +217,22 @@ impl Session {
         Ok(())
     }
 
-    /// Whether one more record may wait for the system (I1).
+    /// Whether the output buffer has room for one more record (I1).
     pub(crate) fn has_room(&self) -> bool {
         self.ciphertext.len() + PLAIN_BYTES_MAX + RECORD_OVERHEAD_BYTES <= self.ciphertext_bytes_max
     }
 
-    /// Encrypts pieces until enough is waiting for the system.
+    /// Encrypts chunks until the output buffer is full.
     ///
     /// # Errors
-    /// Those of TLS.
+    /// TLS errors.
     pub(crate) fn encrypt_chunks(&mut self, chunks: &mut VecDeque<Bytes>) -> Result<(), Error> {
         self.encode_pending()?;
         while self.has_room() {
             let next_large = chunks.get(1).is_none_or(|next| next.len() >= PLAIN_BYTES_MAX);
             let Some(first) = chunks.front_mut() else { break };
             if next_large || first.len() >= PLAIN_BYTES_MAX {
-                // It fills a record, or has none to share it with.
+                // It fills a record, or there is no small chunk to combine it with.
                 let step = first.len().min(PLAIN_BYTES_MAX);
                 self.encrypt(&first[..step])?;
                 first.advance(step);
@@ -250,10 +248,10 @@ impl Session {
         Ok(())
     }
 
-    /// Tells the other side that nothing follows, unless it has been told that or why the session failed.
+    /// Queues close_notify, unless that or a fatal alert was already sent.
     ///
     /// # Errors
-    /// Those of TLS.
+    /// TLS errors.
     pub(crate) fn send_close_notify(&mut self) -> Result<(), Error> {
         self.apply(WriteOp::CloseNotify)
     }
@@ -261,7 +259,7 @@ impl Session {
     /// Encrypts one record.
     ///
     /// # Errors
-    /// Those of TLS.
+    /// TLS errors.
     pub(crate) fn encrypt(&mut self, plain: &[u8]) -> Result<(), Error> {
         debug_assert!(plain.len() <= PLAIN_BYTES_MAX, "it is one record");
         self.apply(WriteOp::Encrypt(plain))
@@ -289,7 +287,7 @@ impl Session {
     }
 }
 
-/// Looks at what a session has come to.
+/// Handles the state that rustls reports.
 fn handle_status<Data>(
     status: UnbufferedStatus<'_, '_, Data>,
     output: &mut RecordBuffer,
@@ -312,7 +310,7 @@ fn handle_status<Data>(
         }
         Ok(ConnectionState::EncodeTlsData(data)) => encode(data, output).map(|()| Step::Encoded),
         Ok(ConnectionState::TransmitTlsData(data)) => {
-            // It waits in order with everything else.
+            // The data is already queued in order in the output buffer.
             data.done();
             Ok(Step::Encoded)
         }
@@ -326,7 +324,7 @@ fn handle_status<Data>(
     (discard, outcome)
 }
 
-/// Does `act` if the session is ready for it, else what comes before it.
+/// Performs `op` and returns `true` if the session is ready; otherwise handles the pending step.
 fn write<Data>(
     status: UnbufferedStatus<'_, '_, Data>,
     output: &mut RecordBuffer,
@@ -355,7 +353,7 @@ fn write<Data>(
     }
 }
 
-/// Seals what rustls says by itself.
+/// Appends a protocol message from rustls to the output buffer.
 fn encode<Data>(mut data: EncodeTlsData<'_, Data>, output: &mut RecordBuffer) -> Result<(), Error> {
     append(output, 0, |room| match data.encode(room) {
         Ok(bytes) => Ok(bytes),
@@ -364,7 +362,6 @@ fn encode<Data>(mut data: EncodeTlsData<'_, Data>, output: &mut RecordBuffer) ->
     })
 }
 
-/// Why nothing was written.
 enum AppendError {
     NoSpace(InsufficientSizeError),
     Exhausted,
@@ -379,7 +376,7 @@ impl From<EncryptError> for AppendError {
     }
 }
 
-/// Writes behind what is sealed, with as much room as it takes; `bytes` are a first guess.
+/// Appends to the output buffer, growing it as needed; `bytes` is the initial estimate.
 fn append(
     output: &mut RecordBuffer,
     bytes: usize,
@@ -403,14 +400,14 @@ fn unexpected<Data>(state: &ConnectionState<'_, '_, Data>) -> Error {
     Error::General(format!("the session is in the state {state:?}"))
 }
 
-/// The length of the record that `staged` begins with, if it is there whole.
+/// The length of the first record in `staged`, if it is complete.
 fn record_bytes(staged: &[u8]) -> Option<usize> {
     let head = staged.first_chunk::<RECORD_HEAD_BYTES>()?;
     let bytes = RECORD_HEAD_BYTES + usize::from(u16::from_be_bytes([head[3], head[4]]));
     (bytes <= staged.len()).then_some(bytes)
 }
 
-/// Fills one record from small pieces.
+/// Fills one record from small chunks.
 fn gather(chunks: &mut VecDeque<Bytes>, gathered: &mut RecordBuffer) {
     while let Some(first) = chunks.front_mut() {
         let step = first.len().min(PLAIN_BYTES_MAX - gathered.len());

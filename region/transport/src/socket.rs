@@ -1,15 +1,15 @@
-//! One connection over TCP, read and written at the same time, in clear or under TLS.
+//! The write half and shared state of a full-duplex TCP connection, plaintext or TLS.
 //!
-//! **States**  each direction on its own: encrypted → in clear, once and for good. A plain connection is one in which both are
-//! in clear from the start, and has no session.
+//! **States**  per direction: encrypted → plaintext, irreversibly. A plain connection starts in plaintext in both directions and
+//! has no session.
 //!
-//! **What**  In clear the system takes bytes from where the caller has them; under TLS it is handed many records at once. The
-//! session's lock is held for the records of one write, and never while waiting.
+//! Plaintext is written directly from the caller's buffers; with TLS, many records go into one system call. The session lock is
+//! held for the records of one write, and never while waiting.
 //!
 //! **Invariants**
-//! - I1  once a direction is in clear TLS says nothing in it any more: its words would be taken for bytes of the caller.
+//! - I1  once a direction is plaintext, TLS sends nothing in it: its records would be mistaken for application data.
 //!
-//! **Not here**  Reading (`reader`), records (`session`), the memory of what is sealed (`transit`), who the other side is.
+//! **Out of scope**  Reading (`reader`), records (`session`), ciphertext buffers (`record_buffer`), peer identity.
 
 use crate::reader::SocketReader;
 use crate::session::{PLAIN_BYTES_MAX, Session, TlsSide};
@@ -24,44 +24,44 @@ use std::task::{Context, Poll};
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
-/// Pieces that one system call takes.
+/// Maximum chunks per vectored write.
 const IOVECS_MAX: usize = 256;
 
-/// How much a connection under TLS may hold, in bytes.
+/// Buffer limits of a TLS connection, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub struct BufferLimits {
-    /// Of what the other side says until both have shaken hands.
+    /// Input buffered during the handshake.
     pub handshake_bytes_max: usize,
-    /// Asked of the system at once from then on.
+    /// Read size after the handshake.
     pub read_bytes_max: usize,
-    /// Encrypted, and not yet taken by the system.
+    /// Encrypted output that is not yet written.
     pub ciphertext_bytes_max: usize,
 }
 
-/// What came of one attempt to write.
+/// The result of one write attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriteStatus {
-    /// Nothing is left, also of what was to be written before.
+    /// Everything is written, including earlier buffered data.
     All,
-    /// The system may take more at once.
+    /// Data remains, and the socket may accept more immediately.
     Partial,
-    /// The system takes no more: wait until the socket is writable.
+    /// The socket is full: wait until it is writable.
     Blocked,
 }
 
-/// What became of bytes that were to leave at once.
+/// The result of [`Socket::write_inline`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InlineWrite {
-    /// So many are no longer the caller's.
+    /// The number of bytes accepted.
     pub bytes: usize,
-    /// The session holds some of them: a write has to follow, if only of nothing.
+    /// The session still buffers some of them, so a write must follow, even an empty one.
     pub needs_flush: bool,
 }
 
 /// One connection; see [`SocketReader`] for its other half.
 pub struct Socket {
     pub(crate) tcp: TcpStream,
-    /// `None` for a connection that is in clear from the start.
+    /// `None` for a connection that starts in plaintext.
     pub(crate) session: Option<Mutex<Session>>,
     /// I1
     pub(crate) writes_plaintext: AtomicBool,
@@ -74,19 +74,19 @@ impl std::fmt::Debug for Socket {
 }
 
 impl Socket {
-    /// A plain connection.
+    /// A plaintext connection.
     ///
     /// # Errors
-    /// Those of the socket.
+    /// Socket errors.
     pub fn plain(tcp: TcpStream) -> io::Result<SocketReader> {
         tcp.set_nodelay(true)?;
         Ok(SocketReader::new(Self { tcp, session: None, writes_plaintext: AtomicBool::new(true) }, 0))
     }
 
-    /// A connection under TLS, which has to shake hands first.
+    /// A TLS connection whose handshake is still to be run.
     ///
     /// # Errors
-    /// Those of the socket.
+    /// Socket errors.
     pub fn secure(tcp: TcpStream, side: TlsSide, limits: BufferLimits) -> io::Result<SocketReader> {
         tcp.set_nodelay(true)?;
         let session = Some(Mutex::new(Session::new(side, limits.ciphertext_bytes_max)));
@@ -94,7 +94,7 @@ impl Socket {
         Ok(SocketReader::new(socket, limits.handshake_bytes_max))
     }
 
-    /// A connection under TLS that has shaken hands.
+    /// A TLS connection with a completed handshake.
     ///
     /// # Errors
     /// As [`SocketReader::handshake`].
@@ -104,10 +104,10 @@ impl Socket {
         Ok(reader)
     }
 
-    /// Writes everything, without waiting for more.
+    /// Writes and flushes all chunks.
     ///
     /// # Errors
-    /// Those of the socket, and those of TLS as with [`Self::open`].
+    /// Socket errors, and TLS errors as with [`Self::open`].
     pub async fn write(&self, chunks: &mut VecDeque<Bytes>) -> io::Result<()> {
         while !self.write_now(chunks)? {
             self.writable().await?;
@@ -115,7 +115,7 @@ impl Socket {
         Ok(())
     }
 
-    /// Writes as much as the system takes now; whether that is everything, also of what was to be written before.
+    /// Writes without blocking. Returns whether everything was written, including earlier buffered data.
     ///
     /// # Errors
     /// As [`Self::write`].
@@ -137,7 +137,7 @@ impl Socket {
         if let Some(mut session) = self.write_session() {
             let encrypted = session.encrypt_chunks(chunks);
             self.push(&mut session, TcpStream::try_write)?;
-            encrypted.map_err(invalid)?; // What was encrypted before that has left.
+            encrypted.map_err(invalid)?; // Data encrypted before the error has been pushed.
             if !session.ciphertext().is_empty() {
                 return Ok(WriteStatus::Blocked);
             }
@@ -162,8 +162,8 @@ impl Socket {
         self.tcp.try_write_vectored(&slices[..count])
     }
 
-    /// Hands over what the system takes at once, although no runtime may have noticed yet that it takes something. What goes
-    /// wrong is met again by the write that follows.
+    /// Writes what the socket accepts now, bypassing the runtime's readiness tracking. Errors are left for the next regular
+    /// write.
     pub fn write_inline(&self, bytes: &[u8]) -> InlineWrite {
         let Some(mut session) = self.write_session() else {
             return InlineWrite { bytes: send(&self.tcp, bytes).unwrap_or(0), needs_flush: false };
@@ -179,29 +179,29 @@ impl Socket {
         InlineWrite { bytes: encrypted, needs_flush: pushed.is_err() || !session.ciphertext().is_empty() }
     }
 
-    /// Waits until the system may take more.
+    /// Waits until the socket is writable.
     ///
     /// # Errors
-    /// Those of the socket.
+    /// Socket errors.
     pub async fn writable(&self) -> io::Result<()> {
         self.tcp.writable().await
     }
 
-    /// From now on what is written is not encrypted. Everything before must have been written.
+    /// Switches writing to plaintext. All earlier data must have been written.
     pub fn switch_to_plaintext(&self) {
         self.writes_plaintext.store(true, Ordering::Relaxed);
     }
 
-    /// Tells the other side that nothing follows, as far as the system takes it now.
+    /// Sends close_notify on a best-effort basis, without blocking.
     pub fn send_close_notify(&self) {
         if let Some(mut session) = self.write_session() {
-            // Whether it arrives makes no difference to this side.
+            // Errors do not matter: the connection is closing.
             let _ = session.send_close_notify();
             let _ = self.push(&mut session, TcpStream::try_write);
         }
     }
 
-    /// Ends the writing direction in order, once everything before has left.
+    /// Flushes, then shuts down the write direction cleanly.
     ///
     /// # Errors
     /// As [`Self::write`].
@@ -215,7 +215,7 @@ impl Socket {
         Ok(rustix::net::shutdown(&self.tcp, Shutdown::Write)?)
     }
 
-    /// Writes some of `bytes`, `None` when neither the system nor the session takes any now.
+    /// Writes part of `bytes`; `None` when neither the socket nor the session accepts any now.
     pub(crate) fn try_write(&self, bytes: &[u8]) -> io::Result<Option<usize>> {
         let Some(mut session) = self.write_session() else {
             return match self.tcp.try_write(bytes) {
@@ -235,7 +235,7 @@ impl Socket {
         Ok((encrypted > 0 || bytes.is_empty()).then_some(encrypted))
     }
 
-    /// The same for the first of `pieces` that has any, or for all when there is no session.
+    /// The vectored form; with TLS it writes only the first non-empty slice.
     pub(crate) fn try_write_vectored(&self, chunks: &[IoSlice<'_>]) -> io::Result<Option<usize>> {
         if self.is_secure() {
             return self.try_write(chunks.iter().find(|piece| !piece.is_empty()).map_or(&[], |piece| piece));
@@ -250,7 +250,7 @@ impl Socket {
         self.session.is_some()
     }
 
-    /// Writes what the session holds, `None` when the system does not take all of it now.
+    /// Flushes the session; `None` when the socket does not accept all of it now.
     pub(crate) fn try_flush(&self) -> io::Result<Option<()>> {
         Ok((self.write_some(&mut VecDeque::new())? == WriteStatus::All).then_some(()))
     }
@@ -263,12 +263,12 @@ impl Socket {
         self.tcp.poll_write_ready(cx)
     }
 
-    /// The certificates that the other side has shown in its handshake, the one that it has proved to own first.
+    /// The peer's certificate chain from the handshake, leaf first.
     pub fn certificates(&self) -> Vec<CertificateDer<'static>> {
         self.session.as_ref().map_or_else(Vec::new, |session| lock(session).certificates().to_vec())
     }
 
-    /// Writes what is sealed as far as the system takes it now.
+    /// Writes buffered ciphertext without blocking.
     fn push(&self, session: &mut Session, send: fn(&TcpStream, &[u8]) -> io::Result<usize>) -> io::Result<()> {
         if self.writes_plaintext.load(Ordering::Relaxed) {
             return Ok(()); // I1
@@ -287,7 +287,7 @@ impl Socket {
         Ok(())
     }
 
-    /// Lets out what the session says by itself while it reads.
+    /// Writes the alerts and key updates that reading has produced.
     pub(crate) fn flush_protocol_messages(&self, session: &mut Session) -> io::Result<()> {
         self.push(session, TcpStream::try_write)
     }
@@ -301,23 +301,23 @@ impl Socket {
         self.session.as_ref().is_some_and(|session| lock(session).has_signed())
     }
 
-    /// The session, as long as it has a say in what is written (I1).
+    /// The session, while writes are encrypted (I1).
     fn write_session(&self) -> Option<MutexGuard<'_, Session>> {
         if self.writes_plaintext.load(Ordering::Relaxed) { None } else { self.session.as_ref().map(lock) }
     }
 }
 
-/// Gives bytes to the system whatever a runtime knows of the socket.
+/// A non-blocking send that bypasses the runtime's readiness tracking.
 fn send(tcp: &TcpStream, bytes: &[u8]) -> io::Result<usize> {
     Ok(rustix::net::send(tcp, bytes, SendFlags::DONTWAIT | SendFlags::NOSIGNAL)?)
 }
 
-/// A session is used again after a panic of its holder only to be dropped.
+/// Ignores poisoning: after a panic the session is only dropped.
 pub(crate) fn lock(session: &Mutex<Session>) -> MutexGuard<'_, Session> {
     session.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Forgets the first `bytes` bytes of pieces.
+/// Removes the first `bytes` bytes from the chunks.
 fn advance_chunks(chunks: &mut VecDeque<Bytes>, mut bytes: usize) {
     while let Some(first) = chunks.front_mut() {
         let step = first.len().min(bytes);
@@ -330,7 +330,7 @@ fn advance_chunks(chunks: &mut VecDeque<Bytes>, mut bytes: usize) {
     }
 }
 
-/// What TLS says, if it is what failed.
+/// The TLS error inside an I/O error, if any.
 pub fn tls_error(error: &io::Error) -> Option<&rustls::Error> {
     error.get_ref().and_then(|inner| inner.downcast_ref())
 }

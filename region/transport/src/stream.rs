@@ -1,4 +1,4 @@
-//! A connection as libraries want it: a stream of bytes in both directions.
+//! An `AsyncRead` and `AsyncWrite` adapter for libraries.
 
 use crate::reader::SocketReader;
 use crate::socket::Socket;
@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// See the module. An end without a word is an end: what is read says itself whether it is whole.
+/// A connection as a byte stream. A close without close_notify counts as EOF: the protocol above must detect truncation.
 #[derive(Debug)]
 pub struct Stream(SocketReader);
 
@@ -16,7 +16,7 @@ impl Stream {
         Self(reader)
     }
 
-    /// Waits until `act` has something to say.
+    /// Retries `act` whenever the socket is writable, until it returns a value.
     fn poll_write_with<T>(
         &self,
         cx: &mut Context<'_>,
@@ -39,7 +39,7 @@ impl AsyncRead for Stream {
         loop {
             match self.0.try_read(buffer) {
                 Ok(_) => {
-                    // What came is perhaps looked at for long before more is asked for.
+                    // The caller may not read again for a long time.
                     self.0.shrink();
                     return Poll::Ready(Ok(()));
                 }
@@ -56,7 +56,7 @@ impl AsyncWrite for Stream {
         self.poll_write_with(cx, |socket| socket.try_write(bytes))
     }
 
-    /// In clear the system takes many pieces from where they lie; a session takes them one after the other.
+    /// Plaintext uses a vectored write; TLS takes one slice at a time.
     fn poll_write_vectored(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,

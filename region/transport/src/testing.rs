@@ -1,4 +1,4 @@
-//! Settings of both ends for tests: one authority, a listener for `localhost`, a dialler with a certificate of its own.
+//! TLS configurations for tests: one CA, a server for `localhost`, and a client with its own certificate.
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use rustls::crypto::{CryptoProvider, ring};
@@ -18,7 +18,7 @@ fn certificate(issuer: &Issuer, name: &str) -> (CertificateDer<'static>, Private
     (certificate.der().clone(), PrivateKeyDer::try_from(key.serialize_der()).unwrap())
 }
 
-/// What a dialler and a listener need to talk in this version of TLS.
+/// Client and server configurations for this TLS version.
 pub(crate) fn configs(version: &'static SupportedProtocolVersion) -> (Arc<ClientConfig>, Arc<ServerConfig>) {
     let mut authority = CertificateParams::new(Vec::new()).unwrap();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

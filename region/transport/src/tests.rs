@@ -28,7 +28,7 @@ async fn tcp_pair() -> (TcpStream, TcpStream) {
     (near, listener.accept().await.unwrap().0)
 }
 
-/// Whoever dialled, and whoever was dialled.
+/// The client and server ends of a connection.
 async fn pair(kind: Kind) -> (SocketReader, SocketReader) {
     let (near, far) = tcp_pair().await;
     let (client, server) = match kind {
@@ -61,7 +61,7 @@ async fn read_exactly(reader: &mut SocketReader, bytes: usize, step: usize) -> V
 async fn bytes_keep_their_order_when_the_other_side_takes_them_late_and_in_odd_pieces() {
     for kind in KINDS {
         let (near, mut far) = pair(kind).await;
-        // Handed over until the system takes no more, perhaps in the middle of a record …
+        // Write inline until the socket is full, possibly in the middle of a record.
         let (mut sent, mut number) = (Vec::new(), 0_u8);
         loop {
             number = number.wrapping_add(1);
@@ -73,7 +73,7 @@ async fn bytes_keep_their_order_when_the_other_side_takes_them_late_and_in_odd_p
                 break;
             }
         }
-        // … then written behind that.
+        // Then write more with regular writes.
         let more = body(3_000_000);
         sent.extend_from_slice(&more);
         let mut pieces: VecDeque<Bytes> = more.chunks(70_001).map(Bytes::copy_from_slice).collect();
@@ -120,7 +120,7 @@ async fn readable_does_not_wait_while_data_is_buffered() {
         near.socket().write(&mut VecDeque::from([Bytes::from(sent.clone())])).await.unwrap();
         let mut seen = Vec::new();
         while seen.len() < sent.len() {
-            // The system says it once; after that only the reader knows.
+            // The socket signals readiness once; after that only the reader knows about buffered data.
             tokio::time::timeout(Duration::from_secs(5), far.readable()).await.expect("SocketReader I1").unwrap();
             let mut few = [0; 1000];
             match far.try_read(&mut &mut few[..]) {
@@ -163,7 +163,7 @@ async fn a_clean_close_differs_from_a_lost_connection_under_tls() {
         let (near, mut far) = pair(kind).await;
         drop(near);
         let lost = far.read(&mut out, 10).await.unwrap_err().kind();
-        // Whoever leaves without having read everything resets the connection.
+        // Closing with unread data resets the connection.
         assert!([io::ErrorKind::UnexpectedEof, io::ErrorKind::ConnectionReset].contains(&lost), "{kind:?}: {lost}");
     }
 }
@@ -173,7 +173,7 @@ async fn a_handshake_without_end_is_refused_at_its_bound() {
     let (mut near, far) = tcp_pair().await;
     let (_, server) = configs(&TLS13);
     let opening = Socket::open(far, TlsSide::server(server).unwrap(), BUFFER_LIMITS);
-    // Records of a handshake message that says that it has 65,535 bytes.
+    // Records of a handshake message that declares 65,535 bytes.
     let mut record = vec![22, 3, 1, 64, 0, 1, 0, 255, 255];
     record.resize(5 + 16 * 1024, 0);
     let speaking = async {

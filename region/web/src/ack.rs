@@ -1,7 +1,6 @@
-//! Acknowledging with plain HTTP, for clients that read with it.
+//! Acknowledgement over plain HTTP, for clients that consume with it.
 //!
-//! **What**  The body names messages in any way that is at hand: ids, one to a line; JSON texts or lists of them; or the very
-//! lines that were read.
+//! The body names messages as ids, one per line; as JSON strings or lists of them; or as the JSON lines that were received.
 
 use crate::id::{MessageId, UNKNOWN_BATCH_ERROR};
 use crate::query::shorten;
@@ -15,10 +14,10 @@ use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAcce
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Messages of one request.
+/// Maximum messages per request.
 const MESSAGES_MAX: usize = 10_000;
 
-/// What a client acknowledges.
+/// The subscription and messages to acknowledge.
 #[derive(Debug)]
 pub(crate) struct AckParams {
     subscription: SubscriptionName,
@@ -31,7 +30,7 @@ impl AckParams {
     }
 
     /// # Errors
-    /// It names none, too many, or something else.
+    /// When the body has no ids, too many, or anything else.
     pub(crate) fn set_body(&mut self, body: &[u8]) -> Result<(), WebError> {
         let body = strip_bom(body);
         if matches!(body.trim_ascii_start().first(), Some(b'{' | b'[' | b'"')) {
@@ -72,7 +71,7 @@ fn id_of(text: &str) -> Result<MessageId, String> {
     Ok(id)
 }
 
-/// The ids that a value names; nothing else of it is kept.
+/// The ids in a JSON value; everything else in it is skipped.
 struct MessageIds(Vec<MessageId>);
 
 impl<'de> Deserialize<'de> for MessageIds {
@@ -118,7 +117,7 @@ impl<'de> Visitor<'de> for MessageIdsVisitor {
     }
 }
 
-/// Acknowledgements on their way: one request for each partition.
+/// Sends the acknowledgements, in one request per partition.
 #[derive(Debug)]
 pub(crate) struct AckHandler {
     open: usize,
@@ -126,7 +125,7 @@ pub(crate) struct AckHandler {
 
 impl AckHandler {
     /// # Errors
-    /// A message of a partition that the topic does not have.
+    /// When a message belongs to a partition that the topic does not have.
     pub(crate) fn open(
         topics: &[TopicName],
         params: AckParams,

@@ -1,11 +1,11 @@
-//! The consumers of one client: one for each topic or partition.
+//! The consumers of one client: one per topic or partition.
 //!
-//! **What**  Entries wait here as they came, and are opened one at a time, when the client takes their messages.
+//! Entries are queued as received, and unpacked one at a time as the client reads their messages.
 //!
 //! **Invariants**
-//! - I1  a client gets no more messages than it may have now.
-//! - I2  what waits is bounded by the permits given to the broker, and by its window: an entry counts there until its messages
-//!   are taken.
+//! - I1  a client gets no more messages than it currently has credit for.
+//! - I2  the queue is limited by the permits given to the broker and by its window, where an entry counts until its
+//!   messages are consumed.
 
 use crate::id::MessageId;
 use crate::lookup::PARTITIONS_MAX;
@@ -19,10 +19,10 @@ use broker::request::{AckRequest, AckedId, AckedIds, ClientRequest, RedeliverReq
 use broker::subscription::{Durability, SubType};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Acknowledgements kept for consumers that are lost; what is beyond comes again.
+/// Acknowledgements buffered for a disconnected consumer; further messages are redelivered.
 const PENDING_ACKS_MAX: usize = 1000;
 
-/// How a client wants to consume.
+/// A client's consumer settings.
 #[derive(Clone, Debug)]
 pub(crate) struct ConsumerSpec {
     pub subscription: String,
@@ -31,18 +31,18 @@ pub(crate) struct ConsumerSpec {
     pub name: String,
     pub priority: i32,
     pub start: StartAt,
-    /// Messages up to this one of the first batch are passed over.
+    /// Messages of the first batch up to and including this one are skipped.
     pub skip_through: Option<MessageId>,
     /// Messages that the broker may send ahead.
     pub receiver_queue_size: u32,
-    /// Whatever the client has taken counts as acknowledged.
+    /// Messages are acknowledged once the client has read them.
     pub auto_ack: bool,
-    /// Its topics match a pattern: it creates none, and goes on when one is deleted.
+    /// The topics match a pattern: none is created, and deleting one is not an error.
     pub is_by_pattern: bool,
 }
 
 impl ConsumerSpec {
-    /// With a subscription that lasts as long as its client.
+    /// A reader, whose non-durable subscription ends with the client.
     pub(crate) fn reader(
         client: &str,
         name: Option<&str>,
@@ -64,7 +64,7 @@ impl ConsumerSpec {
     }
 
     /// # Errors
-    /// It begins with a message, which lies in one partition, and there are several.
+    /// When the start is a message id, which belongs to one partition, and there are several.
     fn check(&self, topics: &[TopicName]) -> Result<(), WebError> {
         let begins_with_one = matches!(self.start, StartAt::Position(_) | StartAt::After(_));
         if topics.len() > 1 && begins_with_one {
@@ -86,18 +86,18 @@ struct PartitionConsumer {
     start: StartAt,
     /// The topic matched the pattern, and no longer exists.
     is_deleted: bool,
-    /// Messages of this entry up to this one are passed over.
+    /// Messages of this entry up to and including this one are skipped.
     skip_through: Option<MessageId>,
-    /// The last one that the client was given.
+    /// The last message delivered to the client.
     last: Option<MessageId>,
     subscribed: bool,
-    /// Everything is read and acknowledged, and nothing more comes.
+    /// The topic is terminated, and everything is read and acknowledged.
     ended: bool,
-    /// Permits that the broker has not used; it counts below zero when an entry has more messages than there were.
+    /// Permits that the broker has not used; negative when an entry had more messages than there were permits.
     permits: i64,
-    /// Messages that wait here.
+    /// Messages queued here.
     queued: u32,
-    /// What the client has acknowledged while the consumer was lost.
+    /// Acknowledgements received while the consumer was disconnected.
     acks: Vec<AckedId>,
 }
 
@@ -118,24 +118,24 @@ impl PartitionConsumer {
     }
 }
 
-/// An entry whose messages are being taken.
+/// The entry whose messages are being delivered.
 #[derive(Debug)]
 struct CurrentEntry {
     consumer: usize,
     unpacked: UnpackedEntry,
-    /// Messages that it counts for and that were not taken.
+    /// Its messages that are not yet delivered.
     messages: u32,
-    /// What it counts for in the broker's window.
+    /// Its size in the broker's window.
     bytes: u64,
 }
 
-/// What the broker said of the consumers.
+/// The effect of a broker event on the consumers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ConsumerUpdate {
     Nothing,
-    /// All of them have joined.
+    /// All consumers are subscribed.
     Subscribed,
-    /// The broker ended this one: the topic is served elsewhere, or anew.
+    /// The broker closed this consumer: the topic moved or was reloaded.
     Closed(u64),
 }
 
@@ -148,13 +148,13 @@ pub(crate) struct Subscriber {
     spec: ConsumerSpec,
     entries: VecDeque<Box<OwnedDelivery>>,
     current: Option<CurrentEntry>,
-    /// Messages that the client may have now.
+    /// Messages that the client may receive now.
     credit: u64,
-    /// Then it may have none any more.
+    /// The client has disconnected and gets no more credit.
     has_left: bool,
 }
 
-/// Where to begin behind a message, and which of its batch to pass over.
+/// The start position after a message, and how much of its batch to skip.
 pub(crate) fn after(id: MessageId) -> (StartAt, Option<MessageId>) {
     // Others of its batch may follow.
     let rest_of_batch = id.batch.is_some_and(|batch| batch.index + 1 < batch.size);
@@ -163,10 +163,10 @@ pub(crate) fn after(id: MessageId) -> (StartAt, Option<MessageId>) {
 }
 
 impl Subscriber {
-    /// Asks for all consumers; they join when the broker has answered for each.
+    /// Requests all consumers; each is subscribed when the broker responds.
     ///
     /// # Errors
-    /// The client names a message to begin with, and several partitions.
+    /// When the start is a message id and there are several partitions.
     pub(crate) fn open(
         topics: &[TopicName],
         spec: &ConsumerSpec,
@@ -186,7 +186,7 @@ impl Subscriber {
     fn subscribe(&self, consumer: u64, fx: &mut Effects<HandlerAction>) {
         let Some(index) = usize::try_from(consumer).ok().filter(|index| *index < self.consumers.len()) else { return };
         let spec = &self.spec;
-        // A subscription that does not last begins anew where its client stopped.
+        // A non-durable subscription resumes where its client stopped.
         let last = self.consumers[index].last.filter(|_| spec.durability == Durability::NonDurable);
         fx.push(HandlerAction::Request(ClientRequest::Subscribe(Box::new(SubscribeRequest {
             request_id: consumer,
@@ -209,7 +209,7 @@ impl Subscriber {
         }))));
     }
 
-    /// One consumer is gone: what waits of its messages goes with it, and comes again.
+    /// Drops the queued messages of a lost consumer; they are redelivered.
     pub(crate) fn handle_lost(&mut self, consumer_id: u64, fx: &mut Effects<HandlerAction>) {
         let mut lost: Vec<u64> = Vec::new();
         self.entries.retain(|entry| {
@@ -227,7 +227,7 @@ impl Subscriber {
         }
     }
 
-    /// Asks for a lost consumer again.
+    /// Resubscribes a lost consumer.
     pub(crate) fn reopen(&mut self, consumer_id: u64, fx: &mut Effects<HandlerAction>) {
         if let Some(consumer) = self.consumer_mut(consumer_id) {
             consumer.is_deleted = false;
@@ -276,7 +276,7 @@ impl Subscriber {
     }
 
     /// # Errors
-    /// Why a consumer was not let in, or what went wrong.
+    /// When a subscribe request was rejected, or the broker reports an error.
     pub(crate) fn handle_event(
         &mut self,
         event: ClientEvent,
@@ -286,7 +286,7 @@ impl Subscriber {
             ClientEvent::Success { request_id } => {
                 if let Some(consumer) = self.consumer_mut(request_id) {
                     consumer.subscribed = true;
-                    // Before there are permits: then none of these comes again.
+                    // Acknowledge before granting permits, so that these messages are not redelivered.
                     let acks = std::mem::take(&mut consumer.acks);
                     if !acks.is_empty() {
                         acknowledge(request_id, acks, fx);
@@ -334,7 +334,7 @@ impl Subscriber {
         Ok(ConsumerUpdate::Nothing)
     }
 
-    /// The client may have so many more messages.
+    /// Lets the client receive this many more messages.
     pub(crate) fn add_credit(&mut self, messages: u64, fx: &mut Effects<HandlerAction>) {
         if !self.has_left {
             self.credit = self.credit.saturating_add(messages);
@@ -342,17 +342,17 @@ impl Subscriber {
         }
     }
 
-    /// The client takes no more messages, but what it has acknowledged counts.
+    /// Stops delivery; the client's acknowledgements are still sent.
     pub(crate) fn handle_disconnect(&mut self) {
         (self.credit, self.has_left) = (0, true);
     }
 
-    /// Whether the broker has been told of all that the client has acknowledged.
+    /// Whether all acknowledgements have been sent to the broker.
     pub(crate) fn is_drained(&self) -> bool {
         self.consumers.iter().all(|consumer| consumer.acks.is_empty())
     }
 
-    /// Gives the broker permits for what the client may have beyond what waits here.
+    /// Grants the broker permits for the client's credit, minus the queued messages.
     pub(crate) fn refill(&mut self, fx: &mut Effects<HandlerAction>) {
         let share = (self.spec.receiver_queue_size.max(1)
             / u32::try_from(self.consumers.len().max(1)).unwrap_or(u32::MAX))
@@ -360,7 +360,7 @@ impl Subscriber {
         let wanted = u32::try_from(self.credit).unwrap_or(u32::MAX).min(share);
         for (consumer, consumer_id) in self.consumers.iter_mut().zip(0..).filter(|(consumer, _)| consumer.subscribed) {
             let missing = i64::from(wanted) - consumer.permits - i64::from(consumer.queued);
-            // While more waits here than the client may have, permits would bring nothing.
+            // More permits are useless while the queue already covers the credit.
             if wanted > consumer.queued && missing >= i64::from(wanted.div_ceil(2)) {
                 let messages = u32::try_from(missing).unwrap_or(u32::MAX);
                 consumer.permits += i64::from(messages);
@@ -381,12 +381,12 @@ impl Subscriber {
         }
     }
 
-    /// Whether there is a message that the client may have.
+    /// Whether a message can be delivered to the client.
     pub(crate) fn has_next(&self) -> bool {
         self.credit > 0 && (self.current.is_some() || !self.entries.is_empty())
     }
 
-    /// The next message; the client has taken those before (I1).
+    /// The next message; the client has consumed all earlier ones (I1).
     pub(crate) fn next(&mut self, fx: &mut Effects<HandlerAction>) -> Option<Message> {
         if self.current.as_ref().is_some_and(|current| current.unpacked.is_done()) {
             self.finish_entry(fx);
@@ -424,7 +424,7 @@ impl Subscriber {
         None
     }
 
-    /// Lets go of the entry whose messages are being taken (I2). What the client has not taken of it stays unacknowledged.
+    /// Releases the current entry (I2). Its undelivered messages stay unacknowledged.
     pub(crate) fn finish_entry(&mut self, fx: &mut Effects<HandlerAction>) {
         if let Some(CurrentEntry { consumer, unpacked, messages, bytes }) = self.current.take() {
             self.consumers[consumer].queued -= messages;
@@ -437,7 +437,7 @@ impl Subscriber {
                 })));
             }
             fx.push(HandlerAction::Consumed { consumer_id: consumer as u64, bytes });
-            // It may have had nothing for the client.
+            // The entry may have had no message for the client.
             self.refill(fx);
         }
     }
@@ -445,7 +445,7 @@ impl Subscriber {
     /// The consumer of a message, by its partition.
     pub(crate) fn consumer_of(&self, id: MessageId) -> Option<u64> {
         let index = self.consumers.iter().position(|consumer| consumer.partition == id.partition);
-        // Ids that people write need not name the only partition.
+        // A hand-written id may omit the partition if there is only one.
         let index = index.or_else(|| (self.consumers.len() == 1 && id.partition < 0).then_some(0))?;
         u64::try_from(index).ok()
     }
@@ -464,7 +464,7 @@ impl Subscriber {
             && self.consumers.iter().all(|consumer| consumer.ended || consumer.is_deleted)
     }
 
-    /// Ends the subscription everywhere, and returns how many responses will come.
+    /// Unsubscribes all consumers, and returns the number of responses to expect.
     pub(crate) fn unsubscribe(&self, fx: &mut Effects<HandlerAction>) -> usize {
         let existing = || self.consumers.iter().zip(0..).filter(|(consumer, _)| !consumer.is_deleted);
         for (_, consumer_id) in existing() {
@@ -487,7 +487,7 @@ fn acknowledge(consumer_id: u64, ids: Vec<AckedId>, fx: &mut Effects<HandlerActi
     fx.push(HandlerAction::Request(ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked })));
 }
 
-/// Has entries delivered again.
+/// Requests redelivery of entries.
 pub(crate) fn redeliver(consumer_id: u64, positions: Vec<Position>, fx: &mut Effects<HandlerAction>) {
     fx.push(HandlerAction::Request(ClientRequest::Redeliver(RedeliverRequest { consumer_id, positions, epoch: None })));
 }

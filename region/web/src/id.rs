@@ -1,8 +1,8 @@
-//! Message ids as clients hold them.
+//! Client-facing message ids.
 //!
-//! **What**  Pulsar's form is Base64 of a MessageIdData. People may also write `ledger:entry` or `ledger:entry:partition`, as the
-//! answer to a POST shows ids; that names an entry with all its messages. Java's clients log `ledger:entry:partition:index` of a
-//! message in a batch: one can begin behind that, but not acknowledge it.
+//! Pulsar's form is a Base64-encoded MessageIdData. `ledger:entry` and `ledger:entry:partition`, as in the response to a POST,
+//! name a whole entry. Java clients log `ledger:entry:partition:index` for a message in a batch, which works as a start position
+//! but cannot be acknowledged.
 //!
 //! Positions in different topics can be equal, so a client of several topics gets ids that also hold the topic.
 
@@ -16,12 +16,12 @@ use wire::commands::{message_id_in, position};
 use wire::payload::BATCH_MESSAGES_MAX;
 use wire::pulsar::MessageIdData;
 
-/// Longest text that is looked at.
+/// Maximum length of an id.
 const TEXT_BYTES_MAX: usize = 2048;
 
-/// Instead of the size of a batch that its id does not say.
+/// Placeholder for a batch size that the id does not include.
 const UNKNOWN_SIZE: u32 = u32::MAX;
-/// What is wrong with acknowledging such a message.
+/// The error for acknowledging such a message.
 pub(crate) const UNKNOWN_BATCH_ERROR: &str =
     "is one message of a batch, and does not say how many that has: send the id as it was read";
 
@@ -37,7 +37,7 @@ pub(crate) fn topic_in(text: &str) -> Option<TopicName> {
     TopicName::parse(&TopicField::decode(decode_base64(text).ok()?.as_slice()).ok()?.topic).ok()
 }
 
-/// Which message of a batch.
+/// A message's index in its batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct BatchIndex {
     pub index: u32,
@@ -49,7 +49,7 @@ pub(crate) struct BatchIndex {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MessageId {
     pub position: Position,
-    /// −1 when the topic is no partition.
+    /// −1 for a non-partitioned topic.
     pub partition: i32,
     pub batch: Option<BatchIndex>,
 }
@@ -59,7 +59,7 @@ impl MessageId {
         Self { position, partition, batch: None }
     }
 
-    /// `None` for what is no id.
+    /// `None` for an invalid id.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let text = text.trim();
         if text.is_empty() || text.len() > TEXT_BYTES_MAX {
@@ -97,7 +97,7 @@ impl MessageId {
         self.batch.is_some_and(|batch| batch.size == UNKNOWN_SIZE)
     }
 
-    /// As Pulsar's clients have it.
+    /// The encoding of Pulsar's clients.
     pub(crate) fn encode(self) -> String {
         self.encode_with(None)
     }
@@ -112,19 +112,19 @@ impl MessageId {
         STANDARD.encode([id.encode_to_vec(), topic.encode_to_vec()].concat())
     }
 
-    /// As Pulsar's REST producer answers it.
+    /// The form that Pulsar's REST producer returns.
     pub(crate) fn plain(self) -> String {
         let id = message_id_in(self.position, None);
         format!("{}:{}:{}", id.ledger_id.cast_signed(), id.entry_id.cast_signed(), self.partition)
     }
 
-    /// What an acknowledgement of this message leaves of its entry.
+    /// This message's acknowledgement, with the batch indexes that remain unacknowledged.
     pub(crate) fn acked(self) -> AckedId {
         AckedId { position: self.position, ack_set: self.batch.map_or_else(Vec::new, remaining_bitset) }
     }
 }
 
-/// All messages of a batch but one, 64 to a word.
+/// A bitset of all other messages of the batch.
 fn remaining_bitset(batch: BatchIndex) -> Vec<i64> {
     let words = batch.size.div_ceil(64);
     let word = |number: u32| {

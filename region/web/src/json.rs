@@ -1,4 +1,4 @@
-//! The JSON that clients read, in the shape of Pulsar's.
+//! JSON output for clients, in Pulsar's format.
 
 use crate::id::MessageId;
 use crate::unpack::{Chunk, Message, RawPayloadInfo};
@@ -8,7 +8,7 @@ use broker::stats::iso_time;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// What became of one message that a client published.
+/// The result of publishing one message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ProducerAck {
@@ -25,7 +25,7 @@ pub(crate) struct ProducerAck {
     pub schema_version: u64,
 }
 
-/// The numbers that Pulsar gives to what is wrong with a message.
+/// Pulsar's error codes for a failed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SendError {
     NotJson = 3,
@@ -44,7 +44,7 @@ impl ProducerAck {
     }
 }
 
-/// The answer to a POST of messages, in their order.
+/// The response to a POST of messages, in their order.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ProducerAcks {
@@ -52,12 +52,12 @@ pub(crate) struct ProducerAcks {
     pub schema_version: u64,
 }
 
-/// How a payload stands in JSON.
+/// The JSON encoding of a payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PayloadFormat {
     /// Always in Base64: Pulsar's WebSockets.
     Base64,
-    /// As text where it is text, otherwise as `payloadBase64`: for people.
+    /// As text if it is UTF-8, otherwise as `payloadBase64`.
     Readable,
 }
 
@@ -82,7 +82,7 @@ struct ConsumerMessage<'a> {
     key: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     chunk: Option<&'a Chunk>,
-    /// Why the payload is as it was stored, unless it is encrypted or a piece.
+    /// Why the payload is undecoded, unless it is encrypted or a chunk.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<&'a str>,
 }

@@ -1,9 +1,9 @@
-//! Publishing and reading over HTTP and WebSocket, as pure machines.
+//! Publishing and consuming over HTTP and WebSocket, as pure state machines.
 //!
-//! **What**  A [`Request`] says what its client wants ([`find`]); a [`Session`] asks the broker for it and turns the facts that
-//! come back into answers, lines and WebSocket messages, in the shape of Apache Pulsar's.
+//! [`route`] parses a [`Request`] into its [`RequestParams`]; a [`Session`] sends the corresponding requests to the broker and
+//! turns its events into responses, JSON lines and WebSocket messages in Apache Pulsar's format.
 //!
-//! **Not here**  Sockets, HTTP and WebSocket syntax (`server`); rights, quotas and limits, which the broker holds for everybody.
+//! **Out of scope**  Sockets, HTTP and WebSocket syntax (`server`); permissions, quotas and limits, which the broker enforces.
 
 mod ack;
 mod consume;

@@ -1,4 +1,4 @@
-//! Who asks, which topics and partitions it means, and which node serves them.
+//! Topic lookup for a session: authentication, partitions and their owners.
 
 use crate::response::WebError;
 use crate::route::{Request, RequestParams};
@@ -10,52 +10,52 @@ use broker::request::{ClientRequest, Credentials};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Most partitions that one client is served.
+/// Maximum partitions per client.
 pub(crate) const PARTITIONS_MAX: u32 = 1000;
-/// A client of several topics may need more lookups than its tenant's rate allows at once. Refused ones are repeated this often …
+/// Retry delay for throttled lookups: a client of several topics may need more than its tenant's rate allows at once.
 const RETRY_EVERY: Duration = Duration::from_secs(1);
-/// … and this many times, which ends before the session gives up.
+/// Maximum retries, which end before the session's timeout.
 const RETRIES_MAX: u32 = 20;
 
-/// What has come of it.
+/// The state of a lookup after an event.
 #[derive(Debug)]
 pub(crate) enum LookupProgress {
     Pending,
     Resolved(Placement),
-    /// Another one does, at this URL.
+    /// Another node serves the topics, at this URL.
     Redirect(String),
 }
 
-/// The topic, or its partitions, and who serves them.
+/// The topic or its partitions, and their owners.
 #[derive(Debug, Default)]
 pub(crate) struct Placement {
-    /// By the number of their producer or consumer.
+    /// By producer or consumer id.
     pub topics: BTreeMap<u64, TopicName>,
-    /// The node of each: this one is [`LOCAL_NODE`], and the others follow. One that is missing is here.
+    /// Each one's node index: [`LOCAL_NODE`], or higher for other nodes. A missing entry means this node.
     pub owners: BTreeMap<u64, usize>,
-    /// URLs of the others.
+    /// URLs of the other nodes.
     pub remote_urls: Vec<String>,
-    /// Whether others may be asked in the client's name, over connections in clear.
+    /// Whether requests may be relayed to other nodes on the client's behalf, in plaintext.
     pub may_relay: bool,
 }
 
-/// A client whose topic is being looked up.
+/// The lookup of a client's topics.
 #[derive(Debug)]
 pub(crate) struct TopicLookup {
     wanted: Target,
     create: bool,
-    /// Path and query, for whoever is to be asked instead.
+    /// Path and query, for a redirect.
     target: String,
     tls: bool,
-    /// Whether there is something to prove who asks.
+    /// Whether the client presented credentials.
     has_credentials: bool,
     is_socket: bool,
-    /// Whether other nodes may be asked in its name, over connections in clear.
+    /// Whether requests may be relayed to other nodes on the client's behalf, in plaintext.
     may_relay: bool,
     /// The partitions of each named topic whose response has come.
     counts: BTreeMap<u64, u32>,
     topics: Vec<TopicName>,
-    /// By partition: they may be answered in another order.
+    /// By partition, since responses may arrive out of order.
     owners: BTreeMap<u64, LookupResult>,
     /// Lookups to repeat at `retry_at`.
     throttled: Vec<u64>,
@@ -84,7 +84,7 @@ impl TopicLookup {
     }
 
     /// # Errors
-    /// Why the client is not let in.
+    /// When the client is rejected.
     pub(crate) fn handle_event(
         &mut self,
         now: Mono,
@@ -191,7 +191,7 @@ impl TopicLookup {
         if self.topics.is_empty() { self.decide() } else { Ok(LookupProgress::Pending) }
     }
 
-    /// Pulsar's protocol has no words for a topic that is missing.
+    /// Pulsar's protocol sends no error text for a missing topic.
     fn explain(&self, request_id: u64, text: String) -> String {
         match self.wanted.named().get(request_id as usize).filter(|_| text.is_empty()) {
             Some(topic) => {
@@ -218,7 +218,7 @@ impl TopicLookup {
                 ..Placement::default()
             }));
         };
-        // What another region serves is not passed on: the way there is long, and credentials would go it in clear.
+        // Never relay to another region: it is far away, and the credentials would travel in plaintext.
         let region = self.owners.values().find_map(|owner| owner.region.as_ref());
         let placement = self.placement(topics).filter(|_| self.may_relay && region.is_none());
         let is_one = self.owners.values().all(|owner| !owner.is_local && owner.urls == other.urls);
@@ -243,7 +243,7 @@ impl TopicLookup {
         }
     }
 
-    /// Which node has which partition; `None` when one of them cannot be reached in clear.
+    /// Maps each partition to its node; `None` if a node has no plaintext port.
     fn placement(&self, topics: BTreeMap<u64, TopicName>) -> Option<Placement> {
         let mut remote_urls: Vec<String> = Vec::new();
         let mut owners = BTreeMap::new();
@@ -259,7 +259,7 @@ impl TopicLookup {
     }
 
     fn redirect(&self, other: &LookupResult) -> Result<LookupProgress, WebError> {
-        // The client would send its secret again, in clear then.
+        // Never redirect a TLS client with credentials to a plaintext URL.
         let plaintext_url = other.http_url.as_ref().filter(|_| !(self.tls && self.has_credentials));
         let url = other.https_url.as_ref().filter(|_| self.tls).or(plaintext_url).ok_or_else(|| {
             let port = if self.tls { "HTTPS" } else { "HTTP" };

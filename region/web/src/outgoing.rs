@@ -1,4 +1,4 @@
-//! A message that a client wants to publish: out of its JSON, into Pulsar's format.
+//! Conversion of a client's JSON message to Pulsar's message format.
 
 use crate::lenient;
 use crate::query::shorten;
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use wire::payload::build_body;
 use wire::pulsar::{CompressionType, EncryptionKeys, KeyValue, MessageMetadata};
 
-/// Where messages go that are not to leave their region.
+/// The replication target that keeps a message in its region.
 const LOCAL_ONLY: &str = "__local__";
 
 /// A message as clients write it, over WebSocket and HTTP alike.
@@ -20,7 +20,7 @@ const LOCAL_ONLY: &str = "__local__";
 #[serde(rename_all = "camelCase", default)]
 pub(crate) struct ProducerMessage {
     pub payload: Json,
-    /// Over HTTP, for what is no text.
+    /// Over HTTP, for binary payloads.
     pub payload_base64: Option<String>,
     #[serde(deserialize_with = "lenient::properties")]
     pub properties: BTreeMap<String, String>,
@@ -62,10 +62,10 @@ pub(crate) struct OutgoingMessage {
     pub encryption: Option<PayloadEncryption>,
 }
 
-/// Of a payload that the client has encrypted, and perhaps compressed before.
+/// Metadata of a payload that the client has encrypted, and possibly compressed first.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct PayloadEncryption {
-    /// None when they are its producer's.
+    /// Empty to use the producer's keys.
     pub keys: Vec<EncryptionKeys>,
     pub param: Bytes,
     pub algorithm: Option<String>,
@@ -76,10 +76,10 @@ pub(crate) struct PayloadEncryption {
 }
 
 impl ProducerMessage {
-    /// The message with a payload that was read as its protocol has it.
+    /// Combines these fields with the decoded payload.
     ///
     /// # Errors
-    /// A time that is none.
+    /// When the event time is invalid.
     pub(crate) fn into_outgoing(self, now: Now, payload: Bytes) -> Result<OutgoingMessage, WebError> {
         let event_ms = event_ms(&self.event_time)?;
         let now_ms = i64::try_from(now.wall_ms).unwrap_or(i64::MAX);
@@ -103,10 +103,10 @@ impl ProducerMessage {
         })
     }
 
-    /// What a client says that encrypts its payloads itself.
+    /// The encryption fields of a client that encrypts its payloads itself.
     ///
     /// # Errors
-    /// Half of it is missing, or is no such thing.
+    /// When they are incomplete or invalid.
     pub(crate) fn encryption(&self) -> Result<PayloadEncryption, WebError> {
         let param = self.encryption_param.as_deref().unwrap_or_default();
         let param = decode_base64(param).map_err(|_| WebError::bad_request("encryptionParam is no Base64"))?;
@@ -143,14 +143,14 @@ fn event_ms(value: &Json) -> Result<Option<u64>, WebError> {
     })
 }
 
-/// Who publishes, and in what order.
+/// The producer's fields of a message.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProducerInfo<'a> {
     pub producer_name: &'a str,
     pub sequence_id: u64,
-    /// Of the topic's schema, when the producer has one.
+    /// The version of the producer's schema, if it has one.
     pub schema_version: Option<u64>,
-    /// Of a client that encrypts its payloads itself.
+    /// The keys of a client that encrypts its payloads itself.
     pub keys: &'a [EncryptionKeys],
 }
 

@@ -1,6 +1,6 @@
-//! Finds partitions that are added to a topic while a client reads it.
+//! Discovery of partitions that are added to a topic while a client reads it.
 //!
-//! **Not here**  Patterns, whose listing includes new partitions (`target`).
+//! **Out of scope**  Patterns, whose listing includes new partitions (`target`).
 //!
 //! **Tests**  `tests/several_topics.rs`.
 
@@ -49,7 +49,7 @@ impl PartitionWatch {
         }
     }
 
-    /// A topic's partitions, if `fact` responds to one of these requests. A failure gives none, until the next request.
+    /// A topic's partitions, if `event` responds to one of these requests. A failure gives none, until the next request.
     pub(crate) fn partitions_in(&self, event: &ClientEvent) -> Option<Vec<TopicName>> {
         let ClientEvent::Partitions { request_id, outcome } = event else { return None };
         let topic = self.topics.get(usize::try_from(request_id.checked_sub(FIRST_REQUEST)?).ok()?)?;

@@ -1,9 +1,9 @@
-//! Publishing with plain HTTP: messages come with the request, what became of them with its answer.
+//! Publishing over plain HTTP: the request carries the messages, and the response their results.
 //!
-//! **What**  JSON in the shape of Pulsar's REST producer, or any other body as one message.
+//! The body is JSON in the format of Pulsar's REST producer, or any other content as one message.
 //!
 //! **Invariants**
-//! - I1  each message has one result, in the order of the request; one of which nothing more is heard has that for a result.
+//! - I1  each message has one result, in request order; a message without a receipt gets an unknown outcome.
 
 mod content;
 
@@ -17,20 +17,20 @@ use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use base::{Effects, Now, TopicName};
 use broker::event::ClientEvent;
 
-/// The same request may be made again at this node …
+/// Error code: the same request may be retried on this node.
 const ERROR_RETRY: i32 = 1;
-/// … or is to be changed, or made elsewhere.
+/// Error code: the request must be changed, or sent elsewhere.
 const ERROR_CHANGE_REQUEST: i32 = 2;
 
-/// Messages on their way.
+/// Publishes the messages of one POST request.
 #[derive(Debug)]
 pub(crate) struct PostHandler {
     publisher: Publisher<usize>,
-    /// Until the producers are ready.
+    /// Held until the producers are ready.
     unsent: Vec<OutgoingMessage>,
     results: Vec<Option<ProducerAck>>,
     open: usize,
-    /// The request was one message: its refusal is that of the request.
+    /// The body was one message, so its error becomes the request's status.
     is_raw_body: bool,
 }
 
@@ -61,10 +61,10 @@ impl PostHandler {
         JsonResponse::json(&ProducerAcks { message_publish_results: results, schema_version })
     }
 
-    /// Nothing more is heard of these messages, which may be stored.
+    /// Reports an unknown outcome for these messages, which may be stored.
     fn fail_unknown(&mut self, lost: Vec<usize>, error: WebError) -> HandlerResult {
         if !self.unsent.is_empty() {
-            return Err(error); // None was handed over.
+            return Err(error); // Nothing was sent yet.
         }
         let text = format!("{}; the outcome is unknown: send it again", error.reason);
         if self.is_raw_body && !lost.is_empty() {
@@ -119,7 +119,7 @@ impl Handler for PostHandler {
         Ok(Transition::Wait)
     }
 
-    /// What is known by then is answered (I1): whoever sends everything again would double it.
+    /// Responds with the results so far (I1), because resending everything would create duplicates.
     fn abort(&mut self, error: WebError) -> HandlerResult {
         let open = (0..self.results.len()).filter(|index| self.results[*index].is_none()).collect();
         self.fail_unknown(open, error)

@@ -1,8 +1,8 @@
-//! The producers of one client: one for a topic, or one for each of its partitions.
+//! The producers of one client: one per topic or partition.
 //!
 //! **Invariants**
 //! - I1  messages of one key go to one partition.
-//! - I2  each message that was handed over is settled once, by the number that its producer gave it.
+//! - I2  each published message is completed once, by its sequence id.
 
 use crate::id::MessageId;
 use crate::outgoing::{OutgoingMessage, ProducerInfo};
@@ -18,30 +18,30 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::payload::murmur3_32;
 use wire::pulsar::{EncryptionKeys, KeyValue, Schema};
 
-/// Where messages without a key go.
+/// The routing of messages without a key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Routing {
     /// All to one partition: they keep their order.
     #[default]
     Single,
-    /// To one after the other.
+    /// To each partition in turn.
     RoundRobin,
 }
 
-/// The hash that leads a key to its partition: all producers of a topic must use the same.
+/// The hash that maps a key to its partition: all producers of a topic must use the same.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Hashing {
-    /// Of Java's strings.
+    /// Java's `String.hashCode()`.
     #[default]
     Java,
     Murmur3,
 }
 
-/// How a client wants to produce.
+/// A client's producer settings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProducerSpec {
     pub name: Option<String>,
-    /// The number before the first message's.
+    /// The sequence id before that of the first message.
     pub initial_sequence_id: Option<u64>,
     pub routing: Routing,
     pub hashing: Hashing,
@@ -52,7 +52,7 @@ pub(crate) struct ProducerSpec {
 
 impl ProducerSpec {
     /// # Errors
-    /// A value that its parameter does not take.
+    /// When a parameter has an invalid value.
     pub(crate) fn of(query: &Query, routing: Routing) -> Result<Self, WebError> {
         let modes = [
             ("SinglePartition", Routing::Single),
@@ -73,10 +73,10 @@ impl ProducerSpec {
         })
     }
 
-    /// The same for a client that encrypts its payloads itself, when it names the keys.
+    /// Adds the keys of a client that encrypts its payloads itself, if it names any.
     ///
     /// # Errors
-    /// They are not written as Pulsar's clients write them.
+    /// When they are not in the format of Pulsar's clients.
     pub(crate) fn with_keys(mut self, query: &Query) -> Result<Self, WebError> {
         if let Some(text) = query.base64("encryptionKeys") {
             let keys = decode_base64(&text).ok().and_then(|json| serde_json::from_slice(&json).ok());
@@ -90,7 +90,7 @@ impl ProducerSpec {
     }
 }
 
-/// A data key, encrypted by one of the reader's.
+/// A data key, encrypted with one of the consumer's keys.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct ClientKey {
@@ -111,36 +111,36 @@ impl ClientKey {
 #[derive(Debug)]
 struct PartitionProducer<T> {
     partition: i32,
-    /// Messages may go there.
+    /// Messages may be routed to this partition.
     is_used: bool,
-    /// `None` until the broker lets it send.
+    /// `None` until the producer is ready.
     name: Option<String>,
     next_sequence_id: u64,
     schema_version: Option<u64>,
-    /// Handed over and not settled: number and ticket.
+    /// Sequence id and ticket of each message that awaits its receipt.
     in_flight: VecDeque<(u64, T)>,
 }
 
-/// Producers, numbered by partition. A ticket says whose message it is.
+/// Producers, numbered by partition. A ticket of type `T` identifies each message for the caller.
 #[derive(Debug)]
 pub(crate) struct Publisher<T> {
     spec: ProducerSpec,
     topics: Vec<TopicName>,
-    /// The number of the first one.
+    /// The id of the first producer.
     first_id: u64,
     producers: Vec<PartitionProducer<T>>,
     next_partition: usize,
 }
 
 impl<T> Publisher<T> {
-    /// Asks for all producers; their answers come with their numbers.
+    /// Requests all producers; each response carries its producer's id.
     pub(crate) fn open(now: Now, topics: &[TopicName], spec: ProducerSpec, fx: &mut Effects<HandlerAction>) -> Self {
         let publisher = Self::new(now, topics, spec);
         (0..topics.len() as u64).for_each(|producer| publisher.create_producer(producer, fx));
         publisher
     }
 
-    /// The same for these messages alone, in this order: partitions that none of them goes to are left in peace.
+    /// Requests only the producers that these messages, in this order, are routed to.
     pub(crate) fn open_for(
         now: Now,
         topics: &[TopicName],
@@ -160,7 +160,7 @@ impl<T> Publisher<T> {
     }
 
     fn new(now: Now, topics: &[TopicName], spec: ProducerSpec) -> Self {
-        // Different clients begin with different partitions, and one that comes back with its own.
+        // Different clients start on different partitions, and a named producer always on the same one.
         let seed =
             spec.name.as_ref().map_or_else(|| now.mono.0.to_le_bytes().to_vec(), |name| name.clone().into_bytes());
         let next_partition = murmur3_32(&seed) as usize % topics.len().max(1);
@@ -178,12 +178,12 @@ impl<T> Publisher<T> {
         Self { producers: producers.collect(), spec, topics: topics.to_vec(), first_id: 0, next_partition }
     }
 
-    /// Producers beside others of the same client, which are asked for one by one.
+    /// A publisher whose ids follow the client's other ids; the caller creates each producer.
     pub(crate) fn numbered_from(first_id: u64, now: Now, topics: &[TopicName], spec: ProducerSpec) -> Self {
         Self { first_id, ..Self::new(now, topics, spec) }
     }
 
-    /// Asks for one producer, also anew.
+    /// Creates or recreates one producer.
     pub(crate) fn create_producer(&self, producer: u64, fx: &mut Effects<HandlerAction>) {
         let Some(topic) = self.index(producer).and_then(|index| self.topics.get(index)) else { return };
         fx.push(HandlerAction::Request(ClientRequest::CreateProducer(Box::new(CreateProducer {
@@ -197,19 +197,19 @@ impl<T> Publisher<T> {
         }))));
     }
 
-    /// One producer is gone: the tickets of messages of which nobody knows whether they are stored.
+    /// Handles a lost producer. Returns the tickets of the messages whose outcome is unknown.
     pub(crate) fn handle_lost(&mut self, producer: u64) -> Vec<T> {
         let Some(producer) = self.producer_mut(producer) else { return Vec::new() };
         producer.name = None;
         std::mem::take(&mut producer.in_flight).into_iter().map(|(_, ticket)| ticket).collect()
     }
 
-    /// Whether all producers may send.
+    /// Whether all producers are ready.
     pub(crate) fn is_open(&self) -> bool {
         self.producers.iter().all(|producer| producer.name.is_some() || !producer.is_used)
     }
 
-    /// One producer may send; true when that was the last one.
+    /// Marks one producer as ready. Returns whether all are.
     pub(crate) fn handle_ready(&mut self, ready: &ProducerReady) -> bool {
         let initial = self.spec.initial_sequence_id.map(|last| last + 1);
         if let Some(producer) = self.producer_mut(ready.request_id) {
@@ -221,7 +221,7 @@ impl<T> Publisher<T> {
         self.is_open()
     }
 
-    /// Hands a message over.
+    /// Sends a message to its partition.
     pub(crate) fn publish(&mut self, now: Now, message: OutgoingMessage, ticket: T, fx: &mut Effects<HandlerAction>) {
         let index = self.route(message.key.as_deref());
         let producer = &mut self.producers[index];
@@ -257,14 +257,14 @@ impl<T> Publisher<T> {
         }
     }
 
-    /// The ticket of a message that was stored or refused (I2).
+    /// The ticket of a message that was stored or rejected (I2).
     pub(crate) fn complete(&mut self, producer_id: u64, sequence_id: u64) -> Option<T> {
         let sent = &mut self.producer_mut(producer_id)?.in_flight;
         let index = sent.iter().position(|(number, _)| *number == sequence_id)?;
         sent.remove(index).map(|(_, ticket)| ticket)
     }
 
-    /// The id of what this producer stored; `None` for a message that had been stored before.
+    /// The id of a stored message; `position` is `None` for a duplicate.
     pub(crate) fn id_of(&self, producer_id: u64, position: Option<Position>) -> MessageId {
         let producer = self.index(producer_id).and_then(|index| self.producers.get(index));
         MessageId::new(position.unwrap_or(Position::EARLIEST), producer.map_or(-1, |producer| producer.partition))
@@ -283,7 +283,7 @@ impl<T> Publisher<T> {
         self.producers.get_mut(index)
     }
 
-    /// Whether nothing is under way.
+    /// Whether no message is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         self.producers.iter().all(|producer| producer.in_flight.is_empty())
     }

@@ -1,4 +1,4 @@
-//! The query of a request: text by name, and what it must be.
+//! Query string parsing and validation.
 
 use crate::response::WebError;
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ impl Query {
         self.0.get(name).map(String::as_str)
     }
 
-    /// A text in Base64: whoever forgot to encode its plus signs has sent spaces.
+    /// A Base64 value. Spaces are restored to plus signs, which clients often fail to percent-encode.
     pub(crate) fn base64(&self, name: &str) -> Option<String> {
         self.text(name).map(|text| text.trim().replace(' ', "+"))
     }
@@ -37,7 +37,7 @@ impl Query {
     /// A number within bounds.
     ///
     /// # Errors
-    /// It is none, or outside.
+    /// When it is not a number, or out of range.
     pub(crate) fn number<N>(&self, name: &str, bounds: RangeInclusive<N>) -> Result<Option<N>, WebError>
     where
         N: FromStr + PartialOrd + Display,
@@ -54,10 +54,10 @@ impl Query {
         })
     }
 
-    /// One of several words.
+    /// One of several names.
     ///
     /// # Errors
-    /// It is none of them.
+    /// When it matches none of them.
     pub(crate) fn choice<T: Copy>(&self, name: &str, choices: &[(&str, T)]) -> Result<Option<T>, WebError> {
         let Some(text) = self.text(name) else { return Ok(None) };
         let found = choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, value)| *value);
@@ -68,7 +68,7 @@ impl Query {
     }
 }
 
-/// As much of a client's text as an answer repeats.
+/// Truncates and sanitizes client text for quoting in an error.
 pub(crate) fn shorten(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).take(100).collect()
 }

@@ -1,33 +1,32 @@
-//! Topics that are served elsewhere, or anew, while a client is served: they are looked up again, and what the client has there is
-//! opened again.
+//! Reconnect timers for topics that move or are reloaded during a session: each is looked up again, and the client's producer or
+//! consumer is reopened.
 //!
-//! **States**  lost → asked for, after a pause → opening → back, or lost again.
+//! **States**  lost → lookup, after a delay → opening → restored, or lost again.
 //!
 //! **Invariants**
-//! - I1  a topic that is not back after [`RECONNECT_TIMEOUT`] ends its client.
+//! - I1  the session ends if a topic is not restored within [`RECONNECT_TIMEOUT`].
 
 use base::{Mono, earliest};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// So long a topic may be away: as long as it takes to find out that its node has died, and to open it elsewhere.
+/// Long enough to detect that a topic's node has died, and to open the topic elsewhere.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(30);
-/// Between two attempts.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
 struct Reconnect {
     deadline: Mono,
-    /// `None` while an answer is awaited.
+    /// `None` while a response is awaited.
     lookup_at: Option<Mono>,
 }
 
-/// The partitions that a client has lost, by number.
+/// The lost partitions, by producer or consumer id.
 #[derive(Debug, Default)]
 pub(crate) struct Reconnects(BTreeMap<u64, Reconnect>);
 
 impl Reconnects {
-    /// A partition is gone, or was not there when it was looked for.
+    /// Schedules a lookup for a partition that was lost or is still unavailable.
     pub(crate) fn mark_lost(&mut self, now: Mono, id: u64) {
         let reconnect = self.0.entry(id).or_insert(Reconnect { deadline: now + RECONNECT_TIMEOUT, lookup_at: None });
         reconnect.lookup_at = Some(now + RETRY_DELAY);
@@ -47,7 +46,7 @@ impl Reconnects {
             .fold(None, |first, reconnect| earliest(first, Some(reconnect.lookup_at.unwrap_or(reconnect.deadline))))
     }
 
-    /// Those to look for now; `None` when one has been away for too long (I1).
+    /// The partitions to look up now; `None` when one has timed out (I1).
     pub(crate) fn take_due(&mut self, now: Mono) -> Option<Vec<u64>> {
         if self.0.values().any(|reconnect| reconnect.deadline <= now) {
             return None;

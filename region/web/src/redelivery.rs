@@ -1,18 +1,18 @@
-//! Entries that go back to their subscription at a certain time: refused by the client, or not acknowledged in time.
+//! Redelivery timers for entries that were negatively acknowledged or not acknowledged in time.
 //!
 //! **Invariants**
-//! - I1  at most [`TRACKED_MAX`] are kept; the one that is due first goes back at once when there are more.
+//! - I1  at most [`TRACKED_MAX`] entries are tracked; beyond that, the one due first is redelivered immediately.
 
 use base::{Mono, Position};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Entries that wait to go back.
+/// Maximum entries that wait for redelivery.
 const TRACKED_MAX: usize = 10_000;
 
-/// The consumer of an entry, and the entry.
+/// A consumer id and an entry's position.
 pub(crate) type EntryKey = (u64, Position);
 
-/// What goes back, and when.
+/// The scheduled redeliveries.
 #[derive(Debug, Default)]
 pub(crate) struct RedeliveryTracker {
     by_time: BTreeSet<(Mono, EntryKey)>,
@@ -20,7 +20,7 @@ pub(crate) struct RedeliveryTracker {
 }
 
 impl RedeliveryTracker {
-    /// Plans the return of an entry, instead of an earlier plan for it. Answers what has to go back now (I1).
+    /// Schedules or reschedules a redelivery. Returns an entry to redeliver now if the limit is exceeded (I1).
     pub(crate) fn schedule(&mut self, key: EntryKey, at: Mono) -> Option<EntryKey> {
         self.cancel(key);
         self.times.insert(key, at);
@@ -44,7 +44,7 @@ impl RedeliveryTracker {
         self.by_time.first().map(|(at, _)| *at)
     }
 
-    /// What is due, by consumer.
+    /// The entries that are due, by consumer.
     pub(crate) fn take_due(&mut self, now: Mono) -> BTreeMap<u64, Vec<Position>> {
         let mut due: BTreeMap<u64, Vec<Position>> = BTreeMap::new();
         while let Some((_, (consumer, position))) = self.by_time.first().copied().filter(|(at, _)| *at <= now) {

@@ -1,8 +1,8 @@
-//! Asks and facts in Pulsar's protocol: for topics that another node serves.
+//! Translation of requests and events to and from Pulsar's protocol, for topics that another node owns.
 //!
-//! **States**  greeting (asks are kept) → connected.
+//! **States**  connecting (requests are queued) → connected.
 //!
-//! **Not here**  The connection (`server`), which topics those are ([`crate::find`]).
+//! **Out of scope**  The connection (`server`), which topics are remote ([`crate::lookup`]).
 
 use broker::admin_command::{Force, StartAt};
 use broker::event::{ClientEvent, ErrorCode, OwnedDelivery, ProducerReady};
@@ -24,16 +24,16 @@ use wire::pulsar::{
     ServerError,
 };
 
-/// The version of the protocol that is spoken.
+/// The Pulsar protocol version in use.
 const PROTOCOL_VERSION: i32 = 21;
 
-/// One client's way to another node.
+/// Protocol state of one client's connection to another node.
 #[derive(Debug, Default)]
 pub struct Relay {
     is_connected: bool,
-    /// Until then.
+    /// Requests held until the connection is established.
     queued: Vec<ClientRequest>,
-    /// Acknowledgements without a consumer, which this protocol lacks: each gets one for the moment.
+    /// Acknowledgements without a consumer, which Pulsar's protocol lacks: each uses a temporary consumer.
     acks: BTreeMap<u64, Vec<AckedId>>,
 }
 
@@ -42,7 +42,7 @@ fn pairs(map: BTreeMap<String, String>) -> Vec<KeyValue> {
 }
 
 impl Relay {
-    /// Writes what an ask is in the other protocol.
+    /// Encodes a request as Pulsar commands.
     pub fn encode_request(&mut self, request: ClientRequest, out: &mut Vec<Bytes>) {
         let mut emit = |command: BaseCommand| out.push(encode_command(&command));
         match request {
@@ -94,7 +94,7 @@ impl Relay {
             ClientRequest::Unsubscribe { request_id, consumer_id, force } => {
                 emit(CommandUnsubscribe { consumer_id, request_id, force: Some(force == Force::Yes) }.into());
             }
-            // Found out before anybody is sent elsewhere, or nothing that this side wants.
+            // Lookups happen before relaying, and sessions do not use the other requests.
             ClientRequest::GetPartitions { .. }
             | ClientRequest::Lookup { .. }
             | ClientRequest::ListTopics(_)
@@ -103,19 +103,19 @@ impl Relay {
         }
     }
 
-    /// Asks whether the other node is there: it answers, and knows that this one is.
+    /// Encodes a keep-alive ping.
     pub fn ping(&self, out: &mut Vec<Bytes>) {
         if self.is_connected {
             out.push(encode_command(&commands::ping()));
         }
     }
 
-    /// Whether the other node has been told everything that it was to be told: then the client may leave it.
+    /// Whether all requests have been encoded, so that the connection may close.
     pub fn is_done(&self) -> bool {
         self.queued.is_empty() && self.acks.is_empty()
     }
 
-    /// Takes what the other node says, and writes what it is answered at once.
+    /// Converts a command from the other node to an event, and encodes any immediate reply.
     pub fn handle_command(
         &mut self,
         command: Command,
@@ -269,7 +269,7 @@ fn ack(request: AckRequest) -> CommandAck {
     }
 }
 
-/// What a code of the protocol stands for.
+/// Maps a Pulsar error code to the broker's.
 fn error_code(code: ServerError) -> ErrorCode {
     match code {
         ServerError::ServiceNotReady => ErrorCode::NotReady,

@@ -1,4 +1,4 @@
-//! Answers, and why there is none: a status with one reason, as Pulsar's clients read it.
+//! HTTP responses and errors: a status with a reason, as Pulsar's clients expect.
 
 use base::NameError;
 use broker::event::ErrorCode;
@@ -11,7 +11,7 @@ const CLOSE_POLICY: u16 = 1008;
 const CLOSE_FAILED: u16 = 1011;
 const CLOSE_LATER: u16 = 1013;
 
-/// A whole answer, always JSON.
+/// A complete HTTP response, always JSON.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JsonResponse {
     pub status: u16,
@@ -32,16 +32,16 @@ impl JsonResponse {
         Self { status: 204, headers: Vec::new(), body: String::new() }
     }
 
-    /// The same request is to be made elsewhere.
+    /// A 307 redirect.
     pub(crate) fn redirect(location: String) -> Self {
-        // Parameters may hold a token, and this is printed.
+        // The query may hold a token, and the reason may be printed.
         let shown = location.split('?').next().unwrap_or_default();
         let body = json!({ "reason": format!("another node serves this topic: {shown}") }).to_string();
         Self { status: 307, headers: vec![("Location", location)], body }
     }
 }
 
-/// A status, and words that name the object, the rule and the remedy.
+/// An HTTP status and a message that names the object, the rule and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct WebError {
     pub status: u16,
@@ -57,7 +57,7 @@ impl WebError {
         Self::new(400, reason)
     }
 
-    /// How a WebSocket ends that is open already.
+    /// The close code if the WebSocket is already open.
     pub(crate) fn close_code(&self) -> u16 {
         match self.status {
             429 | 503 => CLOSE_LATER,
@@ -113,7 +113,7 @@ fn status_of(code: ErrorCode) -> u16 {
     }
 }
 
-/// Whether the same message may well be taken a little later.
+/// Whether the same message may succeed later.
 pub(crate) fn is_retryable(code: ErrorCode) -> bool {
     matches!(status_of(code), 429 | 503)
 }

@@ -1,4 +1,4 @@
-//! Requests, and what their paths and parameters ask for.
+//! Routing of HTTP requests by path, method and parameters.
 
 use crate::ack::{AckHandler, AckParams};
 use crate::post::{PostHandler, PostParams};
@@ -16,7 +16,7 @@ use broker::request::Credentials;
 use bytes::Bytes;
 use tenancy::keys;
 
-/// Methods that are answered here.
+/// The HTTP methods that are distinguished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verb {
     Get,
@@ -27,27 +27,27 @@ pub enum Verb {
 /// The head of a request.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// Tells its client from all others that are served at the time.
+    /// A unique name among the current clients.
     pub client: String,
     pub verb: Verb,
     /// Percent-encoded, without the query.
     pub path: String,
     /// Without the question mark.
     pub query: String,
-    /// Whether it came encrypted.
+    /// Whether it arrived over TLS.
     pub tls: bool,
-    /// Whether its client has shown a certificate.
+    /// Whether the client presented a certificate.
     pub has_certificate: bool,
-    /// Whether it asks for a WebSocket.
+    /// Whether it requests a WebSocket upgrade.
     pub is_upgrade: bool,
-    /// The site whose page asks, as browsers say it.
+    /// The `Origin` header that browsers send.
     pub origin: Option<String>,
-    /// The host that is asked, with its port if that was named.
+    /// The requested host, with its port if given.
     pub host: Option<String>,
-    /// How a browser sees the page that asks (`Sec-Fetch-Site`).
+    /// The `Sec-Fetch-Site` header.
     pub fetch_site: Option<String>,
     pub authorization: Option<String>,
-    /// The header `X-Original-Principal`: for whom a proxy asks.
+    /// The `X-Original-Principal` header, with the role that a proxy acts for.
     pub original_principal: Option<String>,
     pub content_type: Option<String>,
 }
@@ -58,7 +58,7 @@ impl Request {
         if self.query.is_empty() { self.path.clone() } else { format!("{}?{}", self.path, self.query) }
     }
 
-    /// Whether a page of another site asks. Nobody knows whether its reader wants that, so it has to know a token.
+    /// Whether this is a cross-site request. Those require a token, to prevent request forgery.
     fn is_cross_site(&self) -> bool {
         let name = |authority: &str| match authority.rsplit_once(':') {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name.to_ascii_lowercase(),
@@ -70,7 +70,7 @@ impl Request {
         is_other || self.fetch_site.as_deref() == Some("cross-site")
     }
 
-    /// As the Authorization header says, else the parameter `token`, since browsers send no headers with WebSockets; else the
+    /// Credentials from the Authorization header, else the `token` parameter (browsers cannot set WebSocket headers), else the
     /// certificate.
     pub(crate) fn credentials(&self) -> Credentials {
         let token = Query::parse(&self.query).text("token").map(|token| {
@@ -87,7 +87,7 @@ impl Request {
             "" if self.has_certificate => ("tls", Bytes::new()),
             "" => ("", Bytes::new()),
             "bearer" => ("token", Bytes::copy_from_slice(data.as_bytes())),
-            // What is no Base64 is no name and password either, and refused as such.
+            // Invalid Base64 becomes empty credentials, which are rejected.
             "basic" => ("basic", STANDARD.decode(data).unwrap_or_default().into()),
             // The scheme is not repeated: a header without one may be a bare token.
             _ => ("of that header", Bytes::new()),
@@ -102,7 +102,7 @@ impl Request {
     }
 }
 
-/// What a client wants.
+/// A parsed request: its topics and its operation.
 #[derive(Debug)]
 pub struct RequestParams {
     target: Target,
@@ -118,10 +118,10 @@ enum Operation {
     Ack(AckParams),
 }
 
-/// Finds out what a request wants; `None` when its path is not one of these.
+/// Parses a request; `None` when its path is not handled by this crate.
 ///
 /// # Errors
-/// The answer to a request that names nothing, or cannot be.
+/// The error response for an unknown path or an invalid request.
 pub fn route(request: &Request) -> Option<Result<RequestParams, crate::JsonResponse>> {
     let mut raw = request.path.split('/').filter(|segment| !segment.is_empty());
     let params = match raw.next()? {
@@ -248,7 +248,7 @@ impl RequestParams {
         matches!(self.operation, Operation::Produce(_) | Operation::Consume(_))
     }
 
-    /// Whether it matters what comes with the request.
+    /// Whether the request body is needed.
     pub fn has_body(&self) -> bool {
         matches!(self.operation, Operation::Post(_) | Operation::Ack(_))
     }
@@ -258,7 +258,7 @@ impl RequestParams {
         !matches!(self.operation, Operation::Ack(_))
     }
 
-    /// Reads what came with the request.
+    /// Parses the request body.
     pub(crate) fn set_body(&mut self, body: Bytes, content_type: Option<&str>) -> Result<(), WebError> {
         match &mut self.operation {
             Operation::Post(params) => params.set_body(body, content_type),
@@ -267,7 +267,7 @@ impl RequestParams {
         }
     }
 
-    /// Begins to do it on the topic, or its partitions.
+    /// Starts the operation on the topic or its partitions.
     pub(crate) fn open_handler(
         self,
         now: Now,

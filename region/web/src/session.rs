@@ -1,12 +1,12 @@
-//! One client: from its request to its end.
+//! The session state machine of one HTTP or WebSocket client.
 //!
-//! **States**  finding (who asks, which partitions, who serves them) → fetching (the request's body, if it matters) → serving (a [`Handler`] does what the client wants) → over.
+//! **States**  lookup (authentication, partitions, owners) → awaiting the body (if needed) → serving (by a [`Handler`]) → closed.
 //!
 //! **Invariants**
-//! - I1  a client gets one answer: a refusal before it is let in, or [`Effect::Begin`] and later one end.
-//! - I2  it waits for no answer longer than [`RESPONSE_TIMEOUT`], whatever has become of the broker's.
+//! - I1  a client gets either one response, or [`Effect::Begin`] and later one close.
+//! - I2  it waits at most [`RESPONSE_TIMEOUT`] for a response, even if the broker never sends one.
 //!
-//! **Not here**  What each kind of client is served (`socket`, `post`, `stream`, `settle`).
+//! **Out of scope**  The handlers themselves (`socket`, `post`, `stream`, `ack`).
 
 use crate::lookup::{LookupProgress, Placement, TopicLookup};
 use crate::reconnect::Reconnects;
@@ -20,16 +20,16 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Duration;
 
-/// The node that a session speaks to first; others have higher numbers.
+/// The index of this node; other nodes have higher indexes.
 pub const LOCAL_NODE: usize = 0;
 
-/// So long the broker may take to find the topic, and then to let the client in or to do what it wants.
+/// Timeout for the lookup, and again for accepting the client or completing its request.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What a session wants done.
+/// An effect of a session.
 #[derive(Debug)]
 pub enum Effect {
-    /// Another node serves some of the topics: from now on it is spoken to under this number, by a [`crate::Relay`].
+    /// Opens a [`crate::Relay`] connection to another node, which has this index from now on.
     Connect {
         node: usize,
         /// `pulsar://host:port`.
@@ -39,39 +39,39 @@ pub enum Effect {
         node: usize,
         request: ClientRequest,
     },
-    /// So many bytes of what this node told are dealt with: `ClientInput::Written`.
+    /// This many bytes of the node's events were consumed: `ClientInput::Written`.
     Consumed {
         node: usize,
         bytes: u64,
     },
-    /// The client is let in: from now on it is told what [`Session::next_text`] gives.
+    /// The client is accepted, and now receives the output of [`Session::next_text`].
     Begin,
-    /// What came with the request is wanted now: [`Session::handle_body`].
+    /// Read the request body and pass it to [`Session::handle_body`].
     ReadBody,
     SessionEnd(SessionEnd),
 }
 
-/// How a client is let go.
+/// How a session ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SessionEnd {
-    /// It was not let in, or wanted nothing but this.
+    /// The client was rejected, or its request has a single response.
     Response(JsonResponse),
-    /// After [`Effect::Begin`]: what waits is written first. The code is a WebSocket's.
+    /// After [`Effect::Begin`]: flush the output, then close with this WebSocket code.
     Close { code: u16, reason: String },
 }
 
-/// What a role wants of the broker, whichever node that is.
+/// A handler's action for the broker, which the session routes to the right node.
 #[derive(Debug)]
 pub(crate) enum HandlerAction {
     Request(ClientRequest),
-    /// So many bytes of what this consumer was sent are dealt with.
+    /// This many bytes sent to this consumer were consumed.
     Consumed {
         consumer_id: u64,
         bytes: u64,
     },
 }
 
-/// The producer or consumer that an ask is about: they are numbered by partition.
+/// The id of the producer or consumer that a request concerns; ids are assigned by partition.
 fn routing_id(request: &ClientRequest) -> Option<u64> {
     match request {
         ClientRequest::CreateProducer(request) => Some(request.producer_id),
@@ -94,61 +94,61 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
     }
 }
 
-/// What a role wants beside its asks.
+/// A handler's requested change to the session.
 #[derive(Debug)]
 pub(crate) enum Transition {
     Wait,
     Begin,
-    /// This partition is lost, and is to be opened again where it is now.
+    /// This partition is lost and must be reopened at its new owner.
     Lost(u64),
-    /// These topics are wanted too, and are to be opened where they are, under these numbers.
+    /// Open these additional topics at their owners, under these ids.
     Open(Vec<(u64, TopicName)>),
     Respond(JsonResponse),
     Done(&'static str),
 }
 
-/// What comes of something that a client or the broker said.
+/// The result of handling a client message or a broker event.
 pub(crate) type HandlerResult = Result<Transition, WebError>;
 
 /// Serves one kind of client.
 pub(crate) trait Handler: Debug + Send {
-    /// The broker tells something; what concerns nobody is told to all.
+    /// Handles a broker event; those that concern no particular handler reach all of them.
     fn handle_event(&mut self, now: Now, fact: ClientEvent, fx: &mut Effects<HandlerAction>) -> HandlerResult;
 
-    /// The client says something.
+    /// Handles a message from the client.
     fn handle_message(&mut self, _now: Now, _message: &[u8], _fx: &mut Effects<HandlerAction>) -> HandlerResult {
         Ok(Transition::Wait)
     }
 
-    /// The client takes more; it has taken all that it was given before.
+    /// The next output for the client, which has consumed all earlier output.
     fn next_text(&mut self, _now: Now, _fx: &mut Effects<HandlerAction>) -> Option<String> {
         None
     }
 
-    /// Whether something waits for the client.
+    /// Whether there is output for the client.
     fn has_text(&self) -> bool {
         false
     }
 
-    /// Whether the client may say more.
+    /// Whether more client messages may be read.
     fn may_read(&self) -> bool {
         true
     }
 
-    /// The client has left: it takes no more messages.
+    /// The client has disconnected, so delivery stops.
     fn handle_disconnect(&mut self) {}
 
-    /// Whether the broker has been asked for everything that the client wanted.
+    /// Whether all of the client's requests have been sent to the broker.
     fn is_drained(&self) -> bool {
         true
     }
 
-    /// Whether it goes on when a topic moves.
+    /// Whether the handler survives a topic move.
     fn can_reconnect(&self) -> bool {
         false
     }
 
-    /// Nothing more comes from this partition, until it is opened again.
+    /// The partition is unavailable until it is reopened.
     fn handle_lost(&mut self, _lane: u64, _fx: &mut Effects<HandlerAction>) {}
 
     fn reopen(&mut self, _lane: u64, _fx: &mut Effects<HandlerAction>) {}
@@ -161,7 +161,7 @@ pub(crate) trait Handler: Debug + Send {
         Ok(Transition::Wait)
     }
 
-    /// The broker says nothing more, for this reason: what the client is answered.
+    /// The broker will not respond any more; returns the outcome for the client.
     fn abort(&mut self, error: WebError) -> HandlerResult {
         Err(error)
     }
@@ -172,7 +172,7 @@ mod follow;
 #[derive(Debug)]
 enum Phase {
     Lookup(Box<TopicLookup>),
-    /// On these topics.
+    /// With the resolved topics.
     AwaitingBody(Vec<TopicName>),
     Serving(Box<dyn Handler>),
     Closed,
@@ -184,20 +184,20 @@ pub struct Session {
     params: Option<RequestParams>,
     content_type: Option<String>,
     credentials: Credentials,
-    /// The topic, or its partitions, and who serves them.
+    /// The topic or its partitions, and their owners.
     placement: Placement,
-    /// Other nodes that are spoken to.
+    /// The other nodes with a relay connection.
     connected: BTreeSet<usize>,
     reconnects: Reconnects,
     phase: Phase,
-    /// It was let in.
+    /// [`Effect::Begin`] was emitted.
     accepted: bool,
-    /// Until then: when it is told that no answer comes.
+    /// The response deadline, until the client is accepted.
     timeout_at: Mono,
 }
 
 impl Session {
-    /// Begins with the credentials of the request.
+    /// Starts a session by authenticating with the request's credentials.
     pub fn open(now: Now, request: &Request, params: RequestParams, fx: &mut Effects<Effect>) -> Self {
         let (credentials, content_type) = (request.credentials(), request.content_type.clone());
         fx.push(Effect::Request {
@@ -218,7 +218,7 @@ impl Session {
         }
     }
 
-    /// Takes the body of the request.
+    /// Handles the request body.
     pub fn handle_body(&mut self, now: Now, body: Bytes, fx: &mut Effects<Effect>) {
         if let (Phase::AwaitingBody(topics), Some(params)) = (&mut self.phase, &mut self.params) {
             let topics = std::mem::take(topics);
@@ -228,7 +228,7 @@ impl Session {
         }
     }
 
-    /// A node tells something.
+    /// Handles an event from a node.
     pub fn handle_event(&mut self, now: Now, node: usize, event: ClientEvent, fx: &mut Effects<Effect>) {
         let (bytes, is_entry) = (event.bytes(), matches!(event, ClientEvent::Entry(_)));
         if event == ClientEvent::Ping {
@@ -256,14 +256,14 @@ impl Session {
             }
             _ => (),
         }
-        // An entry is held until its messages are taken.
+        // An entry counts against the window until its messages are consumed.
         if !is_entry || matches!(self.phase, Phase::Closed) {
             fx.push(Effect::Consumed { node, bytes });
         }
         self.conclude(outcome, fx);
     }
 
-    /// It is known who serves the topics.
+    /// Continues once the topics' owners are known.
     fn handle_resolved(&mut self, now: Now, placement: Placement, fx: &mut Effects<Effect>) -> HandlerResult {
         self.placement = placement;
         let topics: Vec<TopicName> = self.placement.topics.values().cloned().collect();
@@ -275,7 +275,7 @@ impl Session {
         self.serve(now, &topics, fx)
     }
 
-    /// Before another node is asked for the first time.
+    /// Connects and authenticates to another node, before the first request to it.
     fn connect(&mut self, node: usize, fx: &mut Effects<Effect>) {
         if node == LOCAL_NODE || !self.connected.insert(node) {
             return;
@@ -294,7 +294,7 @@ impl Session {
         Ok(next)
     }
 
-    /// Has each node do what it is to do.
+    /// Routes a handler's actions to their nodes.
     fn dispatch(&mut self, mut actions: Effects<HandlerAction>, fx: &mut Effects<Effect>) {
         for action in actions.drain() {
             match action {
@@ -315,7 +315,7 @@ impl Session {
         id.and_then(|id| self.placement.owners.get(&id).copied()).unwrap_or(LOCAL_NODE)
     }
 
-    /// The client says something over its WebSocket.
+    /// Handles a WebSocket message from the client.
     pub fn handle_message(&mut self, now: Now, message: &[u8], fx: &mut Effects<Effect>) {
         if let Phase::Serving(handler) = &mut self.phase {
             let mut actions = Effects::new();
@@ -325,7 +325,7 @@ impl Session {
         }
     }
 
-    /// Whether more may be read of what the client says.
+    /// Whether more client messages may be read.
     pub fn may_read(&self) -> bool {
         match &self.phase {
             Phase::Serving(handler) => handler.may_read(),
@@ -333,19 +333,19 @@ impl Session {
         }
     }
 
-    /// The client has left. What it said before still counts: whoever reads that goes on until [`Session::is_drained`].
+    /// The client has disconnected. The caller keeps passing its earlier messages until [`Session::is_drained`].
     pub fn handle_disconnect(&mut self) {
         if let Phase::Serving(handler) = &mut self.phase {
             handler.handle_disconnect();
         }
     }
 
-    /// Whether everything that the client has said is on its way to the broker.
+    /// Whether all of the client's requests have been sent to the broker.
     pub fn is_drained(&self) -> bool {
         !matches!(&self.phase, Phase::Serving(handler) if !handler.is_drained())
     }
 
-    /// The next message for the client, which has taken all of the earlier ones.
+    /// The next message for the client, which has consumed all earlier ones.
     pub fn next_text(&mut self, now: Now, fx: &mut Effects<Effect>) -> Option<String> {
         let Phase::Serving(handler) = &mut self.phase else { return None };
         let mut actions = Effects::new();
@@ -366,7 +366,7 @@ impl Session {
                 earliest(timeout_at, earliest(handler.next_deadline(), self.reconnects.next_deadline()))
             }
             Phase::Lookup(lookup) => earliest(timeout_at, lookup.next_deadline()),
-            // The listener waits for the body as long as it likes.
+            // The HTTP layer has its own timeout for the body.
             Phase::AwaitingBody(_) | Phase::Closed => None,
         }
     }
@@ -389,7 +389,7 @@ impl Session {
         self.conclude(outcome, fx);
     }
 
-    /// The broker ended the connection, or cannot go on with it.
+    /// Ends the session because the broker closed the connection or cannot continue.
     pub fn abort(&mut self, reason: &str, fx: &mut Effects<Effect>) {
         let error = WebError::new(503, reason);
         let outcome = match &mut self.phase {

@@ -1,4 +1,4 @@
-//! Pulsar's WebSockets: a producer, and a consumer or reader.
+//! Pulsar's WebSocket API: producer, consumer and reader.
 
 mod consume;
 mod dead_letter;

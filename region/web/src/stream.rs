@@ -1,10 +1,10 @@
-//! Reading with plain HTTP: a line of JSON for each message, as long as the client wants.
+//! Consuming over plain HTTP: a streamed response with one JSON line per message.
 //!
-//! **What**  With a subscription the client acknowledges by a request of its own (`settle`), or has each message count as
-//! acknowledged once it was written. Without one it reads from where it says.
+//! With a subscription, the client acknowledges in a separate request (`ack`), or has each message acknowledged automatically
+//! once it is written. Without one, it reads from the position that it names.
 //!
 //! **Invariants**
-//! - I1  the client gets at most as many messages as it wants, and those beyond go back.
+//! - I1  the client gets at most as many messages as it requested; the rest are redelivered.
 
 use crate::consume::{ConsumerSpec, ConsumerUpdate, Subscriber};
 use crate::json::{PayloadFormat, line_of};
@@ -20,17 +20,16 @@ use broker::event::ClientEvent;
 use broker::subscription::{Durability, SubType};
 use std::time::Duration;
 
-/// Messages sent ahead.
 const RECEIVER_QUEUE_SIZE: u32 = 500;
 const WAIT_S_MAX: u64 = 24 * 3600;
 
-/// What a client wants to read.
+/// The settings of a streaming read.
 #[derive(Clone, Debug)]
 pub(crate) struct StreamParams {
     spec: ConsumerSpec,
-    /// So many messages; `None` for all that come.
+    /// The number of messages to read; `None` for no limit.
     max: Option<u64>,
-    /// It ends when no message came for so long.
+    /// Idle timeout that ends the stream.
     wait: Option<Duration>,
 }
 
@@ -63,16 +62,16 @@ impl StreamParams {
     }
 }
 
-/// A client that reads.
+/// Streams messages to one client.
 #[derive(Debug)]
 pub(crate) struct StreamHandler {
     subscriber: Subscriber,
     watch: PartitionWatch,
-    /// Messages that it still wants.
+    /// Messages left to deliver.
     remaining: Option<u64>,
     wait: Option<Duration>,
     begun: bool,
-    /// It has taken all that it was given.
+    /// The client has consumed all output so far.
     is_drained: bool,
     last_message: Mono,
 }
@@ -93,7 +92,7 @@ impl StreamHandler {
         Ok(Self { subscriber, watch, remaining, wait, begun: false, is_drained: true, last_message })
     }
 
-    /// When it ends for want of messages.
+    /// When the stream ends, if no further message arrives.
     fn end_at(&self) -> Option<Mono> {
         if !self.is_drained || !self.begun || self.subscriber.has_next() {
             return None;

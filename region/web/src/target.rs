@@ -1,6 +1,6 @@
 //! The topics that a request names: one, a list, or a pattern.
 //!
-//! **Not here**  Looking them up (`find`), and following a pattern while the client reads (`socket`).
+//! **Out of scope**  Looking them up (`lookup`), and following a pattern while the client reads (`socket`).
 
 use crate::lookup::PARTITIONS_MAX;
 use crate::query::{Query, shorten};
@@ -54,7 +54,7 @@ impl Target {
         }
     }
 
-    /// Of a list, that of the first topic.
+    /// The tenant; for a list, that of the first topic.
     pub(crate) fn tenant(&self) -> &TenantName {
         match self {
             Self::Pattern(pattern) => pattern.request.namespace.tenant(),

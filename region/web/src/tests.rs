@@ -1,4 +1,4 @@
-//! Whole sessions, against a broker that a test speaks for.
+//! Tests of whole sessions against a scripted broker.
 
 mod bodies;
 mod consumers;

@@ -1,4 +1,4 @@
-//! Texts as people and their tools write them: more kinds are read than are written.
+//! Lenient decoding of client input: Base64 and JSON.
 
 use base64::Engine;
 use base64::alphabet;
@@ -13,30 +13,30 @@ const LENIENT: GeneralPurposeConfig =
 const STANDARD: GeneralPurpose = GeneralPurpose::new(&alphabet::STANDARD, LENIENT);
 const URL_SAFE: GeneralPurpose = GeneralPurpose::new(&alphabet::URL_SAFE, LENIENT);
 
-/// What Windows puts in front of a text in UTF-8.
+/// The UTF-8 byte order mark, which Windows tools prepend.
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// What a text in Base64 holds, of either alphabet.
+/// Decodes Base64 in the standard or the URL-safe alphabet.
 ///
 /// # Errors
-/// It is none.
+/// When it is not valid Base64.
 pub(crate) fn decode_base64(text: &str) -> Result<Vec<u8>, base64::DecodeError> {
     let text = text.trim();
     let engine = if text.contains(['-', '_']) { URL_SAFE } else { STANDARD };
     engine.decode(text)
 }
 
-/// JSON without the mark of its encoding.
+/// Removes a leading byte order mark.
 pub(crate) fn strip_bom(text: &[u8]) -> &[u8] {
     text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text)
 }
 
-/// Any JSON, written anew as text: a tree of values would take many times the room of what a client has sent.
+/// Any JSON value, kept as text: a value tree would take many times the size of the client's input.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Json {
     #[default]
     Null,
-    /// What a text says, without its quotes.
+    /// A string's contents, without the quotes.
     Text(String),
     Other(String),
 }
@@ -53,7 +53,7 @@ impl<'de> Deserialize<'de> for Json {
     }
 }
 
-/// Writes what it reads. The outermost text is given back instead.
+/// Serializes the value that it visits. A top-level string is returned instead.
 struct Writer<'a> {
     to: &'a mut String,
     is_outermost: bool,

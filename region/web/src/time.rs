@@ -1,11 +1,11 @@
-//! Points in time as people and Pulsar's clients write them.
+//! Timestamp parsing: ISO 8601 or Unix milliseconds.
 
 use chrono::{DateTime, Datelike};
 
 /// With or without seconds. `%#z` takes `Z`, `+02:00` and `+0200`.
 const FORMATS: [&str; 2] = ["%Y-%m-%dT%H:%M:%S%.f%#z", "%Y-%m-%dT%H:%M%#z"];
 
-/// Unix milliseconds out of `2026-01-02T03:04:05.678Z`, with any offset, or out of digits alone.
+/// Parses `2026-01-02T03:04:05.678Z`, with any offset, or plain digits into Unix milliseconds.
 pub(crate) fn parse(text: &str) -> Option<u64> {
     let text = text.trim();
     if text.bytes().all(|byte| byte.is_ascii_digit()) {

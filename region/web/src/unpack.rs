@@ -1,9 +1,9 @@
-//! An entry as the messages that it holds.
+//! Unpacking of an entry into its messages.
 //!
-//! **What**  A batch is taken apart, what is compressed is decompressed. What is encrypted, a piece of a larger message, or cannot be
-//! opened, goes out as it was stored, with all that its reader needs to open it.
+//! Batches are split and payloads decompressed. An entry that is encrypted, a chunk or corrupt is delivered as stored, with the
+//! metadata that the client needs to decode it.
 //!
-//! **Not here**  Which of them the client gets, and when ([`crate::consume`]).
+//! **Out of scope**  Flow control ([`crate::consume`]).
 
 use crate::id::{BatchIndex, MessageId};
 use base::Position;
@@ -27,11 +27,11 @@ pub(crate) struct Message {
     /// 0 when its producer gave none.
     pub event_ms: u64,
     pub redeliveries: u32,
-    /// The payload is as it was stored.
+    /// Set if the payload is delivered as stored.
     pub raw: Option<Box<RawPayloadInfo>>,
 }
 
-/// What opens a payload, and why that was not done here.
+/// The metadata for decoding a payload, and why it was not decoded here.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct RawPayloadInfo {
     pub keys: Vec<EncryptionKeys>,
@@ -42,20 +42,20 @@ pub(crate) struct RawPayloadInfo {
     /// `None` for a single message.
     pub batch_size: Option<i32>,
     pub chunk: Option<Chunk>,
-    /// `None` when it is encrypted, or a piece.
+    /// `None` when the payload is encrypted or a chunk.
     pub error: Option<String>,
 }
 
-/// Which piece it is of a message that was cut into several entries.
+/// Identifies one chunk of a message that was split across several entries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Chunk {
-    /// The same for all pieces.
+    /// The same for all chunks.
     pub uuid: String,
     /// From 0.
     pub index: i32,
     pub count: i32,
-    /// Of all pieces together.
+    /// The total size of all chunks.
     pub total_bytes: i32,
 }
 
@@ -77,7 +77,7 @@ enum Rest {
     Nothing,
 }
 
-/// How many messages of an entry are still to be delivered: as many permits as it has cost.
+/// The number of an entry's messages still to be delivered, which equals the permits that it used.
 pub(crate) fn message_count(delivered: &OwnedDelivery) -> u32 {
     if !delivered.ack_set.is_empty() {
         return delivered.ack_set.iter().map(|word| word.count_ones()).sum::<u32>().max(1);
@@ -168,7 +168,7 @@ impl UnpackedEntry {
         }
     }
 
-    /// What remains of the entry when all that was taken is acknowledged.
+    /// The acknowledgement for all messages returned so far.
     pub(crate) fn remaining(&self) -> AckedId {
         let ack_set = match &self.rest {
             Rest::Batch { size, next, .. } => {
@@ -185,7 +185,7 @@ impl UnpackedEntry {
         AckedId { position: self.position, ack_set }
     }
 
-    /// The next one; a batch that turns out to be none ends with itself, as it was stored.
+    /// The next message. A corrupt batch ends with the whole batch as a raw payload.
     pub(crate) fn next(&mut self) -> Option<Message> {
         loop {
             match std::mem::replace(&mut self.rest, Rest::Nothing) {

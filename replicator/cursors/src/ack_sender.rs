@@ -1,39 +1,38 @@
-//! Tells one other region what is acknowledged here.
+//! Sender of one subscription's acks to one remote region.
 //!
-//! **States**  Silent (there is no link) → Asking (how far is the other region?) → Telling (first what it lacks, then what is new) →
-//! Asking, when an answer fails to come or too much became new at once. Outrun: the other region follows a later seek; its
-//! own words will bring that here.
+//! **States**  Offline (no link) → Probing (request the remote's floors) → Streaming (first what it lacks, then new acks) →
+//! Probing, when a reply times out or too many acks are pending. If the remote has a newer epoch, the sender waits for the
+//! remote's own frames to bring that seek here.
 //!
 //! **Invariants**
-//! - I1  frames leave at most [`ACK_SYNC_INTERVAL`] after there is something to say, and not more often, unless one does not hold it all.
-//! - I2  nothing depends on a frame's arrival: what is not answered within [`REPLY_TIMEOUT`] leads to a new question.
-//! - I3  at most [`IN_FLIGHT_MAX`] frames wait for an answer, at most [`PENDING_WEIGHT_MAX`] pieces to be told.
+//! - I1  frames leave within [`ACK_SYNC_INTERVAL`] of a new ack, and not more often, unless one frame cannot hold all.
+//! - I2  nothing depends on a frame's arrival: a frame without a reply within [`REPLY_TIMEOUT`] leads to a new probe.
+//! - I3  at most [`IN_FLIGHT_MAX`] frames await a reply, and at most [`PENDING_WEIGHT_MAX`] is waiting to be sent.
 
 use crate::AckedSet;
 use base::{Mono, Position};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How often something new is told at the most.
+/// Minimum interval between frames with new acks.
 pub const ACK_SYNC_INTERVAL: Duration = Duration::from_millis(100);
-/// How long an answer may take.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long the other region may take to tell of a later seek.
+/// How long to wait for the other region to send its later seek.
 const NEWER_EPOCH_TIMEOUT: Duration = Duration::from_secs(30);
 const IN_FLIGHT_MAX: usize = 16;
 const PENDING_WEIGHT_MAX: usize = 200_000;
-/// Ranges and words of batches in one frame: some 20 KiB.
+/// Ranges and bitset words per frame: about 20 KiB.
 const FRAME_WEIGHT_MAX: usize = 4_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     Offline,
-    /// The question goes out at this instant.
+    /// The probe is sent at this instant.
     Probing(Mono),
     Streaming,
 }
 
-/// What to say now.
+/// The content of the next frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OutgoingSync {
     pub(crate) seq: u64,
@@ -44,22 +43,22 @@ pub(crate) struct OutgoingSync {
 /// The part of what the other region lacks that is not queued yet.
 #[derive(Clone, Debug)]
 pub(crate) struct CatchUp {
-    /// How far the other region said it is.
+    /// The floors that the other region reported.
     pub(crate) floors: Vec<Position>,
     pub(crate) from: Position,
 }
 
-/// Of one subscription and one region.
+/// Sender state for one subscription and one region.
 #[derive(Clone, Debug)]
 pub(crate) struct AckSender {
     phase: Phase,
     pending: AckedSet,
-    /// With the number of the last frame that must be answered first.
+    /// With the sequence number of the last frame that needs a reply first.
     catch_up: Option<(CatchUp, u64)>,
     seq: u64,
-    /// Number → until when an answer is waited for.
+    /// Sequence number → reply deadline.
     in_flight: BTreeMap<u64, Mono>,
-    /// When the next news may go.
+    /// When pending acks may be sent next.
     send_at: Mono,
     /// The number of the last frame of the initial catch-up, once that has been sent.
     sync_end: Option<u64>,
@@ -73,7 +72,7 @@ impl Default for AckSender {
 }
 
 impl AckSender {
-    /// There is a (new) link, or what was told so far is void.
+    /// Starts over, after a link was opened or the epoch changed.
     pub(crate) fn restart(&mut self, now: Mono) {
         self.probe_at(now);
     }
@@ -89,17 +88,17 @@ impl AckSender {
         self.phase == Phase::Offline
     }
 
-    /// Whether [`AckSender::add`] is of use: before the other region has said how far it is, it will be told everything anyway.
+    /// Whether [`AckSender::add`] has an effect: until the region has reported its floors, the catch-up covers everything.
     pub(crate) fn is_streaming(&self) -> bool {
         self.phase == Phase::Streaming
     }
 
-    /// Everything that is to be told has been heard.
+    /// Whether the other region has confirmed all acks.
     pub(crate) fn is_confirmed(&self) -> bool {
         self.is_streaming() && self.pending.is_empty() && self.catch_up.is_none() && self.in_flight.is_empty()
     }
 
-    /// Queues one page of a catch-up. The `rest` waits until that page is answered: a region that gets more than it can store
+    /// Queues one page of a catch-up. The `rest` waits for the reply to that page: a region that gets more than it can store
     /// within [`REPLY_TIMEOUT`] would be sent everything again and again.
     pub(crate) fn add_page(&mut self, now: Mono, page: &AckedSet, rest: Option<CatchUp>) {
         self.add(now, page);
@@ -125,7 +124,7 @@ impl AckSender {
         self.is_confirmed() || self.sync_end.is_some_and(|end| self.in_flight.keys().all(|number| *number > end))
     }
 
-    /// These entries were acknowledged.
+    /// Queues new acks.
     pub(crate) fn add(&mut self, now: Mono, acked: &AckedSet) {
         if !self.is_streaming() {
             return;
@@ -136,8 +135,8 @@ impl AckSender {
         }
     }
 
-    /// An answer in the present epoch, perhaps with how far the other region is. True when that was the question: what it lacks
-    /// is to be added now.
+    /// Handles a reply in the current epoch. Returns true if it answers the probe: the caller must now add what the other region
+    /// lacks.
     pub(crate) fn handle_reply(&mut self, number: u64, has_floors: bool) -> bool {
         let expected = self.in_flight.remove(&number).is_some();
         let answered = expected && has_floors && !self.is_streaming();
@@ -148,7 +147,7 @@ impl AckSender {
         answered
     }
 
-    /// The other region follows a later seek.
+    /// The other region has a later seek.
     pub(crate) fn handle_newer_epoch(&mut self, now: Mono) {
         if self.phase != Phase::Offline {
             self.probe_at(now + NEWER_EPOCH_TIMEOUT);
@@ -168,7 +167,7 @@ impl AckSender {
         }
     }
 
-    /// What is to be said now, if anything; ask again until it is nothing.
+    /// The next frame to send; call until it returns `None`.
     pub(crate) fn step(&mut self, now: Mono) -> Option<OutgoingSync> {
         if self.in_flight.values().any(|until| *until <= now) && self.is_streaming() {
             self.probe_at(now); // I2
@@ -176,7 +175,7 @@ impl AckSender {
         let wants_floors = match self.phase {
             Phase::Probing(at) if at <= now => {
                 self.phase = Phase::Probing(now + REPLY_TIMEOUT);
-                // Only the answer to the last question counts: an earlier one is of an earlier time.
+                // Only the reply to the latest probe counts: earlier ones are stale.
                 self.in_flight.clear();
                 true
             }
@@ -211,7 +210,7 @@ mod tests {
         acked
     }
 
-    /// A teller whose question was answered.
+    /// A sender whose probe was answered.
     fn streaming() -> AckSender {
         let mut sender = AckSender::default();
         sender.restart(START);

@@ -1,25 +1,25 @@
-//! A set of acknowledged entries: ranges of whole ones, and batches of which something is left.
+//! Set of acknowledged entries: ranges of fully acknowledged entries, and partially acknowledged batches.
 //!
 //! **Invariants**
-//! - I1  no entry is both wholly and partly acknowledged; of a partly acknowledged one something is left.
+//! - I1  no entry is both fully and partially acknowledged; a partial one has at least one unacknowledged message.
 
 use crate::FrameError;
 use crate::varint::{put, put_entry, put_position, take, take_count, take_entry, take_position};
 use base::{IntervalSet, LEDGER_COUNTER_BITS, LedgerId, Position, RegionId};
 use std::collections::BTreeMap;
 
-/// Which messages of a batch are left: bit *i* set means that message *i* is not acknowledged.
+/// Bitset of a batch: bit *i* is set if message *i* is not acknowledged.
 pub type UnackedBits = Vec<i64>;
 
-/// Words in the set of the largest batch that can be told.
+/// Maximum number of bitset words per batch in a frame.
 const WORDS_MAX: usize = 1 << 14;
 
-/// Acknowledged entries by position: in one log, or by their names in any number of regions.
+/// Acknowledged entries, by local position in one log or by origin position in any number of regions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AckedSet {
     whole: BTreeMap<LedgerId, IntervalSet>,
     partial: BTreeMap<Position, UnackedBits>,
-    /// Words in `parts`.
+    /// Total bitset words in `partial`.
     words: usize,
 }
 
@@ -35,7 +35,7 @@ impl AckedSet {
         self.whole.is_empty() && self.partial.is_empty()
     }
 
-    /// What the set takes: ranges, and words of batches.
+    /// The size of the set: ranges, plus partial batches and their bitset words.
     pub fn weight(&self) -> usize {
         self.whole.values().map(IntervalSet::range_count).sum::<usize>() + self.partial.len() + self.words
     }
@@ -52,7 +52,7 @@ impl AckedSet {
         }
     }
 
-    /// Adds a part of one entry: at most `left` of it is not acknowledged.
+    /// Adds a partial ack: at most the messages in `unacked` remain unacknowledged.
     pub fn insert_partial(&mut self, position: Position, unacked: UnackedBits) {
         if self.contains(position) {
             return;
@@ -87,12 +87,12 @@ impl AckedSet {
         self.whole.get(&position.ledger).is_some_and(|set| set.contains(position.entry.0))
     }
 
-    /// What is left of a partly acknowledged entry.
+    /// The unacknowledged messages of a partially acknowledged entry.
     pub(crate) fn partial_at(&self, position: Position) -> Option<&UnackedBits> {
         self.partial.get(&position)
     }
 
-    /// The whole entries of one ledger.
+    /// The fully acknowledged entries of one ledger.
     pub(crate) fn of_ledger(&self, ledger: LedgerId) -> Option<&IntervalSet> {
         self.whole.get(&ledger)
     }
@@ -107,7 +107,7 @@ impl AckedSet {
         self.partial.iter().map(|(position, unacked)| (*position, unacked))
     }
 
-    /// Takes out what `region` stored up to `last`.
+    /// Removes and returns the entries of `region` up to `last`.
     pub fn take_up_to(&mut self, region: RegionId, last: Position) -> Self {
         let mut taken = Self::default();
         let (first, end) = (LedgerId::compose(region, 0), LedgerId::compose(region, (1 << LEDGER_COUNTER_BITS) - 1));
@@ -135,7 +135,7 @@ impl AckedSet {
         taken
     }
 
-    /// Takes out about as much as `pieces`, oldest ledgers first; at least one range or batch when there is any.
+    /// Removes and returns a subset of about `weight`, oldest ledgers first; at least one range or batch unless empty.
     pub fn take_chunk(&mut self, weight: usize) -> Self {
         if self.weight() <= weight {
             return std::mem::take(self);
@@ -213,7 +213,7 @@ impl AckedSet {
     }
 }
 
-/// Positions, each after its region's last acknowledged entry … of a list; regions ascend.
+/// Encodes a list of floors: the last acknowledged position of each region, in region order.
 pub(crate) fn encode_floors(floors: &[Position], out: &mut Vec<u8>) {
     put(out, floors.len() as u64);
     for floor in floors {
@@ -263,7 +263,7 @@ mod tests {
         acked
     }
 
-    /// Entry → messages of three that are acknowledged.
+    /// The acknowledged messages, assuming three per entry.
     fn messages(acked: &AckedSet) -> BTreeSet<(LedgerId, i64, i64)> {
         let whole =
             acked.ranges().flat_map(|(l, start, end)| (start..=end).flat_map(move |e| (0..3).map(move |m| (l, e, m))));

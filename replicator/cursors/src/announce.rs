@@ -1,7 +1,7 @@
-//! Announces a topic's [`IdClaim`] to another region until that region confirms it.
+//! Announcement of a topic's [`IdClaim`] to another region, repeated until that region confirms it.
 //!
-//! **What**  The frame is an empty `PositionMap` frame followed by more bytes, which older versions drop without an alarm. The response
-//! is the same frame.
+//! The frame is an empty `PositionMap` frame followed by more bytes, which older versions drop without an alarm. The response is
+//! the same frame.
 //!
 //! **Invariants**
 //! - I1  a new claim is sent at once; an unconfirmed one is repeated with exponential backoff.
@@ -13,10 +13,10 @@ use crate::varint::{put, take};
 use crate::{FrameError, IdClaim, IdRange};
 use base::{Mono, RegionId};
 
-/// The first numbers of the frame: the format of `PositionMap`, no runs, and the letter `I`.
+/// The first varints of the frame: the format of `PositionMap`, zero extents, and the letter `I`.
 const HEADER: [u64; 3] = [FORMAT, 0, 0x49];
 
-/// A claim on its way to another region.
+/// A claim sent to another region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Announcement {
     pub claim: IdClaim,

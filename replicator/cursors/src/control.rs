@@ -9,7 +9,7 @@ use crate::frame::{expect_end, put_text, take_flag, take_text};
 use crate::varint::{put, take, take_count};
 use std::collections::BTreeMap;
 
-/// Reads as the start of a `PositionMap` frame with an impossible length, which older versions discard silently (I1).
+/// Parses as a `PositionMap` frame with an impossible length, which older versions discard silently (I1).
 const PREFIX: [u8; 6] = [2, 0xff, 0xff, 0xff, 0xff, 0x0f];
 
 /// Where a new subscription starts.
@@ -36,7 +36,7 @@ pub struct NewSubscription {
 pub enum CreateStatus {
     /// Its cursor is durable.
     Exists,
-    /// Its cursor is being written: ask again.
+    /// Its cursor is being written: retry.
     Creating,
     /// Automatic creation is off.
     NotFound(String),
@@ -44,7 +44,6 @@ pub enum CreateStatus {
     Refused(String),
 }
 
-/// One frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ControlFrame {
     /// Create this subscription unless it exists.
@@ -56,7 +55,7 @@ pub enum ControlFrame {
     Declined { subscription: String, deleted: Option<u32> },
     /// Asks for the last sequence id that is stored under a producer name.
     GetSequence { request: u64, producer: String },
-    /// The response to [`ControlFrame::GetSequence`]. `in_use`: a producer of that name is connected, so `last` may still grow.
+    /// Response to [`ControlFrame::GetSequence`]. `in_use`: that producer is connected, so `last` may still grow.
     Sequence { request: u64, last: Option<u64>, in_use: bool },
 }
 

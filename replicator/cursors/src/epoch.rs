@@ -1,4 +1,4 @@
-//! Since when acknowledgements of a subscription count, and what counts as acknowledged from the start.
+//! Subscription epochs: the seek that acks belong to, and the entries that count as acknowledged from its start.
 
 use crate::acked::{decode_floors, encode_floors};
 use crate::varint::{put, take};
@@ -8,12 +8,12 @@ use base::{Position, RegionId};
 /// The low bits of an epoch's number count seeks.
 const SEEK_BITS: u32 = 32;
 
-/// Which seek a region acknowledges after. The later one wins; of two at once, that of the higher region.
+/// Identifies the last seek of a subscription. The later seek wins; ties go to the higher region number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Epoch {
     /// The generation, and below it the number of seeks since the subscription was created.
     pub number: u64,
-    /// Where it was moved.
+    /// The region where the seek happened.
     pub region: RegionId,
 }
 
@@ -29,25 +29,25 @@ impl Epoch {
         u32::try_from(self.number >> SEEK_BITS).unwrap_or(u32::MAX)
     }
 
-    /// The one that begins when a region moves the subscription.
+    /// The epoch that starts with a seek in `region`.
     pub fn after(self, region: RegionId) -> Self {
         Self { number: self.number + 1, region }
     }
 }
 
-/// What a replicated subscription keeps beside its cursor.
+/// The state that a replicated subscription stores with its cursor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EpochState {
     pub epoch: Epoch,
-    /// By region in ascending order, the name of the last entry before the place where the epoch began; everything up to it
-    /// counts as acknowledged. A region without one has nothing before that place.
+    /// Per region, ascending: the origin position of the last entry before the start of the epoch. Everything up to it counts as
+    /// acknowledged. A region that is not listed has no entry before the start.
     pub base: Vec<Position>,
-    /// The same of the place where this copy went on: further, where the log had lost the other place. Nobody else knows it.
+    /// Like `base`, for where this replica resumed: later if the seek target was trimmed here. Never sent.
     pub start: Vec<Position>,
 }
 
 impl EpochState {
-    /// The same epoch in a copy that goes on behind this place.
+    /// The same epoch in a replica that resumes after the given local position.
     pub fn started_at(mut self, place: Position, index: &OriginIndex) -> Self {
         self.start = index.floors(place);
         self
@@ -71,7 +71,7 @@ impl EpochState {
         Ok(Self { epoch: Epoch { number, region }, base: decode_floors(rest)?, start: Vec::new() })
     }
 
-    /// As text, for a cursor's properties: epoch, region, then ledger and entry of each base, and behind a dash those of the start.
+    /// Text for a cursor property: epoch, region, ledger and entry of each base, a dash, then the same for each start.
     pub fn to_text(&self) -> String {
         let mut text = format!("{}/{}", self.epoch.number, self.epoch.region);
         self.base.iter().for_each(|base| text += &format!("/{base}"));
@@ -80,7 +80,7 @@ impl EpochState {
         text
     }
 
-    /// What [`EpochState::to_text`] wrote; `None` for other text.
+    /// Parses the output of [`EpochState::to_text`]; `None` for other text.
     pub fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('/');
         let number = parts.next()?.parse().ok()?;

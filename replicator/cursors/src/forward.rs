@@ -1,12 +1,12 @@
 //! Subscribe requests that wait in a standby region until the primary region has the subscription.
 //!
-//! **What**  The standby region polls with [`ControlFrame::Create`]. Until the first response, each request is followed by a probe that
+//! The standby region polls with [`ControlFrame::Create`]. Until the first response, each request is followed by a probe that
 //! every version answers. A primary region that answers probes but no request predates the frame. `W` is a waiting client.
 //!
 //! **Invariants**
 //! - I1  every waiter leaves exactly once: with a response, at its deadline, or because the owner removes it.
 //!
-//! **Not here**  Sending the frames and answering the clients (`broker`).
+//! **Out of scope**  Sending the frames and responding to the clients (`broker`).
 
 use crate::{ControlFrame, CreateStatus, NewSubscription};
 use base::{Mono, earliest};
@@ -39,7 +39,7 @@ pub struct Forwarder<W> {
     due: Option<Mono>,
 }
 
-/// What is due.
+/// The result of a poll: requests to send and waiters that timed out.
 #[derive(Debug)]
 pub struct ForwardActions<W> {
     pub requests: Vec<ControlFrame>,

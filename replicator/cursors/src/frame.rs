@@ -1,16 +1,16 @@
-//! What regions tell each other of a subscription, as bytes. They travel on the topic's link, which names the topic.
+//! Ack sync frames and their encoding. They travel on the topic's link, which identifies the topic.
 
 use crate::acked::{decode_floors, encode_floors};
 use crate::varint::{put, take, take_count};
 use crate::{AckedSet, Epoch, EpochState};
 use base::{Position, RegionId};
 
-/// Of both frames; a later build may read more than one.
+/// Format version of both frames; a later build may accept several.
 const FORMAT: u64 = 1;
 /// Longest name of a subscription, in bytes.
 const NAME_BYTES_MAX: usize = 4 << 10;
 
-/// Why bytes are not what regions tell each other.
+/// Decoding error of a frame or checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("it ends too early")]
@@ -25,28 +25,28 @@ pub enum FrameError {
     InvalidName,
 }
 
-/// From the region that acknowledged.
+/// Acknowledgements of one subscription, sent to another region.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AckSync {
     pub subscription: String,
     pub epoch_state: EpochState,
-    /// Tells answers apart.
+    /// Matches the reply to this frame.
     pub seq: u64,
-    /// How far the other region has acknowledged everything is to be answered.
+    /// Requests the receiver's floors: up to where it has acknowledged everything.
     pub wants_floors: bool,
-    /// Everything that the telling region published after the first entry up to the second is acknowledged there.
+    /// The sender has acknowledged all of its own entries in this range (start exclusive, end inclusive).
     pub up_to: Option<(Position, Position)>,
     pub acked: AckedSet,
 }
 
-/// The answer.
+/// The reply to an [`AckSync`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AckSyncReply {
     pub subscription: String,
-    /// The one that holds where the answer comes from.
+    /// The current epoch in the replying region.
     pub epoch: Epoch,
     pub seq: u64,
-    /// By region, the last entry up to which everything is acknowledged there: to a question.
+    /// If requested: per origin region, the position up to which the replying region has acknowledged everything.
     pub floors: Option<Vec<Position>>,
 }
 

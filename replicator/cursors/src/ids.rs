@@ -1,15 +1,15 @@
 //! Message ids that keep growing when a consumer moves to another region (ADR 0023).
 //!
-//! **What**  Clients discard messages whose id is at or below their cumulative acknowledgement. A message id is therefore a position
-//! plus a *generation*, and ids sort by generation, then region, then position. Generation 0 is the plain position. A region that
-//! takes over a consumer picks a generation whose ids sort above all that the topic's consumers may have seen ([`IdClaim`]).
+//! Clients discard messages whose id is at or below their cumulative acknowledgement. A message id is therefore a position plus a
+//! *generation*, and ids sort by generation, then region, then position. Generation 0 is the plain position. A region that takes
+//! over a consumer picks a generation whose ids sort above all that the topic's consumers may have seen ([`IdClaim`]).
 //!
 //! **Invariants**
 //! - I1  an id decodes to its generation and position without any state, and both of its numbers are below 2^53.
 //! - I2  ids sort by generation first, and like their positions within one generation.
 //! - I3  a claim never decreases, and claims merge to the same value in any order.
 //!
-//! **Not here**  Sending claims to other regions (`announce`); which subscriptions use them, and storing them (`broker`).
+//! **Out of scope**  Sending claims to other regions (`announce`); which subscriptions use them, and storing them (`broker`).
 
 use base::{LEDGER_COUNTER_BITS, LedgerId, Position, RegionId};
 use serde::{Deserialize, Serialize};
@@ -138,7 +138,7 @@ impl IdMapping {
         self.start = Some((position, id));
     }
 
-    /// The cursor moves elsewhere.
+    /// Called when the cursor is reset.
     pub fn forget_start(&mut self) {
         self.start = None;
     }

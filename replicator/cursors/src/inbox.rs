@@ -1,28 +1,28 @@
-//! What other regions acknowledged and this copy has not taken over yet.
+//! Buffer of acks from other regions that this replica has not applied yet.
 //!
-//! **What**  An acknowledgement may come before the entry that it names. It is kept, and counts from the moment the entry is
-//! here, before anybody gets that. The same holds for what a seek in another region has passed over.
+//! An ack may arrive before its entry. It is buffered and applied as soon as the entry arrives, before any consumer receives that
+//! entry. The same holds for entries that a seek in another region skipped.
 //!
 //! **Invariants**
-//! - I1  it holds at most [`INBOX_WEIGHT_MAX`] pieces and one frame. Beyond, frames are refused whole, and told again later.
+//! - I1  it holds at most [`INBOX_WEIGHT_MAX`] plus one frame. Further frames are rejected whole, and resent later.
 
 use crate::replicated_cursor::{CursorView, last_of};
 use crate::{AckedSet, EpochState};
 use base::{LedgerId, Position, RegionId};
 use std::collections::BTreeMap;
 
-/// Ranges, and words of batches.
+/// In ranges and bitset words.
 pub(crate) const INBOX_WEIGHT_MAX: usize = 200_000;
 
-/// What counts of one region without being named: after the first entry up to the second.
+/// A cumulatively acknowledged range of one origin region (start exclusive, end inclusive).
 type AckedRange = (Position, Position);
 
-/// Of one subscription.
+/// The buffered acks of one subscription.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct AckInbox {
     received: AckedSet,
     ranges: BTreeMap<RegionId, AckedRange>,
-    /// By region, how far what it told of its own entries was taken over.
+    /// Per region, how far its cumulative acks of its own entries have been applied.
     applied: BTreeMap<RegionId, Position>,
 }
 
@@ -32,7 +32,7 @@ pub(crate) fn floor_of(floors: &[Position], region: RegionId) -> Position {
 }
 
 impl AckInbox {
-    /// Takes what was told; false when there is no room (I1), and then nothing was taken.
+    /// Buffers received acks. Returns false and adds nothing if the inbox is full (I1).
     pub(crate) fn try_add(&mut self, acked: &AckedSet) -> bool {
         let full = self.received.weight() > INBOX_WEIGHT_MAX;
         if !full {
@@ -41,13 +41,13 @@ impl AckInbox {
         !full
     }
 
-    /// A region has everything acknowledged that it published after one entry up to another; here everything up to the floors is.
+    /// Buffers a region's cumulative ack of its own entries. Everything up to `floors` is already acknowledged here.
     pub(crate) fn add_range(&mut self, (after, up_to): (Position, Position), floors: &[Position]) {
         let region = up_to.ledger.region();
         let done = self.applied.get(&region).copied();
         let from = after.max(floor_of(floors, region)).max(done.unwrap_or(Position::EARLIEST));
         match self.ranges.get_mut(&region) {
-            // Behind a gap it waits: the region says it again with its next words.
+            // There is a gap before it: ignore it, the region repeats the range in its next frame.
             Some((_, before)) if *before < from => (),
             Some((_, before)) => *before = up_to.max(*before),
             None if from < up_to => {
@@ -57,13 +57,13 @@ impl AckInbox {
         }
     }
 
-    /// What could not be applied waits on, whatever room there is.
+    /// Returns acks that could not be applied to the inbox, regardless of the limit.
     pub(crate) fn put_back(&mut self, acked: &AckedSet) {
         self.received.merge(acked);
     }
 
-    /// The subscription stands here: what lies before the base counts, above the floors it is still to be taken over. What was told
-    /// of another epoch is void.
+    /// Starts an epoch and drops acks of the previous one. Entries up to the base count as acknowledged; those above `floors`
+    /// still have to be applied.
     pub(crate) fn reset(&mut self, epoch_state: &EpochState, floors: &[Position]) {
         *self = Self::default();
         let passed = epoch_state.base.iter().map(|base| {
@@ -77,7 +77,7 @@ impl AckInbox {
         self.received.is_empty() && self.ranges.is_empty()
     }
 
-    /// Takes out what is here by now: the places that count as acknowledged.
+    /// Removes the acks whose entries have arrived and returns their local positions.
     pub(crate) fn take_ready(&mut self, own: RegionId, view: &impl CursorView) -> AckedSet {
         let mut ready = AckedSet::default();
         if self.is_empty() {
@@ -86,7 +86,7 @@ impl AckInbox {
         let index = view.index();
         for held in index.floors(last_of(view)) {
             let region = held.ledger.region();
-            // What this region published is here, or trimmed.
+            // Entries published in this region are always present or trimmed.
             let up_to = if region == own { Position::LATEST } else { held };
             ready.merge(&index.to_local(&self.received.take_up_to(region, up_to)));
             if let Some((done, up_to)) = self.ranges.remove(&region) {

@@ -1,21 +1,21 @@
-//! One subscription in several regions: what is acknowledged in one counts in all.
+//! Replicated subscriptions: an acknowledgement in one region applies in all regions.
 //!
-//! **What**  An entry has one name everywhere: the position at which its origin region stored it. [`OriginIndex`] knows where a
-//! copy of the topic has the entries of other regions. [`AckedSet`] is a set of acknowledged entries, by their names or by
-//! their places in one copy; sets merge by union, so it does not matter in which order, how often and by which way they
-//! arrive. [`ReplicatedCursor`] tells other regions what is new, and keeps what was told until the entries are here. A seek
-//! begins a new [`Epoch`]: what is told of an older one is void. So does deleting a subscription and creating it again.
-//! [`Forwarder`] has a subscription created in the primary region for a client of a standby region.
+//! An entry is identified everywhere by its *origin position*, where its origin region stored it. [`OriginIndex`] maps origin
+//! positions to *local positions* in one replica of the topic. [`AckedSet`] is a set of acknowledged entries, by either kind of
+//! position; sets merge by union, so order, duplicates and route do not matter. [`ReplicatedCursor`] sends new acks to other
+//! regions and buffers received ones until their entries arrive. A seek starts a new [`Epoch`], as does deleting and recreating a
+//! subscription; acks of an older epoch are ignored. [`Forwarder`] creates a subscription in the primary region for a client of a
+//! standby region.
 //!
-//! **Promises**  Both are what `tests/merge.rs` checks.
-//! - An entry counts as acknowledged only if it was acknowledged somewhere in the present epoch, or lies before the place
-//!   where that epoch began. So nothing is lost: what a region cannot name exactly it does not tell.
+//! **Guarantees**  `tests/merge.rs` checks both.
+//! - An entry counts as acknowledged only if some region acknowledged it in the current epoch, or it precedes the start of
+//!   that epoch. So nothing is lost: a region does not send an ack whose origin position it does not know exactly.
 //! - Once regions are connected and nothing new is acknowledged, all of them hold the same set.
 //!
-//! **Not here**  Cursors and their durability (`managed`), links and frames (`link`, `wire`), who is told (`broker`).
+//! **Out of scope**  Cursors and their durability (`managed`), links and frames (`link`, `wire`), choosing peers (`broker`).
 //!
-//! **Tests**  `tests/merge.rs`: regions that lose, double and reorder what they tell each other, restart and seek, against a
-//! plain set of acknowledged messages.
+//! **Tests**  `tests/merge.rs`: regions that lose, duplicate and reorder frames, restart and seek, compared with a plain set of
+//! acknowledged messages.
 
 mod ack_sender;
 mod acked;

@@ -1,15 +1,15 @@
-//! Where a copy of a topic has the entries that other regions published.
+//! Index from origin positions to local positions, for the entries that other regions published.
 //!
-//! **What**  The name of an entry is its position at its origin. Entries of one origin stand in the same order in every copy, so
-//! a run of neighbours in both logs is one record: a copy that only follows has hardly any. When there are too many, the oldest
-//! thin out: of several runs the beginning of the first stays, and what stood between two marks must be looked up in the log.
-//! An entry that was published here has its place as its name and takes no room.
+//! Entries of one origin have the same order in every replica, so entries that are consecutive in both logs form one extent; a
+//! replica that only receives has very few. Above the limit the oldest extents are thinned: one in several stays as a *marker* of
+//! its first entry, and entries between two markers must be looked up in the log. An entry published here has its local position
+//! as its origin position and needs no extent.
 //!
 //! **Invariants**
-//! - I1  runs of an origin ascend by name and by place, and do not overlap.
-//! - I2  what was thinned out or never noted is not guessed: it has neither name nor place here.
+//! - I1  the extents of an origin ascend by origin and by local position, and do not overlap.
+//! - I2  entries that were thinned out or never recorded are not guessed: the index maps them in neither direction.
 //!
-//! **Not here**  When entries are observed and the index is saved (`broker`).
+//! **Out of scope**  When entries are observed and the index is saved (`broker`).
 
 use crate::position_sync::MappedRange;
 use crate::varint::{put, take, take_count};
@@ -17,24 +17,24 @@ use crate::{AckedSet, FrameError};
 use base::{LedgerId, Position, RegionId};
 use std::collections::BTreeMap;
 
-/// Runs of all origins together; beyond, the oldest thin out. About 2.5 MiB.
+/// Extents of all origins together (about 2.5 MiB); above this the oldest are thinned.
 const EXTENTS_MAX: usize = 65_536;
-/// Of so many runs one mark stays.
+/// Thinning keeps one marker per this many extents.
 const THIN_FACTOR: usize = 16;
-/// Of the saved form.
+/// Version of the checkpoint format.
 const FORMAT: u64 = 1;
 
-/// Entries that stand one behind the other both at their origin and here.
+/// Entries that are consecutive both at their origin and here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Extent {
     origin: Position,
     local: Position,
-    /// 0: a mark. From here to the next run the log must be asked.
+    /// 0 for a marker: entries from here to the next extent must be looked up in the log.
     entries: u32,
 }
 
 impl Extent {
-    /// The last entry by name and by place; of a mark, the one it stands at.
+    /// Origin and local position of the last entry; for a marker, of the marked entry.
     fn last(&self) -> (Position, Position) {
         let more = i64::from(self.entries.max(1)) - 1;
         let behind = |first: Position| Position::new(first.ledger, first.entry.0 + more);
@@ -42,18 +42,18 @@ impl Extent {
     }
 }
 
-/// What is known of a name.
+/// The result of looking up an origin position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OriginLookup {
     At(Position),
-    /// It is not here: never forwarded to this region, trimmed, or not here yet. Entries that its origin stored later stand from
-    /// this place on; `None`: there are none yet.
+    /// The entry is absent: never replicated here, trimmed, or not arrived yet. Later entries of its origin start at this local
+    /// position; `None` if there are none yet.
     Before(Option<Position>),
-    /// The log must be read from the first place on, and the entry stands before the second, when there is one.
+    /// The log must be scanned from the first position, up to the second (exclusive) if there is one.
     Within(Position, Option<Position>),
 }
 
-/// The index of one copy.
+/// The index of one replica of a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OriginIndex {
     own: RegionId,
@@ -64,19 +64,19 @@ pub struct OriginIndex {
 /// Entries `from..=to` of one ledger.
 type Range = (LedgerId, i64, i64);
 
-/// Where two ranges of one ledger meet.
+/// The intersection of two ranges.
 fn intersect((ledger, start, end): Range, (other, from, to): Range) -> Option<(i64, i64)> {
     let (start, end) = (start.max(from), end.min(to));
     (ledger == other && start <= end).then_some((start, end))
 }
 
 impl OriginIndex {
-    /// Of a copy in this region that holds nothing.
+    /// The index of an empty replica in region `own`.
     pub fn new(own: RegionId) -> Self {
         Self { own, origins: BTreeMap::new(), extents: 0 }
     }
 
-    /// Of a copy that holds entries of these regions, and nobody noted which: the log must be asked for all of them.
+    /// The index of a replica with unindexed entries of these regions: all of them must be looked up in the log.
     pub fn unknown(own: RegionId, regions: impl Iterator<Item = RegionId>) -> Self {
         let before = |region| Position::new(LedgerId::compose(region, 0), 0);
         let mark = |region| (region, vec![Extent { origin: before(region), local: before(own), entries: 0 }]);
@@ -84,17 +84,17 @@ impl OriginIndex {
         Self { own, extents: origins.len(), origins }
     }
 
-    /// The region of the copy.
+    /// The region of the replica.
     pub fn own(&self) -> RegionId {
         self.own
     }
 
-    /// An entry of another region was stored here.
+    /// Records that an entry of another region was stored here.
     pub fn observe(&mut self, origin: Position, local: Position) {
         self.observe_range((origin, local, 1));
     }
 
-    /// Neighbours at their origin were stored here as neighbours; what of them is known already is left out.
+    /// Records a range of entries that are consecutive in both logs; skips the part that is already indexed.
     pub fn observe_range(&mut self, (mut origin, mut local, mut entries): MappedRange) {
         let extents = self.origins.entry(origin.ledger.region()).or_default();
         if let Some(last) = extents.last_mut() {
@@ -105,7 +105,7 @@ impl OriginIndex {
                 entries -= known;
             }
             if origin <= last_origin || local <= last_local {
-                return; // I1: it is known already.
+                return; // I1: already indexed.
             }
             let all = last.entries.checked_add(entries).filter(|_| last.entries > 0);
             if let Some(all) = all.filter(|_| (last_origin.next(), last_local.next()) == (origin, local)) {
@@ -120,18 +120,18 @@ impl OriginIndex {
         }
     }
 
-    /// The last place where an entry of another region stands.
+    /// The local position of the last entry from another region.
     pub fn last_local(&self) -> Position {
         let last = self.origins.values().filter_map(|extents| extents.last()).map(|extent| extent.last().1);
         last.max().unwrap_or(Position::EARLIEST)
     }
 
-    /// The last entry of a region that stands in this copy.
+    /// The origin position of a region's last entry in this replica.
     pub fn last_origin(&self, region: RegionId) -> Option<Position> {
         self.origins.get(&region)?.last().map(|extent| extent.last().0)
     }
 
-    /// Where the first entry stands, or may stand, that has this name or a later one of the same region.
+    /// The lowest possible local position of the first entry at or after this origin position, of the same region.
     pub fn first_from(&self, origin: Position) -> Option<Position> {
         match self.find(origin) {
             OriginLookup::At(local) | OriginLookup::Within(local, _) => Some(local),
@@ -139,14 +139,14 @@ impl OriginIndex {
         }
     }
 
-    /// All entries of a region behind this one are still there, when the log has lost everything up to `trimmed`.
+    /// The origin position after which all entries of `region` are retained, if the log is trimmed up to `trimmed`.
     pub fn trimmed_up_to(&self, region: RegionId, trimmed: Position) -> Position {
         let extents = self.origins.get(&region).map(Vec::as_slice).unwrap_or_default();
         let next = extents.partition_point(|extent| extent.local <= trimmed);
         let Some(extent) = next.checked_sub(1).and_then(|at| extents.get(at)) else { return Position::EARLIEST };
         let (last_origin, last_local) = extent.last();
         match (extent.entries, extents.get(next)) {
-            // Of what stood behind a mark nobody knows where it ends.
+            // The end of the entries after a marker is unknown.
             (0, Some(next)) => Position::new(next.origin.ledger, next.origin.entry.0 - 1),
             (0, None) => Position::LATEST,
             _ if last_local <= trimmed => last_origin,
@@ -154,7 +154,7 @@ impl OriginIndex {
         }
     }
 
-    /// What stands behind a place, in order, so much of it at the most (I2).
+    /// At most `ranges_max` mapped ranges after a local position, in order (I2).
     pub(crate) fn ranges_after(&self, local: Position, ranges_max: usize) -> Vec<MappedRange> {
         let mut all: Vec<MappedRange> = Vec::new();
         for extents in self.origins.values() {
@@ -173,7 +173,7 @@ impl OriginIndex {
         all
     }
 
-    /// Halves the number of runs of the origin that has most, at its old end.
+    /// Thins the older half of the extents of the origin that has the most.
     fn thin(&mut self) {
         let Some(extents) = self.origins.values_mut().max_by_key(|extents| extents.len()) else { return };
         let before = extents.len();
@@ -189,18 +189,18 @@ impl OriginIndex {
         self.extents -= before - extents.len();
     }
 
-    /// The log lost everything before `first`. Of each origin the last run of what is lost stays: it says what that was.
+    /// The log was trimmed before `first`. Each origin keeps its last trimmed extent, which shows what was trimmed.
     pub fn trim(&mut self, first: Position) {
         for extents in self.origins.values_mut() {
             let gone = extents.partition_point(|extent| extent.last().1 < first);
-            // If it is a mark, it may stand for entries behind it.
+            // A marker may also cover later entries.
             let gone = gone.min(extents.len() - 1).saturating_sub(1);
             extents.drain(..gone);
             self.extents -= gone;
         }
     }
 
-    /// Where an entry stands in this copy.
+    /// Looks up the local position of an entry.
     pub fn find(&self, origin: Position) -> OriginLookup {
         if origin.ledger.region() == self.own {
             return OriginLookup::At(origin);
@@ -219,8 +219,8 @@ impl OriginIndex {
         }
     }
 
-    /// The places of named entries, as far as they are here (I2). An entry of this region is taken at its word: nobody else
-    /// names what it does not hold.
+    /// Maps origin positions to local positions, for entries that are here (I2). Positions of this region are taken unchecked:
+    /// other regions only refer to entries that they received from it.
     pub fn to_local(&self, origins: &AckedSet) -> AckedSet {
         let mut locals = AckedSet::default();
         for (ledger, start, end) in origins.ranges() {
@@ -246,8 +246,8 @@ impl OriginIndex {
         locals
     }
 
-    /// The names of entries by their places (I2). Between those that were published here others may stand: a range of own names
-    /// passes over them, which nobody takes for entries of this region, as they are none.
+    /// Maps local positions to origin positions (I2). A range of this region's positions may span entries from other regions;
+    /// that is harmless, because no entry has those as its origin position.
     pub fn to_origin(&self, locals: &AckedSet) -> AckedSet {
         let mut origins = AckedSet::default();
         for range in locals.ranges() {
@@ -267,7 +267,7 @@ impl OriginIndex {
         origins
     }
 
-    /// Calls `act` with each run that has entries in a range of places, and which.
+    /// Calls `act` with each extent that overlaps a local range, and with the overlap.
     fn each_within(&self, range: Range, mut act: impl FnMut(&Extent, i64, i64)) {
         let (ledger, start, end) = range;
         for extents in self.origins.values() {
@@ -281,7 +281,7 @@ impl OriginIndex {
         }
     }
 
-    /// Where in a range of places entries of other regions stand, or may stand (I2); in order, perhaps overlapping.
+    /// The parts of a local range that hold, or may hold (I2), entries of other regions; sorted, possibly overlapping.
     fn remote_within(&self, (ledger, start, end): Range) -> Vec<(i64, i64)> {
         let (first, last) = (Position::new(ledger, start), Position::new(ledger, end));
         let mut others = Vec::new();
@@ -304,8 +304,8 @@ impl OriginIndex {
         others
     }
 
-    /// The names of what other regions published, above the floors and at or before a place. Also of entries that the log has lost
-    /// since, as long as the index was not trimmed.
+    /// The origin positions of other regions' entries above `floors` and at or before a local position. Includes entries that the
+    /// log has trimmed, as long as the index was not trimmed.
     pub fn origins_up_to(&self, local: Position, floors: &[Position]) -> AckedSet {
         let mut origins = AckedSet::default();
         for (region, extents) in &self.origins {
@@ -322,7 +322,7 @@ impl OriginIndex {
         origins
     }
 
-    /// The name of the entry at a place; `None` when only the log knows.
+    /// The origin position of the entry at a local position; `None` if it must be read from the log.
     pub fn origin_of(&self, local: Position) -> Option<Position> {
         let mut origin = None;
         self.each_within((local.ledger, local.entry.0, local.entry.0), |extent, at, _| {
@@ -331,7 +331,7 @@ impl OriginIndex {
         origin.or_else(|| (!self.is_sparse(local)).then_some(local))
     }
 
-    /// Whether an entry of another region may stand at a place without being noted.
+    /// Whether a local position may hold an unindexed entry of another region.
     fn is_sparse(&self, local: Position) -> bool {
         self.origins.values().any(|extents| {
             let next = extents.partition_point(|extent| extent.local <= local);
@@ -339,7 +339,7 @@ impl OriginIndex {
         })
     }
 
-    /// Of each region the last entry at or before a place: with a mark-delete there, everything of it up to that is acknowledged.
+    /// Per region, the origin position of its last entry at or before a local position: what a mark-delete there covers.
     pub fn floors(&self, local: Position) -> Vec<Position> {
         let mut floors = Vec::new();
         if local.ledger.region() == self.own {
@@ -360,8 +360,8 @@ impl OriginIndex {
         floors
     }
 
-    /// The first place at which an entry above the floors may stand; `None`: there is no such entry. Of a region that has no floor,
-    /// every entry is above. `own_end` is the last place of this copy.
+    /// The first local position that may hold an entry above the floors; `None` if there is none. Without a floor, all entries of
+    /// a region are above. `own_end` is the last position of this replica.
     pub fn first_above(&self, floors: &[Position], own_end: Position) -> Option<Position> {
         let floor = |region: RegionId| floors.iter().find(|floor| floor.ledger.region() == region).copied();
         let own = floor(self.own).map_or_else(|| Position::new(LedgerId::compose(self.own, 0), 0), Position::next);
@@ -386,7 +386,7 @@ impl OriginIndex {
         first
     }
 
-    /// The first entry after `after` that this region may have published (I2). `ledgers` are those of this copy with their last entries.
+    /// The first entry after `after` that this region may have published (I2). `ledgers`: local ledgers and last entries.
     pub fn first_own_after(&self, after: Position, ledgers: impl Iterator<Item = (LedgerId, i64)>) -> Option<Position> {
         ledgers.filter(|(ledger, _)| *ledger >= after.ledger).find_map(|(ledger, last)| {
             let mut first = if ledger == after.ledger { after.entry.0.saturating_add(1) } else { 0 };
@@ -400,8 +400,8 @@ impl OriginIndex {
         })
     }
 
-    /// Places of the entries of `region` after one name and up to another. Of this region itself: what no other region
-    /// published; `ledgers` are those of this copy with their last entries.
+    /// The local positions of one region's entries in the origin range `after` (exclusive) to `up_to`. For this region: the
+    /// entries that no other region published. `ledgers`: local ledgers and their last entries.
     pub fn between(
         &self,
         after: Position,
@@ -446,7 +446,7 @@ impl OriginIndex {
             put(&mut out, extents.len() as u64);
             let mut before = (Position::EARLIEST, Position::EARLIEST);
             for extent in extents {
-                // Two bits say which ledger is the one of the run before: then only what lies between counts.
+                // Two flag bits: the ledger is the same as in the previous extent, and the entry is a delta.
                 let (same_origin, same_local) =
                     (extent.origin.ledger == before.0.ledger, extent.local.ledger == before.1.ledger);
                 put(&mut out, u64::from(extent.entries) << 2 | u64::from(same_origin) << 1 | u64::from(same_local));
@@ -463,7 +463,7 @@ impl OriginIndex {
         out
     }
 
-    /// What [`OriginIndex::encode`] wrote in this region.
+    /// Decodes what [`OriginIndex::encode`] wrote in this region.
     ///
     /// # Errors
     /// [`FrameError`] for other bytes.

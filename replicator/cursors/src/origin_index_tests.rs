@@ -1,4 +1,4 @@
-//! Logs of several regions' entries, whole and thinned out, against a plain list of names and places.
+//! Tests of the origin index, complete and thinned, against a plain list of origin and local positions.
 
 use super::*;
 use proptest::prelude::{Strategy, prop_assert, prop_assert_eq, proptest};
@@ -9,8 +9,8 @@ fn at(region: u8, ledger: u64, entry: i64) -> Position {
     Position::new(LedgerId::compose(RegionId(region), ledger), entry)
 }
 
-/// The names of the entries of a copy, in its order: who published each, and how many of the origin's entries before it were not
-/// forwarded. Ledgers change now and then.
+/// A replica's log as (origin, local) positions, with random origin regions, gaps for entries that were not replicated, and
+/// ledger rollovers.
 fn log() -> impl Strategy<Value = Vec<(Position, Position)>> {
     proptest::collection::vec((1_u8..4, 0_i64..12), 0..80).prop_map(|steps| {
         let mut next: BTreeMap<u8, (u64, i64)> = BTreeMap::new();
@@ -62,7 +62,7 @@ proptest! {
         let (names, places) = (set(picked.iter().map(|e| e.0)), set(picked.iter().map(|e| e.1)));
         prop_assert_eq!(&index.to_local(&names), &places);
         let mut named = index.to_origin(&places);
-        // Names of this region pass over what others published.
+        // Ranges of this region may span entries that other regions published.
         let own = named.take_up_to(OWN, Position::LATEST);
         let mut expected = names.clone();
         expected.take_up_to(OWN, Position::LATEST);

@@ -1,28 +1,27 @@
-//! Regions tell each other where they have the entries of others, so that a message id of one is understood in another, also when
-//! the first is gone.
+//! Position sync: regions exchange their origin indexes, so that a message id of one region resolves in another, even after the
+//! first is lost.
 //!
-//! **States**  of what one region is told: unknown (it is asked how far it knows) → heard up to a place → under way → heard.
+//! **States**  per remote region: unknown (query its progress) → confirmed up to a position → in flight → confirmed.
 //!
 //! **Invariants**
-//! - I1  one frame is under way at a time, and what follows it waits for [`SEND_INTERVAL`]; without an answer it is said again.
+//! - I1  one frame is in flight at a time, and the next waits for [`SEND_INTERVAL`]; without a reply it is resent.
 
 use crate::varint::{put, put_position, take, take_count, take_position};
 use crate::{FrameError, OriginIndex};
 use base::{Mono, Position};
 use std::time::Duration;
 
-/// Tells these frames from those about subscriptions, which begin with another number.
+/// Distinguishes these frames from ack sync frames, which start with another number.
 pub(crate) const FORMAT: u64 = 2;
-/// How often places are told.
+/// Minimum interval between frames.
 const SEND_INTERVAL: Duration = Duration::from_secs(1);
-/// How long an answer may take; each time that none comes, twice as long as before, so that a region that does not know these frames
-/// costs nothing.
+/// Reply timeout. It doubles with each missed reply, so that a region that predates these frames causes almost no traffic.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLY_TIMEOUT_MAX: Duration = Duration::from_secs(3600);
-/// Runs in one frame: some 60 KiB.
+/// Ranges per frame: about 60 KiB.
 const RANGES_MAX: usize = 4_000;
 
-/// Neighbours in both logs: the first name, the first place, and how many.
+/// Entries that are consecutive in both logs: first origin position, first local position, count.
 pub(crate) type MappedRange = (Position, Position, u32);
 
 /// How long to wait for a response after so many frames got none.
@@ -30,16 +29,16 @@ pub(crate) fn retry_delay(unanswered: u32) -> Duration {
     REPLY_TIMEOUT.saturating_mul(1 << unanswered.min(16)).min(REPLY_TIMEOUT_MAX)
 }
 
-/// Whether a frame is of this kind.
+/// Whether a frame belongs to position sync.
 pub fn is_position_frame(frame: &[u8]) -> bool {
     frame.first().is_some_and(|first| u64::from(*first) == FORMAT)
 }
 
-/// From a copy: where it has these entries. Nothing: a question.
+/// The sender's local positions for these entries. An empty map queries the receiver's progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PositionMap(pub Vec<MappedRange>);
 
-/// The answer: up to where in the other copy everything is known.
+/// The reply: the sender's local position up to which the receiver has the map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PositionMapAck(pub Position);
 
@@ -95,18 +94,18 @@ impl PositionMapAck {
     }
 }
 
-/// What one region is told of one topic.
+/// Sends one topic's position map to one region.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PositionSender {
     confirmed: Option<Position>,
-    /// When the next frame may go: after an answer soon, without one later.
+    /// When the next frame may be sent: soon after a reply, otherwise at the timeout.
     next_at: Mono,
-    /// Frames since the last answer.
+    /// Frames sent since the last reply.
     unanswered: u32,
 }
 
 impl PositionSender {
-    /// The region knows everything up to this place.
+    /// The region has confirmed the map up to this position.
     pub fn handle_ack(&mut self, now: Mono, known: PositionMapAck) {
         (self.confirmed, self.unanswered) = (Some(known.0), 0);
         self.next_at = self.next_at.min(now + SEND_INTERVAL);
@@ -120,7 +119,7 @@ impl PositionSender {
         self.has_more(index).then_some(self.next_at)
     }
 
-    /// What is to be said now.
+    /// The frame to send now, if any.
     pub fn step(&mut self, now: Mono, index: &OriginIndex) -> Option<PositionMap> {
         if now < self.next_at || !self.has_more(index) {
             return None;

@@ -1,12 +1,12 @@
-//! One region's part of a replicated subscription: what it tells, what it takes over, and since when.
+//! One region's side of a replicated subscription: sending acks, applying received acks, and tracking the epoch.
 //!
-//! **What**  The owner has the cursor and shows it as a [`CursorView`]; it reports what became acknowledged, passes frames in both
-//! directions, and applies what [`ReplicatedCursor::take_ready`] gives it. `R` names other regions.
+//! The owner holds the cursor and exposes it as a [`CursorView`]. It reports new acks, passes frames in both directions, and
+//! applies the result of [`ReplicatedCursor::take_ready`]. `R` identifies other regions.
 //!
 //! **Invariants**
-//! - I1  what lies before the place where this region began is not told as acknowledged: another region that began earlier still
-//!   delivers it.
-//! - I2  a later seek elsewhere moves the cursor here before anything of its epoch is taken over.
+//! - I1  entries before this region's start position are not sent as acknowledged: another region that started earlier still
+//!   delivers them.
+//! - I2  a later seek elsewhere moves the cursor here before any ack of its epoch is applied.
 
 use crate::ack_sender::{AckSender, CatchUp};
 use crate::inbox::{AckInbox, floor_of};
@@ -19,38 +19,38 @@ use std::ops::Range;
 /// A region that reconnects is sent what it lacks in pages of about this size, one per step.
 const PAGE_WEIGHT: usize = 8_000;
 
-/// The cursor, and the copy of the topic that it stands in.
+/// Read access to the cursor and to its replica of the topic.
 pub trait CursorView {
     fn index(&self) -> &OriginIndex;
     /// The ledgers from `first` on that hold entries, in order, with their last ones. A topic can have a million.
     fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)>;
     /// Everything up to here is acknowledged.
     fn mark_delete(&self) -> Position;
-    /// What is acknowledged beyond it within `page`; ranges may reach past its end.
+    /// The acks after the mark-delete within `page`; ranges may extend past its end.
     fn individual_acks(&self, page: Range<Position>) -> AckedSet;
-    /// Where a page from `from` on ends, exclusive, that has about `pieces` pieces; [`Position::LATEST`] if the rest fits.
+    /// The exclusive end of a page of about `weight` that starts at `from`; [`Position::LATEST`] if the rest fits.
     fn page_end(&self, from: Position, pieces: usize) -> Position;
-    /// Whether an entry stands here.
+    /// Whether the log has this entry.
     fn contains(&self, position: Position) -> bool {
         last_entry_of(self, position.ledger).is_some_and(|last| position.entry.0 <= last)
     }
 }
 
-/// What is to be done about a frame.
+/// What the owner must do after an [`AckSync`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SyncAction {
     Reply(AckSyncReply),
-    /// The subscription was moved in another region: the cursor is to be reset so that `first` is the next entry, behind the last
-    /// when there is none, and then [`ReplicatedCursor::begin`] called.
+    /// Another region performed a seek. Reset the cursor so that `first` is the next entry (to the end of the log if `None`),
+    /// then call [`ReplicatedCursor::start_epoch`].
     Seek {
         epoch_state: EpochState,
         first: Option<Position>,
     },
-    /// There is no room; the other region tells it again.
+    /// The frame was dropped; the other region resends it.
     InboxFull,
 }
 
-/// The machine.
+/// State machine of one replicated subscription in one region.
 #[derive(Clone, Debug)]
 pub struct ReplicatedCursor<R> {
     own: RegionId,
@@ -68,13 +68,13 @@ pub(crate) fn last_entry_of(view: &(impl CursorView + ?Sized), ledger: LedgerId)
     view.ledgers_from(ledger).next().filter(|(id, _)| *id == ledger).map(|(_, last)| last)
 }
 
-/// Where a copy begins that leaves out what the base passes over; `None`: behind its last entry.
+/// The first local position that `base` does not cover; `None` if it covers the whole log.
 pub fn first_after(base: &[Position], view: &impl CursorView) -> Option<Position> {
     view.index().first_above(base, last_of(view))
 }
 
 impl<R: Ord + Clone> ReplicatedCursor<R> {
-    /// A subscription in the region `own`, which stands as its cursor's properties say.
+    /// A subscription in region `own`, with the epoch state from its cursor's properties.
     pub fn new(own: RegionId, epoch_state: EpochState, view: &impl CursorView) -> Self {
         let mut inbox = AckInbox::default();
         inbox.reset(&epoch_state, &view.index().floors(view.mark_delete()));
@@ -89,47 +89,47 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         &self.epoch_state
     }
 
-    /// What the subscription keeps when this region moves it to just behind a place.
+    /// The epoch state after a seek in this region to just after position `to`.
     pub fn state_after_seek(&self, to: Position, index: &OriginIndex) -> EpochState {
         let base = index.floors(to);
         EpochState { epoch: self.epoch_state.epoch.after(self.own), start: base.clone(), base }
     }
 
-    /// The cursor was moved and keeps this now: everything told before is void.
+    /// The cursor was reset and now stores this state. All earlier acks, sent or received, are discarded.
     pub fn start_epoch(&mut self, now: Mono, epoch_state: EpochState, view: &impl CursorView) {
         self.inbox.reset(&epoch_state, &view.index().floors(view.mark_delete()));
         self.epoch_state = epoch_state;
         self.senders.values_mut().filter(|sender| !sender.is_offline()).for_each(|sender| sender.restart(now));
     }
 
-    // ---- telling ----
+    // ---- sending ----
 
-    /// There is a (new) link to a region …
+    /// A link to a region was opened or reopened.
     pub fn link_up(&mut self, now: Mono, region: R) {
         self.senders.entry(region).or_default().restart(now);
     }
 
-    /// … or none any more.
+    /// The link to a region was closed.
     pub fn link_down(&mut self, region: &R) {
         self.senders.remove(region);
     }
 
-    /// Whether anybody has to hear of new acknowledgements.
+    /// Whether new acks are streamed to any region.
     pub fn is_streaming(&self) -> bool {
         self.senders.values().any(AckSender::is_streaming)
     }
 
-    /// Whether a region hears of new acknowledgements at once.
+    /// Whether new acks are streamed to this region.
     pub fn is_streaming_to(&self, region: &R) -> bool {
         self.senders.get(region).is_some_and(AckSender::is_streaming)
     }
 
-    /// Whether every region that there is a link to has heard everything.
+    /// Whether every linked region has confirmed all acks.
     pub fn is_confirmed(&self) -> bool {
         self.senders.values().all(AckSender::is_confirmed)
     }
 
-    /// Whether this region has heard everything.
+    /// Whether this region has confirmed all acks.
     pub fn is_confirmed_by(&self, region: &R) -> bool {
         self.senders.get(region).is_some_and(AckSender::is_confirmed)
     }
@@ -139,7 +139,7 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         self.senders.get(region).is_some_and(AckSender::is_synced)
     }
 
-    /// Clients of this region acknowledged these places, durably.
+    /// Clients of this region durably acknowledged these local positions.
     pub fn add(&mut self, now: Mono, locals: &AckedSet, index: &OriginIndex) {
         if !self.is_streaming() {
             return;
@@ -156,12 +156,12 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         origins
     }
 
-    /// Everything that is acknowledged here and above the floors of another region, but for what this region published up to the
-    /// mark-delete: that goes into every frame as one position. Beyond the mark-delete, only what is in `page`.
+    /// All acks here that are above another region's floors, except this region's own entries up to the mark-delete, which every
+    /// frame carries as one range. After the mark-delete, only acks within `page`.
     pub(crate) fn acks_above(&self, floors: &[Position], page: Range<Position>, view: &impl CursorView) -> AckedSet {
         let (mark_delete, mut origins) = (view.mark_delete(), view.index().to_origin(&view.individual_acks(page)));
         if mark_delete.ledger.region() == self.own {
-            origins.insert(mark_delete.ledger, mark_delete.entry.0.max(0), mark_delete.entry.0); // So that a frame goes out.
+            origins.insert(mark_delete.ledger, mark_delete.entry.0.max(0), mark_delete.entry.0); // Ensures that a frame is sent.
         }
         for floor in floors {
             origins.take_up_to(floor.ledger.region(), *floor);
@@ -170,11 +170,11 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         self.after_start(origins)
     }
 
-    /// The answer of a region.
+    /// Handles a region's reply.
     pub fn handle_reply(&mut self, now: Mono, from: &R, reply: &AckSyncReply, view: &impl CursorView) {
         let Some(sender) = self.senders.get_mut(from) else { return };
         match reply.epoch.cmp(&self.epoch_state.epoch) {
-            Ordering::Less => (), // It is being moved there, and answers again then.
+            Ordering::Less => (), // The region is applying our seek and replies again afterwards.
             Ordering::Greater => sender.handle_newer_epoch(now),
             Ordering::Equal => {
                 if sender.handle_reply(reply.seq, reply.floors.is_some()) {
@@ -199,13 +199,13 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         self.senders.values().fold(None, |next, sender| earliest(next, sender.next_deadline()))
     }
 
-    /// What this region published and has acknowledged without a gap: after the first entry up to the second (I1).
+    /// The range of this region's own entries that is acknowledged without a gap; the start is exclusive (I1).
     pub(crate) fn own_up_to(&self, view: &impl CursorView) -> Option<(Position, Position)> {
         let up_to = Some(view.mark_delete()).filter(|at| at.ledger.region() == self.own && at.entry.0 >= 0);
         up_to.map(|up_to| (floor_of(&self.epoch_state.start, self.own), up_to))
     }
 
-    /// What is to be said now, and to whom.
+    /// The frames to send now, with their destinations.
     pub fn poll(&mut self, now: Mono, subscription: &str, view: &impl CursorView) -> Vec<(R, AckSync)> {
         let mut frames = Vec::new();
         if self.next_deadline().is_none_or(|at| at > now) {
@@ -233,9 +233,9 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         frames
     }
 
-    // ---- hearing ----
+    // ---- receiving ----
 
-    /// Another region tells what is acknowledged there.
+    /// Handles acks from another region.
     pub fn handle_sync(&mut self, sync: &AckSync, view: &impl CursorView) -> SyncAction {
         let reply = |floors| AckSyncReply {
             subscription: sync.subscription.clone(),
@@ -260,17 +260,17 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         }
     }
 
-    /// Whether something was told that is not taken over yet.
+    /// Whether received acks are waiting to be applied.
     pub fn has_pending_acks(&self) -> bool {
         !self.inbox.is_empty()
     }
 
-    /// Takes out the places that count as acknowledged from now on.
+    /// Removes and returns the local positions that can now be acknowledged.
     pub fn take_ready(&mut self, view: &impl CursorView) -> AckedSet {
         self.inbox.take_ready(self.own, view)
     }
 
-    /// What was taken out could not be applied now.
+    /// Returns acks from `take_ready` that could not be applied yet.
     pub fn put_back(&mut self, locals: &AckedSet, index: &OriginIndex) {
         self.inbox.put_back(&index.to_origin(locals));
     }

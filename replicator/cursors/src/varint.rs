@@ -1,4 +1,4 @@
-//! Numbers in as few bytes as they need, for frames and checkpoints.
+//! Varint encoding for frames and checkpoints.
 
 use crate::FrameError;
 use base::{LedgerId, Position};
@@ -29,13 +29,13 @@ pub(crate) fn take(rest: &mut &[u8]) -> Result<u64, FrameError> {
     Err(FrameError::OutOfRange)
 }
 
-/// How many items follow, of at least `bytes` bytes each.
+/// Reads an item count and checks it against the remaining input, at `bytes` or more per item.
 pub(crate) fn take_count(rest: &mut &[u8], bytes: usize) -> Result<usize, FrameError> {
     let count = usize::try_from(take(rest)?).map_err(|_| FrameError::Truncated)?;
     if count > rest.len() / bytes { Err(FrameError::Truncated) } else { Ok(count) }
 }
 
-/// An entry number from −1 on.
+/// Appends an entry id, which is at least −1.
 pub(crate) fn put_entry(out: &mut Vec<u8>, entry: i64) {
     put(out, u64::try_from(entry.saturating_add(1)).unwrap_or(0));
 }

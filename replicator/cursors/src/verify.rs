@@ -1,10 +1,10 @@
-//! Whether two regions have acknowledged the same, for operators who compare them.
+//! Comparison of two regions' acknowledgements, for `geo verify`.
 //!
-//! **What**  One region says all that it has acknowledged, as it would tell somebody who knows nothing ([`ReplicatedCursor::full_state`]); another
-//! one says what of that is here and not acknowledged ([`ReplicatedCursor::diff`]). Neither changes anything.
+//! One region exports all of its acks ([`ReplicatedCursor::full_state`]); another reports which of those entries it stores and
+//! has not acknowledged ([`ReplicatedCursor::diff`]). Both are read-only.
 //!
 //! **Invariants**
-//! - I1  only entries that stand here count: what is not here yet, or not any more, is lacked by nobody.
+//! - I1  only entries stored here count: one that has not arrived yet or was trimmed is no difference.
 
 use crate::inbox::AckInbox;
 use crate::replicated_cursor::{CursorView, ReplicatedCursor, last_entry_of};
@@ -12,14 +12,14 @@ use crate::{AckSync, AckedSet};
 use base::Position;
 use std::ops::Range;
 
-/// What a region has not acknowledged of what another one has.
+/// The acks of another region that this region lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AckDiff {
-    /// One of the two follows a later seek: their sets say nothing of each other.
+    /// One region has a later seek, so the sets are not comparable.
     DifferentEpoch,
     Entries {
         count: u64,
-        /// Its place here.
+        /// The local position of the first such entry.
         first: Option<Position>,
     },
 }
@@ -37,7 +37,7 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         }
     }
 
-    /// What of another region's whole set is not acknowledged here.
+    /// Compares another region's full state with the acks here.
     pub fn diff(&self, remote: &AckSync, view: &impl CursorView) -> AckDiff {
         if remote.epoch_state.epoch != self.epoch_state().epoch {
             return AckDiff::DifferentEpoch;
@@ -90,13 +90,13 @@ impl AckedSet {
         (unacked, (unacked > 0).then_some(Position::new(ledger, at)))
     }
 
-    /// Whether more of a batch is left here than in another region.
+    /// Whether a batch has messages that are unacknowledged here and acknowledged in the other region.
     fn has_more_unacked(&self, position: Position, there: &[i64]) -> bool {
         if self.contains(position) {
             return false;
         }
         let here = self.partial_at(position);
-        // Nothing of it is acknowledged here, and something there.
+        // Partially acknowledged there, not at all here.
         let Some(here) = here else { return true };
         here.iter().enumerate().any(|(at, word)| word & !there.get(at).copied().unwrap_or(0) != 0)
     }

@@ -1,4 +1,4 @@
-//! A topic with a million ledgers: lookups visit only the ledgers that they concern.
+//! Scale test with a million ledgers: lookups visit only the relevant ledgers.
 
 use base::{LedgerId, Position, RegionId};
 use cursors::{AckedSet, CursorView, OriginIndex, first_after};

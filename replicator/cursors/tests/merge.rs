@@ -1,4 +1,4 @@
-//! Regions that acknowledge, seek, restart and lose, double and reorder what they tell each other, against plain sets.
+//! Model test: regions acknowledge, seek, restart, and lose, duplicate and reorder frames; compared with plain sets.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,16 +14,16 @@ use std::time::Duration;
 
 const REGIONS: usize = 3;
 
-/// The durable part of a region: its log, by place and name, and its cursor.
+/// The durable state of a region: its log as (local, origin) positions, and its cursor.
 struct Replica {
     id: RegionId,
     log: Vec<(Position, Position)>,
-    /// Names of entries that stay in their region.
+    /// Origin positions of entries that are not replicated.
     local: BTreeSet<Position>,
     index: OriginIndex,
     acked: BTreeSet<Position>,
     epoch_state: EpochState,
-    /// Ledgers before this one are gone from the log.
+    /// Ledgers before this one are trimmed.
     first: LedgerId,
 }
 
@@ -64,7 +64,7 @@ impl Replica {
         Self { id, log: Vec::new(), local: BTreeSet::new(), index, acked: BTreeSet::new(), epoch_state, first }
     }
 
-    /// Stores an entry, now and then in a new ledger; without a name it is published here.
+    /// Stores an entry, sometimes in a new ledger; without an origin position it is published here.
     fn store(&mut self, name: Option<Position>) -> Position {
         let first = Position::new(LedgerId::compose(self.id, 1), 0);
         let place = self.log.last().map_or(first, |(last, _)| match last.entry.0 {
@@ -96,7 +96,7 @@ struct World {
     /// Which entry of a region's log is forwarded next to another.
     forwarded: BTreeMap<(usize, usize), usize>,
     frames: BTreeMap<(usize, usize), Vec<Frame>>,
-    /// What clients acknowledged, by name, since which seek.
+    /// The origin positions that clients acknowledged, by epoch.
     clients: BTreeMap<Epoch, BTreeSet<Position>>,
     bases: BTreeMap<Epoch, Vec<Position>>,
 }
@@ -136,7 +136,7 @@ impl World {
         world
     }
 
-    /// Links of a region in both directions begin anew.
+    /// Reopens a region's links in both directions.
     fn connect(&mut self, region: usize) {
         for other in (0..REGIONS).filter(|other| *other != region) {
             for (from, to) in [(region, other), (other, region)] {
@@ -165,7 +165,7 @@ impl World {
                 let frames = self.frames.entry((region, other)).or_default();
                 if !frames.is_empty() {
                     let at = pick % frames.len();
-                    // Reordered always, doubled now and then.
+                    // Always reordered, sometimes duplicated.
                     let frame = if pick.is_multiple_of(7) { frames[at].clone() } else { frames.remove(at) };
                     self.deliver(region, other, frame);
                 }
@@ -213,7 +213,7 @@ impl World {
         self.cursors[region].add(self.now, &places, &replica.index);
     }
 
-    /// The log of a region loses the ledgers that nobody needs there: everything is acknowledged and forwarded.
+    /// Trims the ledgers of a region that are fully acknowledged and replicated.
     fn trim(&mut self, region: usize) {
         let sent = (0..REGIONS).filter(|other| *other != region);
         let sent = sent.map(|other| self.forwarded.get(&(region, other)).copied().unwrap_or(0)).min().unwrap();
@@ -285,7 +285,7 @@ impl World {
         }
     }
 
-    /// Nothing counts as acknowledged that nobody acknowledged.
+    /// Only entries that a client acknowledged, or a seek skipped, count as acknowledged.
     fn check_nothing_lost(&self) -> Result<(), TestCaseError> {
         for replica in &self.replicas {
             let (epoch, nobody) = (replica.epoch_state.epoch, BTreeSet::new());
@@ -300,7 +300,7 @@ impl World {
         Ok(())
     }
 
-    /// Regions that hold the same find nothing lacking; one that forgets an entry is found to lack it.
+    /// Regions with equal acks show no difference; a region that forgets one ack shows exactly that one.
     fn check_diffs(&mut self, acked: &BTreeSet<Position>, pick: proptest::sample::Index) -> Result<(), TestCaseError> {
         let lacking = |world: &Self, of: usize, at: usize| {
             let sync = world.cursors[of].full_state("s", Position::EARLIEST..Position::LATEST, &world.replicas[of]);
@@ -330,7 +330,7 @@ impl World {
         for of in (0..REGIONS).filter(|of| *of != at) {
             let other = &self.replicas[of];
             let stands = other.log.iter().any(|(place, known)| *known == name && place.ledger >= other.first);
-            // What lies before the place where a region began it does not claim.
+            // A region does not report entries before its start position.
             if stands && !before(&other.epoch_state.start, &name) {
                 prop_assert_eq!(lacking(self, of, at), AckDiff::Entries { count: 1, first: Some(place) });
             }
@@ -338,7 +338,7 @@ impl World {
         Ok(())
     }
 
-    /// Everything is forwarded and said, and nothing lost any more.
+    /// Delivers all entries and frames without loss until the regions converge.
     fn settle(&mut self) {
         for round in 0.. {
             assert!(round < 1_000, "they never come to rest");

@@ -1,29 +1,29 @@
-//! What an operator must hear about a link.
+//! Link alarms for operators.
 
 use base::Position;
 use std::fmt;
 
-/// Something that a link met and that no retry of its own cures silently.
+/// A link problem that must be reported rather than retried silently.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkAlarm {
-    /// The remote copy acknowledged up to `acked` and now holds only up to `watermark`; the origin still has what is
-    /// missing and sends it again.
+    /// The remote replica acknowledged up to `acked` and now holds only up to `watermark`; the origin still has the missing
+    /// entries and resends them.
     RemoteLostAcked { acked: Position, watermark: Option<Position> },
-    /// As above, but the origin no longer has all of it: nothing is sent until the copy is restored or recreated.
+    /// Like `RemoteLostAcked`, but some are trimmed here: nothing is sent until the replica is restored or recreated.
     Halted { acked: Position, watermark: Option<Position>, trimmed_up_to: Position },
-    /// The remote topic is another copy than the one that acknowledged; it gets everything from its watermark on.
+    /// The remote topic is a new incarnation; it gets everything after its watermark.
     RemoteReplaced { was: u64, now: u64, watermark: Option<Position> },
-    /// The remote copy lacks entries that the origin no longer has: those after `watermark` up to `trimmed_up_to`.
+    /// The remote replica lacks entries that the origin has trimmed: those after `watermark` up to `trimmed_up_to`.
     HistoryMissing { watermark: Option<Position>, trimmed_up_to: Position },
-    /// The remote copy lacks entries of a third region that are trimmed here, too: it must wait for that region.
+    /// The remote replica lacks entries of a third region that are trimmed here too: it must wait for that region.
     BackfillTrimmed { watermark: Position, trimmed_up_to: Position },
     /// The remote holds entries that the origin's log does not: the origin has lost confirmed entries.
     OriginBehind { resumed_after: Position, watermark: Position },
-    /// The remote region refuses the topic and says that asking again is useless.
+    /// The remote region rejects the topic with a non-retryable error.
     Refused { reason: String },
-    /// There was work and no progress for the stall timeout; the link opens anew.
+    /// There was work and no progress for the stall timeout; the link is reopened.
     Stalled { unacked_bytes: u64 },
-    /// The remote answered something that the protocol does not allow; the link opens anew.
+    /// The remote sent a response that the protocol does not allow; the link is reopened.
     ProtocolViolation { rule: &'static str },
 }
 

@@ -1,39 +1,39 @@
-//! What one region is to get from others of the entries that this one has copies of.
+//! Retention for backfill: replicated entries here that another region has not yet received from their origin.
 //!
-//! **What**  A region's log keeps such an entry until the other region is known to have it, so that the entry is not lost with the
-//! region that published it. Neighbours are counted together: they are held until the last of them has arrived.
+//! The log keeps such an entry until the other region is known to have it, so that it survives the loss of the region that
+//! published it. Consecutive entries form a group, which is retained until its last entry has arrived.
 //!
 //! **Invariants**
-//! - I1  a group takes a sixteenth of what is awaited, so there are few, however much that is.
+//! - I1  a group holds a sixteenth of all pending entries, so there are few groups regardless of the backlog.
 //!
-//! **Not here**  Bringing them there when their origin is gone (the owner, by [`carrier`]).
+//! **Out of scope**  Sending them when their origin is lost (the owner, using [`backfill_source`]).
 
 use base::{LedgerId, Position, RegionId};
 use std::collections::{BTreeMap, VecDeque};
 use wire::stored::Origin;
 
-/// Entries of the smallest groups.
+/// Minimum group capacity, in entries.
 const GROUP_ENTRIES: u64 = 16;
-/// Others have this part of all.
+/// Above that, a group holds this fraction (1/n) of all pending entries.
 const GROUP_DIVISOR: u64 = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Group {
-    /// Where the first of them stands here.
+    /// Local position of the first entry.
     first: Position,
-    /// What the last of them is called at its origin.
+    /// Origin position of the last entry.
     last: Position,
     entries: u64,
 }
 
-/// What one region is to get.
+/// The entries that one remote region has not received yet.
 #[derive(Clone, Debug, Default)]
 pub struct BackfillRetention {
     groups: BTreeMap<RegionId, VecDeque<Group>>,
 }
 
 impl BackfillRetention {
-    /// An entry at this place is for the region; entries of one origin come in their order, perhaps again.
+    /// Retains the entry at this local position for the region. Entries of one origin come in order, possibly repeated.
     pub fn retain_entry(&mut self, origin: Origin, local: Position) {
         let groups = self.groups.entry(origin.region).or_default();
         let most = GROUP_ENTRIES.max(groups.iter().map(|group| group.entries).sum::<u64>() / GROUP_DIVISOR); // I1
@@ -46,13 +46,13 @@ impl BackfillRetention {
         }
     }
 
-    /// Of each origin the last entry that has not arrived, as it is called there: enough to wait on after a restart.
+    /// The origin position of each origin's last pending entry: enough to resume after a restart.
     pub fn to_text(&self) -> String {
         let last = self.groups.values().filter_map(VecDeque::back).map(|group| group.last.to_string());
         last.collect::<Vec<_>>().join(" ")
     }
 
-    /// What [`Self::to_text`] said; all of it stands from `first` on.
+    /// Parses the output of [`Self::to_text`]; all pending entries are at or after local position `first`.
     pub fn from_text(text: &str, first: Position) -> Self {
         let position = |text: &str| {
             let (ledger, entry) = text.split_once(':')?;
@@ -73,13 +73,13 @@ impl BackfillRetention {
         }
     }
 
-    /// From this place on the log is still needed for the region.
+    /// The first local position that must be retained for the region.
     pub fn first_retained(&self) -> Option<Position> {
         self.groups.values().filter_map(VecDeque::front).map(|group| group.first).min()
     }
 }
 
-/// Who brings the entries of a region that is gone to one that lacks some: of those that have most, the first by number.
+/// The region that backfills a lost region's entries: the one that has the most; ties go to the lowest number.
 pub fn backfill_source(holders: impl Iterator<Item = (RegionId, Position)>) -> Option<RegionId> {
     let key = |(region, up_to): &(RegionId, Position)| (*up_to, std::cmp::Reverse(*region));
     holders.max_by_key(key).map(|(region, _)| region)

@@ -1,4 +1,4 @@
-//! What goes into a [`crate::LinkSender`] and what comes out of it.
+//! Inputs and effects of a [`crate::LinkSender`].
 
 use crate::{LinkAlarm, LinkResume};
 use base::{EntryData, Position, RequestId};
@@ -8,7 +8,7 @@ use wire::region::RegionFrame;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Forward {
     Yes,
-    /// It came from another region, `replicate_to` excludes the remote, …: it leaves no trace there.
+    /// Not sent, for example because it came from another region or `replicate_to` excludes the remote.
     Skip,
 }
 
@@ -20,28 +20,28 @@ pub struct LinkEntry {
     pub forward: Forward,
     /// Messages of the topic up to and including this entry.
     pub messages_end: u64,
-    /// When the broker took the entry, Unix milliseconds.
+    /// When the broker accepted the entry, Unix milliseconds.
     pub published_ms: u64,
 }
 
-/// A read that did not give entries; it is tried again.
+/// A failed read; the sender retries it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadFailed;
 
-/// Whether the connection takes more frames.
+/// Whether the connection accepts more frames.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transport {
     Writable,
     Full,
 }
 
-/// What a sender wants done.
+/// An effect of the sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkEffect {
     /// Send this frame to the remote region, in order with the link's other frames.
     Send(RegionFrame),
-    /// Read the log from `from` (inclusive; the next readable position if it does not exist) and answer with
-    /// `handle_read`: at least one entry if there is one, an empty list at the end of the log.
+    /// Read the log from `from` (inclusive; the next readable position if it does not exist) and respond with `handle_read`: at
+    /// least one entry if there is one, an empty list at the end of the log.
     ReadFrom {
         id: RequestId,
         from: Position,
@@ -56,17 +56,17 @@ pub enum LinkEffect {
     Alarm(LinkAlarm),
 }
 
-/// Where a sender stands, for people.
+/// The sender's state, for status output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkPhase {
     /// No connection to the remote region.
     Offline,
-    /// Asked the remote to take the topic.
+    /// `Open` was sent and has no response yet.
     Opening,
     Streaming,
     /// Waiting to open again.
     BackingOff,
-    /// Stopped by an alarm; evaluated anew from time to time and on every connection.
+    /// Stopped by an alarm; retried periodically and on every new connection.
     Halted,
     Closed,
 }
@@ -82,7 +82,7 @@ pub struct LinkLag {
     pub unacked_bytes: u64,
 }
 
-/// Counters since the sender was made.
+/// Counters since the sender was created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkStats {
     pub entries_sent: u64,
@@ -90,6 +90,6 @@ pub struct LinkStats {
     pub entries_acked: u64,
     pub rewinds: u64,
     pub opens: u64,
-    /// Times that something waited and nothing moved, and the link was opened anew.
+    /// Number of times that the link was reopened after a stall.
     pub stalls: u64,
 }

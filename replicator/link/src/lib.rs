@@ -1,21 +1,21 @@
-//! Forwards one topic to one remote region, exactly once and in order.
+//! Replication link: forwards one topic to one remote region, exactly once and in order.
 //!
-//! **What**  Two pure machines and one fact. [`LinkSender`] lives beside the topic in its origin region: it reads the log,
-//! sends what is to be forwarded within a window of bytes, and moves the durable link cursor over what the remote has made
-//! durable. [`LinkReceiver`] lives beside the copy: it stores only the exact successor of its watermark. The watermark is
-//! the fact: [`OriginTracker`] derives it from the copy's own log, so it can never disagree with it.
+//! Two pure state machines and a watermark. [`LinkSender`] runs with the topic in its origin region: it reads the log, sends
+//! entries within a byte window, and advances the durable link cursor over what the remote has made durable. [`LinkReceiver`]
+//! runs with the remote replica: it stores only the exact successor of its watermark. [`OriginTracker`] derives that watermark
+//! from the replica's own log, so the two can never disagree.
 //!
-//! **Why exact successors**  A high-water mark alone says "older than this is a duplicate", which turns a hole into a
-//! silent loss. Here every entry names the one forwarded before it; the receiver takes an entry only behind exactly that
-//! one, answers what it already holds, and asks for everything else again.
+//! **Why exact successors**  A high-water mark alone says "older than this is a duplicate", which turns a hole into a silent
+//! loss. Here every entry carries the position of the one forwarded before it; the receiver accepts an entry only directly after
+//! that one, acknowledges duplicates, and requests a rewind otherwise.
 //!
-//! Regions that are not connected reach each other through others: [`RelayRouter`] brings their frames there.
+//! Regions without a direct connection reach each other through others: [`RelayRouter`] routes their frames.
 //!
-//! **Not here**  QUIC (`quic`), ledgers and cursors (`managed`), which entries are to be forwarded (the broker says so
-//! with [`Forward`]), and which node owns the topic.
+//! **Out of scope**  QUIC (`quic`), ledgers and cursors (`managed`), which entries are forwarded (the broker decides, with
+//! [`Forward`]), and which node owns the topic.
 //!
 //! **Tests**  `tests/lossy.rs` (lossy, reordering, duplicating channel, crashes on both sides, thousands of seeds),
-//! `tests/remote_loss.rs` (the remote copy loses data or is replaced), `tests/seeded_bugs.rs` (each seeded bug is caught).
+//! `tests/remote_loss.rs` (the remote replica loses data or is replaced), `tests/seeded_bugs.rs` (each seeded bug is caught).
 
 mod alarm;
 mod backfill;

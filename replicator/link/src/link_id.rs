@@ -1,14 +1,14 @@
-//! How the number in a frame is made: the owner's link number and the attempt to open it.
+//! The `link` field of a frame: the owner's link number and the attempt number.
 //!
-//! **What**  Every `Open` carries a number of its own, so that an answer to an earlier attempt that arrives late is told
-//! from an answer to this one, whatever the transport did in between. Later attempts have larger numbers.
+//! Every `Open` has its own number, so that a late response to an earlier attempt is distinguishable from a response to the
+//! current one, whatever the transport did in between. Later attempts have larger numbers.
 
 /// Bits of the attempt, below the owner's number.
 pub const ATTEMPT_BITS: u32 = 24;
 /// Bits that an owner's link number may use.
 pub const LINK_NUMBER_BITS: u32 = 64 - ATTEMPT_BITS;
 
-/// The owner's number of the link that a frame's `link` field names: the key for routing a frame to its [`crate::LinkSender`].
+/// The owner's link number in a frame's `link` field: the key for routing the frame to its [`crate::LinkSender`].
 pub fn link_number(frame_link: u64) -> u64 {
     frame_link >> ATTEMPT_BITS
 }

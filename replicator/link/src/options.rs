@@ -1,9 +1,9 @@
-//! The limits of a link.
+//! Link limits and timeouts.
 
 use base::EntryData;
 use std::time::Duration;
 
-/// What an entry costs beside its bytes: frame header, list nodes. Bounds the number of empty entries under way.
+/// Overhead per entry (frame header, list nodes). Bounds the number of empty entries in flight.
 const ENTRY_OVERHEAD_BYTES: u64 = 64;
 
 /// What one entry takes from the credit window, in bytes. Both sides count alike.
@@ -14,30 +14,30 @@ pub fn entry_cost(data: &EntryData) -> u64 {
 /// Limits and times of a [`crate::LinkSender`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkOptions {
-    /// At most this much is under way unacknowledged, in bytes of [`entry_cost`]; the receiver's credit may lower it.
+    /// Maximum unacknowledged bytes in flight, by [`entry_cost`]; the receiver's credit may lower it.
     pub window_bytes_max: u64,
-    /// Of that, at most this much waits in front of the line, in bytes, and one entry.
+    /// Of those, the maximum bytes waiting in the connection's send queue, plus one entry.
     pub queued_bytes_max: u64,
-    /// Entries asked for in one read.
+    /// Maximum entries per read.
     pub read_entries_max: u32,
-    /// Bytes asked for in one read.
+    /// Maximum bytes per read.
     pub read_bytes_max: u64,
-    /// An `Open` unanswered for this long is tried again.
+    /// An `Open` without a response for this long is retried.
     pub open_timeout: Duration,
-    /// With work to do and no progress for this long the link raises an alarm and opens anew.
+    /// With pending work and no progress for this long, the link raises an alarm and reopens.
     pub stall_timeout: Duration,
     /// First pause before opening again; it doubles up to `backoff_max`, each time with ± 50 % jitter.
     pub backoff_min: Duration,
     pub backoff_max: Duration,
-    /// Pause after a refusal that says not to retry, and after the link halted: the cause may be gone by then.
+    /// Retry delay after a non-retryable rejection or a halt: the cause may be gone by then.
     pub halted_retry: Duration,
-    /// While entries stream the owner is told of the cursor at most this often; what was acknowledged since is sent again
-    /// after a crash, and the remote knows it for duplicates.
+    /// Minimum interval between cursor reports while streaming. Entries acknowledged since the last report are resent after a
+    /// crash, and the remote drops them as duplicates.
     pub report_every: Duration,
 }
 
 impl LinkOptions {
-    /// What production uses.
+    /// Production defaults.
     pub fn standard() -> Self {
         Self {
             window_bytes_max: 16 << 20,
@@ -57,14 +57,14 @@ impl LinkOptions {
 /// Limits of a [`crate::LinkReceiver`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReceiverOptions {
-    /// Credit given to the sender, in bytes of [`entry_cost`]: what may be under way unacknowledged.
+    /// Credit given to the sender, in bytes of [`entry_cost`]: the maximum unacknowledged in flight.
     pub credit_bytes: u64,
-    /// How long after the topic refused an entry the sender is asked for it again.
+    /// Delay before requesting an entry again after the topic rejected it.
     pub refused_retry: Duration,
 }
 
 impl ReceiverOptions {
-    /// What production uses.
+    /// Production defaults.
     pub fn standard() -> Self {
         Self { credit_bytes: 16 << 20, refused_retry: Duration::from_millis(50) }
     }

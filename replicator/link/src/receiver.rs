@@ -1,15 +1,15 @@
-//! Takes the entries of one link into the topic's copy and acknowledges what is durable.
+//! Link receiver: stores the entries of one link in the topic's replica and acknowledges them once durable.
 //!
-//! **States**  Streaming ⇄ Rewinding (asked for the entry after the watermark), Streaming | Rewinding → Refused (the topic
-//! had no room; asks after a pause) → Rewinding.
+//! **States**  Streaming ⇄ Rewinding (requested the entry after the watermark), Streaming | Rewinding → Refused (the topic had no
+//! room; retries after a pause) → Rewinding.
 //!
 //! **Invariants**
 //! - I1  an entry is stored only as the exact successor of the tracker's accepted watermark.
 //! - I2  no acknowledgement exceeds the tracker's durable watermark.
-//! - I3  one `Rewind` per watermark: what is in flight behind a gap is dropped in silence.
+//! - I3  one `Rewind` per watermark: entries in flight after a gap are dropped silently.
 //! - I4  accepted and not yet durable bytes ≤ the credit, or one entry alone.
 //!
-//! **Not here**  Opening the topic and refusing regions that may not replicate into it (the broker); timeouts (the sender's).
+//! **Out of scope**  Opening the topic and rejecting regions that may not replicate into it (the broker); timeouts (the sender).
 //!
 //! **Tests**  `receiver_tests.rs`, `tests/lossy.rs`.
 
@@ -20,7 +20,7 @@ use std::collections::VecDeque;
 use wire::region::RegionFrame;
 use wire::stored::Origin;
 
-/// What a receiver wants done.
+/// An effect of the receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReceiverEffect {
     /// Send this frame to the region the link comes from.
@@ -33,18 +33,18 @@ pub enum ReceiverEffect {
 pub enum EntryAction {
     /// Append it to the log, with its origin inside the record; then call `handle_added` or `handle_refused`.
     Store,
-    /// Nothing: it was a duplicate or came out of turn.
+    /// Discard it: it is a duplicate or out of order.
     Drop,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     Streaming,
-    /// Asked for what follows this watermark.
+    /// A rewind to this watermark was requested.
     Rewinding {
         requested: Option<Position>,
     },
-    /// The topic took no entry; asks again at this instant.
+    /// The topic rejected an entry; a rewind is requested at this instant.
     Refused {
         retry_at: Mono,
     },
@@ -57,22 +57,22 @@ pub struct LinkReceiver {
     region: RegionId,
     options: ReceiverOptions,
     phase: Phase,
-    /// Judged `Store`, and the owner has not said what became of it.
+    /// The entry that got `Store` and whose outcome the owner has not reported yet.
     storing: Option<Position>,
     /// Accepted through this link and not yet durable: position and cost, ascending.
     pending: VecDeque<(Position, u64)>,
     pending_bytes: u64,
     /// The last position acknowledged on this link.
     acked: Option<Position>,
-    /// Something came on this link.
+    /// A frame has arrived on this link.
     used: bool,
     seeded: SeededBugSlot,
 }
 
 impl LinkReceiver {
-    /// Answers an `Open` once the topic's log is open: `incarnation` is the number of this copy of the topic, drawn at
-    /// random when the copy was created. The watermark told is the durable one, so that nothing rests on what a crash
-    /// may still take away.
+    /// Responds to an `Open` once the topic's log is open. `incarnation` identifies this replica of the topic and is chosen at
+    /// random when it is created. The response carries the durable watermark, so that the sender relies on nothing that a crash
+    /// could lose.
     pub fn open(
         link: u64,
         region: RegionId,
@@ -98,13 +98,13 @@ impl LinkReceiver {
         }
     }
 
-    /// Plants a bug, to prove that the checkers see it.
+    /// Enables a seeded bug, to prove that the checkers detect it.
     #[cfg(feature = "seeded-bugs")]
     pub fn plant_bug(&mut self, bug: SeededBug) {
         self.seeded.plant(bug);
     }
 
-    /// Judges one `Entry` frame of this link.
+    /// Decides whether to store one `Entry` frame of this link.
     pub fn handle_entry(
         &mut self,
         now: Now,
@@ -124,7 +124,7 @@ impl LinkReceiver {
         EntryAction::Drop
     }
 
-    /// The entry last judged [`EntryAction::Store`] was handed to the log.
+    /// The last entry that got [`EntryAction::Store`] was handed to the log.
     pub fn handle_added(&mut self, tracker: &mut OriginTracker, position: Position, data: &EntryData) {
         assert_eq!(self.storing.take(), Some(position), "LinkReceiver I1: only what was judged is added");
         tracker.accept(Origin { region: self.region, position });
@@ -136,8 +136,8 @@ impl LinkReceiver {
         );
     }
 
-    /// The topic did not take the entry last judged [`EntryAction::Store`] (queue full, quota): after a pause it will be
-    /// asked for again.
+    /// The topic rejected the last entry that got [`EntryAction::Store`] (queue full, quota). It is requested again after a
+    /// pause.
     pub fn handle_refused(&mut self, now: Now) {
         self.storing = None;
         self.phase = Phase::Refused { retry_at: now.mono + self.options.refused_retry };
@@ -162,10 +162,10 @@ impl LinkReceiver {
         }
     }
 
-    /// Changes how much the sender may have under way; 0 stops it (the topic holds its producers).
+    /// Changes how much the sender may have in flight; 0 stops it (the topic is blocking its producers).
     pub fn set_credit(&mut self, credit_bytes: u64, tracker: &OriginTracker, fx: &mut Effects<ReceiverEffect>) {
         if credit_bytes != self.options.credit_bytes {
-            // What is pending already was within the credit when it came.
+            // Entries that are already pending were within the credit when they arrived.
             self.options.credit_bytes = credit_bytes;
             self.send_ack(self.ackable(tracker), fx);
         }
@@ -185,13 +185,13 @@ impl LinkReceiver {
         self.pending_bytes
     }
 
-    /// Another frame than an entry came.
+    /// Records that a frame other than an entry arrived.
     pub fn mark_used(&mut self) {
         self.used = true;
     }
 
-    /// Whether a frame of another attempt of the same link shows that this one is dead: opened by a question of a process that is no
-    /// more, which travelled longer than that of the next. In use, it shows that the frame is late.
+    /// Whether a frame of another attempt of the same link shows that this receiver is stale: opened by a dead process's `Open`
+    /// that arrived after its successor's. If this receiver has been used, the frame is late instead.
     pub fn is_superseded_by(&self, link: u64) -> bool {
         link_number(link) == link_number(self.link) && link != self.link && !self.used
     }
@@ -203,8 +203,8 @@ impl LinkReceiver {
         link_number(link) != link_number(self.link) || link > self.link
     }
 
-    /// Ends the link (topic unloaded or deleted); the sender opens it again by itself. Said with `Refused`, because two
-    /// regions may use the same link number: `Close` always comes from a sender, `Refused` always from a receiver.
+    /// Closes the link (topic unloaded or deleted); the sender reopens it. Uses `Refused`, because two regions may use the same
+    /// link number: `Close` always comes from a sender, `Refused` always from a receiver.
     pub fn close(&mut self, reason: &str, fx: &mut Effects<ReceiverEffect>) {
         let reason = reason.to_owned();
         fx.push(ReceiverEffect::Send(RegionFrame::Refused { link: self.link, retry: true, reason }));
@@ -235,10 +235,10 @@ impl LinkReceiver {
 
     fn accept_next(&mut self, now: Now, position: Position, data: &EntryData) -> EntryAction {
         if let Phase::Refused { .. } = self.phase {
-            return EntryAction::Drop; // It will be asked for when the pause is over.
+            return EntryAction::Drop; // It is requested again after the pause.
         }
         if !self.pending.is_empty() && self.pending_bytes + entry_cost(data) > self.options.credit_bytes {
-            self.handle_refused(now); // The sender went past its credit: I4 holds all the same.
+            self.handle_refused(now); // The sender exceeded its credit: I4 still holds.
             return EntryAction::Drop;
         }
         self.phase = Phase::Streaming;

@@ -27,7 +27,7 @@ struct Fixture {
 }
 
 impl Fixture {
-    /// A receiver whose copy holds entries 0..=`held`, all durable.
+    /// A receiver whose replica holds entries 0..=`held`, all durable.
     fn holding(held: Option<i64>) -> Self {
         let mut tracker = OriginTracker::new();
         if let Some(held) = held {

@@ -1,17 +1,17 @@
-//! Brings frames to regions that are not connected with this one, through those that are.
+//! Relay routing: delivers frames to regions without a direct connection, via connected ones.
 //!
-//! **What**  Stands between the connections of a region and everybody who speaks with other regions. For these a region is up when
-//! there is a way to it; whatever lies on the way stays unseen, so a link, its acknowledgements, policies and all else are the same
-//! between neighbours and between regions that have none in common. What passes through is not stored on the way: exactness
-//! rests on the two ends of a link. An entry's bytes cross a connection once, though several regions lie behind it (`recent`).
+//! The router sits between a region's connections and their users. For those a region is up when there is a route to it;
+//! intermediate regions are invisible, so links, acks and policies work the same with or without a direct connection. Relayed
+//! frames are not stored: exactly-once delivery depends only on the two ends of a link. An entry's bytes cross a connection once,
+//! even if they are for several regions (`relay_cache`).
 //!
 //! **Invariants**
-//! - I1  a region is told as up, then its frames, then down; when its way changes, down and up again: frames may have been lost.
-//! - I2  a frame is passed on [`HOPS_MAX`] times at most, and never back to where it came from.
+//! - I1  a region is reported up, then its frames, then down; on a route change, down and up: frames may have been lost.
+//! - I2  a frame is forwarded at most [`HOPS_MAX`] times, and never back to where it came from.
 //!
-//! **Not here**  Which way is taken (`ways`).
+//! **Out of scope**  Route selection (`routes`).
 //!
-//! **Tests**  `tests/transit.rs` (several regions, random ways, cuts, losses).
+//! **Tests**  `tests/relay.rs` (several regions, random routes, cuts, losses).
 
 use crate::relay_cache::{ReceivedCache, SentCache};
 use crate::routes::{ROUTE_LEN_MAX, Route, RouteTable};
@@ -19,16 +19,16 @@ use base::RegionName;
 use std::collections::BTreeMap;
 use wire::region::RegionFrame;
 
-/// How often a frame is passed on. Ways change while it travels: a little more than the longest has.
+/// Hop limit of a frame. Routes may change while it travels, so this exceeds the longest route.
 #[expect(clippy::cast_possible_truncation, reason = "a small constant")]
 pub const HOPS_MAX: u8 = 2 * ROUTE_LEN_MAX as u8;
-/// Regions whose frames came through others lately: as many as there are numbers.
+/// Bound on `return_hops`: one per possible region number.
 const RETURN_HOPS_MAX: usize = 255;
 
-/// What is to be done.
+/// An effect of the router.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RelayEffect {
-    /// A region can be reached, by these regions.
+    /// A region is reachable over this route.
     Up {
         region: RegionName,
         route: Route,
@@ -50,24 +50,24 @@ pub enum RelayEffect {
     },
 }
 
-/// The machine.
+/// The routing state machine of one region.
 #[derive(Clone, Debug)]
 pub struct RelayRouter {
     routes: RouteTable,
-    /// What was told as up, and by which way.
+    /// The regions reported as up, with their routes.
     up: BTreeMap<RegionName, Route>,
-    /// What neighbours were told last.
+    /// The routes last advertised to each neighbour.
     advertised: BTreeMap<RegionName, Vec<Route>>,
-    /// By which neighbour the frames of a region came last, when not directly. It may have noticed a cut before this region does:
-    /// answers go back by that way.
+    /// The neighbour that last relayed a region's frames. That region may have noticed a cut before this one, so responses return
+    /// via that neighbour.
     return_hops: BTreeMap<RegionName, RegionName>,
-    /// Entries that went to neighbours on the way to others …
+    /// Entries sent to neighbours that relay for this region.
     sent: BTreeMap<RegionName, SentCache>,
-    /// … and that came from those for whom this region is on the way.
+    /// Entries received from neighbours that this region relays for.
     received: BTreeMap<RegionName, ReceivedCache>,
 }
 
-/// On its way between two regions that are not connected.
+/// The addressing fields of a `Relay` frame.
 struct RelayHeader {
     source: RegionName,
     to: RegionName,
@@ -100,7 +100,7 @@ impl RelayRouter {
         self.apply_route_changes(reason, out);
     }
 
-    /// Another connection with a neighbour begins, or none.
+    /// Drops the per-connection state of a neighbour that connected or disconnected.
     fn reset_neighbour(&mut self, region: &RegionName) {
         self.advertised.remove(region);
         self.sent.remove(region);
@@ -112,7 +112,7 @@ impl RelayRouter {
     pub fn handle_frame(&mut self, from: RegionName, frame: RegionFrame, out: &mut Vec<RelayEffect>) {
         match frame {
             RegionFrame::Routes { routes } => {
-                self.received.remove(&from); // Perhaps nothing of it passes here any more.
+                self.received.remove(&from); // The neighbour may no longer relay through this region.
                 self.routes.handle_advertisement(&from, routes);
                 self.apply_route_changes("its way changed", out);
             }
@@ -140,7 +140,7 @@ impl RelayRouter {
     ) {
         let frame = match self.resolve_reference(from, frame) {
             Ok(frame) => frame,
-            // As if the region that it is for had asked for it: it comes again, whole.
+            // Request a rewind on behalf of the destination: the entry is resent in full.
             Err(again) => {
                 let RelayHeader { source, to, group, .. } = header;
                 let relay = RegionFrame::Relay { from: to, to: source, hops: HOPS_MAX, group, frame: Box::new(again) };
@@ -160,10 +160,10 @@ impl RelayRouter {
         }
     }
 
-    /// Puts the bytes of an entry in place that the neighbour only named.
+    /// Replaces an entry reference with the cached entry.
     ///
     /// # Errors
-    /// What asks for it again: they are not here.
+    /// On a cache miss, the `Rewind` frame that requests the entry again.
     fn resolve_reference(&mut self, from: &RegionName, frame: RegionFrame) -> Result<RegionFrame, RegionFrame> {
         let received = self.received.entry(from.clone()).or_default();
         match frame {
@@ -179,7 +179,7 @@ impl RelayRouter {
         }
     }
 
-    /// The neighbour that a frame for a region goes to, and how; without a way it goes nowhere.
+    /// The next hop, group and frame to send for a region; `None` without a route.
     pub fn send(&mut self, to: RegionName, group: u64, frame: RegionFrame) -> Option<(RegionName, u64, RegionFrame)> {
         let next = self.next_hop(&to)?.clone();
         if next != to || self.was_relayed_via(&to, &frame) {
@@ -193,13 +193,13 @@ impl RelayRouter {
         Some((next, group, frame))
     }
 
-    /// Whether a neighbour has got an entry already, as one on the way to another region.
+    /// Whether a neighbour has already received this entry as a relay for another region.
     fn was_relayed_via(&self, neighbour: &RegionName, frame: &RegionFrame) -> bool {
         let RegionFrame::Entry { position, .. } = frame else { return false };
         self.sent.get(neighbour).is_some_and(|sent| sent.contains(*position))
     }
 
-    /// Wraps a frame for a neighbour on the way; an entry that went there lately is only named.
+    /// Wraps a frame in `Relay`; an entry that the next hop received recently becomes a reference.
     fn wrap_relay(&mut self, next: &RegionName, header: RelayHeader, frame: RegionFrame) -> RegionFrame {
         let RelayHeader { source, to, hops, group } = header;
         let sent = self.sent.entry(next.clone()).or_default();
@@ -235,7 +235,7 @@ impl RelayRouter {
         }
     }
 
-    /// Says what changed (I1), and tells neighbours.
+    /// Reports route changes (I1) and advertises routes to neighbours.
     fn apply_route_changes(&mut self, reason: &str, out: &mut Vec<RelayEffect>) {
         let best = self.routes.best().clone();
         for (region, route) in &self.up {

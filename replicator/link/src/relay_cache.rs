@@ -1,18 +1,18 @@
-//! Entries that went over a connection lately, so that a body crosses it once, however many regions lie behind.
+//! Caches of recently relayed entries, so that a body crosses a connection once however many regions it is for.
 //!
-//! **What**  A region that sends an entry to a neighbour, and then to others by way of that neighbour, names it the second time. [`SentCache`]
-//! is what the sender supposes the neighbour to have, [`ReceivedCache`] what that one has. They need not agree: what is missing is asked for
-//! again, and comes whole.
+//! A region that sends an entry to a neighbour, and then to others via that neighbour, sends only a reference the second time.
+//! [`SentCache`] is what the sender assumes the neighbour has, [`ReceivedCache`] what it has. They need not agree: on a cache
+//! miss the entry is requested again and sent in full.
 //!
 //! **Invariants**
-//! - I1  each holds [`RECENT_BYTES`] and one entry at most.
+//! - I1  each holds at most [`RECENT_BYTES`] plus one entry.
 
 use base::{EntryData, Position, RegionName};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Bytes of entries that are remembered of one connection: what arrives within one round trip of a fast line.
+/// Cache size per connection: what arrives within one round trip of a fast link.
 const RECENT_BYTES: usize = 16 << 20;
-/// What an entry costs beside its bytes.
+/// Overhead per entry.
 const OVERHEAD_BYTES: usize = 256;
 
 /// The newest entries, bounded by their bytes.
@@ -46,12 +46,12 @@ impl<T> BoundedCache<T> {
     }
 }
 
-/// What was sent to a neighbour, and for which regions it was named since.
+/// Entries sent to a neighbour, each with the regions for which a reference was sent since.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SentCache(BoundedCache<BTreeSet<RegionName>>);
 
 impl SentCache {
-    /// Whether an entry for a region may be named. The first time only: who asks for it again lacks it.
+    /// Whether a reference may replace the entry. Once per region only: a resend means that the reference missed.
     pub(crate) fn may_reference(&mut self, name: Position, to: &RegionName) -> bool {
         self.0.by_position.get_mut(&name).is_some_and(|referenced| referenced.insert(to.clone()))
     }
@@ -60,7 +60,7 @@ impl SentCache {
         self.0.by_position.contains_key(&name)
     }
 
-    /// An entry goes to the neighbour as it is.
+    /// Records an entry that is sent to the neighbour in full.
     pub(crate) fn record(&mut self, name: Position, data: &EntryData) {
         if !self.contains(name) {
             self.0.insert(name, data.len(), BTreeSet::new());
@@ -68,7 +68,7 @@ impl SentCache {
     }
 }
 
-/// What came from a neighbour.
+/// Entries received from a neighbour.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReceivedCache(BoundedCache<EntryData>);
 

@@ -1,11 +1,11 @@
-//! The durable state of a sender, and what it knows of its log.
+//! The sender's durable state and its view of the log.
 
 use base::{EntryId, LedgerId, Position};
 
 /// What the durable link cursor holds: its mark-delete and some properties.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkResume {
-    /// The remote copy that acknowledged; `None` before the first acknowledgement.
+    /// The incarnation of the remote replica that acknowledged; `None` before the first acknowledgement.
     pub incarnation: Option<u64>,
     /// The last entry that the remote acknowledged as durable.
     pub last_forwarded: Option<Position>,
@@ -16,7 +16,7 @@ pub struct LinkResume {
     /// Entries up to here may have reached the remote late: after an outage, or behind a backlog. [`Position::EARLIEST`]
     /// for none, here and below.
     pub delayed_up_to: Position,
-    /// A watermark of the remote that named no entry of this log. It still names none if the log grows to that position.
+    /// A remote watermark that matched no entry of this log. It stays foreign even if the log grows to that position.
     pub diverged_at: Position,
 }
 
@@ -77,12 +77,12 @@ impl LinkResume {
     }
 }
 
-/// What the owner tells a sender of its log, anew whenever one of the three changes.
+/// The sender's view of the log; the owner updates it whenever a field changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogView {
-    /// Every entry after this position is still there; [`Position::EARLIEST`] while nothing was ever trimmed. When the
-    /// exact last trimmed entry is unknown: the first readable position's predecessor. What stands after the link cursor
-    /// is trusted to be there in any case, so this matters only when the remote asks for older entries.
+    /// Every entry after this position is retained; [`Position::EARLIEST`] if nothing was ever trimmed. When the exact last
+    /// trimmed entry is unknown: the first readable position's predecessor. Entries after the link cursor are always assumed to
+    /// be retained, so this matters only when the remote requests older entries.
     pub trimmed_up_to: Position,
     /// The last confirmed entry; anything before the first entry while there is none.
     pub last_confirmed: Position,

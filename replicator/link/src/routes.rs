@@ -1,29 +1,28 @@
-//! By which way each region is reached, when not all are connected with all.
+//! Path-vector routing table for regions that are not fully meshed.
 //!
-//! **What**  Neighbours tell each other the ways that they have, region by region. The shortest is taken; of two equally short ones
-//! the one in use, else the first by name. A way that leads through this region is none for it, so nothing goes in a circle, and
-//! what a lost neighbour told is forgotten with it.
+//! Neighbours advertise their routes to each other. The shortest route wins; ties go to the one in use, then to the first by
+//! name. Routes through this region are ignored, so there are no loops, and a neighbour's routes are dropped when it disconnects.
 //!
 //! **Invariants**
-//! - I1  a way names no region twice, nor this one, and begins with a neighbour.
-//! - I2  a neighbour is reached directly, whatever others tell.
+//! - I1  a route contains no region twice, nor this one, and begins with a neighbour.
+//! - I2  a neighbour is reached directly, whatever others advertise.
 //!
-//! **Not here**  Frames on their way (`transit`).
+//! **Out of scope**  Forwarding frames (`relay`).
 
 use base::RegionName;
 use std::collections::BTreeMap;
 
-/// The regions on the way to the last of them, the nearest first.
+/// The regions on the path to a destination: the next hop first, the destination last.
 pub type Route = Vec<RegionName>;
 
-/// Regions on one way. Further ones are not reached: each adds its delay to every frame.
+/// Maximum regions per route. More distant ones are unreachable: each hop adds its delay to every frame.
 pub const ROUTE_LEN_MAX: usize = 8;
 
-/// What one region knows of ways.
+/// The routes of one region.
 #[derive(Clone, Debug)]
 pub struct RouteTable {
     own: RegionName,
-    /// Neighbour → the ways that it has.
+    /// Neighbour → the routes that it advertised.
     advertised: BTreeMap<RegionName, Vec<Route>>,
     best: BTreeMap<RegionName, Route>,
 }
@@ -37,7 +36,7 @@ impl RouteTable {
         &self.own
     }
 
-    /// The way to each region that can be reached.
+    /// The route to each reachable region.
     pub fn best(&self) -> &BTreeMap<RegionName, Route> {
         &self.best
     }
@@ -46,7 +45,7 @@ impl RouteTable {
         self.advertised.keys()
     }
 
-    /// A region is connected, and has told nothing yet.
+    /// Adds a neighbour, which has advertised no routes yet.
     pub fn connect(&mut self, neighbour: RegionName) {
         self.advertised.insert(neighbour, Vec::new());
         self.refresh();
@@ -57,7 +56,7 @@ impl RouteTable {
         self.refresh();
     }
 
-    /// A neighbour tells all ways that it has.
+    /// Replaces the routes that a neighbour advertises.
     pub fn handle_advertisement(&mut self, neighbour: &RegionName, routes: Vec<Route>) {
         if let Some(advertised) = self.advertised.get_mut(neighbour) {
             let own = &self.own;
@@ -66,13 +65,13 @@ impl RouteTable {
         }
     }
 
-    /// Whether a neighbour is a region, or has a way to it that does not lead back here.
+    /// Whether a neighbour is region `to`, or has a route to it that does not lead back here.
     pub fn reaches(&self, neighbour: &RegionName, to: &RegionName) -> bool {
         let advertised = self.advertised.get(neighbour);
         advertised.is_some_and(|routes| neighbour == to || routes.iter().any(|route| route.last() == Some(to)))
     }
 
-    /// The ways that a neighbour may use.
+    /// The routes to advertise to a neighbour.
     pub fn routes_for(&self, neighbour: &RegionName) -> Vec<Route> {
         let usable = self.best.values().filter(|route| route.len() < ROUTE_LEN_MAX && !route.contains(neighbour));
         usable.cloned().collect()

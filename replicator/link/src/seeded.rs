@@ -1,9 +1,9 @@
-//! Bugs planted on purpose, to prove that the checkers see them. Without the feature `seeded-bugs` none can be planted.
+//! Seeded bugs, to prove that the checkers detect them. They can be enabled only with the feature `seeded-bugs`.
 
 /// One protocol bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SeededBug {
-    /// The receiver takes an entry that is one step past the successor.
+    /// The receiver accepts an entry that is one step past the successor.
     OffByOneSuccessor,
     /// The receiver answers everything at or below its watermark, durable or not, by acknowledging that very entry.
     WatermarkAsDuplicateAck,
@@ -11,17 +11,17 @@ pub enum SeededBug {
     AckBeforeDurable,
     /// The sender restarts without `last_forwarded`.
     ForgottenLastForwarded,
-    /// The sender does not go back when asked to.
+    /// The sender ignores `Rewind`.
     RewindIgnored,
     /// A skipped entry moves the cursor over unacknowledged ones.
     SkipPassesUnacked,
-    /// The sender takes any remote copy for the one that acknowledged.
+    /// The sender treats any incarnation of the remote replica as the one that acknowledged.
     IncarnationIgnored,
-    /// The sender does not keep to the window.
+    /// The sender exceeds the window.
     CreditIgnored,
 }
 
-/// The bug that a machine carries, if any.
+/// The seeded bug of a state machine, if any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SeededBugSlot {
     #[cfg(feature = "seeded-bugs")]

@@ -1,22 +1,23 @@
-//! Sends one topic's log to one remote region.
+//! Link sender: sends one topic's log to one remote region.
 //!
 //! **States**
 //! ```text
-//! Offline ──connected──▶ Opening ──Opened──▶ Streaming ──Refused, stall, broken rule──▶ BackingOff ──▶ Opening
+//! Offline ──connected──▶ Opening ──Opened──▶ Streaming ──Refused, stall, violation──▶ BackingOff ──▶ Opening
 //!                          │  └──Refused, timeout──▶ BackingOff            Opened ──history gone──▶ Halted ──▶ Opening
 //! any ──disconnected──▶ Offline        any ──close──▶ Closed (terminal)
 //! ```
-//! While Offline and BackingOff the log is still read as far as entries are not to be forwarded, so that a topic that only
-//! receives shows no backlog and the age of the oldest waiting entry is known.
+//! While Offline or BackingOff it still reads past entries that are not forwarded, so that a topic that only receives shows no
+//! backlog and the age of the oldest waiting entry is known.
 //!
 //! **Invariants**
-//! - I2  an entry names as `previous` the entry sent before it in this attempt, or the watermark that was resumed from.
+//! - I2  an entry's `previous` is the entry sent before it in this attempt, or the watermark that was resumed from.
 //! - I4  at most one read is outstanding; frames and reads of an earlier attempt are ignored.
 //! - I5  the incarnation is known exactly when `last_forwarded` is.
 //! - I6  while streaming, nothing between what was read and what comes next has been trimmed.
 //!
-//! **Not here**  What goes out and what the cursor covers (`flow`), where to resume (`plan`), what is under way (`window`), how the log
-//! is read (`reader`), how long to wait (`patience`), positions after a restore (`alias`), what people are told (`health`); which entries are forwarded and making the cursor durable (the owner).
+//! **Out of scope**  Sending and cursor movement (`flow`), the resume point (`plan`), in-flight entries (`window`), log reads
+//! (`reader`), retry timing (`backoff`), positions after a restore (`alias`), status (`health`); choosing the entries to forward
+//! and persisting the cursor (the owner).
 //!
 //! **Tests**  `tests/lossy.rs`, `tests/remote_loss.rs`, `tests/seeded_bugs.rs`, `sender/tests.rs`.
 
@@ -62,7 +63,7 @@ pub struct LinkSender {
     owner: OwnerId,
     number: u64,
     topic: TopicName,
-    /// The region whose entries are sent, when it is not this one.
+    /// For a backfill link: the third region whose entries are sent.
     origin: Option<RegionId>,
     options: LinkOptions,
     seeded: SeededBugSlot,
@@ -70,9 +71,9 @@ pub struct LinkSender {
     attempt: u32,
     transport: Transport,
     log: LogView,
-    /// What the owner was last told to make durable, or is to be told next.
+    /// The cursor state that was last reported to the owner, or is reported next.
     durable: LinkResume,
-    /// The furthest mark-delete that the cursor ever held: what stands after it is retained.
+    /// The highest mark-delete that the cursor ever held: entries after it are retained.
     cursor_high: Position,
     /// `durable` moved forward since the last `Acked`.
     unreported: bool,
@@ -87,7 +88,7 @@ pub struct LinkSender {
     backoff: Backoff,
     /// Rewinds since something was last acknowledged.
     rewinds_in_row: u32,
-    /// Since when something waits of which no publish time is known, Unix milliseconds.
+    /// Since when entries with an unknown publish time have been waiting, Unix milliseconds.
     behind_since_ms: Option<u64>,
     stats: LinkStats,
     times: LinkTimes,
@@ -137,21 +138,21 @@ impl LinkSender {
         }
     }
 
-    /// Sends the entries of a third region instead, of which this one has a copy: every position is the one at their origin, and
-    /// so is the view of the log. No cursor says what is retained of them: the view alone does.
+    /// Makes this a backfill link, which sends this replica's entries of a third region. All positions, including the log view,
+    /// are origin positions. No cursor retains these entries: only the view says what is retained.
     #[must_use]
     pub fn for_backfill(mut self, origin: RegionId) -> Self {
         (self.origin, self.cursor_high) = (Some(origin), Position::LATEST);
         self
     }
 
-    /// Plants a bug, to prove that the checkers see it.
+    /// Enables a seeded bug, to prove that the checkers detect it.
     #[cfg(feature = "seeded-bugs")]
     pub fn plant_bug(&mut self, bug: crate::SeededBug) {
         self.seeded.plant(bug);
     }
 
-    /// The remote region is connected (again): nothing that was under way counts.
+    /// The remote region has (re)connected: everything that was in flight is discarded.
     pub fn handle_connected(&mut self, now: Now, fx: &mut Fx) {
         if self.phase == Phase::Closed {
             return;
@@ -226,7 +227,7 @@ impl LinkSender {
         }
     }
 
-    /// The answer to a `ReadFrom`; entries ascend.
+    /// The response to a `ReadFrom`; entries ascend.
     pub fn handle_read(&mut self, now: Now, id: RequestId, result: Result<Vec<LinkEntry>, ReadFailed>, fx: &mut Fx) {
         if id.owner != self.owner {
             return;
@@ -253,7 +254,7 @@ impl LinkSender {
         self.finish(now, fx);
     }
 
-    /// Instead of an answer to a `ReadFrom`: the topic has sent what it may until this moment.
+    /// Replaces the response to a `ReadFrom`: the topic's replication is throttled until this instant.
     pub fn handle_throttled(&mut self, now: Now, id: RequestId, until: Mono, fx: &mut Fx) {
         if id.owner == self.owner && self.reader.finish(id.seq) {
             self.reader.throttle_until(until);
@@ -261,7 +262,7 @@ impl LinkSender {
         self.finish(now, fx);
     }
 
-    /// Ends a wait that [`LinkSender::handle_throttled`] began, ahead of its time.
+    /// Ends a wait from [`LinkSender::handle_throttled`] early.
     pub fn handle_unthrottled(&mut self, now: Now, fx: &mut Fx) {
         self.start_stall_clock(now);
         if self.reader.is_throttled() {
@@ -270,13 +271,13 @@ impl LinkSender {
         self.finish(now, fx);
     }
 
-    /// The log grew or was trimmed. Told before any read or frame that rests on it.
+    /// The log grew or was trimmed. Must be called before any read or frame that depends on the change.
     pub fn handle_log(&mut self, now: Now, log: LogView, fx: &mut Fx) {
         self.start_stall_clock(now);
         if !self.is_behind() && log.last_confirmed > self.reader.after() {
             self.behind_since_ms = Some(now.wall_ms);
         }
-        // A read may have seen the log's end before it was told.
+        // A read may have seen the end of the log before this call.
         self.log = LogView { last_confirmed: log.last_confirmed.max(self.log.last_confirmed), ..log };
         if let Phase::Streaming { .. } = self.phase
             && self.local_state().lacks_history_after(self.reader.after())
@@ -300,7 +301,7 @@ impl LinkSender {
         self.send_close(reason, fx);
         self.drop_attempt();
         self.phase = Phase::Closed;
-        self.report_cursor(fx); // Nobody comes back for it.
+        self.report_cursor(fx); // There is no later chance to report it.
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
@@ -336,7 +337,7 @@ impl LinkSender {
         self.number
     }
 
-    /// The `link` field of the present attempt, while the remote takes entries: other frames for the topic there may name it.
+    /// The `link` field of the current attempt while streaming; other frames for the remote topic may use it.
     pub fn streaming_link(&self) -> Option<u64> {
         matches!(self.phase, Phase::Streaming { .. }).then(|| frame_link(self.number, self.attempt))
     }
@@ -369,14 +370,13 @@ impl LinkSender {
         self.stats
     }
 
-    /// The cursor as the owner was last told to keep it, or will be told within `report_every`.
+    /// The cursor state as last reported to the owner, or as it will be within `report_every`.
     pub fn resume(&self) -> LinkResume {
         self.durable
     }
 
-    /// Ends every input: tells the owner of the cursor, though not at every acknowledgement of a stream (each costs the owner a
-    /// durable write, and a cursor that stands further back costs a few duplicates after a crash), then reads on if there is a
-    /// use for it.
+    /// Runs after every input. Reports the cursor, at a limited rate while streaming (each report costs a durable write, while a
+    /// stale cursor costs only a few duplicates after a crash), then starts the next read if one is useful.
     fn finish(&mut self, now: Now, fx: &mut Fx) {
         assert_eq!(
             self.durable.incarnation.is_some(),
@@ -394,7 +394,7 @@ impl LinkSender {
         self.read_next(now, fx);
     }
 
-    /// Tells the owner now what it would be told within `report_every`.
+    /// Reports a pending cursor change now instead of within `report_every`.
     pub fn report_cursor(&mut self, fx: &mut Fx) {
         if self.unreported {
             self.unreported = false;
@@ -403,24 +403,24 @@ impl LinkSender {
         }
     }
 
-    /// When the oldest entry that waits was published, as far as known, Unix milliseconds.
+    /// The publish time of the oldest waiting entry, if known, Unix milliseconds.
     pub fn waiting_since_ms(&self) -> Option<u64> {
         let known = [self.window.oldest_ms(), self.reader.blocked_ms(), self.behind_since_ms];
         known.into_iter().flatten().next()
     }
 
-    /// Whether something waits: under way, or unread.
+    /// Whether any entry is in flight or unread.
     fn is_behind(&self) -> bool {
         !self.window.is_empty() || self.reader.has_more(self.log.last_confirmed)
     }
 
-    /// Whether progress is due: something unacknowledged, or unread with a connection that would take it.
+    /// Whether progress is due: entries are unacknowledged, or unread while the connection is writable.
     fn has_work(&self) -> bool {
         let unread = self.reader.has_more(self.log.last_confirmed) && !self.reader.is_throttled();
         self.window.has_sent() || (unread && self.transport == Transport::Writable)
     }
 
-    /// Work that comes after idleness starts the stall clock anew. Called before an input changes anything.
+    /// Restarts the stall timer if the link is idle. Called before an input changes any state.
     fn start_stall_clock(&mut self, now: Now) {
         if !self.has_work() {
             self.backoff.restart_clock(now.mono);

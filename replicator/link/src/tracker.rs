@@ -1,17 +1,17 @@
-//! How far each origin region's entries are held by this copy of a topic.
+//! Per-origin watermarks of one replica of a topic.
 //!
-//! **What**  Two watermarks per origin region: `accepted` (appended to the log, maybe not durable yet) decides what the
-//! next entry must be; `durable` is all that may be acknowledged. Both are rebuilt from a checkpoint and the log after it,
-//! because the origin of an entry lives inside the same record as the entry.
+//! Each origin region has two: `accepted` (appended to the log, maybe not durable yet) decides what the next entry must be;
+//! `durable` is all that may be acknowledged. Both are rebuilt from a checkpoint and the log after it, because an entry's origin
+//! is stored in the same record as the entry.
 //!
 //! **Invariants**
 //! - I1  durable ≤ accepted, and both only grow.
 //! - I2  an entry is accepted only when its `previous` equals `accepted` (`None` = [`Position::EARLIEST`]).
 //!
-//! **Not here**  Who sends what and when (`receiver`). When an append ends unknown or failed the topic is opened anew and
-//! so is the tracker, from the log: nothing is ever taken back.
+//! **Out of scope**  Sending frames (`receiver`). When an append fails or its outcome is unknown, the topic is reopened and the
+//! tracker is rebuilt from the log: it never rolls back.
 //!
-//! **Tests**  below, and `tests/lossy.rs`.
+//! **Tests**  `tracker_tests.rs`, `tests/lossy.rs`.
 
 use base::{EntryId, LedgerId, Position, RegionId};
 use std::collections::BTreeMap;
@@ -22,14 +22,14 @@ const FORMAT: u8 = 1;
 /// Bytes of one region in a checkpoint: number, ledger, entry.
 const RECORD_BYTES: usize = 1 + 8 + 8;
 
-/// What to do with an entry of an origin region.
+/// How an entry relates to the watermark of its origin region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryOrder {
     /// The exact successor: store it.
     Next,
     /// Already accepted: never store it again.
     Duplicate,
-    /// Something between is missing: ask again from after the watermark.
+    /// An earlier entry is missing: request a rewind to the watermark.
     Gap { watermark: Option<Position> },
 }
 
@@ -50,7 +50,7 @@ struct Watermarks {
     durable: Option<Position>,
 }
 
-/// The watermarks of one topic's copy, by origin region.
+/// The watermarks of one replica of a topic, by origin region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OriginTracker {
     regions: BTreeMap<RegionId, Watermarks>,
@@ -71,14 +71,14 @@ impl OriginTracker {
         }
     }
 
-    /// Notes an entry that was handed to the log after [`EntryOrder::Next`].
+    /// Records an entry that was handed to the log after [`EntryOrder::Next`].
     pub fn accept(&mut self, origin: Origin) {
         let marks = self.regions.entry(origin.region).or_default();
         assert!(marks.accepted < Some(origin.position), "OriginTracker I1: accepted grows, {marks:?} then {origin:?}");
         marks.accepted = Some(origin.position);
     }
 
-    /// Notes that an accepted entry, and so everything before it, is durable.
+    /// Records that an accepted entry, and so everything before it, is durable.
     pub fn persisted(&mut self, origin: Origin) {
         let marks = self.regions.entry(origin.region).or_default();
         assert!(
@@ -88,7 +88,7 @@ impl OriginTracker {
         marks.durable = marks.durable.max(Some(origin.position));
     }
 
-    /// Notes an entry read back from the log while the topic opens.
+    /// Records an entry read back from the log while the topic opens.
     pub fn observe(&mut self, origin: Origin) {
         let marks = self.regions.entry(origin.region).or_default();
         marks.accepted = marks.accepted.max(Some(origin.position));

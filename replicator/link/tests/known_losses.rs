@@ -1,7 +1,7 @@
-//! Interleavings in which other replicators lost messages, doubled them or stood still, step by step against both ends of a link.
+//! Regression tests for interleavings in which other replicators lost or duplicated messages, or stalled.
 //!
-//! **What**  A log of entries, a sender that reads it, a copy with a receiver. Nothing happens but what a test does: each frame, read,
-//! sync and second by itself. Each test is named after what must not happen.
+//! The fixture has a log, a sender, and a replica with a receiver. The test drives every frame, read, fsync and clock tick
+//! itself. Each test is named after what must not happen.
 
 use base::{Effects, EntryData, LedgerId, Mono, Now, OwnerId, Position, RegionId, RequestId, Rng, TopicName};
 use bytes::Bytes;
@@ -37,7 +37,7 @@ struct PendingRead {
     from: Position,
 }
 
-/// Both ends of a link, and what is under way between them.
+/// Both ends of a link, and the frames in flight between them.
 struct Pair {
     now: Now,
     /// Entries of the log.
@@ -47,12 +47,12 @@ struct Pair {
     reads: VecDeque<PendingRead>,
     to_receiver: VecDeque<RegionFrame>,
     to_sender: VecDeque<RegionFrame>,
-    /// The link's cursor, as its owner was last told to keep it.
+    /// The link's cursor, as last reported to the owner.
     cursor: LinkResume,
     replica: Vec<Position>,
     tracker: OriginTracker,
     receiver: Option<LinkReceiver>,
-    /// The copy has no room.
+    /// The replica has no room.
     rejects: bool,
 }
 
@@ -103,7 +103,7 @@ impl Pair {
         self.take_effects();
     }
 
-    /// The oldest read under way ends with up to `count` entries.
+    /// Completes the oldest outstanding read with up to `count` entries.
     fn read(&mut self, count: usize) {
         let PendingRead { id, from } = self.reads.pop_front().expect("a read is under way");
         let entries = (0..self.entries).map(entry).filter(|entry| entry.position >= from).take(count).collect();
@@ -117,7 +117,7 @@ impl Pair {
         self.take_effects();
     }
 
-    /// The next frame reaches the copy.
+    /// Delivers the next frame to the receiver.
     fn deliver_frame(&mut self) {
         let frame = self.to_receiver.pop_front().expect("a frame is under way");
         let mut fx = Effects::new();
@@ -147,7 +147,7 @@ impl Pair {
         self.to_sender.extend(fx.take().into_iter().map(|ReceiverEffect::Send(frame)| frame));
     }
 
-    /// What the copy holds is durable.
+    /// Makes the replica's entries durable.
     fn persist(&mut self) {
         let mut fx = Effects::new();
         if let Some(position) = self.replica.last().copied() {
@@ -159,7 +159,7 @@ impl Pair {
         self.queue_responses(fx);
     }
 
-    /// All answers reach the sender.
+    /// Delivers all responses to the sender.
     fn deliver_responses(&mut self) {
         while let Some(frame) = self.to_sender.pop_front() {
             self.sender.handle_frame(self.now, &frame, &mut self.fx);
@@ -178,7 +178,7 @@ impl Pair {
         self.queue_responses(fx);
     }
 
-    /// The connection ends, and what was under way with it; the same regions connect anew.
+    /// Drops the connection with its frames in flight, then reconnects.
     fn reconnect(&mut self) {
         self.to_receiver.clear();
         self.to_sender.clear();
@@ -188,13 +188,13 @@ impl Pair {
         self.take_effects();
     }
 
-    /// The link is open: the first read is under way.
+    /// Opens the link; the first read is then outstanding.
     fn open(&mut self) {
         self.deliver_frame();
         self.deliver_responses();
     }
 
-    /// Nothing goes wrong any more, for so many seconds.
+    /// Runs without faults for this many seconds.
     fn run_for(&mut self, seconds: u64) {
         for _ in 0..seconds * 10 {
             while !self.reads.is_empty() {
@@ -209,7 +209,7 @@ impl Pair {
         }
     }
 
-    /// The copy has every entry once, in order, and the cursor covers them.
+    /// The replica has every entry once, in order, and the cursor covers them.
     fn assert_exact(&self) {
         let all: Vec<Position> = (0..self.entries).map(at).collect();
         assert_eq!(self.replica, all);
@@ -217,8 +217,8 @@ impl Pair {
     }
 }
 
-/// The first of three entries under way is refused, the later ones arrive. If they were stored, the first would look like a duplicate
-/// when it comes again, be acknowledged, and be lost for ever.
+/// The first of three entries in flight is rejected, the later ones arrive. If they were stored, the resent first one would look
+/// like a duplicate, be acknowledged, and be lost for ever.
 ///
 /// Source: <https://github.com/apache/pulsar/issues/26113>
 #[test]
@@ -258,8 +258,8 @@ fn no_entry_is_passed_over_because_it_was_lost_and_later_ones_arrived() {
     pair.assert_exact();
 }
 
-/// The copy has stored entries of two ledgers that no checkpoint knows, and is opened anew before the sender has heard of any. What it
-/// holds must follow from its log: the sender begins anew from its old cursor.
+/// The replica stores entries of two ledgers after its last checkpoint, and reopens before the sender gets any ack. Its watermark
+/// must be rebuilt from its log, because the sender restarts from its old cursor.
 ///
 /// Source: <https://github.com/apache/pulsar/issues/25861>
 #[test]
@@ -289,8 +289,8 @@ fn nothing_is_stored_twice_when_the_replica_reopens_with_a_stale_checkpoint() {
     }
 }
 
-/// The link goes back while a read is under way. The answer to that read belongs to the place where it was: taken, it would carry the
-/// link past what must be sent again; waited for, it would stop it.
+/// The link rewinds during a read. That read is for the old position: using its result would skip entries that must be resent,
+/// and waiting for it would stall the link.
 ///
 /// Source: <https://github.com/apache/pulsar/pull/26106>
 #[test]
@@ -320,8 +320,8 @@ fn no_entry_is_skipped_when_a_read_completes_after_a_rewind() {
     }
 }
 
-/// In a burst the log answers reads with errors, the copy has no room, and answers get lost. When that is over the link goes on by
-/// itself: nobody opens the topic anew.
+/// During a burst, reads fail, the replica has no room, and responses are lost. Afterwards the link recovers by itself, without a
+/// topic unload.
 ///
 /// Source: <https://github.com/apache/pulsar/issues/25097>
 #[test]

@@ -1,4 +1,4 @@
-//! The link on channels that cut, lose, repeat and reorder, with crashes on both sides: thousands of seeds.
+//! Randomized link tests: disconnects, loss, duplication, reordering and crashes on both sides, over thousands of seeds.
 
 mod world;
 

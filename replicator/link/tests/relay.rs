@@ -1,4 +1,4 @@
-//! Regions that are not all connected with each other: random connections, cuts, deaths, losses, and whatever way is left at the end.
+//! Relay tests for regions that are not fully meshed: random connections, cuts, crashes, losses, and any final topology.
 
 mod net;
 
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 const CUTS: FaultRates =
     FaultRates { steps: 600, change_one_in: 30, crash_one_in: 150, lose: 0, repeat: 0, choose: 20 };
 
-/// A random tree over all regions: no connection of it can be spared.
+/// A random spanning tree over all regions.
 fn tree(seed: u64, regions: usize) -> Vec<(usize, usize)> {
     let mut rng = Rng::new(seed).fork("tree");
     (1..regions).map(|at| (rng.below(at as u64) as usize, at)).collect()
@@ -34,7 +34,7 @@ fn lost_or_duplicated_relay_frames_lose_no_message() {
     run_seeds(10_000, 60, FaultRates { lose: 3, repeat: 5, ..CUTS });
 }
 
-/// Every region publishes; the bytes of entries that went over each connection, in those of all entries.
+/// Every region publishes; returns the entry bytes on each connection as a fraction of all entry bytes.
 fn shares(edges: &[(usize, usize)], regions: usize) -> Vec<f64> {
     let mut net = Net::new(1, regions, FaultRates { steps: 0, ..CUTS });
     assert_eq!(net.heal(edges), Ok(()));

@@ -1,4 +1,4 @@
-//! The remote copy loses what it acknowledged, or is replaced by another: never a silent hole.
+//! Tests in which the remote replica loses acknowledged entries or is replaced: there is never a silent hole.
 
 mod world;
 

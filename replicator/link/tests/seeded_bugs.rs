@@ -1,4 +1,4 @@
-//! The checkers are checked: each planted bug is caught, and the median number of seeds that it takes is printed.
+//! Tests of the checkers: each seeded bug is caught, and the median number of seeds needed is printed.
 
 mod world;
 
@@ -9,7 +9,7 @@ use world::{Setup, World};
 const TRIALS: u64 = 9;
 const SEEDS_MAX: u64 = 400;
 
-/// What one seed shows of a bug: the checker's words or a broken invariant.
+/// The checker's message or the broken invariant, if this seed exposes the bug.
 fn detect(seed: u64, bug: SeededBug, scenario: fn(u64, Setup) -> Result<(), String>) -> Option<String> {
     let setup = if seed.is_multiple_of(2) { Setup::cutting() } else { Setup::lossy() };
     let run = catch_unwind(AssertUnwindSafe(|| scenario(seed, Setup { bug: Some(bug), ..setup })));
@@ -24,7 +24,7 @@ fn plain(seed: u64, setup: Setup) -> Result<(), String> {
     World::run(seed, setup).map(|_| ()).map_err(|v| v.0)
 }
 
-/// The copy loses half of what it acknowledged; the log still has everything.
+/// The replica loses half of what it acknowledged; the log still has everything.
 fn remote_loses(seed: u64, setup: Setup) -> Result<(), String> {
     let mut world = World::run(seed, Setup { trim: false, ..setup }).map_err(|v| v.0)?;
     world.cut();
@@ -37,7 +37,7 @@ fn remote_loses(seed: u64, setup: Setup) -> Result<(), String> {
     world.heal().map_err(|v| v.0)
 }
 
-/// The copy is replaced, and the log no longer has everything.
+/// The replica is replaced, and the log has been trimmed.
 fn remote_replaced(seed: u64, setup: Setup) -> Result<(), String> {
     let mut world = World::run(seed, setup).map_err(|v| v.0)?;
     world.cut();

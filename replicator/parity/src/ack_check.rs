@@ -1,28 +1,28 @@
-//! Whether the replicated subscriptions of one topic have acknowledged the same in several regions.
+//! Comparison of the acks of one topic's replicated subscriptions across regions.
 //!
-//! **What**  Regions merge what they acknowledge, so they differ for a moment while consumers work. Each region says all that it has
-//! (a claim); the others say what of it stands with them and is not acknowledged. What was claimed once can only be filled in, so
-//! the same claims are put again until nothing is lacking, or until that has lasted longer than any way between healthy regions.
+//! Regions merge acks asynchronously, so they differ briefly while consumers run. Each region exports its acks (a *claim*); the
+//! others report which of those entries they store and have not acknowledged. Acks are only ever added, so the same claims are
+//! rechecked until nothing is missing, or for longer than a sync between healthy regions takes.
 //!
-//! **States**  Naming → for each subscription: Claiming → Judging ⇄ resting → done
+//! **States**  Listing → for each subscription: Fetching → Comparing ⇄ waiting → done
 //!
 //! **Invariants**
-//! - A1  each region is asked one thing at a time.
-//! - A2  a region that no link leads to lacks nothing: it is on its way, and counted as such.
+//! - A1  each region has at most one outstanding request.
+//! - A2  acks missing in a region without an open link are no difference: they are counted as in flight.
 //! - A3  it ends after [`ROUNDS_MAX`] rounds, however busy consumers are.
 //!
-//! **Not here**  What claims say (`cursors`): only regions read them.
+//! **Out of scope**  The content of claims (`cursors`): only regions decode them.
 
 use crate::hex::HexBytes;
 use base::{Position, RegionId, RegionName};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How often a claim is put, and how long the first rest is; each one after it is twice as long: 6.3 s in all.
+/// Rounds per claim, and the first delay between rounds; the delay doubles each time, 6.3 s in all.
 const ROUNDS_MAX: u32 = 7;
 const RETRY_DELAY_MS: u64 = 100;
 
-/// What a region is asked: for names of subscriptions, for claims of one, or about a claim.
+/// A request to a region: list subscriptions, export the claims of one, or compare a claim.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AckCheckRequest {
@@ -35,37 +35,37 @@ pub struct AckCheckRequest {
     pub page: Option<Position>,
 }
 
-/// What of a claim is not acknowledged in a region.
+/// The acks in a claim that a region lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum MissingAcks {
     Nothing,
     /// The subscription is not there, or not replicated.
     Subscription,
-    /// One of the two follows a later seek.
+    /// One of the two regions has a later seek.
     Seek,
     Entries {
         count: u64,
-        /// The first, by its place at its origin.
+        /// The origin region and position of the first one.
         first: Option<(RegionId, Position)>,
     },
 }
 
-/// What a region answers.
+/// A region's response.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct AckCheckResponse {
-    /// Those that are replicated.
+    /// The replicated subscriptions.
     pub subscriptions: Vec<String>,
     pub claims: Vec<HexBytes>,
     /// Where the next page of claims starts, if there is one.
     pub next_page: Option<Position>,
-    /// The regions that hear of acknowledgements at once.
+    /// The regions that new acks are streamed to.
     pub told: BTreeSet<RegionName>,
     pub lacks: Option<MissingAcks>,
 }
 
-/// A question for the region at this place of the list.
+/// A request for the region at this index of the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AckCheckQuery {
     pub region: usize,
@@ -76,7 +76,7 @@ pub struct AckCheckQuery {
 pub enum AckMismatch {
     /// These are acknowledged in the other region, and not here.
     Entries { count: u64, first: Option<(RegionId, Position)> },
-    /// The regions follow different seeks.
+    /// The regions are in different seek epochs.
     Seek,
 }
 
@@ -88,20 +88,19 @@ pub struct AckDifference {
     pub mismatch: AckMismatch,
 }
 
-/// What came of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AckCheckResult {
     /// Subscriptions that were compared.
     pub subscriptions: u64,
-    /// Entries whose acknowledgement a region has not heard of yet.
+    /// Per region, the number of acks that have not reached it yet.
     pub in_flight: BTreeMap<RegionName, u64>,
     /// Subscriptions that a region does not have, or does not replicate.
     pub missing_subscriptions: BTreeSet<(String, RegionName)>,
-    /// The first one; the rest was not looked at.
+    /// The first difference; the check stops there.
     pub difference: Option<AckDifference>,
 }
 
-/// Something that one region claims and another one judges.
+/// One region's claim, to be compared in another region.
 #[derive(Clone, Debug)]
 struct Comparison {
     source: usize,
@@ -118,7 +117,7 @@ enum Stage {
     Comparing,
 }
 
-/// The machine.
+/// State machine that compares the acks of one topic.
 #[derive(Debug)]
 pub struct AckCheck {
     regions: Vec<RegionName>,
@@ -126,11 +125,11 @@ pub struct AckCheck {
     responded: BTreeSet<usize>,
     /// The next page of each region that has more claims.
     pages: BTreeMap<usize, Position>,
-    /// Names that were not looked at yet; the last is the next.
+    /// Subscriptions that are still to be compared; the last is next.
     names: Vec<String>,
     name: String,
     comparisons: Vec<Comparison>,
-    /// Cases that go into the next round.
+    /// Comparisons to repeat in the next round.
     retries: Vec<Comparison>,
     round: u32,
     result: AckCheckResult,
@@ -158,13 +157,13 @@ impl AckCheck {
         self.is_done.then_some(&self.result)
     }
 
-    /// How long to wait before the next questions, milliseconds.
+    /// How long to wait before the next requests, milliseconds.
     pub fn delay_ms(&self) -> u64 {
         let is_again = matches!(self.stage, Stage::Comparing) && self.round > 0 && self.responded.is_empty();
         if is_again { RETRY_DELAY_MS << (self.round - 1) } else { 0 }
     }
 
-    /// What to ask now (A1). Nothing is left to ask once there is a verdict.
+    /// The requests to send now (A1); empty once there is a result.
     pub fn requests(&self) -> Vec<AckCheckQuery> {
         if self.is_done {
             return Vec::new();
@@ -187,7 +186,7 @@ impl AckCheck {
         next.map(|case| query(case.target, Some(case.claim.clone()))).collect()
     }
 
-    /// Takes an answer; `None` when the region has no such topic.
+    /// Handles a response; `None` if the region has no such topic.
     pub fn handle_response(&mut self, region: usize, response: Option<AckCheckResponse>) {
         let response = response.unwrap_or_default();
         self.responded.insert(region);
@@ -228,7 +227,7 @@ impl AckCheck {
         }
     }
 
-    /// Everything that was asked is answered.
+    /// Called when all requests have a response.
     fn advance(&mut self) {
         self.responded.clear();
         match self.stage {
@@ -256,7 +255,7 @@ impl AckCheck {
         }
     }
 
-    /// What is lacking still will not come by itself (A3).
+    /// Records the acks that are still missing after the last round (A3).
     fn finish_subscription(&mut self) {
         self.result.subscriptions += 1;
         for case in std::mem::take(&mut self.retries) {
@@ -301,7 +300,7 @@ mod tests {
         ["east", "west"].map(|name| RegionName::parse(name).unwrap()).into()
     }
 
-    /// Compares them; `meanwhile` happens in every rest.
+    /// Compares the regions; `meanwhile` runs during every delay.
     fn check(
         mut regions: [Option<Region>; 2],
         mut meanwhile: impl FnMut(&mut [Option<Region>; 2]),

@@ -1,13 +1,12 @@
-//! The blocks of one origin in several regions, side by side.
+//! Block-by-block comparison of one origin's entries in several regions.
 //!
-//! **What**  Blocks are walked in the order of their origin positions. Where a region lacks one, its bounds tell why: what stands
-//! before its first entry was trimmed, if its log ever was; what stands behind its last one is still on its way, unless the region
-//! is the origin itself. Everything else is a difference. Blocks with unequal contents may only be cut by such a bound: they are
-//! doubts, to be looked at entry by entry.
+//! Blocks are walked in origin position order. If a region lacks one, its bounds explain why: a block before its first entry was
+//! trimmed, if its log ever was; a block after its last entry is in flight, unless the region is the origin. Anything else is a
+//! difference. Blocks with unequal hashes may merely be cut by such a bound: they are suspects, to be compared entry by entry.
 //!
 //! **Invariants**
-//! - I1  the walk ends at the first difference; every doubt that it names lies before it.
-//! - I2  what is excused is counted, never silent.
+//! - I1  the walk ends at the first difference; all suspects precede it.
+//! - I2  entries that are skipped as trimmed or in flight are always counted.
 
 use crate::digest::{Block, BlockKey, key};
 use base::{Position, RegionId};
@@ -18,11 +17,11 @@ use std::collections::{BTreeMap, BTreeSet};
 pub enum Mismatch {
     /// The region lacks it, though it has earlier and later ones, or never trimmed anything.
     Missing,
-    /// The origin itself does not have what others got from it.
+    /// The origin no longer has an entry that others received from it.
     LostAtOrigin,
-    /// Its content is another one than in `other`.
+    /// Its content differs from that in `other`.
     Changed,
-    /// It stands behind a later one.
+    /// It is stored after a later entry.
     OutOfOrder,
 }
 
@@ -30,9 +29,9 @@ pub enum Mismatch {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Difference {
     pub mismatch: Mismatch,
-    /// Where it is wrong …
+    /// The region with the mismatch.
     pub region: RegionId,
-    /// … beside this one.
+    /// The region that it was compared with.
     pub other: RegionId,
     pub origin: RegionId,
     pub position: Position,
@@ -57,7 +56,6 @@ impl RegionBlocks {
     }
 }
 
-/// What a walk found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WalkResult {
     /// Entries and messages that every region has, or had, with the same content.
@@ -102,7 +100,7 @@ impl RegionBlocks {
     }
 }
 
-/// Compares what regions have of one origin. Blocks of one entry leave no doubts.
+/// Compares the regions' blocks of one origin. Single-entry blocks produce no suspects.
 pub(crate) fn walk(origin: RegionId, views: &[RegionBlocks], block_entries: u32) -> WalkResult {
     let mut found = WalkResult::default();
     let mut heads = vec![0; views.len()];
@@ -131,7 +129,7 @@ pub(crate) fn walk(origin: RegionId, views: &[RegionBlocks], block_entries: u32)
 }
 
 impl WalkResult {
-    /// Judges one block; answers the difference when there is one.
+    /// Compares one block; returns the difference if there is one.
     fn compare_block(
         &mut self,
         origin: RegionId,
@@ -141,7 +139,7 @@ impl WalkResult {
         block_entries: u32,
     ) -> Option<Difference> {
         let holders = || views.iter().zip(held).filter_map(|(view, held)| Some((view.region, (*held)?)));
-        // The origin's own word first.
+        // Prefer the origin as the reference.
         let (other, block) = holders().find(|(region, _)| *region == origin).or_else(|| holders().next())?;
         let wrong = |mismatch, region, position| Some(Difference { mismatch, region, other, origin, position });
         for (view, _) in views.iter().zip(held).filter(|(_, held)| held.is_none()) {
@@ -164,7 +162,7 @@ impl WalkResult {
         None
     }
 
-    /// Takes over what a closer look at one block found.
+    /// Adds the result of an entry-by-entry scan of one block.
     pub(crate) fn add(&mut self, scanned: Self) {
         self.entries += scanned.entries;
         self.messages += scanned.messages;

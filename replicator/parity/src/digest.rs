@@ -1,11 +1,11 @@
-//! Short proofs of what a log holds: one hash for each block of origin positions.
+//! Log digests: one hash for each block of origin positions.
 //!
 //! **Invariants**
-//! - I1  a block's hash covers the origin position and the body of each of its entries, in the order of the log. The head is the
-//!   region's own and left out.
-//! - I2  an entry that its producer meant for some regions only counts when all that are compared should have it, so that each of
-//!   them decides alike.
-//! - I3  what is open when a piece ends goes on in the next one: pieces of any size make the same blocks.
+//! - I1  a block's hash covers the origin position and the body of each of its entries, in log order. The head is
+//!   region-specific and left out.
+//! - I2  an entry that its producer restricted to some regions counts only if all compared regions should have it, so
+//!   that each of them decides alike.
+//! - I3  blocks that are open at the end of a page continue in the next: pages of any size produce the same blocks.
 
 use base::{EntryData, Position, RegionId, RegionName};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -15,22 +15,22 @@ use std::fmt;
 use wire::payload::PayloadHints;
 use wire::stored::{Origin, StoredHead};
 
-/// Origin positions of one block: a ledger of 50,000 entries has some fifty.
+/// Origin positions per block: a ledger of 50,000 entries has about fifty blocks.
 pub const BLOCK_ENTRIES: u32 = 1024;
 
-/// A SHA-256; 64 hexadecimal digits for people and programs.
+/// A SHA-256 hash, displayed and serialized as 64 hexadecimal digits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Hash([u8; 32]);
 
 impl Hash {
-    /// The hash of what came before and one thing more.
+    /// Extends the hash chain by these bytes.
     pub(crate) fn chain(self, parts: &[&[u8]]) -> Self {
         let mut sha = Sha256::new_with_prefix(self.0);
         parts.iter().for_each(|part| sha.update(part));
         Self(sha.finalize().into())
     }
 
-    /// The hash of what came before and a whole block.
+    /// Extends the hash chain by a block's hash.
     pub(crate) fn chain_hash(self, other: Self) -> Self {
         self.chain(&[&other.0])
     }
@@ -61,13 +61,13 @@ impl<'de> Deserialize<'de> for Hash {
 #[serde(rename_all = "camelCase")]
 pub struct Block {
     pub origin: RegionId,
-    /// Where the origin stored the first and the last of its entries that are here.
+    /// Origin positions of the block's first and last entry in this log.
     pub first: Position,
     pub last: Position,
     pub entries: u64,
     pub messages: u64,
     pub hash: Hash,
-    /// Where this log has the first one.
+    /// Local position of the first entry.
     pub at: Position,
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn key(position: Position, block_entries: u32) -> BlockKey {
     (position.ledger.0, entry / u64::from(block_entries.max(1)))
 }
 
-/// What a region is asked about one topic.
+/// A request for one page of a topic's digest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DigestRequest {
@@ -88,10 +88,10 @@ pub struct DigestRequest {
     /// Where to begin in this region's log; at its beginning when it is left out.
     #[serde(default)]
     pub from: Option<Position>,
-    /// The blocks that the piece before left open.
+    /// The blocks that the previous page left open.
     #[serde(default)]
     pub open: Vec<Block>,
-    /// 1 tells of every entry by itself.
+    /// 1 returns a hash for every entry.
     #[serde(default = "block_entries")]
     pub block_entries: u32,
     /// Entries of this origin alone.
@@ -103,32 +103,32 @@ fn block_entries() -> u32 {
     BLOCK_ENTRIES
 }
 
-/// What a region answers: the proofs of a piece of its log.
+/// The response: the digests of one page of a region's log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DigestPage {
     /// The numbers of the regions that are compared.
     pub numbers: BTreeMap<RegionName, RegionId>,
     pub region: RegionId,
-    /// Blocks that nothing more of this log belongs to.
+    /// Complete blocks.
     pub blocks: Vec<Block>,
-    /// Blocks that may go on.
+    /// Blocks that may continue in the next page.
     pub open: Vec<Block>,
-    /// Where the next piece begins.
+    /// Where the next page begins.
     pub next: Option<Position>,
-    /// Nothing followed when this was answered.
+    /// The page reached the end of the log.
     pub is_end: bool,
     /// The last entry of the log at that moment.
     pub end: Option<Position>,
     /// The last entry of this log that retention has removed.
     pub trimmed: Option<Position>,
-    /// Entries of this piece that were meant for some regions only.
+    /// Entries of this page that were restricted to some regions.
     pub left_out: u64,
-    /// How long the region wants to be left in peace, milliseconds.
+    /// The delay that the region asks for before the next request, milliseconds.
     pub rest_ms: u64,
 }
 
-/// What decides how an entry counts.
+/// Parameters that decide which entries are hashed, and into which blocks.
 #[derive(Clone, Debug)]
 pub struct DigestRules {
     /// The region whose log it is.
@@ -142,7 +142,7 @@ impl DigestRules {
     /// The origin of an entry that counts: I2.
     fn counted_origin(&self, position: Position, head: &StoredHead, data: &EntryData) -> Option<Origin> {
         let origin = head.origin.unwrap_or(Origin { region: self.own, position });
-        // An entry whose producer said nothing that can be read is for all.
+        // An entry with unreadable metadata counts as replicated to all regions.
         let chosen = PayloadHints::scan(&data.body).map(|hints| hints.replicate_to).unwrap_or_default();
         let mut others = self.among.iter().filter(|(_, number)| **number != origin.region);
         let for_all = chosen.is_empty() || others.all(|(name, _)| chosen.iter().any(|one| one == name.as_str()));
@@ -150,7 +150,7 @@ impl DigestRules {
     }
 }
 
-/// Makes the proofs of one piece of a log.
+/// Computes the digests of one page of a log.
 #[derive(Debug, Default)]
 pub struct Digest {
     open: BTreeMap<RegionId, Block>,
@@ -159,12 +159,12 @@ pub struct Digest {
 }
 
 impl Digest {
-    /// Goes on where another piece ended (I3).
+    /// Continues after the previous page (I3).
     pub fn resume(open: Vec<Block>) -> Self {
         Self { open: open.into_iter().map(|block| (block.origin, block)).collect(), ..Self::default() }
     }
 
-    /// Takes in the next entry of the log.
+    /// Adds the next entry of the log.
     pub fn add_entry(&mut self, position: Position, data: &EntryData, rules: &DigestRules) {
         let Ok(head) = StoredHead::decode(&data.head) else {
             self.excluded += 1; // Links do not forward it either.
@@ -202,7 +202,7 @@ impl Digest {
         self.open.insert(origin.region, Block { last: origin_position, entries, messages, hash, ..block });
     }
 
-    /// Puts what was made into an answer.
+    /// Moves the blocks into the response.
     pub fn finish(self, page: &mut DigestPage) {
         page.blocks = self.blocks;
         page.open = self.open.into_values().collect();

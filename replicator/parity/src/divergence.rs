@@ -1,9 +1,9 @@
 //! States in which a topic differs between two regions and does not converge without an operator.
 //!
-//! **What**  Each state has one description and one remedy that keeps the data. `geo status`, `geo verify` and planned moves print
-//! the same text.
+//! Each state has one description and one remedy that keeps the data. `geo status`, `geo verify` and planned moves print the same
+//! text.
 //!
-//! **Not here**  Detecting these states (`broker`).
+//! **Out of scope**  Detecting these states (`broker`).
 
 use base::{RegionName, TopicName};
 use std::fmt;

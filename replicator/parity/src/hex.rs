@@ -1,4 +1,4 @@
-//! Bytes as hexadecimal digits, for people and JSON.
+//! Hexadecimal encoding for display and JSON.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt::{self, Write};
@@ -15,7 +15,7 @@ pub(crate) fn read(text: &str) -> Option<Vec<u8>> {
     if rest.is_empty() { pairs.iter().map(byte).collect() } else { None }
 }
 
-/// Bytes that regions understand, and nobody in between.
+/// Bytes that only regions interpret, serialized as hexadecimal text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HexBytes(pub Vec<u8>);
 

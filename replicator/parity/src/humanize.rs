@@ -1,4 +1,4 @@
-//! Numbers as people read them.
+//! Human-readable durations, sizes and counts.
 
 /// A time: `3.2 s`, `12 s`, `4 min`, `3 h`, `2 days`.
 pub fn format_duration(ms: u64) -> String {

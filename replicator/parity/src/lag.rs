@@ -1,16 +1,16 @@
-//! How far something is behind, and which are the furthest.
+//! Replication lag, and rankings by lag.
 
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// How far something is behind.
+/// The size and age of a replication backlog.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Lag {
     pub messages: u64,
     pub bytes: u64,
-    /// Age of the oldest one, milliseconds.
+    /// Age of the oldest message, milliseconds.
     pub age_ms: u64,
 }
 
@@ -26,13 +26,13 @@ impl Lag {
         self.age_ms = self.age_ms.max(other.age_ms);
     }
 
-    /// More is worse.
+    /// A larger key means more lag.
     pub(crate) fn sort_key(&self) -> (u64, u64, u64) {
         (self.messages, self.age_ms, self.bytes)
     }
 }
 
-/// Something with a name that is behind.
+/// The lag of one tenant, namespace or topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LagRow {
     pub name: String,
@@ -40,10 +40,10 @@ pub struct LagRow {
     pub lag: Lag,
 }
 
-/// What is behind, the furthest first.
+/// Rows sorted by lag, the largest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LagRanking {
-    /// All of them; `rows` may be fewer.
+    /// The total number of rows; `rows` may be truncated.
     pub count: u64,
     pub rows: Vec<LagRow>,
 }
@@ -53,12 +53,12 @@ impl LagRanking {
     pub(crate) fn of(lags: BTreeMap<String, Lag>, rows_max: usize) -> Self {
         let count = lags.len() as u64;
         let mut rows: Vec<LagRow> = lags.into_iter().map(|(name, lag)| LagRow { name, lag }).collect();
-        rows.sort_by_key(|row| Reverse(row.lag.sort_key())); // Equal ones stay in the order of their names.
+        rows.sort_by_key(|row| Reverse(row.lag.sort_key())); // Stable sort: ties stay in name order.
         rows.truncate(rows_max);
         Self { count, rows }
     }
 
-    /// Adds what another node has of the same. Exact as long as neither left anything out.
+    /// Merges another node's ranking. Exact as long as neither was truncated.
     pub(crate) fn add(&mut self, other: Self, rows_max: usize) {
         let unlisted = |ranking: &Self| ranking.count.saturating_sub(ranking.rows.len() as u64);
         let more = unlisted(self) + unlisted(&other);

@@ -1,20 +1,20 @@
-//! How far regions are apart: what one of them has that others lack, and whether what they have is the same.
+//! Cross-region status and verification: replication lag, log and ack comparison, and moves of the primary region.
 //!
-//! **What**  Questions of an operator, as data and pure machines. [`StatusBuilder`] adds up the lags of topics by region, tenant and
-//! namespace, and says in words how the way to each region is. [`Digest`] makes short proofs of a topic's log, block by block of
-//! the positions at which the origin regions stored the entries, so that they are equal in all regions whatever their logs look
-//! like; [`LogCheck`] asks regions for them and names the first difference. [`AckCheck`] does the same for what replicated
-//! subscriptions have acknowledged. [`PrimaryMove`] takes the home of a namespace from one region to another.
+//! Operator workflows as data and pure state machines. [`StatusBuilder`] sums topic lag by region, tenant and namespace, and
+//! describes the health of replication to each region. [`Digest`] hashes a topic's log in blocks of origin positions, so that
+//! digests are equal in all regions whatever the local log layout; [`LogCheck`] requests them from regions and finds the first
+//! difference. [`AckCheck`] does the same for the acks of replicated subscriptions. [`PrimaryMove`] drives a switchover, failover
+//! or failback of a namespace.
 //!
-//! **Why blocks by origin positions**  Regions trim at different times and get entries of several origins in different order. One
-//! hash over a log would differ in health. A block has the same content everywhere, and where it has not, its entries are looked
-//! at one by one.
+//! **Why blocks of origin positions**  Regions trim at different times and interleave entries of several origins differently, so
+//! one hash over a log would differ between healthy regions. A block has the same content everywhere; where it does not, its
+//! entries are compared one by one.
 //!
-//! **Not here**  Where lags come from (`link`, `broker`), how regions are asked (the program), what a home means in a region
-//! (`tenancy`, `broker`).
+//! **Out of scope**  Measuring lag (`link`, `broker`), sending requests to regions (the CLI), the effect of the primary region
+//! record (`tenancy`, `broker`).
 //!
-//! **Tests**  `tests/logs.rs`: a changed byte, a missing entry and two that are swapped are found in logs of any shape; healthy
-//! logs that are trimmed, behind and still growing are equal.
+//! **Tests**  `tests/logs.rs`: a changed byte, a missing entry and two swapped entries are found in logs of any shape; healthy
+//! logs that are trimmed, lagging and still growing are equal.
 
 mod ack_check;
 mod compare;

@@ -1,34 +1,34 @@
-//! Whether one topic is the same in several regions: what to ask them, and what follows from the answers.
+//! Comparison of one topic's log across regions: which digests to request, and what the responses imply.
 //!
 //! **States**
 //! ```text
 //! Reading ──every log read to its end──▶ (compare) ──▶ Done
-//!    ▲                                    │  └─unequal blocks─▶ Looking closer ──▶ (compare) ──▶ Done
-//!    └──an origin lacks what others have: it is read on, once──┘
+//!    ▲                                    │  └─unequal blocks─▶ Scanning entries ──▶ (compare) ──▶ Done
+//!    └──an origin lacks what others have: read further, once──┘
 //! ```
 //!
 //! **Invariants**
-//! - C1  an origin is found to lack something only by what it answered after all others had been read: whatever a region got from
-//!   it was there before. Of others' entries it then tells nothing, which could make those look behind.
-//! - C2  closer looks judge nothing that no region had shown when the blocks were compared.
-//! - C3  each region is asked one thing at a time.
-//! - C4  a log is read to where it ended when its reading began: a topic that grows faster than it is read is compared all the same.
+//! - C1  an origin counts as lacking an entry only by a response given after all others were read: whatever they got from
+//!   it existed by then. That response omits other origins' entries, which could make those regions look behind.
+//! - C2  block scans ignore entries that no region had reported when the blocks were compared.
+//! - C3  each region has at most one outstanding request.
+//! - C4  a log is read up to its end at the start of the read, so the check ends even if the topic grows faster.
 //!
-//! **Not here**  Sending questions and waiting as long as regions want to rest (the program).
+//! **Out of scope**  Sending requests and honouring the delays that regions ask for (the CLI).
 
 use crate::compare::{Difference, Mismatch, RegionBlocks, WalkResult, walk};
 use crate::digest::{BLOCK_ENTRIES, Block, BlockKey, DigestPage, DigestRequest, Hash, key};
 use base::{Position, RegionId, RegionName};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A question for the region at this place of the list.
+/// A request for the region at this index of the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DigestQuery {
     pub region: usize,
     pub request: DigestRequest,
 }
 
-/// What is proven of the entries of one origin.
+/// The verification result for the entries of one origin.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OriginSummary {
     /// Entries and messages that were compared, and are equal.
@@ -36,28 +36,27 @@ pub struct OriginSummary {
     pub messages: u64,
     /// The last entry that any region has.
     pub last: Option<Position>,
-    /// By region: the chain over all that it has. Equal where regions have trimmed alike and nothing is under way.
+    /// Per region, the hash chain over all its blocks. Equal if regions have trimmed alike and nothing is in flight.
     pub chains: BTreeMap<RegionId, Hash>,
     /// Entries that a region has removed by its retention, or does not have yet.
     pub trimmed: BTreeMap<RegionId, u64>,
     pub in_flight: BTreeMap<RegionId, u64>,
 }
 
-/// What came of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogCheckResult {
     pub origins: BTreeMap<RegionId, OriginSummary>,
     pub numbers: BTreeMap<RegionName, RegionId>,
-    /// Entries that their producers meant for some regions only, in the log that has most of them.
+    /// Entries that their producers restricted to some regions, counted in the log that has the most.
     pub excluded: u64,
-    /// The first one; the rest was not looked at.
+    /// The first difference; the check stops there.
     pub difference: Option<Difference>,
 }
 
-/// What one region has answered.
+/// The digests received from one region.
 #[derive(Clone, Debug, Default)]
 struct RegionLog {
-    /// `None` until it answers; a region without the topic stays without one.
+    /// `None` until it responds, and for a region without the topic.
     number: Option<RegionId>,
     blocks: Vec<Block>,
     open: Vec<Block>,
@@ -70,7 +69,7 @@ struct RegionLog {
     is_read: bool,
 }
 
-/// A closer look at one block.
+/// An entry-by-entry comparison of one block.
 #[derive(Debug)]
 struct BlockScan {
     origin: RegionId,
@@ -87,16 +86,16 @@ struct RegionScan {
     is_done: bool,
 }
 
-/// The machine.
+/// State machine that compares the logs of one topic.
 #[derive(Debug)]
 pub struct LogCheck {
     regions: Vec<RegionName>,
     block_entries: u32,
     logs: Vec<RegionLog>,
     numbers: BTreeMap<RegionName, RegionId>,
-    /// An origin was read on (C1).
+    /// An origin's log is being read further (C1).
     is_rereading: bool,
-    /// Blocks to look at entry by entry, and the one that is being looked at.
+    /// Blocks to compare entry by entry, and the current one.
     suspects: BTreeSet<(RegionId, BlockKey)>,
     scan: Option<BlockScan>,
     found: BTreeMap<RegionId, WalkResult>,
@@ -109,7 +108,7 @@ impl LogCheck {
         Self::with_blocks(regions, BLOCK_ENTRIES)
     }
 
-    /// The same with blocks of another size, so that small logs have many.
+    /// Like `new` with another block size, so that small logs have many blocks.
     pub fn with_blocks(regions: Vec<RegionName>, block_entries: u32) -> Self {
         let logs = vec![RegionLog::default(); regions.len()];
         Self {
@@ -125,7 +124,7 @@ impl LogCheck {
         }
     }
 
-    /// What to ask now (C3). Nothing is left to ask once there is a verdict.
+    /// The requests to send now (C3); empty once there is a result.
     pub fn requests(&self) -> Vec<DigestQuery> {
         if self.result.is_some() {
             return Vec::new();
@@ -154,7 +153,7 @@ impl LogCheck {
         }
     }
 
-    /// Takes an answer; `None` when the region has no such topic.
+    /// Handles a response; `None` if the region has no such topic.
     pub fn handle_response(&mut self, region: usize, page: Option<DigestPage>) {
         match &mut self.scan {
             Some(scan) => scan.add_page(region, page, self.block_entries),
@@ -176,13 +175,13 @@ impl LogCheck {
         self.result.as_ref()
     }
 
-    /// The number of a region, which one without the topic does not tell itself.
+    /// The number of a region; one without the topic does not report it itself.
     fn number(&self, region: usize) -> RegionId {
         let reported = self.logs.get(region).and_then(|log| log.number);
         reported.or_else(|| self.numbers.get(self.regions.get(region)?).copied()).unwrap_or_default()
     }
 
-    /// Everything that was asked is answered.
+    /// Called when all requests have a response.
     fn advance(&mut self) {
         match self.scan.take() {
             Some(scan) => {
@@ -242,7 +241,7 @@ impl LogCheck {
         let size = self.block_entries;
         let scans = self.logs.iter().map(|log| {
             let block = log.blocks_of(origin).into_iter().find(|block| key(block.first, size) == at);
-            // Whoever lacks all of it was excused already.
+            // A region without the block was already counted as trimmed or in flight.
             RegionScan { from: block.map(|block| block.at), is_done: block.is_none(), ..RegionScan::default() }
         });
         self.scan = Some(BlockScan { origin, key: at, regions: scans.collect() });
@@ -261,7 +260,7 @@ impl LogCheck {
             if let Some(bounds) = &mut view.bounds {
                 bounds.1 = bounds.1.max(last.map_or(bounds.1, |entry| entry.last));
                 if region_scan.trimmed >= at && at.is_some() {
-                    // Retention has come as far meanwhile.
+                    // Retention has trimmed into the block meanwhile.
                     bounds.0 = first.map_or(Position::LATEST, |entry| entry.first);
                 }
             }
@@ -305,14 +304,14 @@ impl RegionLog {
         self.blocks.iter().chain(&self.open).filter(|block| block.origin == origin).copied().collect()
     }
 
-    /// `is_own_only`: the piece tells of the region's own entries and of no others.
+    /// `is_own_only`: the page covers only the region's own entries.
     fn add_page(&mut self, page: Option<DigestPage>, is_own_only: bool) {
         let Some(page) = page else {
             self.is_read = true;
             return;
         };
         self.number = Some(page.region);
-        // Where retention came by meanwhile there may be a hole behind what was read before.
+        // If retention advanced meanwhile, there may be a hole after the blocks read earlier.
         let is_kept = |block: &Block| Some(block.at) > page.trimmed;
         let own_lost = page.blocks.iter().chain(&page.open).chain(&self.blocks);
         let own_lost = own_lost.filter(|block| block.origin == page.region && !is_kept(block)).map(|block| block.last);

@@ -1,6 +1,6 @@
 //! The replication policies of a namespace and its topics, and whether they block publishing after a failover.
 //!
-//! **Not here**  Resolving policies (`tenancy`), delaying receipts (`broker`).
+//! **Out of scope**  Resolving policies (`tenancy`), delaying receipts (`broker`).
 
 use crate::humanize::pluralize;
 use base::{NamespaceName, RegionName, TopicName};

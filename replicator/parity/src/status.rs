@@ -1,12 +1,12 @@
-//! One region looks at all others: who is behind, by how much, and what to do about it.
+//! Geo-replication status (`geo status`): lag and health per remote region, with remedies.
 //!
-//! **What**  [`StatusBuilder`] takes the links of topics one by one and keeps sums by region, tenant and namespace, and only the topics
-//! that are furthest behind. Each node of a region makes a [`GeoStatus`] of the topics that it serves; surveys add up.
+//! [`StatusBuilder`] takes topic links one by one and keeps sums by region, tenant and namespace, plus the topics with the most
+//! lag. Each node builds a [`GeoStatus`] for the topics that it serves; the results merge.
 //!
 //! **Invariants**
-//! - S1  sums are over all topics; only rows of topics, tenants and namespaces are left out, and their number is told.
-//! - S2  a way to another region is well only if it is connected, or not needed, and no topic stands still on it.
-//! - S3  a survey is healthy only if it covers every replicated topic.
+//! - S1  sums cover all topics; only rows of topics, tenants and namespaces are truncated, and their count is reported.
+//! - S2  a remote region is healthy only if it is connected, or not needed, and no topic's link to it is stalled.
+//! - S3  a status is healthy only if it covers every replicated topic.
 
 use crate::humanize::{format_duration, pluralize};
 use crate::lag::{Lag, LagRanking, LagRow};
@@ -15,27 +15,27 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Tenants and namespaces that a node names; beyond that only their number is told.
+/// Maximum tenants and namespaces that a node lists; the rest are only counted.
 const GROUPS_MAX: usize = 1000;
 
-/// One topic on its way to one region.
+/// The replication state of one topic to one region.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicLink {
     pub region: RegionName,
     pub lag: Lag,
-    /// Why it stands still; `None` while it moves or nothing waits.
+    /// Why it is stalled; `None` while it progresses or is idle.
     pub error: Option<String>,
     /// When the region last confirmed something, Unix milliseconds.
     pub progress_ms: Option<u64>,
-    /// It was deleted there on purpose: nothing waits for it.
+    /// The topic was deliberately deleted there, so no entries wait for it.
     pub is_deleted_there: bool,
-    /// The replicas differ until an operator acts; `trouble` says how.
+    /// The replicas differ until an operator acts; `error` says how.
     pub is_diverged: bool,
     /// Publishing to the topic waits for the region.
     pub blocks_publishing: bool,
 }
 
-/// Why a survey has no links for a topic.
+/// Why the status has no links for a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Uncounted {
     /// The node owns it and has not loaded it.
@@ -66,16 +66,16 @@ impl UnknownLag {
 #[serde(rename_all = "camelCase", default)]
 pub struct RegionConnection {
     pub is_up: bool,
-    /// Since when, Unix milliseconds; `None` when it never was since the node started.
+    /// Since when, Unix milliseconds; `None` if it has not connected since the node started.
     #[serde(rename = "since")]
     pub since_ms: Option<u64>,
     /// Why it ended.
     pub reason: Option<String>,
-    /// Where the region is reached; `None` when nobody said.
+    /// The region's address; `None` if none is configured.
     pub address: Option<String>,
     /// Whether a namespace is replicated there.
     pub is_needed: bool,
-    /// Regions that frames pass on the way there, the nearest first; none when it is connected itself.
+    /// The relay regions on the route, nearest first; empty for a direct connection.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub by: Vec<String>,
 }
@@ -90,25 +90,25 @@ pub struct TopicRow {
     pub last_progress_at: Option<u64>,
 }
 
-/// How far another region is behind this one.
+/// The status of replication to one remote region.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct RemoteStatus {
     pub is_well: bool,
-    /// How the way there is, in words.
+    /// A description of the state.
     pub state: String,
-    /// What helps when it is not well.
+    /// The remedy, if unhealthy.
     pub advice: Option<String>,
     pub connection: RegionConnection,
     pub lag: Lag,
-    /// Topics that are replicated there, and those of them that stand still.
+    /// Topics that are replicated there, and how many of them are stalled.
     pub topics: u64,
     pub troubled: u64,
     /// Those of the troubled topics that differ between the regions until an operator acts.
     pub diverged: u64,
     /// One troubled topic with its reason, even if `lagging_topics` has no room for it.
     pub first_trouble: Option<String>,
-    /// Topics that were deleted there and live on here.
+    /// Topics that were deleted there and still exist here.
     pub deleted_there: u64,
     pub last_progress_at: Option<u64>,
     /// Topics to which publishing waits for the region, and one of them.
@@ -131,7 +131,7 @@ pub struct UnreplicatedData {
     pub unreplicated_topics: u64,
 }
 
-/// A node of the region that has a survey of its own.
+/// Another node of the region, which reports its own status.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct NodeAddress {
@@ -141,7 +141,7 @@ pub struct NodeAddress {
     pub https_url: Option<String>,
 }
 
-/// What a node, or a region, says of all others.
+/// The geo-replication status of a node or a region.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct GeoStatus {
@@ -173,7 +173,7 @@ pub struct StatusBuilder {
 }
 
 impl StatusBuilder {
-    /// One that names the `topics_max` topics which are furthest behind, for each region.
+    /// A builder that lists the `topics_max` topics with the most lag for each region.
     pub fn new(now_ms: u64, topics_max: usize) -> Self {
         Self {
             now_ms,
@@ -201,7 +201,7 @@ impl StatusBuilder {
 
     /// A topic with all of its links.
     pub fn add_topic(&mut self, topic: &TopicName, links: Vec<TopicLink>) {
-        // Each region has the beginning of what was published here: the one that is least behind lacks what all lack.
+        // Each region has a prefix of what was published here, so the smallest lag is what all of them lack.
         let least = links.iter().filter(|link| !link.is_deleted_there).map(|link| link.lag).min_by_key(Lag::sort_key);
         self.only_here.lag.add(least.or_else(|| Some(links.first()?.lag)).unwrap_or_default());
         for link in links {
@@ -237,7 +237,7 @@ impl StatusBuilder {
         }
     }
 
-    /// The survey of this node.
+    /// The status of this node.
     pub fn finish(self, region: &RegionName, unreplicated_namespaces: u64, other_nodes: Vec<NodeAddress>) -> GeoStatus {
         let (now_ms, topics_max) = (self.now_ms, self.topics_max);
         let regions = self.regions.into_iter().map(|(name, sums)| {
@@ -269,7 +269,7 @@ fn keep_most_lagging(topics: &mut Vec<TopicRow>, count: usize) {
 }
 
 impl GeoStatus {
-    /// Adds what another node of the same region says.
+    /// Merges the status of another node of the same region.
     pub fn add(&mut self, other: Self, topics_max: usize) {
         for (name, theirs) in other.regions {
             let mine = self.regions.entry(name.clone()).or_default();
@@ -283,7 +283,7 @@ impl GeoStatus {
         self.unknown.first = self.unknown.first.take().or(other.unknown.first);
     }
 
-    /// Whether every way to another region is well.
+    /// Whether replication to every region is healthy.
     pub fn is_healthy(&self) -> bool {
         self.unknown.topics() == 0 && self.regions.values().all(|remote| remote.is_well) // S3
     }
@@ -296,7 +296,7 @@ impl GeoStatus {
 
 impl RemoteStatus {
     fn add(&mut self, other: Self, topics_max: usize) {
-        // One node speaks for all: whoever does not hear of it names what is wrong.
+        // All nodes share the gateway's connection: prefer the report that shows a problem.
         let names_more = other.connection.by.len() > self.connection.by.len();
         if self.connection.address.is_none() || (self.connection.is_up && !other.connection.is_up) || names_more {
             self.connection = other.connection;
@@ -317,7 +317,7 @@ impl RemoteStatus {
         keep_most_lagging(&mut self.lagging_topics, topics_max);
     }
 
-    /// Says how the way is (S2), and what to do.
+    /// Sets health (S2), state text and advice.
     fn evaluate_health(&mut self, name: &str, now_ms: u64) {
         let RegionConnection { is_up, since_ms, reason, address, is_needed, by } = &self.connection;
         let up = if by.is_empty() { "connected".to_owned() } else { format!("reached by way of {}", by.join(", ")) };

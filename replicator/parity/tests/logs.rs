@@ -1,4 +1,4 @@
-//! Logs of several regions in memory, compared as the program compares real ones.
+//! Log comparison tests with in-memory regions, driven as the CLI drives real ones.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -57,7 +57,7 @@ impl Log {
         self.trimmed = self.entries.drain(..count).last().map(|(position, _)| position).or(self.trimmed);
     }
 
-    /// As a region answers, at most `count` entries at a time.
+    /// Responds like a region, with at most `count` entries per page.
     fn digest(&self, ask: DigestRequest, count: usize) -> DigestPage {
         let (own, only) = (self.region, ask.only);
         let rules = DigestRules { own, among: names(), block_entries: ask.block_entries, only };
@@ -74,7 +74,7 @@ impl Log {
     }
 }
 
-/// Three regions that publish in turns; each has what the others have published, up to some entries that are under way.
+/// Three regions that publish alternately; each has the others' entries except for some in flight.
 fn world(published: &[(u8, Vec<u8>)], behind: [usize; 3]) -> Vec<Log> {
     let mut logs = vec![Log::new(1), Log::new(2), Log::new(3)];
     let mut sent = [[0; 3]; 3];

@@ -1,4 +1,4 @@
-//! Homes that are moved between regions in memory, which lose answers, die and are driven by several people.
+//! Tests of primary moves with in-memory regions: lost responses, crashes and concurrent operators.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -23,11 +23,11 @@ struct Region {
     is_dead: bool,
     drain: DrainStatus,
     received: BTreeMap<RegionName, ReceivedStatus>,
-    /// Messages and acknowledgements that get done with each look at them.
+    /// Messages and acknowledgements that drain per poll.
     pace: u64,
 }
 
-/// Regions that keep the rules of a home's record.
+/// Regions that implement the rules of the primary region record.
 #[derive(Clone, Debug)]
 struct World {
     now: Now,
@@ -53,7 +53,7 @@ impl World {
     fn advance(&mut self, time: Duration) {
         self.now.mono = self.now.mono + time;
         self.now.wall_ms += time.as_millis() as u64;
-        // The old home takes over again what nobody has settled.
+        // The old primary resumes when an unfinished switchover expires.
         for (at, region) in &mut self.regions {
             let home = &mut region.record;
             if home.phase == PrimaryPhase::Leaving
@@ -155,7 +155,7 @@ impl World {
         panic!("the move has no end: {moving:?}");
     }
 
-    /// One round of questions; `loses` says which answers get lost.
+    /// One round of requests; `loses` selects the responses that are lost.
     fn step(&mut self, by: &str, moving: &mut PrimaryMove, mut loses: impl FnMut(&MoveQuery) -> bool) {
         self.advance(moving.delay(self.now.mono) + Duration::from_millis(1));
         let asks = moving.requests();
@@ -404,7 +404,7 @@ fn unreachable_or_unreplicated_regions_are_rejected_with_a_remedy() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
-    /// Answers get lost, and whoever drives the move goes away at any moment: the next one brings it to its end.
+    /// Responses are lost and the driver stops at any point: the next run completes the move.
     #[test]
     fn an_interrupted_move_is_completed_by_the_next_run(
         lost in prop::collection::vec(prop::bool::weighted(0.2), 0..40),

@@ -1,46 +1,45 @@
-//! How much may be under way: what the path delivers, times its shortest round trip.
+//! BBR-style congestion control: the window is the delivery rate times the minimum RTT.
 //!
-//! **What**  The idea of BBR, steered by the window alone, because quinn paces by window and round trip: the line stays busy while
-//! the queue in front of it stays empty, and loss that is no congestion costs only what was lost. Every eighth round asks for a
-//! little more and the next one for a little less; what was more is kept, and asked for again at once. Where a queue stays all the
-//! same, others keep it: then their manner is ours, so that the line is shared.
+//! Only the window is controlled, because quinn paces by window and RTT. The link stays busy while the bottleneck queue stays
+//! empty, and non-congestive loss costs only the lost packets. Every eighth round probes for more bandwidth and the next one
+//! drains; a successful probe is kept and repeated at once. A queue that persists after draining belongs to competing flows: the
+//! controller then becomes as aggressive as they are, to get its share.
 //!
 //! **States**  startup (doubling until the rate stops growing, or packets queue) ──▶ cruising ──path dead for long──▶ startup
 //!
 //! **Invariants**
-//! - I1  the window is at least [`WINDOW_PACKETS_MIN`] packets: there is always something to learn from.
-//! - I2  a round in which the sender had too little to send never lowers the rate.
+//! - I1  the window is at least [`WINDOW_PACKETS_MIN`] packets, so there are always samples.
+//! - I2  an application-limited round never lowers the rate.
 //!
-//! **Not here**  Pacing, finding out what is lost (quinn).
+//! **Out of scope**  Pacing and loss detection (quinn).
 
 use std::time::{Duration, Instant};
 
 const WINDOW_PACKETS_MIN: u64 = 4;
-/// What goes out before anything is known of the path, in bytes.
 const INITIAL_WINDOW_BYTES: u64 = 48 << 10;
-/// A rate that grows by less than this, in percent, for [`FULL_ROUNDS`] rounds is that of the path.
+/// Startup ends when the rate stays below this percentage of its best for [`FULL_ROUNDS`] rounds.
 const GROWTH_PERCENT: u64 = 125;
 const FULL_ROUNDS: u32 = 2;
-/// Rounds of a cycle; the first asks for more, the second lets the queue drain.
+/// Rounds per cycle; the first probes for bandwidth, the second drains the queue.
 const CYCLE_ROUNDS: usize = 8;
 const PROBE_PERCENT: u64 = 108;
 const PROBE_PERCENT_MAX: u64 = 200;
-/// A round that asked for more and got this, in percent of what was known, found a faster path.
+/// A probe that reaches this percentage of the known rate has found more bandwidth.
 const GREW_PERCENT: u64 = 106;
 const DRAIN_PERCENT: u64 = 85;
-/// Where others fill the line's queue, whoever asks for no more than it gets gets less and less.
+/// Window gain while competing flows fill the queue; without it this flow's share keeps shrinking.
 const COMPETING_PERCENT: u64 = 125;
-/// Timers and acknowledgements come late by about this: what is under way meanwhile.
+/// Typical lateness of timers and acks; the window also covers this time.
 const SLACK: Duration = Duration::from_millis(2);
-/// The shortest round trip is looked for in this and the last span of this length: paths change.
+/// The minimum RTT is taken over the current and the previous period of this length, because paths change.
 const MIN_RTT_WINDOW: Duration = Duration::from_secs(5);
 
-/// What was sent and delivered since a packet left that was then acknowledged.
+/// One round trip: ends when a packet sent after its start is acknowledged.
 #[derive(Clone, Copy, Debug)]
 struct Round {
     began: Instant,
     delivered: u64,
-    /// Of that, what was acknowledged while more waited to be sent.
+    /// The part of `delivered` that was acknowledged while more data was waiting.
     while_backlogged: u64,
     is_over: bool,
     min_rtt: Option<Duration>,
@@ -51,7 +50,7 @@ impl Round {
         Self { began: now, delivered: 0, while_backlogged: 0, is_over: false, min_rtt: None }
     }
 
-    /// Whether what was delivered is what the path gives, and not what there was to send.
+    /// Whether the round was limited by the path rather than by the application.
     fn is_full(&self) -> bool {
         self.while_backlogged * 2 > self.delivered
     }
@@ -72,13 +71,13 @@ pub(crate) struct Bbr {
     window: u64,
     phase: Phase,
     round: Round,
-    /// Delivered per second in the last rounds that were full.
+    /// Delivery rates of the last path-limited rounds, in bytes per second.
     rates: [u64; CYCLE_ROUNDS + 2],
     next_rate: usize,
-    /// The shortest round trip of this span and of the last.
+    /// The minimum RTT of the current and the previous period.
     min_rtts: [Option<Duration>; 2],
     min_rtt_since: Instant,
-    /// The round trip while others keep a queue.
+    /// The RTT while competing flows keep a standing queue.
     competing_rtt: Option<Duration>,
 }
 
@@ -105,7 +104,7 @@ impl Bbr {
         self.mtu = mtu.into();
     }
 
-    /// A packet arrived; `idle`: quinn had nothing more to send.
+    /// A packet was acknowledged; `idle`: quinn had nothing more to send.
     pub(crate) fn record_ack(&mut self, now: Instant, sent: Instant, bytes: u64, idle: bool) {
         self.round.delivered += bytes;
         self.round.while_backlogged += if idle { 0 } else { bytes };
@@ -131,7 +130,7 @@ impl Bbr {
         }
     }
 
-    /// Nothing came through for so long that what is known of the path is worth nothing.
+    /// Discards the path model after persistent congestion.
     pub(crate) fn reset(&mut self) {
         self.phase = STARTUP;
         self.rates = [0; CYCLE_ROUNDS + 2];
@@ -151,7 +150,7 @@ impl Bbr {
         let min_rtt = self.min_rtt();
         let queue = self.round.min_rtt.filter(|shortest| was_full && *shortest > min_rtt + min_rtt / 10 + 2 * SLACK);
         match self.phase {
-            // What still waits although this end has let the line drain is not its own.
+            // A queue that remains after the drain round belongs to other flows.
             Phase::Cruising { round: 1, .. } => self.competing_rtt = queue,
             Phase::Cruising { round: 2, .. } => self.competing_rtt = self.competing_rtt.and(queue),
             _ => (),
@@ -167,7 +166,7 @@ impl Bbr {
                 more => Phase::Startup { best, rounds_without_growth: more },
             },
             startup @ Phase::Startup { .. } => startup,
-            // What was asked for came: there may be more.
+            // The probe succeeded: probe further.
             Phase::Cruising { round: 0, probe_percent } if was_full && rate * 100 >= known * GREW_PERCENT => {
                 Phase::Cruising { round: 0, probe_percent: (probe_percent + 20).min(PROBE_PERCENT_MAX) }
             }
@@ -187,7 +186,7 @@ impl Bbr {
         }
     }
 
-    /// What the path delivers, in bytes per second.
+    /// The estimated bandwidth, in bytes per second.
     fn rate(&self) -> u64 {
         self.rates.iter().copied().max().unwrap_or(0)
     }
@@ -196,7 +195,7 @@ impl Bbr {
         self.min_rtts.iter().flatten().min().copied().unwrap_or_default()
     }
 
-    /// What is under way when the line is busy and a round trip takes this long.
+    /// The bandwidth-delay product for this RTT.
     fn bdp(&self, rtt: Duration) -> u64 {
         let nanos = (rtt + SLACK).as_nanos();
         u64::try_from(u128::from(self.rate()) * nanos / 1_000_000_000).unwrap_or(u64::MAX)

@@ -1,4 +1,4 @@
-//! A slow line with a router in front of it, in steps of 0.1 ms.
+//! BBR tests on a simulated bottleneck link with a router queue, in steps of 0.1 ms.
 
 use super::*;
 use base::Rng;
@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 const PACKET: u64 = 1_200;
 
-/// Any moment does.
+/// An arbitrary start time.
 fn start() -> Instant {
     tokio::time::Instant::now().into_std()
 }
@@ -16,14 +16,14 @@ fn start() -> Instant {
 struct Bottleneck {
     bytes_per_s: u64,
     round_trip: Duration,
-    /// What the router holds; more is dropped.
+    /// The router's queue capacity; more is dropped.
     queue: Duration,
     loss_per_mille: u64,
 }
 
 enum Controller {
     Bbr(Box<Bbr>),
-    /// Grows until packets are lost, as most of the world does.
+    /// Grows until packets are lost, like most TCP flows.
     LossBased {
         window: f64,
         cut: Instant,
@@ -34,7 +34,7 @@ struct Sender {
     controller: Controller,
     in_flight: u64,
     next: Instant,
-    /// When the answer comes, when the packet left, whether it is lost.
+    /// Per packet in flight: ack time, send time, whether it is lost.
     packets: VecDeque<(Instant, Instant, bool)>,
     delivered: u64,
     longest: Duration,

@@ -1,14 +1,14 @@
-//! How connections end, in words for operators.
+//! Connection close codes, and error messages for operators.
 
 use base::RegionName;
 use identity::region_host;
 use quinn::{ConnectionError, VarInt};
 
-/// Why this side closes a connection; the peer is told the number and a sentence.
+/// Why this side closes a connection; the peer receives the code and a reason text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CloseCode {
     Stopping = 0,
-    /// Another connection to the same region stays.
+    /// Another connection to the same region is kept.
     Duplicate = 1,
     /// The `Hello` is not what this side expects.
     WrongHello = 2,
@@ -18,7 +18,7 @@ pub(crate) enum CloseCode {
     Removed = 4,
 }
 
-/// Closes a connection with a sentence.
+/// Closes a connection with a reason text.
 pub(crate) fn close(connection: &quinn::Connection, code: CloseCode, reason: &str) {
     let bytes = reason.as_bytes();
     connection.close(VarInt::from_u32(code as u32), &bytes[..bytes.len().min(512)]);
@@ -28,7 +28,7 @@ pub(crate) fn close(connection: &quinn::Connection, code: CloseCode, reason: &st
 const ALERTS: std::ops::Range<u64> = 0x100..0x200;
 const NO_APPLICATION_PROTOCOL: u64 = 0x100 + 120;
 
-/// Says why a connection to `region` failed or ended, and how to mend it.
+/// Describes why a connection to `region` failed or ended, and the remedy.
 pub(crate) fn explain(error: &ConnectionError, region: &RegionName, own_fingerprint: &str) -> String {
     match error {
         ConnectionError::TransportError(e) if ALERTS.contains(&u64::from(e.code)) => {
@@ -65,7 +65,7 @@ fn explain_local_alert(code: u64, reason: &str, region: &RegionName) -> String {
     )
 }
 
-/// A peer's words without control characters and not too many of them.
+/// A peer's reason text, truncated and without control characters.
 fn printable(reason: &[u8]) -> String {
     let text = String::from_utf8_lossy(reason);
     text.chars().take(300).map(|c| if c.is_control() { ' ' } else { c }).collect()

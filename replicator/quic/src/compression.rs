@@ -1,11 +1,11 @@
-//! Which entries travel compressed.
+//! In-transit compression of entries.
 //!
-//! **What**  Entries that their producers neither compressed nor encrypted, when the other side reads that. Links whose entries do not
-//! get smaller are tried less and less often.
+//! Applies to entries that their producers neither compressed nor encrypted, if the peer supports it. Links whose entries do not
+//! shrink are tried less and less often.
 //!
 //! **Invariants**
-//! - I1  compressing takes at most a quarter of the writer's time, and [`CREDIT`]: on a line that is faster than that, the rest goes
-//!   as it is.
+//! - I1  compression takes at most a quarter of the writer's time, plus [`CREDIT`]: on a faster link the remaining
+//!   entries are sent uncompressed.
 
 use base::FixedMap;
 use bytes::Bytes;
@@ -17,12 +17,12 @@ use wire::region::RegionFrame;
 /// Smaller bodies are not worth it; larger ones would hold up other tenants.
 const BODY_BYTES_MIN: usize = 512;
 const BODY_BYTES_MAX: usize = 1 << 20;
-/// Time for compressing that can be saved up.
+/// Maximum compression time that can accumulate.
 const CREDIT: Duration = Duration::from_millis(10);
 const SHARE: u32 = 4;
-/// After failures in a row, so many entries are sent as they are: doubled each time, up to 2^this.
+/// The number of entries skipped after a failure doubles each time, up to 2^this.
 const SKIP_DOUBLINGS_MAX: u32 = 8;
-/// Links whose luck is remembered.
+/// Maximum links with a recorded backoff.
 const LINKS_MAX: usize = 10_000;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,7 +44,7 @@ impl Compressor {
         Self { enabled, backoffs: FixedMap::default(), credit: CREDIT, credit_at: Instant::now() }
     }
 
-    /// Makes a frame's bytes, of an entry compressed ones if that is worth it.
+    /// Encodes a frame, compressing an entry if that is worthwhile.
     pub(crate) fn encode(&mut self, frame: &RegionFrame, out: &mut Vec<Bytes>) {
         if !self.enabled || !self.try_compress(frame, out) {
             wire::region::encode(frame, out);
@@ -86,7 +86,7 @@ impl Compressor {
     }
 }
 
-/// Whether the producer sent the payload as it is.
+/// Whether the payload is neither compressed nor encrypted.
 fn is_plain(body: &Bytes) -> bool {
     PayloadHints::scan(body).is_ok_and(|hints| hints.compression == 0 && !hints.has_encryption_keys)
 }

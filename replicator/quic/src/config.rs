@@ -1,4 +1,4 @@
-//! What an endpoint is told: its own address and identity, its limits, its peers.
+//! Endpoint configuration: address, identity, limits and peers.
 
 use crate::{Identity, OpenError, Trust};
 use base::{RegionId, RegionName};
@@ -15,22 +15,22 @@ pub(crate) const STREAMS_MAX: u16 = 256;
 pub struct QuicConfig {
     /// UDP address to listen on and to dial from.
     pub bind: SocketAddr,
-    /// This region's name and number, told to every peer.
+    /// This region's name and number, sent to every peer.
     pub region: RegionName,
     pub number: RegionId,
     pub identity: Identity,
-    /// A random number, new in every process: tells a restarted peer from a second connection of the same one, and
-    /// seeds the jitter of reconnecting.
+    /// A random number per process: distinguishes a restarted peer from a second connection of the same one, and seeds the
+    /// reconnect jitter.
     pub instance: u64,
     pub limits: QuicLimits,
 }
 
-/// How the sending rate follows the path (ADR 0018).
+/// The congestion controller (ADR 0018).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Congestion {
-    /// By what the path delivers: keeps its rate under random loss, and queues short.
+    /// Model-based: keeps its rate under random loss, and keeps queues short.
     Bbr,
-    /// Takes every loss for a full path: fair to others that do so too.
+    /// Loss-based: fair to other loss-based flows.
     Cubic,
 }
 
@@ -51,11 +51,11 @@ impl FromStr for Congestion {
 pub struct QuicLimits {
     /// Ordered streams for frames of links in each direction, 1 to 256: tenants, and then links, are spread over them.
     pub streams: u16,
-    /// Frames queued for one peer before `send` reports [`crate::Sent::Full`], in bytes: of links, and of answers and policies.
-    /// Far more is accepted.
+    /// Bytes queued for one peer before `send` returns [`crate::SendStatus::Full`], separately for link frames and for control
+    /// frames. The hard limit is much higher.
     pub queue_bytes_max: u64,
-    /// Frames of one peer handed out and not yet dropped by the owner, in bytes (a frame counts for 1 KiB at least); then
-    /// its streams are not read. Answers and policies have 8 MiB of their own.
+    /// Bytes of one peer's frames that the owner may hold (a frame counts as at least 1 KiB) before its streams are no longer
+    /// read. Control frames have their own 8 MiB.
     pub inbound_bytes_max: u32,
     /// Largest accepted frame, in bytes.
     pub frame_bytes_max: u32,
@@ -64,13 +64,13 @@ pub struct QuicLimits {
     pub connection_window_bytes: u32,
     /// Sent and not yet acknowledged by the peer's transport, per connection, in bytes.
     pub send_window_bytes: u64,
-    /// Handshakes under way before new ones must prove their address, and before they are refused.
+    /// Concurrent handshakes above which new ones need address validation, and above which they are refused.
     pub handshakes_before_retry: usize,
     pub handshakes_max: usize,
     pub congestion: Congestion,
-    /// Entries that their producers did not compress are compressed on their way, to regions that read that.
+    /// Compress uncompressed entries in transit, to regions that support it.
     pub compression: bool,
-    /// A connection that hears nothing for this long is gone.
+    /// A connection that receives nothing for this long is closed.
     pub idle_timeout: Duration,
     pub keep_alive: Duration,
     /// TLS and the exchange of `Hello` take at most this long.
@@ -103,7 +103,7 @@ impl QuicLimits {
         }
     }
 
-    /// Refuses what would never work.
+    /// Validates the limits.
     pub(crate) fn check(&self) -> Result<(), OpenError> {
         let rules = [
             ((1..=STREAMS_MAX).contains(&self.streams), "streams is from 1 to 256"),
@@ -133,7 +133,7 @@ pub struct Peer {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerAddress(String);
 
-/// A replicator URL that names no address.
+/// An invalid replicator URL.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("replicator address '{text}': {rule}; write quic://host:port[,host:port]")]
 pub struct PeerAddressError {

@@ -1,10 +1,9 @@
-//! A connection in use: its writers, and a task for each stream that the peer opens.
+//! An active connection: its writers, and a reader task for each stream that the peer opens.
 //!
-//! **What**  Streams of the peer are read one frame after the other, each frame holding a share of the peer's inbound bound until
-//! its owner lets it go.
+//! The peer's streams are read frame by frame. Each frame holds a share of the peer's inbound limit until the owner drops it.
 //!
 //! **Invariants**
-//! - I1  when [`ActiveConnection::stop`] has returned no frame of this connection is emitted any more.
+//! - I1  once [`ActiveConnection::stop`] has returned, no more frames of this connection are emitted.
 
 use crate::close::{CloseCode, close, explain};
 use crate::event::{FramePermit, QuicEvent};
@@ -26,18 +25,17 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use wire::region::{RegionFrame, RegionFrameSplitter};
 
-/// Frames of the control stream that the owner may hold, in bytes: they wait for no bulk data.
+/// Bytes of control frames that the owner may hold; separate, so that they never wait for bulk data.
 const CONTROL_INBOUND_BYTES_MAX: u32 = 8 << 20;
-/// What a frame that the owner holds costs at least, in bytes: bounds how many small ones there can be.
+/// Minimum cost of a held frame, in bytes: bounds the number of small frames.
 const INBOUND_FRAME_BYTES_MIN: u64 = 1024;
 /// Room for the first read of a stream, in bytes.
 const READ_BYTES: usize = 64 << 10;
 
-/// A connection in use.
 pub(crate) struct ActiveConnection {
     pub(crate) key: ConnectionKey,
     connection: Connection,
-    /// Each ends only with the connection; the first one to end says why, if the connection itself does not.
+    /// Each task ends only with the connection; the first to end gives the reason, unless the connection has one.
     tasks: JoinSet<String>,
     inbound: Arc<Semaphore>,
     responses: Arc<ResponseTimer>,
@@ -47,13 +45,13 @@ pub(crate) struct ActiveConnection {
 }
 
 impl ActiveConnection {
-    /// Announces the connection, greets if that is still to be done, and starts reading and writing.
+    /// Emits `Up`, sends `Hello` if that is still due, and starts reading and writing.
     pub(crate) fn start(shared: &Arc<Shared>, slot: &Arc<PeerSlot>, candidate: Candidate) -> Self {
         let limits = &shared.config.limits;
         let Candidate { connection, key, control_send, control_recv, leftover } = candidate;
         let (outbound, queues) = Outbound::new(limits.queue_bytes_max, tls::protocol(&connection));
         let outbound = Arc::new(outbound);
-        // Who hears of the connection can send at once, and hears of it before its first frame.
+        // The owner can send as soon as it gets `Up`, and gets `Up` before the first frame.
         slot.set_current(Some(Current { connection: connection.clone(), outbound: Arc::clone(&outbound) }));
         let peer = slot.peer();
         shared.emit(QuicEvent::Up { region: peer.region.clone(), number: peer.number });
@@ -78,7 +76,7 @@ impl ActiveConnection {
         live
     }
 
-    /// Accepts the peer's streams until the connection ends; says why it did. May be cancelled and called again.
+    /// Accepts the peer's streams until the connection ends; returns the reason. Cancel-safe.
     pub(crate) async fn ended(&mut self) -> String {
         loop {
             tokio::select! {
@@ -100,7 +98,7 @@ impl ActiveConnection {
         }
     }
 
-    /// Looks whether something has come, of whatever kind.
+    /// Samples whether any datagram has arrived.
     pub(crate) fn check_liveness(&mut self) {
         self.silence.sample(self.connection.stats().udp_rx.datagrams);
     }
@@ -109,12 +107,12 @@ impl ActiveConnection {
         self.silence.is_silent()
     }
 
-    /// For how long the peer has answered nothing, when that is too long.
+    /// How long the peer has sent no response, if that exceeds the timeout.
     pub(crate) fn is_hung(&self) -> Option<Duration> {
         self.responses.is_hung(Instant::now())
     }
 
-    /// Closes the connection, tells the peer why, and waits for the tasks: I1.
+    /// Closes the connection with a reason and waits for the tasks (I1).
     pub(crate) async fn stop(mut self, code: CloseCode, reason: &str) {
         self.slot.set_current(None);
         close(&self.connection, code, reason);
@@ -156,7 +154,7 @@ impl Reader {
     async fn run(mut self) -> String {
         loop {
             match self.splitter.next(&mut self.buffer) {
-                // Nothing that another region can know.
+                // These frames are region-internal; ignore them from a peer.
                 Ok(Some(RegionFrame::Dequeued { .. } | RegionFrame::Dropped { .. })) => (),
                 Ok(Some(mut frame)) => {
                     // The splitter sizes the buffer of a large frame exactly, so that nothing of it is left over.

@@ -1,4 +1,4 @@
-//! One attempt to reach a peer.
+//! One outgoing connection attempt to a peer.
 
 use crate::close::{CloseCode, close, explain};
 use crate::handshake::{self, Candidate, HandshakeError, PeerHello};
@@ -11,15 +11,15 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// How long one address is waited for before the next one is tried besides: a region that has moved leaves a dead one behind.
+/// Delay before the next address is tried in parallel: a region that has moved leaves a dead address behind.
 const STAGGER: Duration = Duration::from_secs(1);
 /// Addresses that are tried at once.
 const ADDRESSES_MAX: usize = 8;
 
-/// Waits, then tries the peer's addresses, beginning with URL number `attempt` modulo their count. Names are resolved anew.
+/// Waits, then tries the peer's addresses, beginning with URL number `attempt` modulo their count. Resolves names each time.
 ///
 /// # Errors
-/// A sentence that says what failed and how to mend it.
+/// A message with the cause and the remedy.
 pub(crate) async fn dial(
     shared: Arc<Shared>,
     peer: Peer,
@@ -49,7 +49,7 @@ pub(crate) async fn dial(
     }
 }
 
-/// All addresses of the peer, and why there is none.
+/// All addresses of the peer, and the error to report if there are none.
 async fn resolve(peer: &Peer, attempt: usize) -> (Vec<(PeerAddress, SocketAddr)>, String) {
     let (mut addresses, mut reason) = (Vec::new(), format!("region {} has no address", peer.region));
     for offset in 0..peer.urls.len() {

@@ -1,4 +1,4 @@
-//! The handle of the owner: peers in, frames in, events out.
+//! The endpoint's public handle: sets peers, sends frames, emits events.
 
 use crate::peers::PeerTable;
 use crate::shared::{PeerSlot, Shared};
@@ -13,7 +13,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 use wire::region::RegionFrame;
 
-/// How long `close` waits for the peers to know.
+/// How long `close` waits for the peers to be notified.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Why the endpoint could not be opened.
@@ -31,7 +31,7 @@ pub enum OpenError {
     Limits { rule: &'static str },
 }
 
-/// The frame was taken.
+/// The state of the queue after a frame was accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendStatus {
     Writable,
@@ -39,31 +39,31 @@ pub enum SendStatus {
     Full,
 }
 
-/// Why a frame was not taken.
+/// Why a frame was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendErrorKind {
     /// No connection to that region.
     Down,
-    /// The sender went on long after [`SendStatus::Full`].
+    /// The caller kept sending long after [`SendStatus::Full`].
     Overflow,
-    /// The region runs a version that does not know such frames; told only of those that are not sent again.
+    /// The region's version does not support this frame; reported only for frames that are never resent.
     Unsupported,
 }
 
-/// A frame that was not taken comes back.
+/// A rejected frame, returned to the caller.
 #[derive(Debug, PartialEq, Eq)]
 pub struct FrameSendError {
     pub kind: SendErrorKind,
     pub frame: Box<RegionFrame>,
 }
 
-/// One peer, for people and metrics.
+/// The status of one peer, for operators and metrics.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerStatus {
     pub region: RegionName,
     pub number: RegionId,
     pub connected: bool,
-    /// Why not, when not.
+    /// Why it is not connected.
     pub reason: Option<String>,
     pub remote_address: Option<SocketAddr>,
     /// Of the connection in use.
@@ -76,7 +76,7 @@ pub struct PeerStatus {
     pub lost_packets: u64,
 }
 
-/// The places of all peers, swapped whole when peers change.
+/// The slots of all peers, replaced as a whole when peers change.
 pub(crate) type Slots = Arc<RwLock<Arc<BTreeMap<RegionName, Arc<PeerSlot>>>>>;
 
 /// The region's end of all connections to other regions. Dropping it ends them without waiting; see `close`.
@@ -102,7 +102,7 @@ impl QuicEndpoint {
         Self::open_over(config, socket.map_err(|source| OpenError::Bind { bind, source })?, events)
     }
 
-    /// As [`QuicEndpoint::open`], over a socket of the caller's: a path that exists only in memory, for example.
+    /// Like [`QuicEndpoint::open`], over the caller's socket, for example an in-memory one.
     ///
     /// # Errors
     /// [`OpenError`], likewise.
@@ -126,17 +126,16 @@ impl QuicEndpoint {
         Ok(Self { local, peers, slots, stop, task })
     }
 
-    /// Replaces the peers: new ones are dialled, missing ones are disconnected, changed ones are connected anew.
+    /// Replaces the peers: new ones are dialled, missing ones are disconnected, changed ones are reconnected.
     pub fn set_peers(&self, peers: Vec<Peer>) {
         self.peers.send_replace(Arc::new(PeerTable::new(peers)));
     }
 
-    /// Queues a frame for a region; frames of one `group` arrive in order. `Opened`, `Refused`, `Ack`, `Rewind` and
-    /// `Policy` keep their order among themselves instead and overtake bulk data; `Fleeting` lets everything else go first. Never
-    /// blocks.
+    /// Queues a frame for a region; frames of one `group` arrive in order. `Opened`, `Refused`, `Ack`, `Rewind` and `Policy` are
+    /// ordered among themselves instead and overtake bulk data; `NonPersistent` has the lowest priority. Never blocks.
     ///
     /// # Errors
-    /// [`FrameSendError`] gives the frame back.
+    /// [`FrameSendError`] returns the frame.
     pub fn send(&self, region: &RegionName, group: u64, frame: RegionFrame) -> Result<SendStatus, FrameSendError> {
         let slots = self.slots.read().unwrap_or_else(PoisonError::into_inner);
         match slots.get(region) {
@@ -156,7 +155,7 @@ impl QuicEndpoint {
         slots.values().map(|slot| slot.status()).collect()
     }
 
-    /// Closes all connections, telling the peers, and waits briefly until they know.
+    /// Closes all connections and waits briefly for the peers to be notified.
     pub async fn close(mut self) {
         let _ = self.stop.send(());
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, self.task.join_next()).await;

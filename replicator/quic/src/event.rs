@@ -1,4 +1,4 @@
-//! What an endpoint tells its owner.
+//! Events from an endpoint to its owner.
 
 use base::{RegionId, RegionName};
 use tokio::sync::OwnedSemaphorePermit;
@@ -7,19 +7,19 @@ use wire::region::RegionFrame;
 /// Something that happened on a connection. For one region the order is: `Up`, its frames, `Down`, `Up`, …
 #[derive(Debug)]
 pub enum QuicEvent {
-    /// Connected and proven to be this region.
+    /// Connected and authenticated as this region.
     Up { region: RegionName, number: RegionId },
-    /// The connection is gone; everything sent on it and not acknowledged by the protocol above is to be sent again.
+    /// The connection is gone; everything that the protocol above has not acknowledged must be resent.
     Down { region: RegionName, reason: String },
-    /// One frame. Keep `permit` until the frame's bytes are let go: it is what bounds them.
+    /// One frame. Keep `permit` until the frame's bytes are dropped: it bounds inbound memory.
     Frame { region: RegionName, frame: RegionFrame, permit: FramePermit },
-    /// After [`crate::Sent::Full`] there is room again.
+    /// After [`crate::SendStatus::Full`] there is room again.
     Writable { region: RegionName },
     /// Entries with this `link` field have left the queue, so many bytes since the last such event.
     Dequeued { region: RegionName, link: u64, bytes: u64 },
-    /// A connection that was heard and answered nothing was given up; `Down` came before.
+    /// A connection that was alive but sent no responses was closed; follows `Down`.
     HungReset { region: RegionName },
-    /// An attempt to connect failed, told once per cause: the text says what and how to mend it.
+    /// A connection attempt failed; emitted once per cause, with the cause and the remedy.
     Unreachable { region: RegionName, reason: String },
 }
 

@@ -1,19 +1,18 @@
-//! Whose turn it is, when several want more than there is.
+//! Fair queueing by virtual time.
 //!
-//! **What**  Of those that wait, whoever has been served least goes next. Who comes back begins where those in turn stand: it is
-//! served soon, and has saved up nothing. This is deficit round-robin without rounds: a large turn is paid for by all that the
-//! others get meanwhile.
+//! The waiting key with the least service goes next. A key that returns starts at the current virtual time: it is served soon,
+//! but has no saved credit. This is deficit round robin without rounds: after a large charge, the other keys catch up first.
 //!
 //! **Invariants**
-//! - I1  of two that wait all the time, neither gets more than the other and its own largest turn.
+//! - I1  of two keys that always wait, neither gets more than the other plus its own largest charge.
 
 use std::collections::BTreeSet;
 
-/// The order of those that wait.
+/// The waiting keys, ordered by service received.
 #[derive(Debug)]
 pub(crate) struct FairQueue<K> {
     waiting: BTreeSet<(u64, K)>,
-    /// Where the last one stood that was served.
+    /// The service counter of the key that was served last.
     virtual_time: u64,
 }
 
@@ -24,18 +23,18 @@ impl<K> Default for FairQueue<K> {
 }
 
 impl<K: Copy + Ord> FairQueue<K> {
-    /// `key` waits, and `served` is what it was served, as this keeps it.
+    /// Adds `key`; `served` is its service counter, which this queue updates.
     pub(crate) fn join(&mut self, key: K, served: &mut u64) {
         *served = (*served).max(self.virtual_time);
         self.waiting.insert((*served, key));
     }
 
-    /// Those that wait, in their order.
+    /// The waiting keys, next first.
     pub(crate) fn iter(&self) -> impl Iterator<Item = K> {
         self.waiting.iter().map(|(_, key)| *key)
     }
 
-    /// Notes that `key` was served `cost` more, and whether it still waits.
+    /// Charges `cost` to `key`, and removes it unless it still waits.
     pub(crate) fn charge(&mut self, key: K, served: &mut u64, cost: u64, still_waits: bool) {
         self.waiting.remove(&(*served, key));
         self.virtual_time = self.virtual_time.max(*served);
@@ -45,7 +44,7 @@ impl<K: Copy + Ord> FairQueue<K> {
         }
     }
 
-    /// `key` waits no longer.
+    /// Removes `key`.
     pub(crate) fn leave(&mut self, key: K, served: u64) {
         self.waiting.remove(&(served, key));
     }

@@ -1,8 +1,8 @@
-//! The first words on a new connection, and what they prove.
+//! Application handshake on a new connection, which authenticates the peer's region.
 //!
-//! **What**  Each side opens its control stream with eight fixed bytes, the number of its process, and `Hello`. The dialler
-//! speaks first; the other side answers only when it keeps the connection. The name in `Hello` is held against the
-//! certificate of the handshake: a region cannot speak in another's name, even under a CA that both share.
+//! Each side opens its control stream with eight magic bytes, its process instance, and `Hello`. The dialler sends first; the
+//! other side responds only if it keeps the connection. The name in `Hello` is checked against the TLS certificate, so a region
+//! cannot impersonate another, even under a shared CA.
 
 use crate::Peer;
 use crate::peers::PeerTable;
@@ -19,19 +19,19 @@ const MAGIC: &[u8; 8] = b"MRDNGEO1";
 /// Largest `Hello`, in bytes.
 const HELLO_BYTES_MAX: u32 = 1024;
 
-/// A proven connection, before it is decided whether it stays.
+/// An authenticated connection, before the tie-break.
 #[derive(Debug)]
 pub(crate) struct Candidate {
     pub(crate) connection: Connection,
     pub(crate) key: ConnectionKey,
-    /// `None` until the greeting was sent, which the accepting side does only when it keeps the connection.
+    /// `None` until `Hello` was sent, which the accepting side does only if it keeps the connection.
     pub(crate) control_send: Option<SendStream>,
     pub(crate) control_recv: RecvStream,
-    /// Read behind the peer's `Hello`.
+    /// Bytes read after the peer's `Hello`.
     pub(crate) leftover: BytesMut,
 }
 
-/// What a peer said of itself.
+/// The identity that a peer claims.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PeerHello {
     pub(crate) instance: u64,
@@ -39,7 +39,7 @@ pub(crate) struct PeerHello {
     pub(crate) number: RegionId,
 }
 
-/// A failure to greet: the connection's own error, or a sentence.
+/// A handshake failure: a connection error, or a protocol error message.
 #[derive(Debug)]
 pub(crate) enum HandshakeError {
     Connection(quinn::ConnectionError),
@@ -56,10 +56,10 @@ fn protocol_error<T>(text: impl Into<String>) -> Result<T, HandshakeError> {
     Err(HandshakeError::Protocol(text.into()))
 }
 
-/// Opens the control stream and greets.
+/// Opens the control stream and sends `Hello`.
 pub(crate) async fn send(connection: &Connection, hello: PeerHello) -> Result<SendStream, quinn::WriteError> {
     let mut stream = connection.open_uni().await?;
-    // Answers and policies go before bulk data.
+    // Control frames go before bulk data.
     let _ = stream.set_priority(1);
     let mut first = Vec::with_capacity(16);
     first.extend_from_slice(MAGIC);
@@ -71,7 +71,7 @@ pub(crate) async fn send(connection: &Connection, hello: PeerHello) -> Result<Se
     Ok(stream)
 }
 
-/// Reads the peer's greeting from the first stream that it opens.
+/// Reads the peer's `Hello` from the first stream that it opens.
 pub(crate) async fn receive(connection: &Connection) -> Result<(PeerHello, RecvStream, BytesMut), HandshakeError> {
     let mut stream = connection.accept_uni().await?;
     let mut first = [0; 16];
@@ -106,7 +106,7 @@ pub(crate) async fn receive(connection: &Connection) -> Result<(PeerHello, RecvS
     }
 }
 
-/// Holds a greeting against the peers and the certificate that was presented.
+/// Checks a `Hello` against the peer table and the presented certificate.
 pub(crate) fn check<'a>(hello: &PeerHello, connection: &Connection, table: &'a PeerTable) -> Result<&'a Peer, String> {
     let Some(peer) = table.get(&hello.region) else {
         return Err(format!("region {} is not a peer here", hello.region));

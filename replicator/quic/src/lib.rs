@@ -1,14 +1,13 @@
-//! QUIC with mutual TLS between regions.
+//! QUIC transport with mutual TLS between regions.
 //!
-//! **What**  [`QuicEndpoint`] keeps one connection to every peer region alive and carries [`wire::region::RegionFrame`]s
-//! over it: frames of one group in order on one of K streams, answers and policies on a control stream that no bulk data
-//! delays. Who may connect is decided by [`Trust`] before the first frame is read. All queues are bounded: what is sent
-//! answers [`SendStatus::Full`], what is received holds a [`FramePermit`], and a peer that is not read is stopped by QUIC's own
-//! flow control.
+//! [`QuicEndpoint`] keeps one connection to every peer region alive and carries [`wire::region::RegionFrame`]s over it: frames of
+//! one group in order on one of K streams, responses and policies on a control stream that bulk data does not delay. [`Trust`]
+//! authenticates a peer before its first frame is read. All queues are bounded: sending returns [`SendStatus::Full`], a received
+//! frame holds a [`FramePermit`], and QUIC flow control stops a peer that is not read.
 //!
-//! **Not here**  What the frames mean (`link`, `broker`), where peers and their certificates are configured (`admin`).
+//! **Out of scope**  The meaning of frames (`link`, `broker`), configuration of peers and their certificates (`admin`).
 //!
-//! **Tests**  `tests/` on loopback: identities, reconnecting, order, bounds; `examples/frames` measures.
+//! **Tests**  `tests/` on loopback: identities, reconnecting, order, bounds; `examples/frames` measures throughput.
 
 mod config;
 mod endpoint;

@@ -1,11 +1,11 @@
-//! Whether a connection lives: does anything come, and is what was asked answered.
+//! Connection liveness: detects silent and hung peers.
 //!
-//! **What**  Both sides send something every second. Silence for three seconds means that the path or an address has changed: it is
-//! time to dial beside the connection, which costs nothing if that recovers. A side that is heard and answers nothing for
-//! [`RESPONSE_TIMEOUT`] is hung, or hears us no longer: the connection is made anew.
+//! Both sides send a keep-alive every second. Three seconds of silence suggest that the path or an address has changed, so a
+//! second connection is dialled, which is harmless if the first recovers. A peer that sends packets but no response for
+//! [`RESPONSE_TIMEOUT`] is hung or no longer receives ours: the connection is replaced.
 //!
 //! **Invariants**
-//! - I1  links open anew after five seconds, and that is answered by whoever works: a topic in trouble never costs the connection.
+//! - I1  stalled links reopen after five seconds, and any working peer responds: a failing topic never costs the connection.
 
 use std::sync::Mutex;
 use std::sync::PoisonError;
@@ -13,34 +13,34 @@ use std::time::Duration;
 use tokio::time::Instant;
 use wire::region::RegionFrame;
 
-/// How often a connection is looked at.
+/// Interval between liveness checks.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// After so many looks in a row at which nothing new had come, it is silent.
+/// A connection is silent after this many consecutive checks without a new datagram.
 const SILENT_CHECKS: u32 = 6;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Since when something of links is unanswered.
+/// Since when a link request has been waiting for any response.
 #[derive(Debug, Default)]
 pub(crate) struct ResponseTimer(Mutex<Option<Instant>>);
 
 impl ResponseTimer {
-    /// A frame of a link leaves.
+    /// Records a link frame that is being sent.
     pub(crate) fn record_sent(&self, now: Instant, frame: &RegionFrame) {
         let mut since = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match frame {
             RegionFrame::Open { .. } | RegionFrame::OpenBackfill { .. } | RegionFrame::Entry { .. } => {
                 since.get_or_insert(now);
             }
-            // What was sent before on this link is answered no more, and links that wait ask again soon.
+            // A closed link gets no more responses, and other waiting links retry soon.
             RegionFrame::Close { .. } => *since = None,
             _ => (),
         }
     }
 
-    /// A frame came. Only what the peer itself is asked counts as a question, but every answer shows that it works.
+    /// Records a received frame. Only direct requests start the timer, but any response, even a relayed one, stops it.
     pub(crate) fn record_received(&self, frame: &RegionFrame) {
         let frame = if let RegionFrame::Relay { frame, .. } = frame { frame } else { frame };
-        // I1: a link that opens anew is such a question.
+        // I1: this includes the response to a reopened link.
         if let RegionFrame::Opened { .. }
         | RegionFrame::Refused { .. }
         | RegionFrame::Ack { .. }
@@ -50,15 +50,15 @@ impl ResponseTimer {
         }
     }
 
-    /// For how long nothing was answered, once that is too long.
+    /// How long there has been no response, if that exceeds the timeout.
     pub(crate) fn is_hung(&self, now: Instant) -> Option<Duration> {
         let since = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         since.map(|since| now.duration_since(since)).filter(|waited| *waited >= RESPONSE_TIMEOUT)
     }
 }
 
-/// Whether something comes, by a count that grows with all that does. Looks are counted and not time: what a process slept
-/// through is no silence.
+/// Detects silence from a counter of received datagrams. It counts checks rather than time, so that a pause of this process is
+/// not mistaken for silence.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SilenceDetector {
     count: u64,

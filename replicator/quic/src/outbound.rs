@@ -1,14 +1,13 @@
-//! Frames waiting to be written to one connection, bounded in bytes.
+//! Send queues of one connection, bounded in bytes.
 //!
-//! **What**  Two queues: answers, subscriptions' news and policies, which go first; and what belongs to links, which `shares` puts
-//! in order. Of either, above `bytes_max` the sender is told to stop, and when half of it is left, to go on. Far above it
-//! frames are refused. Messages that are not stored have a third one: they go when nothing of links waits, and are refused when that
-//! has not been so for a while.
+//! Control frames (responses, ack sync, policies) go first; link frames are ordered by `scheduler`. Above `bytes_max` each of
+//! these queues reports `Full`, and at half of that, writable again. Far above it frames are rejected. Non-persistent messages
+//! have a third queue: they are sent when no link frame waits, and rejected when that queue backs up.
 //!
 //! **Invariants**
-//! - I1  queued bytes ≤ [`REJECT_FACTOR`] × `bytes_max` + one frame, of answers [`CONTROL_REJECT_FACTOR`] × that.
-//! - I2  after `Full` was answered a notification follows, unless the connection ends.
-//! - I3  messages that are not stored take at most 1/[`NON_PERSISTENT_SHARE`] of `bytes_max`, and none of the room of others.
+//! - I1  queued bytes ≤ [`REJECT_FACTOR`] × `bytes_max` + one frame; for control frames, [`CONTROL_REJECT_FACTOR`] ×.
+//! - I2  after `Full` was returned a notification follows, unless the connection ends.
+//! - I3  non-persistent messages take at most 1/[`NON_PERSISTENT_SHARE`] of `bytes_max`, and none of the other queues' room.
 
 use crate::tls::Protocol;
 use crate::{FrameSendError, SendErrorKind, SendStatus};
@@ -16,17 +15,17 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::mpsc;
 use wire::region::RegionFrame;
 
-/// What a frame costs beside its bytes.
+/// Overhead per frame.
 const FRAME_OVERHEAD_BYTES: u64 = 128;
-/// Frames are refused when so many times the bound waits: the links of a region take what they may each.
+/// Frames are rejected at this multiple of the limit; it is high because each link may fill its own window.
 const REJECT_FACTOR: u64 = 16;
 const CONTROL_REJECT_FACTOR: u64 = 4;
-/// Messages that are not stored are refused beyond this share of the bound: what waits longer helps nobody.
+/// Non-persistent messages are rejected above this fraction (1/n) of the limit: older ones would be useless.
 const NON_PERSISTENT_SHARE: u64 = 8;
-/// Frames of either queue that its writer has not seen yet.
+/// Channel capacity of each queue, in frames.
 const FRAMES_MAX: usize = 1 << 20;
 
-/// A frame with what it takes from the bound.
+/// A queued frame with its cost in bytes.
 #[derive(Debug)]
 pub(crate) struct Queued {
     /// Frames of one group keep their order.
@@ -35,7 +34,7 @@ pub(crate) struct Queued {
     pub(crate) cost: u64,
 }
 
-/// A queue, seen from its sender.
+/// The sending side of one queue.
 #[derive(Debug)]
 struct SendQueue {
     queue: mpsc::Sender<Queued>,
@@ -43,7 +42,7 @@ struct SendQueue {
     reported_full: AtomicBool,
 }
 
-/// What goes into the two queues comes out of these.
+/// The receiving sides of the queues.
 #[derive(Debug)]
 pub(crate) struct Queues {
     pub(crate) control: mpsc::Receiver<Queued>,
@@ -56,18 +55,18 @@ pub(crate) struct Queues {
 pub(crate) enum TrafficClass {
     Control,
     Links,
-    /// Not stored, and not sent again.
+    /// Best effort, never resent.
     NonPersistent,
 }
 
-/// The sending half, shared by all who send.
+/// The sending half, shared by all senders.
 #[derive(Debug)]
 pub(crate) struct Outbound {
     control: SendQueue,
     links: SendQueue,
     non_persistent: SendQueue,
     bytes_max: u64,
-    /// Frames that the other side does not know go nowhere.
+    /// Frames that the peer's protocol version lacks are dropped.
     protocol: Protocol,
 }
 
@@ -83,7 +82,7 @@ impl Outbound {
         (Self { control, links, non_persistent, bytes_max, protocol }, queues)
     }
 
-    /// Most that waits of links, in bytes.
+    /// Maximum bytes of link frames in the scheduler.
     pub(crate) fn links_bytes_max(&self) -> u64 {
         REJECT_FACTOR / 2 * self.bytes_max
     }
@@ -95,7 +94,7 @@ impl Outbound {
         }
         let class = class_of(&frame);
         if self.protocol < min_protocol(&frame) {
-            // Who sends what is not sent again is to know that it has not arrived.
+            // Non-persistent messages are never resent, so the caller must learn of the drop.
             let refused = FrameSendError { kind: SendErrorKind::Unsupported, frame: Box::new(frame) };
             return if class == TrafficClass::NonPersistent { Err(refused) } else { Ok(SendStatus::Writable) };
         }
@@ -122,11 +121,11 @@ impl Outbound {
             return Ok(SendStatus::Writable);
         }
         send_queue.reported_full.store(true, Ordering::SeqCst);
-        // I2: the writers may have drained everything between the two lines above, and then nobody would notify.
+        // I2: the writers may have drained everything between the two lines above, and would then never notify.
         Ok(if self.clear_full(send_queue) { SendStatus::Writable } else { SendStatus::Full })
     }
 
-    /// Notes what was written. Answers whether the sender is to be notified that there is room again.
+    /// Records written bytes. Returns whether the owner must be notified that there is room again.
     #[must_use]
     pub(crate) fn release(&self, class: TrafficClass, cost: u64) -> bool {
         let send_queue = self.send_queue(class);
@@ -134,7 +133,7 @@ impl Outbound {
         self.clear_full(send_queue)
     }
 
-    /// A frame that is not stored has its turn: from now on it counts with those of links.
+    /// A non-persistent frame enters the scheduler: from now on it counts as a link frame.
     pub(crate) fn admit(&self, cost: u64) {
         self.links.bytes.fetch_add(cost, Ordering::SeqCst);
         self.non_persistent.bytes.fetch_sub(cost, Ordering::SeqCst);
@@ -155,14 +154,14 @@ impl Outbound {
         }
     }
 
-    /// Whether `Full` was told and is true no longer.
+    /// Clears the `Full` state if the queue is down to half; returns whether it did.
     fn clear_full(&self, send_queue: &SendQueue) -> bool {
         send_queue.bytes.load(Ordering::SeqCst) <= self.bytes_max / 2
             && send_queue.reported_full.swap(false, Ordering::SeqCst)
     }
 }
 
-/// Answers are what no bulk data delays.
+/// Control frames are never delayed by bulk data.
 fn class_of(frame: &RegionFrame) -> TrafficClass {
     match frame {
         RegionFrame::Hello { .. }
@@ -186,7 +185,7 @@ fn class_of(frame: &RegionFrame) -> TrafficClass {
     }
 }
 
-/// The first protocol that has a frame.
+/// The first protocol version that supports a frame.
 fn min_protocol(frame: &RegionFrame) -> Protocol {
     match frame {
         RegionFrame::NonPersistent { .. } => Protocol::V3,
@@ -199,7 +198,7 @@ fn min_protocol(frame: &RegionFrame) -> Protocol {
     }
 }
 
-/// What a frame takes from a bound, in bytes: about its encoded length.
+/// The cost of a frame against a limit, in bytes: about its encoded length.
 pub(crate) fn frame_cost(frame: &RegionFrame) -> u64 {
     let variable = match frame {
         RegionFrame::Entry { data, .. } => data.len(),

@@ -1,10 +1,10 @@
-//! Keeps one connection to one peer.
+//! Per-peer task that maintains one connection.
 //!
-//! **States**  without a connection: a dial is under way or waits its pause; with one: it is read and written, and a
-//! connection that comes besides is held against it (`arbiter`); with a silent one: also a dial.
+//! **States**  disconnected: a dial is running or backing off; connected: the connection is read and written, and a second one
+//! goes through the tie-break (`tie_break`); connected but silent: also dialling.
 //!
-//! **What**  Dials with a bounded, jittered pause; the region with the larger number lets the other one dial first. Events of
-//! a region come in order: `Up`, frames, `Down`.
+//! It dials with a bounded, jittered backoff; the region with the larger number lets the other one dial first. Events of a region
+//! come in order: `Up`, frames, `Down`.
 
 use crate::close::{CloseCode, close};
 use crate::connection::ActiveConnection;
@@ -31,7 +31,7 @@ type Dial = Pin<Box<dyn Future<Output = Result<Candidate, String>> + Send>>;
 pub(crate) struct PeerTask {
     shared: Arc<Shared>,
     slot: Arc<PeerSlot>,
-    /// Connections that the peer dialled; closed when the peer is to be given up.
+    /// Connections that the peer dialled; closed when the peer is removed.
     candidates: mpsc::Receiver<Candidate>,
     active: Option<ActiveConnection>,
     up_since: Instant,
@@ -45,7 +45,7 @@ pub(crate) struct PeerTask {
 enum PeerEvent {
     Ended(String),
     Dialled(Result<Candidate, String>),
-    /// Time to look whether the connection lives.
+    /// Time for a liveness check.
     Tick,
     Accepted(Candidate),
     Removed,
@@ -60,7 +60,7 @@ impl PeerTask {
         Self { shared, slot, candidates, active: None, up_since, dial: None, attempts: 0, failures: 0, rng, ticks }
     }
 
-    /// Runs until the peer is given up.
+    /// Runs until the peer is removed.
     pub(crate) async fn run(mut self) {
         self.start_dial();
         loop {
@@ -99,8 +99,8 @@ impl PeerTask {
         }
     }
 
-    /// Dials beside a connection that has gone silent: the peer may have another address by now. Gives up one that is heard and
-    /// answers nothing.
+    /// Dials in parallel to a silent connection: the peer's address may have changed. Closes a connection that is alive but sends
+    /// no responses.
     async fn check_liveness(&mut self) {
         let Some(active) = &mut self.active else { return };
         active.check_liveness();
@@ -150,7 +150,7 @@ impl PeerTask {
         }
     }
 
-    /// Begins the next attempt, unless one is under way or the peer has no address.
+    /// Starts the next attempt, unless one is running or the peer has no address.
     fn start_dial(&mut self) {
         let peer = self.slot.peer();
         if self.dial.is_some() || peer.urls.is_empty() {

@@ -1,4 +1,4 @@
-//! The regions to stay connected with, as one immutable table that is swapped whole.
+//! The peer table: immutable, and replaced as a whole.
 
 use crate::Peer;
 use base::RegionName;

@@ -1,16 +1,16 @@
-//! What waits for the line, and who may use it next.
+//! Fair scheduler for the link frames of one connection.
 //!
-//! **What**  The line is shared between tenants, and a tenant's share between its links. What goes out is cut into slices, so that an
-//! entry of megabytes holds up others no longer than one of them. A link keeps its lane (a stream); tenants have rows of lanes of
-//! their own while there are rows: what one of them lost on the way holds up no other.
+//! Bandwidth is shared between tenants, and a tenant's share between its links. Output is cut into slices, so that a large entry
+//! delays others by at most one slice. A link keeps its stream; each tenant gets its own block of streams while blocks last, so
+//! that its packet loss causes no head-of-line blocking for others.
 //!
 //! **Invariants**
 //! - I1  frames of one link leave in the order in which they came.
-//! - I2  a lane finishes one frame before the next begins.
-//! - I3  what waits takes at most `bytes_max` and one frame. Beyond that the tenant that has most loses entries of its largest link,
-//!   whose remote end then asks for them again.
+//! - I2  a stream finishes one frame before the next begins.
+//! - I3  queued frames take at most `bytes_max` plus one frame. Above that the largest tenant loses the entries of its
+//!   largest link, whose receiver then requests them again.
 //!
-//! **Not here**  Bytes of frames (`wire`, `press`), when the line takes more (`gauge`), who is next (`turns`).
+//! **Out of scope**  Frame encoding (`wire`, `compression`), backpressure (`unsent`), fair ordering (`fair_queue`).
 
 use crate::fair_queue::FairQueue;
 use crate::outbound::Queued;
@@ -19,9 +19,9 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::region::RegionFrame;
 
-/// Lanes of one row.
+/// Streams per block.
 const BLOCK_STREAMS: usize = 8;
-/// A link's sender hears of what has left when it is this much, in bytes.
+/// Dequeued bytes are reported to a link's sender in steps of this size.
 const DEQUEUE_REPORT_BYTES: u64 = 64 << 10;
 
 #[derive(Debug)]
@@ -32,11 +32,11 @@ struct Link {
     frames: VecDeque<Queued>,
     bytes: u64,
     served: u64,
-    /// Bytes of entries that have left since its sender was told.
+    /// Entry bytes dequeued since the last report to the sender.
     unreported: u64,
 }
 
-/// A frame that has begun to leave.
+/// A partially written frame.
 #[derive(Debug)]
 struct PartialFrame {
     stream: usize,
@@ -55,19 +55,18 @@ struct Tenant {
     partial: Option<PartialFrame>,
 }
 
-/// What goes to one lane next.
+/// The next bytes for one stream.
 #[derive(Debug, Default)]
 pub(crate) struct Slice {
     pub(crate) stream: usize,
     pub(crate) pieces: Vec<Bytes>,
     pub(crate) bytes: u64,
-    /// What the frames that it completes took from the bound.
+    /// The total cost of the frames that this slice completes.
     pub(crate) freed: u64,
-    /// The `link` field of entries of which so many bytes have left.
+    /// A report for a sender: the `link` field and the entry bytes dequeued.
     pub(crate) dequeued: Option<(u64, u64)>,
 }
 
-/// The machine.
 #[derive(Debug)]
 pub(crate) struct LinkScheduler {
     streams: usize,
@@ -78,7 +77,7 @@ pub(crate) struct LinkScheduler {
     next_number: u32,
     tenants: BTreeMap<u32, Tenant>,
     queue: FairQueue<u32>,
-    /// Lanes with a frame that has begun.
+    /// Streams with a partially written frame.
     busy: BTreeSet<usize>,
 }
 
@@ -101,13 +100,13 @@ impl LinkScheduler {
         self.queue.is_empty()
     }
 
-    /// Takes a frame of a link; answers what was given up for it.
+    /// Queues a link frame; returns the cost of the frames that were dropped as a result.
     pub(crate) fn push(&mut self, queued: Queued) -> u64 {
         let group = queued.group;
         let mut freed = 0;
         if let Some(topic) = queued.frame.opened_topic() {
             if let RegionFrame::Open { .. } = queued.frame {
-                // A new attempt: the remote end ignores what is left of the one before.
+                // A new attempt: the receiver ignores the remaining entries of the previous one.
                 freed += self.drop_all(group, |frame| matches!(frame, RegionFrame::Entry { .. }));
             }
             self.admit(group, Some(topic));
@@ -130,7 +129,7 @@ impl LinkScheduler {
         if self.bytes > self.bytes_max { freed + self.shed() } else { freed }
     }
 
-    /// Gives a link its tenant and its lane.
+    /// Assigns a link to its tenant and a stream.
     fn admit(&mut self, group: u64, topic: Option<&TopicName>) {
         let name = topic.map(|topic| topic.namespace().tenant().clone());
         if let Some(link) = self.links.get(&group) {
@@ -152,7 +151,7 @@ impl LinkScheduler {
         self.links.insert(group, link);
     }
 
-    /// A new tenant gets the row that fewest others have.
+    /// A new tenant gets the block with the fewest tenants.
     fn add_tenant(&mut self, name: Option<TenantName>) -> u32 {
         let blocks = (self.streams / BLOCK_STREAMS).max(1);
         let mut users = vec![0_usize; blocks];
@@ -167,7 +166,7 @@ impl LinkScheduler {
         number
     }
 
-    /// Forgets a link without frames.
+    /// Removes a link that has no queued frames.
     fn remove_link(&mut self, group: u64) {
         let Some(link) = self.links.remove(&group) else { return };
         if let Some(tenant) = self.tenants.get_mut(&link.tenant) {
@@ -176,7 +175,7 @@ impl LinkScheduler {
         }
     }
 
-    /// Forgets a tenant without links.
+    /// Removes a tenant if it has no links.
     fn remove_tenant(&mut self, number: u32) {
         if let Some(tenant) = self.tenants.get(&number).filter(|tenant| tenant.links == 0 && tenant.partial.is_none()) {
             self.numbers.remove(&tenant.name);
@@ -184,7 +183,7 @@ impl LinkScheduler {
         }
     }
 
-    /// Drops frames that wait on a link; answers what they took.
+    /// Drops matching queued frames of a link; returns their cost.
     fn drop_all(&mut self, group: u64, is_dropped: impl Fn(&RegionFrame) -> bool) -> u64 {
         let Some(link) = self.links.get_mut(&group) else { return 0 };
         let Some(tenant) = self.tenants.get_mut(&link.tenant) else { return 0 };
@@ -214,7 +213,7 @@ impl LinkScheduler {
         }
     }
 
-    /// The next slice, of about `bytes_max`. `encode` makes a frame's bytes when its turn has come.
+    /// The next slice, of about `bytes_max`. `encode` is called for each frame when it is dequeued.
     pub(crate) fn next(
         &mut self,
         bytes_max: u64,
@@ -260,14 +259,14 @@ impl LinkScheduler {
         Some(slice)
     }
 
-    /// The tenant whose turn it is, and its link whose turn it is unless a frame has begun.
+    /// The next tenant, and its next link unless it has a partially written frame.
     fn choose(&self) -> Option<(u32, Option<u64>)> {
         self.queue.iter().find_map(|number| {
             let tenant = self.tenants.get(&number)?;
             if tenant.partial.is_some() {
                 return Some((number, None));
             }
-            // I2: where tenants are more than rows, they meet in a lane.
+            // I2: with more tenants than blocks, tenants share streams.
             let is_free = |group: &u64| self.links.get(group).is_some_and(|link| !self.busy.contains(&link.stream));
             tenant.queue.iter().find(is_free).map(|group| (number, Some(group)))
         })
@@ -275,7 +274,7 @@ impl LinkScheduler {
 }
 
 impl Link {
-    /// Counts what leaves, for the link's sender.
+    /// Counts dequeued entry bytes for the link's sender.
     fn record_dequeued(&mut self, queued: &Queued, slice: &mut Slice) {
         let RegionFrame::Entry { link, .. } = &queued.frame else { return };
         self.unreported += queued.cost;

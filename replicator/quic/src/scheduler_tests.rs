@@ -1,4 +1,4 @@
-//! Who gets how much of a line, and in which order.
+//! Tests of the link scheduler: fairness and order.
 
 use super::*;
 use crate::outbound::frame_cost;
@@ -79,7 +79,7 @@ fn busy_tenants_get_the_same_share_whatever_their_links_and_sizes_are() {
 
 #[test]
 fn i1_frames_of_a_link_keep_their_order_and_i2_a_stream_finishes_a_frame_first() {
-    // Forty tenants on four lanes: they meet.
+    // Forty tenants share four streams.
     let mut scheduler = LinkScheduler::new(4, 1 << 30);
     let mut expected = BTreeMap::new();
     for group in 0..40 {

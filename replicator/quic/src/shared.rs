@@ -1,4 +1,4 @@
-//! What all tasks of an endpoint share, and the place of each peer that `send` looks up.
+//! State shared by all tasks of an endpoint, and the per-peer slot that `send` looks up.
 
 use crate::outbound::Outbound;
 use crate::peers::PeerTable;
@@ -32,7 +32,7 @@ pub(crate) struct Current {
     pub(crate) outbound: Arc<Outbound>,
 }
 
-/// What others see of one peer. The locks guard single assignments and are never held across an await.
+/// The shared state of one peer. The locks guard single assignments and are never held across an await.
 #[derive(Debug)]
 pub(crate) struct PeerSlot {
     peer: Peer,
@@ -70,7 +70,7 @@ impl PeerSlot {
         *lock(&self.current) = current;
     }
 
-    /// Notes why there is no connection. Answers whether that is news.
+    /// Sets the reason for being disconnected. Returns whether it changed.
     pub(crate) fn set_reason(&self, reason: Option<String>) -> bool {
         let mut held = lock(&self.reason);
         let is_changed = *held != reason;
@@ -104,7 +104,7 @@ impl PeerSlot {
     }
 }
 
-/// A value behind a lock stays whole even if a holder panicked: assignments do not.
+/// Ignores poisoning: the locks guard only assignments, which cannot panic.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

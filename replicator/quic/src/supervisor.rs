@@ -1,8 +1,8 @@
-//! The task that owns all others: one per peer, one per handshake that a peer began.
+//! Supervisor task: owns one task per peer and one per incoming handshake.
 //!
-//! **What**  Lets connections in, within bounds: above `handshakes_before_retry` under way a stranger must first prove its
-//! address, above `handshakes_max` it is turned away. Nothing that a stranger sends is parsed before its certificate was
-//! checked. A proven connection goes to its peer's task.
+//! Above `handshakes_before_retry` concurrent handshakes a client must first validate its address; above `handshakes_max` it is
+//! refused. Nothing that a client sends is parsed before its certificate was checked. An authenticated connection goes to its
+//! peer's task.
 
 use crate::Peer;
 use crate::close::{CloseCode, close};
@@ -17,12 +17,12 @@ use std::sync::{Arc, PoisonError};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-/// Proven connections that wait for a peer's task.
+/// Authenticated connections that may wait for a peer's task.
 const CANDIDATES_MAX: usize = 4;
 
 struct PeerHandle {
     slot: Arc<PeerSlot>,
-    /// Dropping it gives the peer up.
+    /// Dropping it stops the peer's task.
     candidates: mpsc::Sender<Candidate>,
     task: JoinSet<()>,
 }
@@ -110,7 +110,7 @@ impl Supervisor {
             return incoming.refuse();
         }
         if in_progress >= limits.handshakes_before_retry && incoming.may_retry() {
-            // Only a repeated refusal could fail here, and then the stranger just tries again.
+            // This fails only for a repeated retry; the client then tries again.
             let _ = incoming.retry();
             return;
         }
@@ -137,7 +137,7 @@ impl Supervisor {
     }
 }
 
-/// Takes one connection through its handshake and greeting.
+/// Runs the TLS and application handshakes of one incoming connection.
 async fn accept_connection(shared: &Shared, incoming: quinn::Incoming) -> Result<(RegionName, Candidate), String> {
     let connection = incoming.await.map_err(|error| match error {
         quinn::ConnectionError::TransportError(e) => {

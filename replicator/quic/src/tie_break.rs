@@ -1,10 +1,9 @@
-//! Which of two connections to the same region stays.
+//! Tie-break between two connections to the same region.
 //!
-//! **What**  Both regions may dial, so two connections may come up at once. Both sides decide by the same facts, so both
-//! keep the same one:
-//! 1. another process of the peer than before: the old connection is dead, the new one stays;
-//! 2. dialled by the same side as the current one: that side dials only when it has none, so the new one stays;
-//! 3. dialled by different sides: the one stays that the region with the smaller number dialled.
+//! Both regions may dial, so two connections may come up at once. Both sides apply the same rules, so both keep the same one:
+//! 1. the peer is a new process: the old connection is dead, keep the new one;
+//! 2. both were dialled by the same side: it dials only when it has no connection, so keep the new one;
+//! 3. they were dialled by different sides: keep the one that the region with the smaller number dialled.
 
 use base::RegionId;
 
@@ -15,15 +14,15 @@ pub(crate) enum DialledBy {
     Peer,
 }
 
-/// What tells connections to one region apart.
+/// The inputs of the tie-break for one connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ConnectionKey {
     pub(crate) dialled_by: DialledBy,
-    /// The peer's process, as its greeting told.
+    /// The peer's process instance, from its handshake.
     pub(crate) peer_instance: u64,
 }
 
-/// The verdict.
+/// Which connection to keep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keep {
     Current,

@@ -1,7 +1,7 @@
-//! TLS 1.3 both ways: who dials checks whom it reached, who is dialled checks who came.
+//! Mutual TLS 1.3: the dialler and the listener each verify the other's certificate.
 //!
-//! **What**  Certificates are checked against the peers' trust as it is at the moment of the handshake. The settings of TLS
-//! are those of `identity`.
+//! Certificates are checked against the peers' trust settings at the time of the handshake. The TLS settings come from
+//! `identity`.
 
 use crate::peers::PeerTable;
 use crate::{Identity, OpenError, Trust};
@@ -13,21 +13,21 @@ use rustls::crypto::CryptoProvider;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// Chosen by both sides in the handshake: the first that both know. Anything else is no Meridian region.
+/// ALPN protocols in order of preference. A peer that supports none is not a Meridian region.
 const PROTOCOLS: [&[u8]; 3] = [b"meridian-geo/3", b"meridian-geo/2", b"meridian-geo/1"];
 
-/// Which frames the other side reads; to one that does not know it, a frame would be damage.
+/// The negotiated protocol version. A peer would treat a frame of a later version as corruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Protocol {
     /// Links and policies.
     V1,
-    /// Also what regions tell each other of subscriptions and of ways, and packed entries.
+    /// Adds ack sync, routing and compressed entries.
     V2,
-    /// Also messages that are not stored.
+    /// Adds non-persistent messages.
     V3,
 }
 
-/// What both sides have agreed on.
+/// The version negotiated on a connection.
 pub(crate) fn protocol(connection: &quinn::Connection) -> Protocol {
     let data = connection.handshake_data().and_then(|any| any.downcast::<HandshakeData>().ok());
     let chosen = data.and_then(|data| data.protocol).unwrap_or_default();
@@ -42,7 +42,7 @@ fn protocols() -> Vec<Vec<u8>> {
     PROTOCOLS.iter().map(|protocol| protocol.to_vec()).collect()
 }
 
-/// What a listener presents and whom it lets in: any of the peers.
+/// The listener's TLS configuration: accepts any configured peer.
 pub(crate) fn server_config(
     identity: &Identity,
     peers: watch::Receiver<Arc<PeerTable>>,
@@ -54,7 +54,7 @@ pub(crate) fn server_config(
     QuicServerConfig::try_from(config).map_err(|error| OpenError::Identity { rule: error.to_string() })
 }
 
-/// What a dialler presents and whom it accepts: this one region.
+/// The dialler's TLS configuration: accepts only this region.
 pub(crate) fn client_config(
     identity: &Identity,
     region: &RegionName,
@@ -66,7 +66,7 @@ pub(crate) fn client_config(
     QuicClientConfig::try_from(config).map_err(|error| error.to_string())
 }
 
-/// Accepts the certificate of any peer; which one it is, its `Hello` says and is held against the certificate again.
+/// Accepts the certificate of any peer; the region in its `Hello` is later checked against the certificate.
 #[derive(Debug)]
 struct AnyPeer(watch::Receiver<Arc<PeerTable>>);
 
@@ -78,7 +78,7 @@ impl CertificatePolicy for AnyPeer {
             match peer.trust.verify(&peer.region, chain, provider) {
                 Ok(()) => return Ok(()),
                 Err(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer)) => (),
-                Err(error) => reason = error, // Our CA, but expired or of another name: that says more.
+                Err(error) => reason = error, // A trusted CA, but expired or with another name: the more specific error.
             }
         }
         Err(reason)

@@ -1,8 +1,8 @@
-//! The UDP socket and the limits of QUIC itself.
+//! The UDP socket and QUIC transport parameters.
 //!
-//! **What**  Windows sized for the WAN and every one of them finite; large socket buffers, since a burst that the kernel
-//! drops costs more than any window; no datagrams, no streams but the unidirectional ones in use. A peer
-//! whose address changes (a NAT between forgot it) proves the new one and goes on.
+//! Windows are sized for the WAN and all finite. Socket buffers are large, since a burst that the kernel drops costs more than
+//! any window. Datagrams and bidirectional streams are disabled. A peer whose address changes (NAT rebinding) validates the new
+//! one and continues.
 
 use crate::config::STREAMS_MAX;
 use crate::{OpenError, QuicConfig, QuicLimits};
@@ -14,18 +14,18 @@ use std::io;
 use std::net::UdpSocket;
 use std::sync::Arc;
 
-/// What is asked of the kernel for each direction, in bytes; less than [`SOCKET_BUFFER_BYTES_MIN`] is worth a warning.
+/// Requested buffer size per direction; less than [`SOCKET_BUFFER_BYTES_MIN`] causes a warning.
 const SOCKET_BUFFER_BYTES: usize = 16 << 20;
 const SOCKET_BUFFER_BYTES_MIN: usize = 8 << 20;
-/// Largest UDP payload sought and accepted, in bytes. Fewer and larger packets cost less processor time where the path
-/// (jumbo frames, loopback) carries them; what it does not carry, the search for its limit finds out. quinn hands the kernel
-/// up to ten packets in one call, and all ten together must fit one IP packet: a larger burst would be lost in silence.
+/// Largest UDP payload probed and accepted, in bytes. Larger packets cost less CPU where the path (jumbo frames, loopback)
+/// carries them; MTU discovery finds the limit. quinn passes up to ten packets to the kernel in one call, and all ten together
+/// must fit one IP packet: a larger burst would be dropped silently.
 const UDP_PAYLOAD_BYTES_MAX: u16 = 6_500;
 /// Packets that quinn 0.11 hands over in one call, and the most that one IPv4 packet carries, in bytes.
 const BURST_PACKETS_MAX: u32 = 10;
 const IP_PAYLOAD_BYTES_MAX: u32 = 65_507;
 const _: () = assert!(UDP_PAYLOAD_BYTES_MAX as u32 * BURST_PACKETS_MAX <= IP_PAYLOAD_BYTES_MAX);
-/// Packets of connections that wait to be accepted, in bytes: each and all.
+/// Buffered bytes of connections that wait to be accepted: per connection and in total.
 const INCOMING_BYTES_MAX: u64 = 16 << 10;
 const INCOMING_BYTES_TOTAL_MAX: u64 = 1 << 20;
 
@@ -33,7 +33,7 @@ const INCOMING_BYTES_TOTAL_MAX: u64 = 1 << 20;
 pub(crate) fn open_socket(config: &QuicConfig) -> Result<UdpSocket, OpenError> {
     let bind = config.bind;
     let socket = UdpSocket::bind(bind).map_err(|source| OpenError::Bind { bind, source })?;
-    // With the privilege the system's bound does not count; without it, what the bound allows.
+    // With CAP_NET_ADMIN the system limit does not apply; otherwise take what the limit allows.
     if sockopt::set_socket_recv_buffer_size_force(&socket, SOCKET_BUFFER_BYTES).is_err() {
         let _ = sockopt::set_socket_recv_buffer_size(&socket, SOCKET_BUFFER_BYTES);
     }

@@ -1,11 +1,11 @@
-//! What quinn has taken and not yet sent: it cannot be overtaken, so there should be little of it.
+//! Estimate of the bytes buffered in quinn and not yet sent. They cannot be overtaken, so writers keep them few.
 //!
-//! **What**  A controller of quinn hears of every packet sent, lost and acknowledged. [`CountingController`] is one that passes all of it on to
-//! another and keeps count. The count is an estimate from above: headers are taken for a little more than they are, and whenever
-//! quinn has run dry it is zero.
+//! A quinn congestion controller sees every packet sent, lost and acknowledged. [`CountingController`] wraps the real one and
+//! keeps the count. It is an upper estimate: header overhead is slightly overestimated, and the count is reset whenever quinn has
+//! nothing to send.
 //!
 //! **Invariants**
-//! - I1  the estimate cannot stop the link: it is zero as soon as quinn had nothing to send when an acknowledgement came.
+//! - I1  the estimate cannot stall the link: it is zero as soon as quinn had nothing to send when an ack arrived.
 
 use crate::Congestion;
 use crate::bbr::Bbr;
@@ -17,33 +17,33 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
-/// How long quinn's supply lasts at the rate of the path: what a frame waits that overtakes all others, and what a late writer
-/// may be late.
+/// How long quinn's buffer lasts at the path's rate: both the wait of a top-priority frame and the scheduling delay that a writer
+/// can afford.
 const BUFFER_TIME: Duration = Duration::from_millis(5);
 /// quinn sends ten packets at once where it can.
 const BUFFER_BYTES_MIN: u64 = 8 << 10;
-/// A path on which nothing moves for so long takes a little more all the same.
+/// After this long without progress, writers may add a little more anyway.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1);
-/// What a packet carries beside data of streams, in bytes; taken for a little more than it is.
+/// Per-packet overhead in bytes, slightly overestimated.
 const PACKET_OVERHEAD_BYTES: u64 = 64;
 
 /// The count of one connection, shared by its controller and its writers.
 #[derive(Debug, Default)]
 pub(crate) struct UnsentGauge {
     unsent: AtomicU64,
-    /// The writers stop here.
+    /// Writers pause at this many unsent bytes.
     limit: AtomicU64,
     room: Notify,
 }
 
 impl UnsentGauge {
-    /// The one of a connection.
+    /// The gauge of a connection.
     pub(crate) fn of(connection: &quinn::Connection) -> Arc<Self> {
         let controller = connection.congestion_state().into_any().downcast::<CountingController>();
         controller.map_or_else(|_| Arc::default(), |gauged| gauged.gauge)
     }
 
-    /// Notes bytes that quinn is about to take.
+    /// Records bytes that are about to be written to quinn.
     pub(crate) fn add(&self, bytes: u64) {
         self.unsent.fetch_add(bytes, Ordering::Relaxed);
     }
@@ -68,7 +68,7 @@ impl UnsentGauge {
     }
 
     fn subtract(&self, bytes: u64) {
-        // The controller alone lowers it, and two additions at once do no harm.
+        // Only the controller subtracts, and concurrent additions are harmless.
         let before = self.unsent.load(Ordering::Relaxed);
         self.unsent.fetch_sub(bytes.min(before), Ordering::Relaxed);
         self.wake();
@@ -91,7 +91,7 @@ impl ControllerFactory for Congestion {
     }
 }
 
-/// A controller with the count.
+/// A congestion controller wrapper that updates the gauge.
 struct CountingController {
     inner: Box<dyn Controller>,
     gauge: Arc<UnsentGauge>,
@@ -120,7 +120,7 @@ impl Controller for CountingController {
 
     fn on_congestion_event(&mut self, now: Instant, sent: Instant, is_persistent_congestion: bool, lost_bytes: u64) {
         self.inner.on_congestion_event(now, sent, is_persistent_congestion, lost_bytes);
-        // What was in it is sent again.
+        // The lost bytes are retransmitted.
         self.gauge.add(lost_bytes);
     }
 

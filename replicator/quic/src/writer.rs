@@ -1,8 +1,8 @@
-//! Writes one connection's frames to its streams.
+//! Writer tasks of one connection.
 //!
-//! **What**  Answers have a stream of their own, ahead of all others. One task writes what belongs to links, slice by slice in the
-//! order that `shares` decides, and only as much as the line takes soon (`gauge`): what quinn holds cannot be overtaken. Streams
-//! are opened with their first frame. Messages that are not stored go when nothing else waits.
+//! Control frames have their own stream, with the highest priority. One task writes link frames, slice by slice in the order of
+//! `scheduler`, and only as much as the path takes soon (`unsent`): data buffered in quinn cannot be overtaken. Streams are
+//! opened with their first frame. Non-persistent messages are sent when nothing else waits.
 
 use crate::compression::Compressor;
 use crate::event::QuicEvent;
@@ -18,9 +18,9 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-/// Answers taken at once.
+/// Control frames per write.
 const BATCH_FRAMES_MAX: usize = 64;
-/// Smallest and largest slice, in bytes: what others wait for, and what a turn is worth.
+/// Smallest and largest slice, in bytes: the scheduling quantum.
 const SLICE_BYTES_MIN: u64 = 4 << 10;
 const SLICE_BYTES_MAX: u64 = 64 << 10;
 
@@ -35,7 +35,7 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    /// Writes answers until the connection ends; says why it did.
+    /// Writes control frames until the connection ends; returns the reason.
     pub(crate) async fn run_control(self, stream: Option<SendStream>, mut queue: mpsc::Receiver<Queued>) -> String {
         let config = &self.shared.config;
         let stream = match stream {
@@ -64,11 +64,11 @@ impl Writer {
             pieces.clear();
             self.record_written(TrafficClass::Control, bytes, cost);
         }
-        // Nobody can send any more; the connection is about to be stopped.
+        // All senders are gone; the connection is about to be stopped.
         self.connection.closed().await.to_string()
     }
 
-    /// Writes what belongs to links until the connection ends; says why it did.
+    /// Writes link frames until the connection ends; returns the reason.
     pub(crate) async fn run_links(
         self,
         mut queue: mpsc::Receiver<Queued>,
@@ -118,7 +118,7 @@ impl Writer {
         }
     }
 
-    /// Nothing else waits: a slice of messages that are not stored may go.
+    /// Schedules one slice of non-persistent messages; called when nothing else waits.
     fn enqueue_non_persistent(
         &self,
         scheduler: &mut LinkScheduler,
@@ -134,7 +134,7 @@ impl Writer {
         }
     }
 
-    /// Hands a slice to quinn. While the other side does not read, what comes meanwhile is put in its order.
+    /// Writes a slice to quinn. While flow control blocks the write, new frames are still moved to the scheduler.
     async fn write(
         &self,
         stream: &mut Option<SendStream>,

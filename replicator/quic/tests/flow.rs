@@ -1,4 +1,4 @@
-//! Order and bounds.
+//! Tests of frame order and flow control.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 mod region;
@@ -63,7 +63,7 @@ async fn non_persistent_messages_arrive_once_and_in_order_beside_entries() {
     assert_eq!((entries, non_persistent), (COUNT, COUNT));
 }
 
-/// What one of this test's entries takes from a bound.
+/// The cost of one of this test's entries.
 const COST: u64 = 1_004 + 128;
 
 fn small_bounds() -> QuicLimits {
@@ -104,7 +104,7 @@ async fn held_permits_stop_the_sender_and_control_frames_still_pass() {
     let ack = RegionFrame::Ack { link: 1, position: Position::EARLIEST, credit_bytes: 1 };
     ra.endpoint.send(&b.name, 3, ack.clone()).unwrap();
     assert_eq!(rb.until_frame().await, ack, "an answer waits for no bulk frame");
-    // Once the owner lets go, everything arrives and the sender is told.
+    // Once the permits are dropped, everything arrives and the sender is notified.
     let taken = held.len() as i64;
     held.clear();
     for number in taken..sent {
@@ -114,7 +114,7 @@ async fn held_permits_stop_the_sender_and_control_frames_still_pass() {
     assert_eq!(ra.endpoint.send(&b.name, 3, entry(1, sent, 1_000)), Ok(SendStatus::Writable));
 }
 
-/// Sends the next entry; answers whether the queue is full.
+/// Sends the next entry; returns whether the queue is full.
 fn push(from: &region::Running, to: &base::RegionName, sent: &mut i64) -> bool {
     let outcome = from.endpoint.send(to, 3, entry(1, *sent, 1_000)).unwrap();
     *sent += 1;

@@ -1,4 +1,4 @@
-//! Who may connect: both sides prove themselves, and a refusal says what is wrong and how to mend it.
+//! Authentication tests: both sides authenticate, and a rejection names the cause and the remedy.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 mod region;

@@ -1,4 +1,4 @@
-//! A connection comes back by itself, and there is only ever one.
+//! Reconnection tests: a connection recovers automatically, and there is only ever one.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 mod region;
@@ -40,7 +40,7 @@ async fn a_path_that_goes_silent_is_noticed_and_the_connection_comes_back_when_i
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
 }
 
-/// The peer dies without a word and comes back under another address; the old connection still looks alive here.
+/// The peer dies silently and comes back under another address; the old connection still looks alive here.
 #[tokio::test]
 async fn a_restarted_peer_that_dials_replaces_its_dead_connection_at_once() {
     let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
@@ -116,7 +116,7 @@ async fn an_address_without_a_listener_is_unreachable_and_retried() {
     ra.until_up().await;
 }
 
-/// No idle timeout helps in these tests.
+/// Limits whose idle timeout never fires in these tests.
 fn long_idle_timeout() -> quic::QuicLimits {
     quic::QuicLimits { idle_timeout: Duration::from_secs(120), ..limits() }
 }

@@ -1,4 +1,4 @@
-//! What comes from outside the peers, or from a broken peer: refused, bounded, and harming nobody else.
+//! Tests with unknown clients and broken peers: they are rejected, bounded, and do not affect other peers.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 mod region;
@@ -13,7 +13,7 @@ use rustls::{DigitallySignedStruct, SignatureScheme};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// A client that believes anybody.
+/// A verifier that accepts any server certificate.
 #[derive(Debug)]
 struct AcceptAnyCert;
 
@@ -52,7 +52,7 @@ impl ServerCertVerifier for AcceptAnyCert {
     }
 }
 
-/// Whatever identity and protocol name.
+/// A client configuration with any identity and ALPN protocol.
 fn client_config(identity: Option<&Region>, alpn: &str) -> ClientConfig {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = rustls::ClientConfig::builder_with_provider(provider)
@@ -73,7 +73,7 @@ fn client_config(identity: Option<&Region>, alpn: &str) -> ClientConfig {
     ClientConfig::new(Arc::new(QuicClientConfig::try_from(config).unwrap()))
 }
 
-/// Connects; what comes of it shows on the connection.
+/// Connects; a rejection may show only later, on the connection.
 async fn connect(to: SocketAddr, identity: Option<&Region>, alpn: &str) -> Result<Connection, ConnectionError> {
     let endpoint = Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
     endpoint.connect_with(client_config(identity, alpn), to, "any.example").unwrap().await
@@ -140,7 +140,7 @@ async fn an_authenticated_region_that_sends_nothing_is_dropped_after_the_timeout
 async fn a_flood_of_half_open_handshakes_takes_few_slots_and_lets_peers_in() {
     let tight = quic::QuicLimits { handshakes_before_retry: 4, handshakes_max: 8, ..limits() };
     let (mut a, ra, b, mut rb) = connected(tight).await;
-    // Strangers whose address is false: they never see an answer, so they cannot prove it.
+    // Clients with spoofed addresses: they never see a response, so they cannot pass address validation.
     let relay = Relay::to(rb.address()).await;
     relay.drop_responses();
     let config = client_config(Some(&a), "meridian-geo/1");

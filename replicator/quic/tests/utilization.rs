@@ -1,4 +1,4 @@
-//! How much of a long line is used, and how long a message takes on it.
+//! Tests of utilization and latency on a long-distance link.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 mod region;
@@ -25,10 +25,9 @@ async fn connected(wan: &Wan, limits: QuicLimits) -> (Region, Running, Region, R
     (a, ra, b, rb)
 }
 
-/// What a run showed.
 #[derive(Debug)]
 struct Measurement {
-    /// Share of the line that entries of the busy tenant got.
+    /// The fraction of the link's capacity that the busy tenant's entries used.
     utilization: f64,
     /// Delays of the quiet tenant's entries, ascending.
     delays: Vec<Duration>,
@@ -41,7 +40,7 @@ impl Measurement {
 }
 
 const QUIET: u64 = 1_000;
-/// Whoever answers nothing is connected anew.
+/// Sent regularly, because a peer without responses is reconnected.
 const ACK: RegionFrame = RegionFrame::Ack { link: 1, position: Position::EARLIEST, credit_bytes: 1 };
 const BUSY_ENTRY_BYTES: usize = 8_000;
 
@@ -49,8 +48,8 @@ fn open(link: u64, tenant: &str) -> RegionFrame {
     RegionFrame::Open { link, topic: TopicName::parse(&format!("persistent://{tenant}/n/t{link}")).unwrap() }
 }
 
-/// One tenant sends fifty small entries a second; another, with eight links, as much as the line takes. What comes in the first
-/// three seconds is not counted.
+/// One tenant sends fifty small entries a second; another, with eight links, saturates the path. The first three seconds are not
+/// counted.
 async fn run(congestion: Congestion, path: Path, seconds: u64, busy: bool) -> Measurement {
     let wan = Wan::new(path);
     let limits = QuicLimits { congestion, queue_bytes_max: 1 << 20, ..QuicLimits::standard() };
@@ -94,7 +93,7 @@ async fn run(congestion: Congestion, path: Path, seconds: u64, busy: bool) -> Me
 const LOSSES: [(&str, u64); 3] = [("none", 0), ("0.1 %", 1_000), ("1 %", 10_000)];
 const MBIT: u64 = 20;
 
-/// Prints what `docs/measured.md` shows, and holds the default to its goals.
+/// Prints the results for `docs/measured.md`, and checks the default against its goals.
 #[tokio::test(start_paused = true)]
 async fn the_default_fills_a_lossy_link_and_keeps_a_quiet_tenants_latency() {
     for (name, loss) in LOSSES {
@@ -110,14 +109,14 @@ async fn the_default_fills_a_lossy_link_and_keeps_a_quiet_tenants_latency() {
             );
             if congestion == Congestion::Bbr {
                 assert!(seen.utilization >= 0.8, "{seen:?}");
-                // Its p99 is 1.4 to 1.6 times that, by chance; a queue in front of the line would make it ten times and more.
+                // Its p99 varies from 1.4 to 1.6 times that; a standing queue would make it ten times and more.
                 assert!(p99 <= alone * 2, "{p99:?} beside another tenant, {alone:?} alone");
             }
         }
     }
 }
 
-/// What one tenant sends comes in bursts, and the line could carry a hundred times as much.
+/// One tenant sends bursts, at a hundredth of the link's capacity.
 #[tokio::test(start_paused = true)]
 async fn bursts_do_not_queue_on_a_fast_link() {
     let wan = Wan::new(Path::of(1_000, 0));

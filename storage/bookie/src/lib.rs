@@ -1,10 +1,10 @@
-//! The disk side of storage: fences, log layout, sparse index, cleaner.
+//! The bookie (storage node): fencing, log layout, sparse index and compaction.
 //!
-//! **What**  [`Bookie`] is the machine that answers a ledger client's requests; [`layout`] turns records into bytes on disk
-//! and bytes back into an index; [`disk`] is the language between the bookie and whatever device executes it.
+//! [`Bookie`] is the state machine that serves ledger clients. [`layout`] encodes records for the disk and rebuilds the index
+//! from them. [`disk`] is the interface between the bookie and its log device.
 //!
-//! **Not here**  Files and threads (`disk`, level 7), quorums (`ledger`), ledger metadata: fencing is all a bookie knows of
-//! writers.
+//! **Out of scope**  Files and threads (`disk`, level 7), quorums (`ledger`), ledger metadata: a bookie knows writers only
+//! through fencing.
 
 pub mod disk;
 pub mod layout;

@@ -1,4 +1,4 @@
-//! A log device in memory for the tests of this crate: the same plans as on a real disk, one write at a time, with crashes.
+//! In-memory log device for this crate's tests: executes the real write plans one at a time and simulates crashes.
 
 use crate::disk::{DiskEvent, DiskOp, DiskReadError, FileId};
 use crate::layout::{
@@ -7,16 +7,16 @@ use crate::layout::{
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 
-/// File contents, oldest generation included.
+/// File contents, including stale data in recycled files.
 pub(crate) type Files = BTreeMap<FileId, Vec<u8>>;
 
 pub(crate) struct MemoryDisk {
     pub(crate) options: LayoutOptions,
     pub(crate) files: Files,
     pub(crate) writer: GroupWriter,
-    /// Contents of freed files, reused with whatever stands in them.
+    /// Contents of freed files, recycled without being cleared.
     pub(crate) pool: Vec<Vec<u8>>,
-    /// Files that may exist; none left = disk full.
+    /// Maximum number of files; reaching it simulates a full disk.
     pub(crate) files_max: usize,
     pub(crate) reads: VecDeque<DiskOp>,
     nonce: u64,
@@ -90,12 +90,12 @@ impl MemoryDisk {
         let at = usize::try_from(plan.offset).unwrap();
         let len = bytes.min(flat.len());
         let content = self.files.get_mut(&plan.file).unwrap();
-        let size = content.len().max(at + len); // A shortened file grows again, as on a real disk.
+        let size = content.len().max(at + len); // A truncated file grows again, as on a real disk.
         content.resize(size, 0);
         content[at..at + len].copy_from_slice(&flat[..len]);
     }
 
-    /// One write and its sync.
+    /// Executes one write and its fsync.
     pub(crate) fn write_one(&mut self) -> Option<DiskEvent> {
         let plan = self.next_plan()?;
         self.write_part(&plan, usize::MAX);
@@ -124,7 +124,7 @@ impl MemoryDisk {
         Some(DiskEvent::Read { id, outcome })
     }
 
-    /// Everything not written yet is gone.
+    /// Simulates a crash, which drops everything not yet written.
     pub(crate) fn crash(self) -> (Self, RecoveredLog) {
         let nonce = self.nonce + 1000;
         let files_max = self.files_max;

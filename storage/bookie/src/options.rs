@@ -1,4 +1,4 @@
-//! What a bookie is told at birth, what it wants done, and what it counts.
+//! Bookie options, effects and statistics.
 
 use crate::disk::DiskOp;
 use crate::layout::DamageReport;
@@ -11,27 +11,27 @@ use wire::bookie::BookieResponse;
 /// What is known of the disk when a bookie starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BookieStart {
-    /// The disk holds all that this bookie ever answered for, but for damage that the log itself shows.
+    /// The disk has everything this bookie ever acknowledged, except for damage that the log itself reveals.
     Clean,
-    /// Anything may be missing without a trace: an empty, restored or cloned disk under a known identity. To be said at every
-    /// start until [`crate::Bookie::start_is_recorded`]; from then on the disk itself says so.
+    /// Anything may be missing undetectably: an empty, restored or cloned disk under a known identity. Must be passed at every
+    /// start until [`crate::Bookie::start_is_recorded`]; after that it is recorded on the disk.
     MayHaveLost,
 }
 
-/// What the metadata says of ledgers, as a proof for deleting others.
+/// The ledgers in the metadata store, used to garbage-collect all others.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LedgerListing {
     /// Every ledger that the metadata has, from a linearizable read that was begun after the process started and after
     /// `below` was read.
     pub known: BTreeSet<LedgerId>,
-    /// An id that the counter of ledgers had given to nobody before the listing: ledgers of this region at or above it
-    /// may be newer than the listing. (Ids are handed out in blocks, so one below it may be newer too; such a ledger was
-    /// not on this disk at boot.)
+    /// An id that the ledger counter had not allocated before the listing: this region's ledgers at or above it may be newer than
+    /// the listing. (Ids are allocated in blocks, so a lower one may be newer too, but such a ledger was not on this disk at
+    /// startup.)
     pub below: LedgerId,
 }
 
 impl LedgerListing {
-    /// Whether a ledger that was here before the listing is proven to be deleted.
+    /// Whether a ledger that was on disk before the listing is known to be deleted.
     pub fn is_gone(&self, ledger: LedgerId) -> bool {
         ledger.region() == self.below.region() && ledger < self.below && !self.known.contains(&ledger)
     }
@@ -40,31 +40,30 @@ impl LedgerListing {
 /// Limits of one bookie.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BookieOptions {
-    /// Bytes of adds that may wait for the disk; above it an add is answered `Unknown` (overload).
+    /// Maximum bytes of adds waiting for the disk; further adds get `Unknown` (overload).
     pub pending_bytes_max: u64,
-    /// Bytes that reads on their way may bring; above it a read is answered `Unknown` (overload). One always may.
+    /// Maximum bytes of in-flight reads; further reads get `Unknown` (overload). One read is always allowed.
     pub pending_read_bytes_max: u64,
-    /// Largest entry (head and body) taken, bytes; at most [`crate::layout::LayoutOptions::entry_bytes_max`] of the device.
+    /// Maximum entry size (head and body), bytes; at most the device's [`crate::layout::LayoutOptions::entry_bytes_max`].
     pub entry_bytes_max: u32,
-    /// Below this much appendable space adds are answered `ReadOnly`; fences, deletes and the cleaner live from the rest.
+    /// Below this much free space adds get `ReadOnly`; the reserve is for fences, deletes and the cleaner.
     pub reserve_bytes: u64,
     /// A sealed file whose live part is below this many percent of its size is emptied by the cleaner.
     pub clean_below_percent: u32,
     /// How fast the cleaner copies live records out of mostly dead files, bytes per second.
     pub clean_bytes_per_s: u64,
-    /// How long a check of everything that is stored takes; `None` for never.
+    /// Duration of one scrub pass over all stored data; `None` disables scrubbing.
     pub scrub_pass: Option<Duration>,
     /// What is known of the disk.
     pub start: BookieStart,
-    /// How long an orphan stays after the listing that does not have it. Zero where the listing's node is the only one that
-    /// creates and deletes ledgers; an hour or more where others do.
+    /// How long an orphan is kept after a listing omits it. Zero if only this node creates and deletes ledgers; otherwise an hour
+    /// or more.
     pub orphan_grace: Duration,
 }
 
 impl BookieOptions {
-    /// What a server uses: 128 MiB of pending adds, 64 of reads, entries up to 16 MiB, 128 MiB reserve, files
-    /// below half are cleaned at 64 MiB/s, everything is checked once in 14 days,
-    /// a clean start, no grace for orphans.
+    /// Server defaults: 128 MiB of pending adds, 64 MiB of reads, entries up to 16 MiB, a 128 MiB reserve, files less than half
+    /// live are cleaned at 64 MiB/s, one scrub pass every 14 days, a clean start, no grace for orphans.
     pub fn standard() -> Self {
         Self {
             pending_bytes_max: 128 << 20,
@@ -80,7 +79,7 @@ impl BookieOptions {
     }
 }
 
-/// What a bookie wants done, in this order.
+/// A bookie's effects, to be executed in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BookieEffect {
     Respond {
@@ -88,19 +87,19 @@ pub enum BookieEffect {
         response: BookieResponse,
     },
     Disk(DiskOp),
-    /// A linearizable read of this ledger's metadata, answered by [`crate::Bookie::handle_proof`].
+    /// A linearizable read of this ledger's metadata; pass the result to [`crate::Bookie::handle_existence`].
     CheckLedger {
         ledger: LedgerId,
     },
-    /// The medium has lost something; an operator must hear this.
+    /// Corruption was found and must be reported to the operator.
     Damaged(Damage),
 }
 
-/// Damage that a check of the stored groups found. What stands there is answered `Unknown`.
+/// Corruption found in stored data. The affected entries read as `Unknown`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     pub report: DamageReport,
-    /// What is damaged, where that is known.
+    /// The damaged entry, if known.
     pub entry: Option<(LedgerId, EntryId)>,
 }
 
@@ -113,12 +112,12 @@ impl fmt::Display for Damage {
     }
 }
 
-/// Numbers for metrics and people.
+/// Bookie statistics, for metrics and diagnostics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BookieStats {
     /// Bytes written to log files in use, padding included.
     pub log_bytes: u64,
-    /// Bytes of records that are still wanted.
+    /// Bytes of live records.
     pub live_bytes: u64,
     /// Log files in use.
     pub files: u64,
@@ -133,7 +132,7 @@ pub struct BookieStats {
     pub read_only: bool,
     pub free_bytes: u64,
     pub total_bytes: u64,
-    /// Adds and fences on their way to disk.
+    /// In-flight adds and fences.
     pub pending_appends: u64,
     pub pending_bytes: u64,
     pub pending_reads: u64,
@@ -143,19 +142,18 @@ pub struct BookieStats {
     pub bytes_read_total: u64,
     /// Adds refused because the ledger was fenced.
     pub adds_fenced_total: u64,
-    /// Requests answered `Unknown` because a bound was reached.
+    /// Requests that got `Unknown` because a limit was reached.
     pub overloaded_total: u64,
-    /// Reads that met damage: a wrong checksum, a foreign record, an unreadable block.
+    /// Reads that hit damage: a wrong checksum, an unexpected record or an unreadable block.
     pub damaged_reads_total: u64,
-    /// Damaged places found by the checks of stored groups, and how much was checked.
+    /// Damaged locations found by the scrubber.
     pub scrub_damage_total: u64,
     pub scrubbed_bytes_total: u64,
     pub scrub_passes_total: u64,
-    /// Damaged places found when the log was opened.
+    /// Damaged locations found when the log was opened.
     pub damaged_at_open: u64,
     /// Records the cleaner has copied to newer files.
     pub relocated_records_total: u64,
     pub relocated_bytes_total: u64,
-    /// Files given back to the device.
     pub files_freed_total: u64,
 }

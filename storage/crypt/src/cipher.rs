@@ -1,12 +1,12 @@
-//! The keys of a log, and what the key of one ledger does to its entries.
+//! Log keys and the per-ledger entry cipher.
 //!
-//! **What**  Head and body are encrypted as one text; the border between them stays, and the tag follows the body.
+//! Head and body are encrypted as one message. The boundary between them is preserved, and the tag follows the body.
 //!
 //! **Invariants**
-//! - I1  no nonce is used twice under one key. The key is derived from the log, the ledger and a salt; the nonce is the entry's id,
-//!   which a ledger's one writer gives once. The salt is drawn by each process, because metadata that was put back from a backup
-//!   gives ledger ids a second time.
-//! - I2  an entry decrypts only in the log and ledger, and at the place, for which it was encrypted.
+//! - I1  no nonce is used twice under one key. The key is derived from the log, the ledger and a salt; the nonce is the entry
+//!   id, which the ledger's single writer assigns once. Each process draws its own salt, because metadata restored from a
+//!   backup reuses ledger ids.
+//! - I2  an entry decrypts only with the log, ledger and entry id for which it was encrypted.
 
 use crate::secret::Secret;
 use base::{EntryData, EntryId, LedgerId};
@@ -15,10 +15,10 @@ use ring::aead::{Aad, LessSafeKey, NONCE_LEN, Nonce};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// What an entry grows by.
+/// Size of the authentication tag added to each entry.
 pub const TAG_BYTES: usize = 16;
 
-/// Counts the keys of one owner, from 1; never given twice.
+/// The version of an owner's key, from 1; never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct KeyVersion(pub u32);
 
@@ -28,14 +28,14 @@ impl fmt::Display for KeyVersion {
     }
 }
 
-/// What must be remembered of an encrypted ledger to derive its key again; no secret.
+/// The non-secret parameters needed to derive an encrypted ledger's key again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyParams {
     pub version: KeyVersion,
     pub salt: u64,
 }
 
-/// The versions of a key that logs read with; they write with the last. Without any they do neither.
+/// The key versions that logs read with; they write with the latest. If empty, logs can neither read nor write.
 #[derive(Debug, Default)]
 pub struct LogKeys {
     versions: Vec<(KeyVersion, Secret)>,
@@ -47,7 +47,7 @@ impl LogKeys {
         Self { versions, salt }
     }
 
-    /// Of a ledger that begins now.
+    /// The parameters for a new ledger.
     pub fn current_params(&self) -> Option<KeyParams> {
         self.versions.last().map(|(version, _)| KeyParams { version: *version, salt: self.salt })
     }
@@ -68,7 +68,7 @@ impl LogKeys {
     }
 }
 
-/// An entry that is not what was encrypted for its place.
+/// An entry failed authentication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "entry {ledger}:{entry} does not decrypt under key version {version}: it was changed, or written under another key"
@@ -91,7 +91,7 @@ impl LedgerCipher {
         self.params
     }
 
-    /// What is stored of `plain`. The caller gives each `entry` once (I1).
+    /// Encrypts `plain`. The caller must use each `entry` id only once (I1).
     pub fn encrypt(&self, entry: EntryId, plain: &EntryData) -> EntryData {
         let mut buffer = concat(plain, TAG_BYTES);
         let sealed = self.key.seal_in_place_append_tag(nonce(entry), self.aad(entry, plain), &mut buffer);
@@ -99,10 +99,10 @@ impl LedgerCipher {
         split(buffer, plain.head.len())
     }
 
-    /// What was encrypted.
+    /// Decrypts a stored entry.
     ///
     /// # Errors
-    /// When `stored` was changed or belongs elsewhere.
+    /// If `stored` was modified or belongs to another position.
     pub fn decrypt(&self, entry: EntryId, stored: &EntryData) -> Result<EntryData, DecryptError> {
         let mut buffer = concat(stored, 0);
         match self.key.open_in_place(nonce(entry), self.aad(entry, stored), &mut buffer) {
@@ -112,7 +112,7 @@ impl LedgerCipher {
         Ok(split(buffer, stored.head.len()))
     }
 
-    /// Where the entry stands, and where its head ends (I2).
+    /// Associated data: the entry's position and the length of its head (I2).
     fn aad(&self, entry: EntryId, data: &EntryData) -> Aad<[u8; 24]> {
         let mut bytes = [0; 24];
         bytes[..8].copy_from_slice(&self.ledger.0.to_be_bytes());

@@ -1,10 +1,10 @@
-//! Encryption at rest: which key comes from which, and what is done to an entry.
+//! Encryption at rest: the key hierarchy and the entry cipher.
 //!
-//! **What**  A [`MasterKey`] wraps the versions of an owner's key in a [`KeyRecord`]. Unwrapped they are [`LogKeys`], from which every
-//! ledger derives a [`LedgerCipher`] of its own. AES-256-GCM and HKDF-SHA256 are `ring`'s. No type here prints a key.
+//! A [`MasterKey`] wraps the versions of an owner's key in a [`KeyRecord`]. Unwrapped, they are [`LogKeys`], from which each
+//! ledger derives its own [`LedgerCipher`]. AES-256-GCM and HKDF-SHA256 come from `ring`. No type here prints a key.
 //!
-//! **Not here**  Who owners are and where their records stand (`broker`), which ledger is under which version (`managed`), files and
-//! the system's entropy (`server`).
+//! **Out of scope**  Key owners and record storage (`broker`), the key version of each ledger (`managed`), key files and system
+//! entropy (`server`).
 
 mod cipher;
 mod hex;

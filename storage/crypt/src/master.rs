@@ -1,4 +1,4 @@
-//! The key that wraps all others, its text in a file, and the name by which it is spoken of.
+//! The master key (key encryption key), its id and its file format.
 
 use crate::hex;
 use crate::secret::Secret;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use zeroize::Zeroizing;
 
-/// Names a master key and tells nothing of it: 16 digits that are derived from it.
+/// Identifies a master key without revealing it: 16 hex digits derived from the key.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct MasterId(String);
 
@@ -17,7 +17,7 @@ impl fmt::Display for MasterId {
     }
 }
 
-/// A text that is no master key. Nothing of it is repeated.
+/// Invalid master key text. The error never echoes the input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a master key is one line of 64 hexadecimal digits")]
 pub struct MasterKeyError;
@@ -35,17 +35,17 @@ impl MasterKey {
         Self { id, secret }
     }
 
-    /// Reads [`Self::text`]. Empty lines, and those that begin with `#`, are passed over.
+    /// Parses [`Self::text`], ignoring empty lines and lines that start with `#`.
     ///
     /// # Errors
-    /// Unless one line is left, which is a key.
+    /// Unless exactly one line remains and it is a valid key.
     pub fn parse(text: &str) -> Result<Self, MasterKeyError> {
         let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         let (Some(line), None) = (lines.next(), lines.next()) else { return Err(MasterKeyError) };
         Secret::filled(|bytes| hex::decode(line, bytes).ok_or(MasterKeyError)).map(Self::new)
     }
 
-    /// The content of its file.
+    /// The content of the key file.
     pub fn text(&self) -> Zeroizing<String> {
         let digits = Zeroizing::new(hex::encode(self.secret.bytes()));
         Zeroizing::new(["# Meridian master key ", &self.id.0, "\n", &digits, "\n"].concat())
@@ -55,7 +55,7 @@ impl MasterKey {
         &self.id
     }
 
-    /// What wraps the keys of this owner, and of no other.
+    /// The wrapping key specific to this owner.
     pub(crate) fn wrapping_key(&self, owner: &str) -> LessSafeKey {
         self.secret.derive_key(&[b"meridian wrap ", owner.as_bytes()])
     }

@@ -1,9 +1,9 @@
-//! The versions of one owner's key as they are stored: wrapped by a master key.
+//! The stored form of an owner's key: its versions, wrapped by a master key.
 //!
-//! **States**  without a key (the default, and after a deletion) ⇄ with versions.
+//! **States**  no key (the default, and after a deletion) ⇄ has versions.
 //!
 //! **Invariants**
-//! - I1  versions ascend and are never given twice, not after a deletion either.
+//! - I1  versions ascend and are never reused, even after a deletion.
 //! - I2  a record unwraps only for its owner, and with the list of versions that it was wrapped with.
 
 use crate::cipher::{KeyVersion, LogKeys};
@@ -16,10 +16,10 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use zeroize::Zeroizing;
 
-/// Versions of one key: a rotation a week for nineteen years.
+/// Maximum versions per key: enough for weekly rotation for nineteen years.
 pub const VERSIONS_MAX: usize = 1_000;
 
-/// Why a record gives no keys, or takes no more.
+/// An error unwrapping or rotating a key record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     #[error("it is wrapped by master key {0}, which this node does not have")]
@@ -30,7 +30,7 @@ pub enum KeyError {
     Full,
 }
 
-/// What anybody may know of a version.
+/// The non-secret metadata of a key version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct VersionRecord {
@@ -38,13 +38,13 @@ pub struct VersionRecord {
     pub created_ms: u64,
 }
 
-/// Versions that are gone.
+/// Deleted key versions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Deletion {
     pub up_to_version: KeyVersion,
     pub deleted_ms: u64,
-    /// Who has one of these, and an old copy of the record, can still unwrap them.
+    /// Any of these master keys, with an old copy of the record, can still unwrap the deleted versions.
     pub once_wrapped_by: BTreeSet<MasterId>,
 }
 
@@ -54,7 +54,7 @@ struct Wrapped {
     master: MasterId,
     /// Every master key that has wrapped one of these versions.
     ever: BTreeSet<MasterId>,
-    /// Nonce, the versions' secrets in their order, tag.
+    /// Hex of the nonce, the encrypted secrets in version order, and the tag.
     text: String,
 }
 
@@ -67,10 +67,10 @@ pub struct KeyRecord {
 }
 
 impl KeyRecord {
-    /// With one more version, all of them wrapped by `under`. `masters` are those that may have wrapped it so far.
+    /// Adds a version and wraps all versions with `new_master`. `masters` are the candidates for unwrapping.
     ///
     /// # Errors
-    /// When it does not unwrap, or is full.
+    /// If the record cannot be unwrapped or is full.
     pub fn rotated(
         &self,
         owner: &str,
@@ -89,10 +89,10 @@ impl KeyRecord {
         Ok(record.wrap(owner, &secrets, new_master, entropy))
     }
 
-    /// The same versions, wrapped by `under`.
+    /// The same versions, wrapped by `new_master`.
     ///
     /// # Errors
-    /// When it does not unwrap.
+    /// If the record cannot be unwrapped.
     pub fn rewrapped(
         &self,
         owner: &str,
@@ -103,7 +103,7 @@ impl KeyRecord {
         Ok(if secrets.is_empty() { self.clone() } else { self.clone().wrap(owner, &secrets, new_master, entropy) })
     }
 
-    /// Without any version; that needs no master key.
+    /// Deletes all versions; needs no master key.
     #[must_use]
     pub fn with_keys_deleted(&self, wall_ms: u64) -> Self {
         let (Some(wrapped), Some(up_to_version)) = (&self.wrapped, self.latest_version()) else { return self.clone() };
@@ -112,10 +112,10 @@ impl KeyRecord {
         Self { deleted: Some(Deletion { up_to_version, deleted_ms: wall_ms, once_wrapped_by }), ..Self::default() }
     }
 
-    /// Its versions for logs, whose new ledgers get `salt`.
+    /// Unwraps the versions for use by logs, whose new ledgers get `salt`.
     ///
     /// # Errors
-    /// When it does not unwrap.
+    /// If the record cannot be unwrapped.
     pub fn unwrapped(&self, owner: &str, masters: &[MasterKey], salt: u64) -> Result<LogKeys, KeyError> {
         let versions = self.versions.iter().map(|known| known.version);
         Ok(LogKeys::new(versions.zip(self.secrets(owner, masters)?).collect(), salt))
@@ -126,7 +126,7 @@ impl KeyRecord {
         &self.versions
     }
 
-    /// What wraps it; `None` without a version.
+    /// The master key that wraps this record; `None` if it has no versions.
     pub fn master(&self) -> Option<&MasterId> {
         self.wrapped.as_ref().map(|wrapped| &wrapped.master)
     }
@@ -142,7 +142,7 @@ impl KeyRecord {
 
     fn wrap(mut self, owner: &str, secrets: &[Secret], new_master: &MasterKey, entropy: &Entropy) -> Self {
         let nonce: [u8; NONCE_LEN] = entropy.draw().into_public();
-        // With room for the tag, so that no copy of the secrets is left behind by growing.
+        // Reserve space for the tag, so that no reallocation leaves a copy of the secrets behind.
         let mut text = Vec::with_capacity(secrets.len() * SECRET_BYTES + crate::TAG_BYTES);
         secrets.iter().for_each(|secret| text.extend_from_slice(secret.bytes()));
         let key = new_master.wrapping_key(owner); // I2
@@ -172,7 +172,7 @@ impl KeyRecord {
             });
             secret
         };
-        // With room for a rotation, for the same reason.
+        // Reserve space for a rotation, so that no reallocation leaves a copy behind.
         let mut secrets = Vec::with_capacity(self.versions.len() + 1);
         secrets.extend(plain.chunks_exact(SECRET_BYTES).map(copy));
         Ok(secrets)

@@ -1,4 +1,4 @@
-//! Key material: never printed, wiped when dropped, and the one way to derive more of it.
+//! Key material and key derivation. Secrets are never printed and are zeroized on drop.
 
 use ring::aead::{AES_256_GCM, LessSafeKey};
 use ring::hkdf::{HKDF_SHA256, Prk};
@@ -13,10 +13,10 @@ pub(crate) const SECRET_BYTES: usize = 32;
 pub struct Secret(Zeroizing<[u8; SECRET_BYTES]>);
 
 impl Secret {
-    /// What `fill` writes, so that no other copy need exist.
+    /// Creates a secret that `fill` writes in place, so that no other copy is needed.
     ///
     /// # Errors
-    /// That of `fill`.
+    /// The error of `fill`.
     pub fn filled<E>(fill: impl FnOnce(&mut [u8]) -> Result<(), E>) -> Result<Self, E> {
         let mut secret = Self(Zeroizing::new([0; SECRET_BYTES]));
         fill(secret.0.as_mut_slice()).map(|()| secret)
@@ -26,21 +26,21 @@ impl Secret {
         self.0.as_slice()
     }
 
-    /// Another secret for each `purpose`, whose parts are joined as they are. Being uniform, this one needs no extraction.
+    /// Derives a secret for `purpose`, whose parts are concatenated. This one is uniform, so HKDF-Extract is skipped.
     pub(crate) fn derive(&self, purpose: &[&[u8]]) -> Self {
         let key = Prk::new_less_safe(HKDF_SHA256, self.bytes());
         let derived = Self::filled(|bytes| key.expand(purpose, HKDF_SHA256)?.fill(bytes));
         derived.unwrap_or_else(|_| panic!("HKDF gives one block"))
     }
 
-    /// The same as a key of the cipher.
+    /// Like `derive`, but returns an AES-256-GCM key.
     pub(crate) fn derive_key(&self, purpose: &[&[u8]]) -> LessSafeKey {
         let key = Prk::new_less_safe(HKDF_SHA256, self.bytes());
         let derived = key.expand(purpose, &AES_256_GCM).unwrap_or_else(|_| panic!("HKDF gives one block"));
         LessSafeKey::new(derived.into())
     }
 
-    /// Its first bytes, of a secret that was derived or drawn to be made public.
+    /// The first `N` bytes. Only for secrets that were derived or drawn to be made public.
     pub(crate) fn into_public<const N: usize>(self) -> [u8; N] {
         std::array::from_fn(|index| self.0[index])
     }
@@ -52,8 +52,8 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Fresh secrets from one that the shell took from the system. Each draw replaces the state, so that a deleted key cannot be drawn
-/// again from what stays in memory. Whoever reads may draw: two readers must never get the same.
+/// A generator of secrets, seeded from the system by the I/O layer. Each draw ratchets the state, so a deleted key cannot be
+/// recomputed from memory. Drawing needs only a shared reference, and no two callers get the same value.
 #[derive(Debug)]
 pub struct Entropy(RefCell<Secret>);
 

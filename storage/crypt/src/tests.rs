@@ -1,4 +1,4 @@
-//! Keys and entries: what opens where, and what never shows.
+//! Tests of key wrapping, entry encryption and secret redaction.
 
 use crate::{
     Entropy, KeyError, KeyParams, KeyRecord, KeyVersion, LogKeys, MasterKey, MasterKeyError, Secret, TAG_BYTES,

@@ -1,11 +1,11 @@
-//! Measures the log device against a plain loop of write and fdatasync on the same volume, in the same run.
+//! Benchmark of the log device against a plain write-and-fdatasync loop on the same volume.
 //!
 //! ```text
-//! cargo run --release -p disk --example throughput -- [directory] [MiB per leg] [rates|latency|opening]
+//! cargo run --release -p disk --example throughput -- [directory] [MiB per run] [rates|latency|opening]
 //! ```
 //!
-//! Legs alternate (loop, device, device, loop, …) so that drift of the disk hits both. Three loops are measured: over a file that
-//! grows, over one that was only allocated, and over one whose blocks were all written before (what recycled log files are).
+//! Runs alternate (loop, device, device, loop, …) so that disk drift affects both. The loop is measured on three files: a growing
+//! one, one that was only allocated, and one that was fully written before (like a recycled log file).
 #![allow(clippy::print_stdout, clippy::disallowed_methods, clippy::unwrap_used, reason = "a measuring program")]
 
 use base::{EntryData, EntryId, LedgerId};
@@ -123,7 +123,7 @@ fn open(log: &Path, options: &DiskOptions) -> (LogDevice, Receiver<DiskEvent>, V
     (device, events, files)
 }
 
-/// MB/s and syncs per second of the device; `recycle` frees what earlier legs wrote first.
+/// MB/s and fsyncs per second of the device. `recycle` first frees the files of earlier runs.
 fn device_run(log: &Path, options: &DiskOptions, total: usize, size: usize, recycle: bool) -> (f64, f64) {
     let (device, events, old) = open(log, options);
     if recycle {
@@ -153,7 +153,7 @@ fn append_all(device: &LogDevice, events: &Receiver<DiskEvent>, total: usize, si
     }
 }
 
-/// One append at a time: the device's answer against a bare write and fdatasync of 4 KiB.
+/// One append at a time: the device's latency against a bare write and fdatasync of 4 KiB.
 fn latency(dir: &Path) {
     let log = dir.join("latency");
     let (device, events, _) = open(&log, &DiskOptions::standard());
@@ -202,14 +202,14 @@ fn timed_open(log: &Path, options: &DiskOptions, size: usize, cache: &str) {
     println!("-- opening 1 GiB of {size}-byte records, page cache {cache}: {wall:.0} ms, of that {cpu:.0} ms CPU");
 }
 
-/// CPU time of all threads so far, in clock ticks of 10 ms.
+/// CPU seconds of all threads so far, with a resolution of 10 ms.
 fn process_cpu_s() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap();
     let fields: Vec<&str> = stat.rsplit(") ").next().unwrap().split(' ').collect();
     [11, 12].map(|field| fields[field].parse::<f64>().unwrap()).iter().sum::<f64>() / 100.0
 }
 
-/// What this thread has used so far; unlike the wall clock it says little about the neighbours.
+/// CPU time of this thread; less affected by other processes than wall time.
 fn thread_cpu_ms() -> f64 {
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap();
     stat.split(' ').next().unwrap().parse::<f64>().unwrap() / 1e6

@@ -1,32 +1,32 @@
-//! Memory of long reads, used again when the last entry that lay in it is gone.
+//! Buffer pool for long reads. A buffer returns to the pool when its last slice is dropped.
 //!
-//! **What**  New memory costs a page fault and zeros for each page, which is more than the read past the page cache itself costs.
+//! Fresh memory costs a page fault and zeroing per page, which is more than the direct read itself.
 //!
 //! **Invariants**
-//! - I1  at most [`BUFFERS_MAX`] buffers of at most [`BUFFER_BYTES_MAX`] wait.
+//! - I1  the pool holds at most [`BUFFERS_MAX`] buffers of at most [`BUFFER_BYTES_MAX`].
 
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// What is read ahead of one reader, and what waits for its socket.
+/// Enough for one reader's read-ahead plus the data queued for its socket.
 const BUFFERS_MAX: usize = 12;
 const BUFFER_BYTES_MAX: usize = 2 << 20;
 /// Sizes are multiples of this, so that reads of about the same length share buffers.
 const GRAIN_BYTES: usize = 128 << 10;
 
-/// Buffers that wait for the next read.
+/// Idle read buffers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BufferPool(Arc<Mutex<VecDeque<Vec<u8>>>>);
 
-/// A buffer on its way through the process.
+/// A buffer in use, which returns to its pool on drop.
 struct PooledBuffer {
     memory: Vec<u8>,
     pool: BufferPool,
 }
 
 impl BufferPool {
-    /// At least `len` bytes, which may still hold an earlier read.
+    /// A buffer of at least `len` bytes, which may contain stale data.
     pub(crate) fn take(&self, len: usize) -> Vec<u8> {
         let len = len.next_multiple_of(GRAIN_BYTES);
         let mut pool = self.lock();
@@ -35,7 +35,7 @@ impl BufferPool {
         spare.unwrap_or_else(|| vec![0; len])
     }
 
-    /// The memory as bytes that bring it back when they end.
+    /// Wraps the buffer as `Bytes` that return it to the pool when dropped.
     pub(crate) fn into_bytes(&self, memory: Vec<u8>) -> Bytes {
         if memory.len() > BUFFER_BYTES_MAX {
             return memory.into(); // I1

@@ -1,4 +1,4 @@
-//! The log of one bookie on one volume: opening, handing over work, closing.
+//! The log device's handle: open, submit and close.
 
 use crate::error::OpenError;
 use crate::log_files::LogFiles;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread::{Builder, JoinHandle};
 
-/// So many files may hold groups that were never synced: the one that is written to, and those beside it.
+/// The number of newest files that may contain unsynced groups: the active file and its neighbours.
 const NEWEST_FILES: usize = 3;
 
 /// The log of one bookie on one volume.
@@ -32,11 +32,11 @@ pub struct LogDevice {
 }
 
 impl LogDevice {
-    /// Opens (or creates) the log in `dir`. `events` is called on the device's threads; `fatal` once, when a write, a sync or
-    /// the preparation of a file failed: the process must end, for nobody knows what is on disk.
+    /// Opens (or creates) the log in `dir`. `events` is called on the device's threads. `fatal` is called once if a write, fsync
+    /// or preallocation fails; the process must then exit, because the state of the disk is unknown.
     ///
     /// # Errors
-    /// When the directory or a file cannot be listed, opened or created, or a newer version wrote the log. Damage is no
+    /// When the directory or a file cannot be listed, opened or created, or a newer version wrote the log. Damage is not an
     /// error: it is logged, and reported in [`RecoveredLog::damage`].
     pub fn open(
         dir: &Path,
@@ -54,7 +54,7 @@ impl LogDevice {
             std::fs::remove_file(&path).map_err(OpenError::io("remove", &path))?;
         }
         let open = OpenFiles::new(files.clone(), listing.log.keys().copied(), Advice::Random);
-        // After a failed sync the page cache holds groups that the disk does not: recovery is to read the disk.
+        // After a failed fsync the page cache may hold groups that are not on disk, so make recovery read the disk.
         for file in listing.log.keys().rev().take(NEWEST_FILES) {
             if let Some(handle) = open.get(*file).map_err(OpenError::io("open", &files.log_path(*file)))? {
                 let _ = fadvise(&handle, 0, None, Advice::DontNeed);
@@ -68,7 +68,7 @@ impl LogDevice {
             let handle = open.get(file).map_err(OpenError::io("open", &files.log_path(file)))?;
             writing.extend(handle.map(|handle| (file, handle)));
         }
-        // A crash of the process alone leaves groups in the page cache that were never synced; recovery believed them.
+        // A process crash can leave unsynced groups in the page cache, and recovery has accepted them.
         if let Some(tail) = recovery.tail.and_then(|tail| writing.get(&tail)) {
             tail.sync_data().map_err(OpenError::io("sync", dir))?;
         }
@@ -109,7 +109,7 @@ impl LogDevice {
         Ok(device)
     }
 
-    /// Hands one request to the device; never waits for the disk. Appends keep their order.
+    /// Submits one operation without blocking on the disk. Appends keep their order.
     pub fn submit(&self, op: DiskOp) {
         match op {
             DiskOp::Append { .. } | DiskOp::Free { .. } => self.shared.writer.update(|inbox| inbox.ops.push_back(op)),
@@ -119,7 +119,7 @@ impl LogDevice {
         }
     }
 
-    /// Hands over all of `ops`. The writer is woken once, so that a group does not begin with only the first of them.
+    /// Submits all of `ops`, waking the writer only once so that they can share a group.
     pub fn submit_all(&self, ops: &mut Vec<DiskOp>) {
         ops.extract_if(.., |op| matches!(op, DiskOp::Read { .. })).for_each(|read| self.submit(read));
         if !ops.is_empty() {
@@ -127,12 +127,12 @@ impl LogDevice {
         }
     }
 
-    /// Calls of fdatasync for groups so far.
+    /// The number of fdatasync calls for groups so far.
     pub fn syncs(&self) -> u64 {
         self.shared.syncs.load(Ordering::Relaxed)
     }
 
-    /// Writes what is queued, if there is a file for it, and ends the threads. Dropping does the same.
+    /// Flushes the queue, if there is file space for it, and stops the threads. Dropping does the same.
     pub fn close(self) {
         drop(self);
     }

@@ -1,13 +1,13 @@
-//! Writing and reading past the page cache, where the volume can do that.
+//! Direct I/O (`O_DIRECT`), where the file system supports it.
 //!
-//! **What**  The page cache would take each page of a log file once, from memory that is cold, and keep what nobody reads:
-//! the newest entries are served from the broker's own memory. So a group is gathered in one small buffer that stays warm in
-//! the processor's cache, and goes to the disk from there. Where the volume refuses (`EINVAL`), files are written as usual.
+//! Buffered writes would copy each log page into cold memory and cache data that is rarely read, since the broker serves the
+//! newest entries from its own memory. Instead a group is gathered in one small buffer that stays in the CPU cache and is written
+//! from there. If the file system rejects direct I/O (`EINVAL`), buffered writes are used.
 //!
 //! **Invariants**
-//! - I1  what is written starts and ends at multiples of [`ALIGN`], in the file and in memory.
+//! - I1  writes start and end at multiples of [`ALIGN`], in the file and in memory.
 //!
-//! **Not here**  Syncing: past the page cache is not yet past the disk's own cache.
+//! **Out of scope**  Fsync, which is still needed: direct I/O does not bypass the disk's own cache.
 
 use crate::buffer_pool::BufferPool;
 use bookie::disk::FileId;
@@ -20,18 +20,18 @@ use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
-/// What the block device asks for at most.
+/// The largest alignment that a block device requires.
 const ALIGN: usize = 4096;
-/// Bytes that go to the disk at once: large enough for its bandwidth, small enough to stay in the processor's cache.
+/// Size of one write: large enough for full disk bandwidth, small enough to stay in the CPU cache.
 const BUFFER_BYTES: usize = 1 << 20;
 const FLAGS: i32 = OFlags::DIRECT.bits().cast_signed();
 
 const _: () = assert!((GROUP_ALIGN as usize).is_multiple_of(ALIGN) && BUFFER_BYTES.is_multiple_of(ALIGN));
 
-/// Opens a file for writing past the page cache; `None` when the volume cannot do that.
+/// Opens a file for direct writes; `None` if the file system does not support them.
 ///
 /// # Errors
-/// Everything else that keeps a file from being opened.
+/// Any other failure to open the file.
 pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
     match OpenOptions::new().write(true).custom_flags(FLAGS).open(path) {
         Ok(file) => Ok(Some(file)),
@@ -40,10 +40,10 @@ pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
     }
 }
 
-/// Reads `len` bytes at `offset` to where they stay, in requests of at most `step` bytes; fewer only at the end of the file.
+/// Reads `len` bytes at `offset` without copying, in requests of at most `step` bytes; fewer only at end of file.
 ///
 /// # Errors
-/// Of opening and reading, also when the volume cannot do that.
+/// If opening or reading fails, including when direct I/O is unsupported.
 pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, pool: &BufferPool) -> io::Result<Bytes> {
     let file = OpenOptions::new().read(true).custom_flags(FLAGS).open(path)?;
     let before = (offset % ALIGN as u64) as usize;
@@ -61,7 +61,7 @@ pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, pool: &Buf
     Ok(pool.into_bytes(memory).slice(start + before..start + got.clamp(before, before + len)))
 }
 
-/// Whether the volume says that it does not write past the page cache.
+/// Whether the error means that the file system does not support direct I/O.
 pub(crate) fn is_unsupported(error: &io::Error) -> bool {
     [Errno::INVAL, Errno::OPNOTSUPP].iter().any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
 }
@@ -75,7 +75,7 @@ pub(crate) struct AlignedBuffer {
 }
 
 impl AlignedBuffer {
-    /// Zeros.
+    /// A zeroed buffer.
     pub(crate) fn new() -> Self {
         let memory = vec![0; BUFFER_BYTES + ALIGN];
         let start = memory.as_ptr().align_offset(ALIGN).min(ALIGN);
@@ -87,7 +87,7 @@ impl AlignedBuffer {
         &self.memory[self.start..self.start + len.min(BUFFER_BYTES)]
     }
 
-    /// Takes as much as there is room for; the rest is given back.
+    /// Appends as much as fits and returns the rest.
     fn push<'a>(&mut self, bytes: &'a [u8]) -> &'a [u8] {
         let (taken, rest) = bytes.split_at(bytes.len().min(BUFFER_BYTES - self.len));
         let at = self.start + self.len;
@@ -96,7 +96,7 @@ impl AlignedBuffer {
         rest
     }
 
-    /// Everything that was pushed goes to `offset`; the buffer is empty afterwards.
+    /// Writes the buffered bytes at `offset` and empties the buffer.
     fn write_to(&mut self, file: &File, offset: u64) -> io::Result<u64> {
         assert!(self.len.is_multiple_of(ALIGN), "DirectWriter I1: {} bytes", self.len);
         let bytes = &self.memory[self.start..self.start + self.len];
@@ -105,7 +105,7 @@ impl AlignedBuffer {
     }
 }
 
-/// Writes groups past the page cache as long as the volume can.
+/// Writes groups with direct I/O as long as the file system supports it.
 #[derive(Debug)]
 pub(crate) struct DirectWriter {
     /// The file of the last group.
@@ -119,17 +119,17 @@ impl DirectWriter {
         Self { open: None, buffer: AlignedBuffer::new(), unsupported: false }
     }
 
-    /// Writes a plan into the file that stands under `path`; false when that cannot be done: then nothing was written,
-    /// or bytes that writing the plan in another way replaces.
+    /// Writes a plan to the file at `path`. Returns false if direct I/O is unavailable; the caller must then write the whole plan
+    /// with buffered I/O, which overwrites any partial write.
     ///
     /// # Errors
-    /// Of opening and writing.
+    /// If opening or writing fails.
     pub(crate) fn write(&mut self, path: &Path, plan: &WritePlan) -> io::Result<bool> {
         if self.unsupported {
             return Ok(false);
         }
         match self.try_write(path, plan) {
-            // The writer has the file open in another way: this group goes there, and the next one tries again.
+            // Out of descriptors: write this group through the buffered handle, and retry with the next.
             Err(error) if files::is_out_of_files(&error) => Ok(false),
             Err(error) if is_unsupported(&error) => {
                 tracing::info!(%error, "this volume does not write past the page cache");
@@ -142,7 +142,7 @@ impl DirectWriter {
 
     fn try_write(&mut self, path: &Path, plan: &WritePlan) -> io::Result<bool> {
         if self.open.as_ref().is_none_or(|(file, _)| *file != plan.file) {
-            self.open = None; // Its descriptor may be the one that is missing.
+            self.open = None; // Close first, in case descriptors are exhausted.
             self.open = open(path)?.map(|opened| (plan.file, opened));
         }
         let Some((_, file)) = &self.open else {

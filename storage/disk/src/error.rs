@@ -1,10 +1,10 @@
-//! Why a log cannot be opened.
+//! Errors from opening a log.
 
 use bookie::layout::RecoverError;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Why a log cannot be opened.
+/// An error opening a log.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     #[error("the log options are not usable: {0}")]
@@ -16,7 +16,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// For `map_err`: names what was tried on which path.
+    /// For `map_err`: adds the operation and the path.
     pub(crate) fn io(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_path_buf();
         move |source| Self::Io { what, path, source }

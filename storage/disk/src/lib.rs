@@ -1,15 +1,15 @@
-//! The log device: preallocated files, one writer thread, fdatasync before any answer.
+//! The log device: preallocated files, one writer thread, and fdatasync before every acknowledgement.
 //!
-//! **What**  [`LogDevice`] executes a bookie's [`bookie::disk::DiskOp`]s on a directory of log files. The layout is planned by
-//! `bookie::layout`; here are only files and threads:
+//! [`LogDevice`] executes a bookie's [`bookie::disk::DiskOp`]s on a directory of log files. `bookie::layout` plans the layout;
+//! this crate has only the files and threads:
 //!
-//! - the *writer* takes everything queued as one group, writes it past the page cache, calls fdatasync, and answers;
-//! - the *files* thread keeps one prepared file ready, recycles freed ones and watches the space;
+//! - the *writer* takes everything queued as one group, writes it with direct I/O, calls fdatasync, and acknowledges;
+//! - the *files* thread keeps one preallocated file ready, recycles freed ones and monitors free space;
 //! - *readers* read blocks through a bounded cache.
 //!
-//! **Not here**  What records mean, how much may be queued (`Bookie` bounds it), the lock on the directory (`server`).
+//! **Out of scope**  The meaning of records and queue limits (`Bookie`), the directory lock (`server`).
 //!
-//! **Tests**  `tests/device.rs` on real files; `examples/throughput.rs` measures.
+//! **Tests**  `tests/device.rs` on real files; `examples/throughput.rs` is a benchmark.
 
 mod buffer_pool;
 mod device;

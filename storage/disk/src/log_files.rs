@@ -1,10 +1,10 @@
-//! The directory: names, recycling, and reading a file.
+//! The log directory: file naming, recycling and positional reads.
 //!
 //! | name | what it is |
 //! |---|---|
-//! | `log-<id>` | a file of the log |
-//! | `free-<id>` | a freed file, content of no meaning, kept for reuse |
-//! | `new-<id>` | a file being prepared; a leftover after a crash |
+//! | `log-<id>` | a log file in use |
+//! | `free-<id>` | a freed file with stale content, kept for reuse |
+//! | `new-<id>` | a file being preallocated, or left over from a crash |
 
 use bookie::disk::FileId;
 use bytes::Bytes;
@@ -27,16 +27,16 @@ pub(crate) struct Listing {
 #[derive(Clone, Debug)]
 pub(crate) struct LogFiles {
     dir: PathBuf,
-    /// The directory itself: a name is made durable without a descriptor that could be missing just then.
+    /// Kept open so that the directory can be fsynced even when no descriptors are available.
     dir_handle: Arc<File>,
     file_bytes: u64,
 }
 
 impl LogFiles {
-    /// The log files in a directory that exists.
+    /// Opens an existing log directory.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// If it cannot be read.
     pub(crate) fn in_dir(dir: &Path, file_bytes: u64) -> io::Result<Self> {
         Ok(Self { dir: dir.to_path_buf(), dir_handle: Arc::new(File::open(dir)?), file_bytes })
     }
@@ -49,7 +49,7 @@ impl LogFiles {
         self.dir.join(format!("log-{:010}", file.0))
     }
 
-    /// Where a file is prepared.
+    /// The path of a file that is being preallocated.
     pub(crate) fn new_path(&self, file: FileId) -> PathBuf {
         self.dir.join(format!("new-{:010}", file.0))
     }
@@ -83,7 +83,7 @@ impl LogFiles {
         OpenOptions::new().read(true).write(true).open(path)
     }
 
-    /// Makes `log-<file>` out of a freed file; `None` when that file has another size (it is deleted then).
+    /// Renames a freed file to `log-<file>`. Deletes it and returns `None` if it has the wrong size or the disk is full.
     pub(crate) fn reuse(&self, freed: FileId, file: FileId) -> io::Result<Option<File>> {
         let path = self.free_path(freed);
         let opened = Self::open(&path)?;
@@ -92,7 +92,7 @@ impl LogFiles {
             return Ok(None);
         }
         match std::fs::rename(&path, self.log_path(file)) {
-            // Even a name can take space: the file gives back its own.
+            // Even a rename can need space; delete the file to reclaim some.
             Err(error) if files::is_full(&error) => {
                 std::fs::remove_file(&path)?;
                 return Ok(None);
@@ -103,17 +103,17 @@ impl LogFiles {
         Ok(Some(opened))
     }
 
-    /// Takes a file out of the log. A crash may undo it: the log's own list of files decides.
+    /// Renames a log file to `free-<id>`. A crash may undo this; the log's own file list is authoritative.
     pub(crate) fn mark_free(&self, file: FileId) -> io::Result<()> {
         std::fs::rename(self.log_path(file), self.free_path(file))
     }
 
-    /// Gives the space of a file of the log back to the volume.
+    /// Deletes a log file.
     pub(crate) fn delete(&self, file: FileId) -> io::Result<()> {
         std::fs::remove_file(self.log_path(file))
     }
 
-    /// Takes `bytes` off the end of a freed file; answers how many are left.
+    /// Truncates a freed file by `bytes`; returns its remaining size.
     pub(crate) fn truncate_free(&self, file: FileId, bytes: u64) -> io::Result<u64> {
         let opened = Self::open(&self.free_path(file))?;
         let left = opened.metadata()?.len().saturating_sub(bytes);

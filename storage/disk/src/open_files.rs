@@ -1,11 +1,11 @@
-//! The files of the log, of which a bounded number is open.
+//! LRU cache of open log file descriptors.
 //!
-//! **What**  A log of a terabyte has more files than many a system lets a process open. So a file is opened when somebody needs
-//! it, and the one that was used longest ago is closed for it. When the process or the system has no descriptor left, those
-//! held here are given back first, and others are waited for: to run out of them says nothing against the disk.
+//! A terabyte log has more files than many systems let a process open, so files are opened on demand and the least recently used
+//! one is closed. When the process or the system runs out of descriptors, the cache closes its own and then waits for others:
+//! descriptor exhaustion is not a disk failure.
 //!
 //! **Invariants**
-//! - I1  at most [`OPEN_MAX`] files are held open here; whoever uses one beyond that holds it himself.
+//! - I1  the cache holds at most [`OPEN_MAX`] open files; a caller's handle may outlive its eviction.
 
 use crate::log_files::LogFiles;
 use bookie::disk::FileId;
@@ -15,7 +15,7 @@ use std::fs::File;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Enough for readers that follow each other through several places of a log.
+/// Enough for sequential readers at several positions in the log.
 const OPEN_MAX: usize = 64;
 
 pub(crate) struct OpenFiles {
@@ -26,9 +26,9 @@ pub(crate) struct OpenFiles {
 struct HandleTable {
     /// Every file of the log, with its handle while it is open.
     handles: BTreeMap<FileId, Option<Arc<File>>>,
-    /// The open ones, that used longest ago first.
+    /// The open files, least recently used first.
     recent: VecDeque<FileId>,
-    /// How the kernel reads ahead in files that are opened from now on.
+    /// Read-ahead advice for files opened from now on.
     advice: Advice,
 }
 
@@ -38,10 +38,10 @@ impl OpenFiles {
         Self { files, table: Mutex::new(HandleTable { handles, recent: VecDeque::new(), advice }) }
     }
 
-    /// The file, opened when it is not; `None` when the log has no such file.
+    /// The file's handle, opened if necessary; `None` if the log has no such file.
     ///
     /// # Errors
-    /// When it cannot be opened; for want of descriptors only after a while.
+    /// If it cannot be opened. Descriptor exhaustion is retried for a while first.
     pub(crate) fn get(&self, file: FileId) -> io::Result<Option<Arc<File>>> {
         let advice = {
             let mut table = self.lock();
@@ -69,7 +69,7 @@ impl OpenFiles {
         files::retry_open(|| {
             LogFiles::open(&path).inspect_err(|error| {
                 if files::is_out_of_files(error) {
-                    self.lock().close_all(); // Then there is one.
+                    self.lock().close_all(); // Free descriptors for the retry.
                 }
             })
         })
@@ -80,12 +80,12 @@ impl OpenFiles {
         self.lock().handles.contains_key(&file)
     }
 
-    /// A file became part of the log.
+    /// Registers a new log file.
     pub(crate) fn add(&self, file: FileId) {
         self.lock().handles.insert(file, None);
     }
 
-    /// A file is not part of the log any more.
+    /// Unregisters a freed log file.
     pub(crate) fn remove(&self, file: FileId) {
         let mut table = self.lock();
         table.handles.remove(&file);
@@ -97,7 +97,7 @@ impl OpenFiles {
         self.lock().handles.len() as u64
     }
 
-    /// From now on the kernel reads ahead like this.
+    /// Sets the kernel's read-ahead advice for all files.
     pub(crate) fn advise(&self, advice: Advice) {
         let mut table = self.lock();
         table.close_all();
@@ -110,7 +110,7 @@ impl OpenFiles {
 }
 
 impl HandleTable {
-    /// Keeps a file open as the one that was used last, if it still belongs to the log.
+    /// Caches the handle as most recently used, if the file still belongs to the log.
     fn touch(&mut self, file: FileId, handle: Arc<File>) {
         let Some(kept) = self.handles.get_mut(&file) else { return };
         *kept = Some(handle);

@@ -1,4 +1,4 @@
-//! How the device keeps its files.
+//! Log device options.
 
 use bookie::layout::LayoutOptions;
 
@@ -7,20 +7,20 @@ use bookie::layout::LayoutOptions;
 pub struct DiskOptions {
     /// Size of one log file, bytes; a multiple of 4 KiB, from 64 KiB to below 4 GiB.
     pub file_bytes: u64,
-    /// Most bytes of records that one write and one fdatasync cover.
+    /// Maximum bytes of records covered by one write and one fdatasync.
     pub group_bytes_max: u32,
-    /// Memory for blocks of the log that were read, bytes.
+    /// Size of the block cache, bytes.
     pub cache_bytes: usize,
-    /// Threads that read; at least 1.
+    /// Number of reader threads; at least 1.
     pub reader_threads: usize,
     /// Freed files that are kept for reuse; more are deleted.
     pub pool_files_max: usize,
-    /// Upper bound for all files together, bytes; `None` = the volume is the bound.
+    /// Limit on the total size of all files, bytes; `None` = limited only by the volume.
     pub capacity_bytes: Option<u64>,
 }
 
 impl DiskOptions {
-    /// What a server uses: 64 MiB files, groups up to 8 MiB, 64 MiB of block cache, one reader, up to 4 spare files.
+    /// Server defaults: 64 MiB files, groups up to 8 MiB, 64 MiB of block cache, one reader, up to 4 spare files.
     pub fn standard() -> Self {
         Self {
             file_bytes: 64 << 20,
@@ -32,12 +32,12 @@ impl DiskOptions {
         }
     }
 
-    /// The part that the layout is planned with.
+    /// The subset that the layout needs.
     pub fn layout(&self) -> LayoutOptions {
         LayoutOptions { file_bytes: self.file_bytes, group_bytes_max: u64::from(self.group_bytes_max) }
     }
 
-    /// What is wrong with these options, if anything.
+    /// Validates the options; returns the violated rule, if any.
     pub(crate) fn problem(&self) -> Option<&'static str> {
         let sized = (64 << 10..4 << 30).contains(&self.file_bytes) && self.file_bytes.is_multiple_of(4096);
         if !sized {

@@ -1,10 +1,10 @@
-//! One log file on its way to being ready: allocated, then filled with zeros step by step.
+//! Preallocation of one log file: `fallocate`, then zero-filling in steps.
 //!
-//! **States**  new-… (allocated) → filled so far → log-… (renamed, durable). Dropped before that, it is removed.
+//! **States**  `new-*` (allocated) → partly zeroed → `log-*` (renamed, durable). If dropped earlier, the file is removed.
 //!
 //! **Invariants**
-//! - I1  what could not be allocated is written to the end: a log file never grows.
-//! - I2  a file gets its name in the log only when it has its full size, durably.
+//! - I1  if `fallocate` is unsupported, the file is zero-filled to its end: a log file never grows.
+//! - I2  a file is renamed into the log only when its full size is durable.
 
 use crate::direct::{self, AlignedBuffer};
 use crate::log_files::LogFiles;
@@ -17,7 +17,7 @@ use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Zeros are written, and synced, in steps of this many bytes, so that the writer's own syncs stay short.
+/// Zeros are written and fsynced in steps of this size, so that the writer's own fsyncs stay short.
 const STEP_BYTES: u64 = 256 << 10;
 
 /// A file that is being prepared.
@@ -38,7 +38,7 @@ impl Preallocation {
     /// Allocates the file.
     ///
     /// # Errors
-    /// Also when there is no room, or no descriptor ([`files::is_zeroed`], [`files::is_out_of_files`]): nothing is left behind then.
+    /// I/O errors, including no space or descriptors ([`files::is_zeroed`], [`files::is_out_of_files`]). No file is left behind.
     pub(crate) fn begin(files: &LogFiles, file: FileId) -> io::Result<Self> {
         let (path, bytes) = (files.new_path(file), files.file_bytes());
         let made = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path)?;
@@ -60,13 +60,12 @@ impl Preallocation {
             Err(error) => return Err(error.into()),
         };
         new.direct = match direct::open(&new.path) {
-            Err(error) if files::is_out_of_files(&error) => None, // The zeros go through the page cache then.
+            Err(error) if files::is_out_of_files(&error) => None, // Fall back to buffered writes.
             opened => opened?,
         };
         Ok(new)
     }
 
-    /// Up to where zeros were written.
     pub(crate) fn zeroed_bytes(&self) -> u64 {
         self.zeroed_bytes
     }
@@ -80,10 +79,10 @@ impl Preallocation {
         self.allocated // I1
     }
 
-    /// Writes and syncs the next zeros.
+    /// Writes and fsyncs the next step of zeros.
     ///
     /// # Errors
-    /// Of the file.
+    /// If the write or fsync fails.
     pub(crate) fn step(&mut self) -> io::Result<()> {
         let step = usize::try_from((self.bytes - self.zeroed_bytes).min(STEP_BYTES)).unwrap_or(0);
         let zeros = self.zeros.zeros(step);
@@ -97,10 +96,10 @@ impl Preallocation {
         Ok(())
     }
 
-    /// Gives the file its name in the log, durably.
+    /// Durably renames the file into the log.
     ///
     /// # Errors
-    /// Of the file and its directory.
+    /// If the rename or an fsync fails.
     pub(crate) fn finish(mut self, files: &LogFiles) -> io::Result<Arc<File>> {
         assert!(self.is_zeroed() || self.may_stop(), "Filling I1: {} of {} bytes", self.zeroed_bytes, self.bytes);
         self.handle.sync_all()?;

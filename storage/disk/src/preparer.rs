@@ -1,13 +1,13 @@
-//! The files thread: one prepared file always at hand, freed files recycled, the space watched.
+//! The files thread: keeps one preallocated file ready, recycles freed files and monitors free space.
 //!
-//! **What**  A file whose blocks were all written once is 3 to 4 times cheaper to sync than a growing or a merely allocated one,
-//! as long as groups are small. So new files are filled with zeros ahead of time. When groups are large the gain is small and
-//! the zeros would cost half the disk's bandwidth: then, or when the writer already waits, the file is only allocated. The
-//! zeros keep pace with the writer instead of coming in one burst, which its syncs would have to wait for. The writer asks for each
-//! step right after a group, so that at a moderate rate the step is over before the next one comes.
+//! With small groups, fsync is 3 to 4 times cheaper on a fully written file than on a growing or merely allocated one, so new
+//! files are zero-filled ahead of time. With large groups the gain is small and the zeros would cost half the disk's bandwidth;
+//! then, or if the writer is already waiting, the file is only allocated. Zero-filling is paced to the writer, because one burst
+//! would delay its fsyncs. The writer triggers each step right after a group, so that at a moderate rate the step finishes before
+//! the next group.
 //!
 //! **Invariants**
-//! - I1  a full volume, a quota that is used up and a want of descriptors are waited for: none of them ends the device.
+//! - I1  a full volume, an exhausted quota and descriptor exhaustion are retried; none of them is fatal.
 
 use crate::preallocation::Preallocation;
 use crate::recycling::RecyclePool;
@@ -19,26 +19,26 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// The next file is filled this much faster than the present one is used …
+/// The next file is zero-filled this many times faster than the current one is consumed.
 const FILL_LEAD: u64 = 2;
-/// … and this much ahead of that, in bytes.
+/// Additional head start of the zero-filling, in bytes.
 const FILL_SLACK_BYTES: u64 = 1 << 20;
-/// How often a step of freed space is given back.
+/// Interval between truncation steps of surplus files.
 const TRUNCATE_INTERVAL: Duration = Duration::from_millis(5);
-/// How often the space is looked at, and a missing file tried again.
+/// Interval between free space checks and retries of a failed preallocation.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// With room for fewer files than these, freed space is given back at once.
+/// With free space for fewer files than this, surplus files are deleted immediately.
 const AMPLE_FILES: u64 = 16;
 /// Smaller changes of free space are not reported.
 const SPACE_STEP_BYTES: u64 = 1 << 20;
 
-/// What a file being filled is to do next.
+/// The next step for the file being preallocated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum FillAction {
     Write,
     /// The zeros are far enough ahead of the writer.
     Wait,
-    /// It is full, or must do as it is.
+    /// The file is fully zeroed or must be used as it is.
     Stop,
 }
 
@@ -47,7 +47,7 @@ pub(crate) struct Preparer {
     pool: RecyclePool,
     new_file: Option<Preallocation>,
     reported: Option<(u64, u64)>,
-    /// The wanted file cannot be made for now, whatever the volume says about its free space.
+    /// The requested file cannot be created at the moment, regardless of the volume's reported free space.
     blocked: bool,
 }
 
@@ -85,7 +85,7 @@ impl Preparer {
         }
     }
 
-    /// Recycles what was freed and prepares what is wanted, if there is room.
+    /// Recycles freed files and prepares the requested file, if there is space.
     fn step(&mut self, wanted: &mut Option<FileId>) -> Result<(), (FileId, io::Error)> {
         let freed = std::mem::take(&mut self.shared.preparer.lock().freed);
         for file in freed {
@@ -101,7 +101,7 @@ impl Preparer {
         };
         match self.prepare(file) {
             Ok(None) => {
-                // It has its space. Who waits for it to be said would not write, and the zeros wait for the writer.
+                // The space is allocated. Report it now: writes may be waiting for that, and zero-filling waits for writes.
                 self.blocked = false;
                 Ok(())
             }
@@ -127,7 +127,7 @@ impl Preparer {
 
     fn recycle(&mut self, file: FileId) -> io::Result<()> {
         match self.shared.files.mark_free(file) {
-            // Even a name can take space.
+            // Even a rename can need space.
             Err(error) if files::is_full(&error) => return self.shared.files.delete(file),
             done => done?,
         }
@@ -135,7 +135,7 @@ impl Preparer {
         Ok(())
     }
 
-    /// One step towards a prepared file; the file when it is ready.
+    /// Advances preallocation by one step; returns the file when it is ready.
     fn prepare(&mut self, file: FileId) -> io::Result<Option<Arc<File>>> {
         while let Some(freed) = self.pool.pop() {
             let reused = self.shared.files.reuse(freed, file).inspect_err(|error| {
@@ -144,7 +144,7 @@ impl Preparer {
                 }
             });
             if let Some(handle) = reused? {
-                self.new_file = None; // A recycled file was filled long ago.
+                self.new_file = None; // A recycled file needs no zero-filling.
                 return Ok(Some(Arc::new(handle)));
             }
         }
@@ -156,7 +156,7 @@ impl Preparer {
             self.new_file = Some(Preallocation::begin(&self.shared.files, file)?);
         }
         match (self.fill_action(), &mut self.new_file) {
-            // After a failed sync nobody knows what it has: it is made anew.
+            // After a failed fsync the content is unknown, so start over.
             (Some(FillAction::Write), Some(new_file)) => {
                 if let Err(error) = new_file.step() {
                     self.new_file = None;
@@ -184,7 +184,7 @@ impl Preparer {
         Some(if urgent || is_due { FillAction::Write } else { FillAction::Wait })
     }
 
-    /// The writer's room below which the next zeros are due.
+    /// The writer's remaining space below which the next zero-fill step is due.
     fn zeros_below(&self) -> u64 {
         let Some(new_file) = &self.new_file else { return 0 };
         let lead = new_file.zeroed_bytes().checked_sub(FILL_SLACK_BYTES);
@@ -198,7 +198,7 @@ impl Preparer {
         self.shared.options.capacity_bytes.map_or(u64::MAX, |capacity| capacity.saturating_sub(used))
     }
 
-    /// Tells the bookie how much more can be appended.
+    /// Reports the appendable space to the bookie.
     fn report_space(&mut self) {
         let file_bytes = self.shared.options.file_bytes;
         let (volume_free, volume_total) = match self.shared.files.volume_space() {

@@ -1,25 +1,26 @@
-//! Which parts of the log were read before.
+//! History of the log ranges that were read, used to choose between direct I/O and the page cache.
 //!
-//! **What**  Most of a backlog is read once, and the page cache would cost a page and a copy for nothing. What is read a second
-//! time has several readers, or topics that lie between each other, and will be read a third time.
+//! Most of a backlog is read once, and caching it would waste a page and a copy. A range that is read twice has several readers
+//! or interleaved topics, and is likely to be read a third time.
 //!
 //! **Invariants**
-//! - I1  at most [`FILES_MAX`] files are remembered; the oldest is forgotten first.
+//! - I1  at most [`FILES_MAX`] files are tracked; the oldest is evicted first.
 
 use bookie::disk::FileId;
 use std::collections::BTreeMap;
 
-/// Reads are remembered in steps of so many bytes.
+/// Granularity of the history.
 const GRAIN_BYTES: u64 = 64 << 10;
 /// More than a page cache holds.
 const FILES_MAX: usize = 1024;
 
-/// See the module.
+/// Per file, a flag for each `GRAIN_BYTES` range that was read.
 #[derive(Debug, Default)]
 pub(crate) struct ReadHistory(BTreeMap<FileId, Vec<bool>>);
 
 impl ReadHistory {
-    /// Notes a read, and says whether it is the first one there. Its middle decides: the steps of one reader overlap at their ends.
+    /// Records a read and returns whether it is the first of that range. Only the midpoint counts, because one reader's
+    /// consecutive reads overlap at their ends.
     pub(crate) fn record_read(&mut self, file: FileId, offset: u64, len: u64) -> bool {
         if self.0.len() >= FILES_MAX && !self.0.contains_key(&file) {
             self.0.pop_first(); // I1

@@ -1,13 +1,13 @@
-//! Readers: ranges of log files through a bounded cache.
+//! Reader threads: read ranges of log files through a bounded block cache.
 //!
-//! **What**  A read within one block brings the block, for what lies beside it; a longer one, a step of a catch-up, brings just
-//! what it asked for, in one piece and without copies. Readers that follow each other through a log ask for the same pieces.
-//! The first long read of a place goes past all caches (`passes`). While small groups are written it does so in short requests:
-//! somebody waits for each of those groups, and the disk may take one request after the other.
-//! A selective read, for a ledger whose records lie between those of others, goes through the page cache, which those ledgers share.
+//! A read within one block fetches the whole block, for nearby reads. A longer (catch-up) read fetches exactly its range,
+//! contiguously and without copying; readers that follow each other request the same ranges. The first long read of a range
+//! bypasses all caches (`read_history`). While small groups are being written it is split into short requests, because clients
+//! wait for those groups and the disk may serialize requests. A selective read of an interleaved ledger goes through the page
+//! cache, which the interleaved ledgers share.
 //!
 //! **Invariants**
-//! - I1  the cache holds only pieces that will never be written again.
+//! - I1  the cache holds only ranges that will never be written again.
 
 use crate::buffer_pool::BufferPool;
 use crate::direct;
@@ -22,13 +22,13 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// What a short read brings.
+/// Bytes fetched for a short read.
 const BLOCK_BYTES: u64 = 256 << 10;
-/// One request to the disk while small groups are written, …
+/// Maximum size of one disk request while small groups are being written.
 const SHORT_REQUEST_BYTES: usize = 256 << 10;
-/// … and for so many long reads after the last of them.
+/// The number of long reads that still use short requests after the last small group.
 const THROTTLED_READS: u32 = 64;
-/// What the cache needs for a piece beside its bytes, about.
+/// Approximate per-entry overhead of the cache, in bytes.
 const CACHE_ENTRY_OVERHEAD: usize = 256;
 
 /// A range of a file.
@@ -41,7 +41,7 @@ pub(crate) struct FileRange {
 
 pub(crate) type BlockCache = Cache<FileRange, Bytes>;
 
-/// A cache of about `bytes`. S3-FIFO: one pass over an old log does not drive out what is read again and again.
+/// A cache of about `bytes`. S3-FIFO is scan-resistant: one pass over an old log does not evict hot blocks.
 pub(crate) fn block_cache(bytes: usize) -> BlockCache {
     CacheBuilder::new(bytes)
         .with_name("log blocks")
@@ -57,9 +57,9 @@ pub(crate) struct Reader {
     history: ReadHistory,
     locator: RecordLocator,
     buffers: BufferPool,
-    /// Groups written up to the last long read.
+    /// The fsync count at the last long read.
     syncs: u64,
-    /// Long reads that are still to be made in short requests.
+    /// Remaining long reads that use short requests.
     throttled_reads: u32,
 }
 
@@ -126,7 +126,7 @@ impl Reader {
             return Ok(cached.value().clone());
         }
         let file = self.shared.open.get(range.file).map_err(unreadable)?.ok_or(DiskReadError::NoSuchFile)?;
-        let cacheable = self.is_final(range); // I1, asked before the read
+        let cacheable = self.is_final(range); // I1; checked before the read.
         let len = usize::try_from(range.len).unwrap_or(usize::MAX);
         if let Some(bytes) = self.read_first_pass(range, len) {
             return Ok(bytes);
@@ -138,7 +138,7 @@ impl Reader {
         Ok(bytes)
     }
 
-    /// `None`: it is for the page cache. So is whatever fails here: the usual way says what is wrong with the file.
+    /// Reads with direct I/O. `None` means: use the page cache. Errors also give `None`; the buffered read reports them.
     fn read_first_pass(&mut self, range: FileRange, len: usize) -> Option<Bytes> {
         if range.len <= BLOCK_BYTES || !self.history.record_read(range.file, range.start, range.len) {
             return None;

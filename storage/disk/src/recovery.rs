@@ -1,4 +1,4 @@
-//! Log files as recovery reads them.
+//! Log recovery on real files.
 
 use crate::error::OpenError;
 use crate::log_files::{Listing, read_block};
@@ -15,7 +15,7 @@ use std::fs::File;
 use std::io;
 use std::sync::Arc;
 
-/// A file that could not be opened: what stands in it is unknown, and not lost.
+/// A file that could not be opened: its content is unknown, not lost.
 type OpenFailure = RefCell<Option<(FileId, io::Error)>>;
 
 struct FileBytes<'a> {
@@ -56,7 +56,7 @@ impl LogBytes for FileBytes<'_> {
     }
 }
 
-/// Finds out what the log holds. `open` must not read ahead: unwritten space would be filled with zero pages, and look written.
+/// Recovers the log. `open` must not read ahead: zero pages cached for unwritten space would make it look written.
 ///
 /// # Errors
 /// When a file cannot be opened, or a newer version wrote it.
@@ -70,7 +70,7 @@ pub(crate) fn recover_log(options: &DiskOptions, listing: &Listing, open: &OpenF
     let sources: BTreeMap<FileId, &dyn LogBytes> = found.iter().map(|(id, b)| (*id, b as &dyn LogBytes)).collect();
     let recovery = recover(&sources, options.layout());
     match open_failure.take() {
-        // Before the format: a file that was not read has none.
+        // Takes precedence over format errors, since the file was never read.
         Some((file, error)) => Err(OpenError::io("open", &listing.log[&file])(error)),
         None => Ok(recovery?),
     }

@@ -1,20 +1,20 @@
-//! Freed files: used again, or given back to the volume little by little.
+//! The pool of freed log files, which are recycled or deleted gradually.
 //!
-//! **What**  A volume that tells its disk of every freed block stands still while a whole file goes, and every receipt with it. So
-//! what is more than the pool keeps is cut short step by step. Until its turn has come a file can still be used again.
+//! On a file system with online discard, deleting a whole file stalls all writes and hence all receipts. Files beyond the pool's
+//! size are therefore truncated in steps. A file can still be recycled until its truncation starts.
 //!
 //! **Invariants**
-//! - I1  at most [`SURPLUS_FILES_MAX`] files wait for their turn, and none while space is short.
+//! - I1  at most [`SURPLUS_FILES_MAX`] files wait for deletion, and none while space is low.
 
 use crate::log_files::LogFiles;
 use bookie::disk::FileId;
 use std::io;
 
-/// Given back at once.
+/// Bytes truncated per step.
 const STEP_BYTES: u64 = 512 << 10;
 const SURPLUS_FILES_MAX: usize = 64;
 
-/// See the module.
+/// Freed files that wait to be recycled or deleted.
 #[derive(Debug)]
 pub(crate) struct RecyclePool {
     intact: Vec<FileId>,
@@ -31,12 +31,12 @@ impl RecyclePool {
         self.intact.push(file);
     }
 
-    /// One to be used again.
+    /// Takes a file for recycling.
     pub(crate) fn pop(&mut self) -> Option<FileId> {
         self.intact.pop()
     }
 
-    /// Files that can be used again.
+    /// The number of recyclable files.
     pub(crate) fn count(&self) -> u64 {
         self.intact.len() as u64
     }
@@ -45,12 +45,12 @@ impl RecyclePool {
         self.shrinking.is_some() || self.intact.len() > self.kept_max
     }
 
-    /// Gives back one step of the surplus; all of it when space `is_short`.
+    /// Truncates the surplus by one step, or deletes all of it if `low_space`.
     pub(crate) fn release_surplus(&mut self, files: &LogFiles, low_space: bool) -> Result<(), (FileId, io::Error)> {
         while self.has_surplus() {
             let file = self.shrinking.take().unwrap_or_else(|| self.intact.remove(0));
             let has_time = !low_space && self.intact.len() <= self.kept_max + SURPLUS_FILES_MAX; // I1
-            // What cannot be cut short, for want of a descriptor perhaps, can still be deleted.
+            // A file that cannot be truncated, e.g. for lack of a descriptor, can still be deleted.
             if has_time && files.truncate_free(file, STEP_BYTES).is_ok_and(|left| left > 0) {
                 self.shrinking = Some(file);
                 break;

@@ -1,8 +1,8 @@
-//! What the device's threads share: queues, file handles, the way out for events and for the one fatal error.
+//! State shared by the device's threads: queues, file handles, and the event and fatal error callbacks.
 //!
 //! **Invariants**
-//! - I1  no lock is held while an event is given out or a file is read, written or synced.
-//! - I2  after a failed write or sync nothing is answered any more, and `fatal` is called once.
+//! - I1  no lock is held while an event is emitted or a file is read, written or fsynced.
+//! - I2  after a failed write or fsync nothing more is acknowledged, and `fatal` is called once.
 
 use crate::log_files::LogFiles;
 use crate::open_files::OpenFiles;
@@ -15,15 +15,15 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Mean group size from which on the disk's bandwidth counts for more than the time of one sync.
+/// Mean group size above which disk bandwidth matters more than fsync latency.
 pub(crate) const LARGE_GROUP_BYTES: u64 = 128 << 10;
 
-/// A value with a bell. Ringing costs a system call only when somebody sleeps.
+/// A mutex with a condition variable. Notifying costs a system call only if a thread is waiting.
 #[derive(Debug)]
 pub(crate) struct Mailbox<T> {
     value: Mutex<T>,
     condvar: Condvar,
-    /// Threads that sleep; changed only while the value is locked.
+    /// The number of waiting threads; changed only under the lock.
     sleeping: AtomicUsize,
 }
 
@@ -36,7 +36,7 @@ impl<T> Mailbox<T> {
         self.value.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Changes the value and wakes whoever sleeps.
+    /// Changes the value and wakes all waiting threads.
     pub(crate) fn update(&self, change: impl FnOnce(&mut T)) {
         let mut value = self.lock();
         change(&mut value);
@@ -62,7 +62,7 @@ impl<T> Mailbox<T> {
     }
 }
 
-/// What waits for the writer. `Bookie` bounds the bytes of adds; copies and fences are few.
+/// The writer thread's queue. `Bookie` bounds the bytes of adds; relocations and fences are few.
 #[derive(Debug, Default)]
 pub(crate) struct WriterInbox {
     /// Appends, in order, and frees.
@@ -72,7 +72,7 @@ pub(crate) struct WriterInbox {
     pub(crate) closing: bool,
 }
 
-/// What waits for the files thread.
+/// The files thread's queue.
 #[derive(Debug, Default)]
 pub(crate) struct FilesInbox {
     /// The file that the writer wants next.
@@ -83,7 +83,7 @@ pub(crate) struct FilesInbox {
     pub(crate) closing: bool,
 }
 
-/// A read on its way.
+/// A queued read.
 #[derive(Debug)]
 pub(crate) struct ReadJob {
     pub(crate) id: ReadId,
@@ -108,11 +108,11 @@ pub(crate) struct Shared {
     pub(crate) preparer: Mailbox<FilesInbox>,
     pub(crate) reader: Mailbox<ReaderInbox>,
     pub(crate) open: OpenFiles,
-    /// Up to where the newest file is written and synced: blocks below will never change.
+    /// The newest file and its fsynced length; earlier blocks never change.
     frontier: Mutex<(FileId, u64)>,
     /// Bytes left in the file being written.
     pub(crate) free_bytes: AtomicU64,
-    /// With less room than this the next zeros are due; 0 when the files thread does not wait for that.
+    /// The next zero-fill step is due when `free_bytes` drops below this; 0 if the files thread is not waiting.
     pub(crate) zeros_below: AtomicU64,
     /// Recent mean of bytes per group.
     pub(crate) group_bytes: AtomicU64,
@@ -155,7 +155,7 @@ impl Shared {
         (self.events)(event);
     }
 
-    /// Ends the device's work: from now on nothing is answered, and the owner is told once (I2).
+    /// Fails the device: nothing more is acknowledged, and the owner is notified once (I2).
     pub(crate) fn fail(&self, what: &'static str, file: FileId, error: io::Error) {
         self.failed.store(true, Ordering::SeqCst);
         let fatal = self.fatal.lock().unwrap_or_else(PoisonError::into_inner).take();

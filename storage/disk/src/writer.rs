@@ -1,11 +1,11 @@
-//! The writer thread: everything queued becomes one group, one write, one fdatasync, one answer.
+//! The writer thread (group commit): everything queued becomes one group, one write, one fdatasync and one event.
 //!
-//! **What**  No timer and no delay: while one sync runs the next group gathers (natural batching). The next group is planned
-//! only when the one before is durable, because a later group proves the earlier one complete (`bookie::layout`).
+//! There is no timer or delay: the next group accumulates while the current fsync runs. It is planned only after the previous one
+//! is durable, because a later group proves the earlier one complete (`bookie::layout`).
 //!
 //! **Invariants**
-//! - I1  an append is answered only after the fdatasync that covers it returned.
-//! - I2  a freed file is used again only after the record that frees it is durable.
+//! - I1  an append is acknowledged only after the fdatasync that covers it returned.
+//! - I2  a freed file is reused only after the record that frees it is durable.
 
 use crate::direct::DirectWriter;
 use crate::shared::Shared;
@@ -26,13 +26,13 @@ pub(crate) struct Writer {
     shared: Arc<Shared>,
     groups: GroupWriter,
     direct: DirectWriter,
-    /// Changes places with the inbox, so that neither has to grow again.
+    /// Swapped with the inbox, so that neither has to reallocate.
     batch: VecDeque<DiskOp>,
-    /// The file being written and the next one. They are held here: a writer that had to open them could run out of descriptors.
+    /// The current and the next file, kept open so that the writer cannot run out of descriptors.
     files: BTreeMap<FileId, Arc<File>>,
-    /// The file that was asked for last.
+    /// The file last requested from the files thread.
     requested: Option<FileId>,
-    /// The last, empty group was asked for.
+    /// The final, empty group was requested.
     closed: bool,
 }
 
@@ -67,7 +67,7 @@ impl Writer {
                 NextWrite::NeedFile => {
                     self.shared.writer_blocked.store(true, Ordering::Relaxed);
                     self.shared.preparer.update(|inbox| inbox.zeros_due = true);
-                    self.wait_for_work(); // A file, or a free that brings one.
+                    self.wait_for_work(); // A new file, or a free that provides one.
                     self.shared.writer_blocked.store(false, Ordering::Relaxed);
                 }
             }
@@ -77,7 +77,7 @@ impl Writer {
         }
     }
 
-    /// Tells the files thread early, and once, which file comes next.
+    /// Requests the next file from the files thread, early and only once.
     fn request_file(&mut self) {
         let wanted = self.groups.wants_file().filter(|file| self.requested != Some(*file));
         if let Some(file) = wanted {
@@ -121,7 +121,7 @@ impl Writer {
     }
 
     fn execute(&mut self, plan: &WritePlan) -> Result<(), (&'static str, io::Error)> {
-        self.files.retain(|file, _| *file >= plan.file); // Those before it are sealed.
+        self.files.retain(|file, _| *file >= plan.file); // Earlier files are sealed.
         let Some(file) = self.files.get(&plan.file) else {
             return Err(("find", io::ErrorKind::NotFound.into()));
         };
@@ -134,7 +134,7 @@ impl Writer {
         Ok(())
     }
 
-    /// The plan is durable: says so (I1), and lets go of what it freed (I2).
+    /// Acknowledges a durable plan (I1) and releases the files that it freed (I2).
     fn acknowledge(&mut self, plan: WritePlan) {
         let mean = self.shared.group_bytes.load(Ordering::Relaxed);
         self.shared.group_bytes.store((mean * 7 + plan.len()) / 8, Ordering::Relaxed);
@@ -160,7 +160,7 @@ impl Writer {
     }
 }
 
-/// Writes all buffers of a plan from where they are.
+/// Writes all buffers of a plan with vectored I/O, without copying.
 pub(crate) fn write_buffers(file: &File, plan: &WritePlan) -> io::Result<()> {
     let mut slices: Vec<IoSlice<'_>> = plan.buffers.iter().map(|buffer| IoSlice::new(buffer)).collect();
     let (mut rest, mut at) = (&mut slices[..], plan.offset);
@@ -179,8 +179,8 @@ pub(crate) fn write_buffers(file: &File, plan: &WritePlan) -> io::Result<()> {
     Ok(())
 }
 
-/// A number that nobody outside can predict, so that no entry can forge a group (`bookie::layout`). The standard library
-/// keys its hashers with the system's entropy.
+/// An unpredictable number, so that no entry can forge a group (`bookie::layout`). The standard library keys its hashers with
+/// system entropy.
 pub(crate) fn nonce() -> u64 {
     RandomState::new().hash_one(0) | 1
 }

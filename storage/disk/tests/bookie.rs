@@ -1,4 +1,4 @@
-//! A bookie over the real device: acknowledged entries and fences survive the end of the process.
+//! Tests of a bookie on the real device: acknowledged entries and fences survive a restart.
 
 use base::{Effects, EntryData, EntryId, LedgerId, NodeId, Now, OwnerId, RequestId};
 use bookie::disk::DiskEvent;
@@ -69,7 +69,7 @@ impl Node {
         self.perform(fx);
     }
 
-    /// Runs the cleaner, letting time pass as it asks, until so few files are left.
+    /// Runs the cleaner, advancing time to its deadlines, until at most `files` files remain.
     fn clean_down_to(&mut self, files: u64) {
         while self.bookie.stats().files > files {
             match self.bookie.next_deadline() {

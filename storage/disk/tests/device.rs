@@ -1,4 +1,4 @@
-//! The device on real files: what was answered is there after reopening, damage is reported, space comes back.
+//! Tests of the device on real files: durability, damage reporting and space reclamation.
 
 use base::{EntryData, EntryId, LedgerId};
 use bookie::RecoveredLog;
@@ -27,7 +27,7 @@ struct TestDevice {
     device: LogDevice,
     log: RecoveredLog,
     events: Receiver<DiskEvent>,
-    /// What was answered so far.
+    /// The appends acknowledged so far.
     placements: BTreeMap<i64, Placement>,
     order: Vec<AppendId>,
     free_bytes: u64,
@@ -48,7 +48,7 @@ impl TestDevice {
         self.device.submit(DiskOp::Append { id: AppendId(entry as u64), record });
     }
 
-    /// Takes one event in; false when nothing came for a while.
+    /// Processes one event; false on timeout.
     fn poll_event(&mut self, timeout: Duration) -> bool {
         match self.events.recv_timeout(timeout) {
             Ok(DiskEvent::Appended { done }) => {
@@ -139,7 +139,7 @@ fn acknowledged_records_are_readable_before_and_after_reopening() {
     }
 }
 
-/// Short and long reads, within and across what one read keeps, while more is written: the second time, memory answers.
+/// Short and long reads, within and across cache blocks, during writes. Each is repeated to hit the cache.
 #[test]
 fn every_range_is_read_as_it_is_on_disk_however_often() {
     let dir = tempfile::tempdir().unwrap();
@@ -195,7 +195,7 @@ fn a_torn_last_write_is_truncated_and_earlier_records_survive() {
     }
     let last = opened.placements[&2];
     opened.device.close();
-    // The closing group behind it, and the second half of the last write, never reached the disk.
+    // The closing group and the second half of the last write never reached the disk.
     let file = fs::OpenOptions::new().write(true).open(path_of(dir.path(), last.file)).unwrap();
     file.write_all_at(&vec![0; 60_000], last.offset + 5000).unwrap();
     let mut opened = TestDevice::open(dir.path(), small());
@@ -305,7 +305,7 @@ fn a_full_disk_blocks_appends_and_resumes_when_space_is_freed() {
     }
     assert!(opened.order.len() < 40, "the rest waits");
     for (entry, placement) in opened.placements.clone() {
-        opened.assert_reads(entry, 60_000, placement); // Reading goes on.
+        opened.assert_reads(entry, 60_000, placement); // Reads still work.
     }
     assert_eq!(names(dir.path(), "log-"), 4);
     let mut freed = FileId(0);

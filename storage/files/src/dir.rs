@@ -1,4 +1,4 @@
-//! Folders that are still there after a power cut.
+//! Durable directory creation and directory fsync.
 
 use crate::retry::retry_open;
 use rustix::io::Errno;
@@ -6,18 +6,18 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Makes a folder, and those above it that are missing. All their names are durable when this returns: a file that is synced
-/// is lost all the same when the name of a folder above it is.
+/// Creates a directory and its missing ancestors, and makes their entries durable. Otherwise even an fsynced file is lost on
+/// power failure together with the entry of an ancestor.
 ///
 /// # Errors
-/// When a folder cannot be made, or the one that holds it cannot be synced.
+/// If a directory cannot be created or its parent cannot be fsynced.
 pub fn create_dir_durable(path: &Path) -> io::Result<()> {
     let parents = parents_of_missing(path);
     std::fs::create_dir_all(path)?;
     parents.iter().try_for_each(|parent| sync_dir(parent))
 }
 
-/// The folders that get a new name when `path` is made, the lowest first.
+/// The directories that gain an entry when `path` is created, deepest first.
 fn parents_of_missing(path: &Path) -> Vec<PathBuf> {
     let missing = path.ancestors().take_while(|above| !above.as_os_str().is_empty() && !above.exists());
     missing.map(|made| parent_of(made).to_path_buf()).collect()
@@ -27,10 +27,10 @@ fn parent_of(path: &Path) -> &Path {
     path.parent().filter(|above| !above.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."))
 }
 
-/// Makes the names in a folder durable.
+/// Fsyncs a directory, making its entries durable.
 ///
 /// # Errors
-/// When the disk failed. File systems that do not know this, and folders that may be written and not read, are no error.
+/// On an I/O error. File systems without directory fsync, and directories without read permission, are not errors.
 pub fn sync_dir(path: &Path) -> io::Result<()> {
     let is_errno = |errno: Errno| move |error: &io::Error| error.raw_os_error() == Some(errno.raw_os_error());
     match retry_open(|| File::open(path)) {

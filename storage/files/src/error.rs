@@ -1,20 +1,20 @@
-//! Errors of files that say nothing against the disk.
+//! Classification of I/O errors that are resource limits rather than disk failures.
 
 use rustix::io::Errno;
 use std::io;
 
-/// Whether there is no room for more bytes: the volume is full, or this user's part of it, or the file has the size that this
-/// process may give to one. Nothing that was written before is in doubt.
+/// Whether there is no space: the volume is full, the user's quota is exhausted, or the process's file size limit is reached.
+/// Previously written data is unaffected.
 pub fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
 }
 
-/// Whether this process, or the whole system, has as many files open as it may. Nothing was done then.
+/// Whether the process or the system is out of file descriptors. The failed call had no effect.
 pub fn is_out_of_files(error: &io::Error) -> bool {
     [Errno::MFILE, Errno::NFILE].iter().any(|limit| error.raw_os_error() == Some(limit.raw_os_error()))
 }
 
-/// The error, with the limit behind it and its remedy where the system's own words name none.
+/// The error message, extended with the limit and its remedy where the system's message names neither.
 pub fn explain(error: &io::Error) -> String {
     let remedy = match error.raw_os_error().map(Errno::from_raw_os_error) {
         Some(Errno::MFILE) => {

@@ -1,9 +1,9 @@
-//! What every file of a data folder needs: errors told apart, folders that outlast a power cut.
+//! File system helpers for the data directory: error classification and durable directory creation.
 //!
-//! **What**  [`is_full`] and [`is_out_of_files`] tell what passes by itself, or by somebody's hand, from a disk that failed:
-//! only the latter may end a process. [`patiently`] waits for descriptors. [`create_dir_durable`] makes a folder whose name lasts.
+//! [`is_full`] and [`is_out_of_files`] distinguish recoverable resource limits from a failed disk; only the latter may terminate
+//! the process. [`retry_open`] waits for descriptors. [`create_dir_durable`] survives power loss.
 //!
-//! **Not here**  What follows from an error: who writes decides.
+//! **Out of scope**  How to react to an error, which the caller decides.
 
 mod dir;
 mod error;

@@ -1,18 +1,18 @@
-//! Waiting for descriptors.
+//! Retries on file descriptor exhaustion.
 
 use crate::error::{explain, is_out_of_files};
 use std::io;
 use std::time::Duration;
 
-/// How often it is tried again …
+/// Maximum number of retries.
 const TRIES_MAX: u32 = 100;
-/// … and the pause before each but the first.
+/// Pause before each retry except the first.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Opens something, and tries again for some seconds while this process or the system has no descriptor left. Blocks.
+/// Calls `open`, retrying for several seconds while the process or the system is out of descriptors. Blocks.
 ///
 /// # Errors
-/// Those of `open`; for want of descriptors only after that time.
+/// Those of `open`; descriptor exhaustion only after the retries.
 #[expect(clippy::disallowed_methods, reason = "the system tells nobody that a descriptor has come free")]
 pub fn retry_open<T>(mut open: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     for tried in 0..TRIES_MAX {

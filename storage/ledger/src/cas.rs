@@ -1,33 +1,33 @@
-//! One compare-and-put of a ledger's metadata, pressed until its outcome is known.
+//! A compare-and-put (CAS) of ledger metadata, retried until its outcome is known.
 //!
-//! **States**  Putting → Won | Lost;  Putting → Waiting → Checking → Putting | Won | Lost when no answer could be had.
+//! **States**  Putting → Won | Lost;  without a response: Putting → Backoff → Checking → Putting | Won | Lost.
 //!
 //! **Invariants**
 //! - I1  the proposal and the version that it replaces never change during the attempt.
-//! - I2  Won only when the store said "committed" or holds exactly the proposal: an answer that got lost is not a defeat.
-//! - I3  at most one request is outstanding; the answer to any other is ignored.
+//! - I2  Won only if the store reported a commit or contains exactly the proposal: a lost response is not a conflict.
+//! - I3  at most one request is outstanding; responses to any other are ignored.
 //!
-//! **Not here**  What winning or losing means (`writer`, `recovery`).
+//! **Out of scope**  Reacting to the outcome (`writer`, `recovery`).
 //!
-//! **Tests**  the table below; the simulator in `tests/` loses answers of the store.
+//! **Tests**  the table below; the simulator in `tests/` drops store responses.
 
 use crate::{LedgerEffect, LedgerMetadata, MetadataOutcome, RequestIds, VersionedMetadata};
 use base::{Effects, LedgerId, Mono, Now, RequestId};
 use std::time::Duration;
 
-/// A store that does not answer for so long is asked again.
+/// Timeout after which a store request is retried.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(2);
 
-/// How an attempt stands.
+/// The status of an attempt.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum CasStatus {
     Pending,
     Won {
         version: u64,
     },
-    /// Something else stands there; `None`: the ledger was deleted.
+    /// The store has a different value; `None` if the ledger was deleted.
     Lost(Option<VersionedMetadata>),
 }
 
@@ -38,7 +38,7 @@ enum Step {
     Backoff { until: Mono },
 }
 
-/// A compare-and-put under way.
+/// A compare-and-put in progress.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct MetadataCas {
     ledger: LedgerId,
@@ -64,7 +64,7 @@ impl MetadataCas {
         cas
     }
 
-    /// Takes an answer.
+    /// Handles a response from the store.
     pub(crate) fn handle<E>(
         &mut self,
         ids: &mut RequestIds,
@@ -78,7 +78,7 @@ impl MetadataCas {
             Step::Backoff { .. } => None,
         };
         if awaited != Some(id) {
-            return CasStatus::Pending; // I3: late or doubled.
+            return CasStatus::Pending; // I3: late or duplicate.
         }
         match outcome {
             MetadataOutcome::Committed { version } => CasStatus::Won { version },
@@ -124,7 +124,7 @@ impl MetadataCas {
         self.proposed
     }
 
-    /// Requests that brought no answer.
+    /// The number of requests that timed out or failed.
     pub(crate) fn failures(&self) -> u32 {
         self.failures
     }
@@ -205,7 +205,7 @@ mod tests {
     fn a_put_that_did_not_happen_is_repeated_and_a_different_record_is_a_defeat() {
         let (mut ids, mut cas, open, mut fx) = started();
         id_of(&mut fx);
-        cas.on_deadline(&mut ids, now(5_000), &mut fx); // no answer at all
+        cas.on_deadline(&mut ids, now(5_000), &mut fx); // no response at all
         cas.on_deadline(&mut ids, now(5_100), &mut fx);
         let id = id_of(&mut fx);
         let unchanged = VersionedMetadata { metadata: open.clone(), version: 4 };

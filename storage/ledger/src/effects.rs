@@ -1,25 +1,24 @@
-//! What the machines of this crate ask their owner to do, and how the answers find their way back.
+//! Effects of the ledger state machines, and the request ids that route responses back to them.
 //!
-//! **What**  Every machine gets a [`RequestIds`] with a machine number of its own, so that an owner with several
-//! machines routes an answer by asking each machine's `owns(id)`. Metadata requests carry an id too; the answer comes
-//! back through the machine's `handle_metadata`.
+//! Each state machine gets a [`RequestIds`] with its own machine number, so an owner of several can route a response by calling
+//! each one's `owns(id)`. Metadata requests also carry an id; their responses go to `handle_metadata`.
 
 use crate::LedgerMetadata;
 use base::{LedgerId, NodeId, OwnerId, RequestId};
 use std::hash::{Hash, Hasher};
 use wire::bookie::BookieRequest;
 
-/// One thing to do. `E` is the machine's own event type.
+/// One effect. `E` is the state machine's own event type.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum LedgerEffect<E> {
-    /// Ask a bookie. The answer may be late, doubled or missing: every machine has its own deadlines.
+    /// Send a request to a bookie. The response may be late, duplicated or lost; each state machine has its own timeouts.
     Bookie { to: NodeId, request: BookieRequest },
-    /// Read the ledger's metadata; answer with [`MetadataOutcome::Current`] or [`MetadataOutcome::Unavailable`].
+    /// Read the ledger's metadata; respond with [`MetadataOutcome::Current`] or [`MetadataOutcome::Unavailable`].
     ReadMetadata { id: RequestId, ledger: LedgerId },
-    /// Put the ledger's metadata if its version still is `version`; answer with [`MetadataOutcome::Committed`],
+    /// Put the ledger's metadata if its version is still `version`; respond with [`MetadataOutcome::Committed`],
     /// [`MetadataOutcome::Conflict`] or [`MetadataOutcome::Unavailable`].
     CasMetadata { id: RequestId, ledger: LedgerId, version: u64, metadata: LedgerMetadata },
-    /// Something for the owner itself.
+    /// An event for the owner.
     Event(E),
 }
 
@@ -30,25 +29,25 @@ pub struct VersionedMetadata {
     pub version: u64,
 }
 
-/// The answer to a metadata request.
+/// The response to a metadata request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum MetadataOutcome {
-    /// What stands there now; `None` when the ledger was deleted.
+    /// The current value; `None` if the ledger was deleted.
     Current(Option<VersionedMetadata>),
     /// The put is durable under this version.
     Committed { version: u64 },
-    /// The put did not happen; `actual` is what stands there, `None` when the ledger was deleted.
+    /// The put was rejected; `actual` is the current value, `None` if the ledger was deleted.
     Conflict { actual: Option<VersionedMetadata> },
-    /// No answer could be had; a put may or may not have happened.
+    /// No response; a put may or may not have been applied.
     Unavailable,
 }
 
-/// Bits of a request's `seq` that count the requests of one machine; the machine's number stands above them.
+/// Width of the request counter in `seq`; the machine number occupies the bits above.
 const COUNTER_BITS: u32 = 40;
 const COUNTER_MASK: u64 = (1 << COUNTER_BITS) - 1;
 
-/// Gives out the request ids of one machine: `seq` is the machine number (24 bits) above a counter (40 bits).
-/// The counter wraps; an id is unique among the last 2^40 of its machine.
+/// Allocates the request ids of one state machine: `seq` is the machine number (24 bits) above a counter (40 bits). The counter
+/// wraps; an id is unique among the last 2^40 of its state machine.
 #[derive(Clone, Debug)]
 pub struct RequestIds {
     owner: OwnerId,
@@ -56,7 +55,7 @@ pub struct RequestIds {
     counter: u64,
 }
 
-/// As the id that comes next, so that whoever compares states of machines can leave ids out by their machine number.
+/// Hashes like the next id, so that a model checker can recognize ids by their machine number and ignore them.
 impl Hash for RequestIds {
     fn hash<H: Hasher>(&self, state: &mut H) {
         RequestId::new(self.owner, self.machine | self.counter).hash(state);
@@ -64,8 +63,8 @@ impl Hash for RequestIds {
 }
 
 impl RequestIds {
-    /// Ids for machine number `machine` of `owner`. The owner gives every machine that it creates another number
-    /// (of which the low 24 bits count).
+    /// Ids for machine number `machine` of `owner`. The owner must give each state machine a different number (only the low 24
+    /// bits count).
     pub fn new(owner: OwnerId, machine: u32) -> Self {
         Self { owner, machine: u64::from(machine & 0x00ff_ffff) << COUNTER_BITS, counter: 0 }
     }
@@ -77,7 +76,7 @@ impl RequestIds {
         id
     }
 
-    /// Whether this machine gave out `id`.
+    /// Whether `id` was allocated here.
     pub fn owns(&self, id: RequestId) -> bool {
         id.owner == self.owner && id.seq & !COUNTER_MASK == self.machine
     }

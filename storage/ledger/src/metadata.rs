@@ -1,10 +1,10 @@
-//! What the metadata store knows of one ledger.
+//! Ledger metadata: state, replication settings and fragments.
 //!
 //! **States**  Open → InRecovery → Closed;  Open → Closed when its own writer closes it. Closed is final.
 //!
 //! **Invariants**
 //! - I1  there is at least one fragment; the first starts at entry 0; first entries strictly ascend.
-//! - I2  every fragment has exactly `ensemble` seats; no bookie sits on two of them, and at most `write_quorum − ack_quorum`
+//! - I2  every fragment has exactly `ensemble` slots; no bookie occupies two, and at most `write_quorum − ack_quorum`
 //!   are [`VACANT`], so that every entry can have its ack quorum.
 //! - I3  in a closed ledger no fragment but the first starts above `last_entry`.
 
@@ -17,19 +17,19 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use wire::bookie::EntryRange;
 
-/// Nobody: the seat of a bookie that is away and for which there is no other. The entries of such a fragment lack that copy,
-/// as the metadata itself says, until a repair gives it to a bookie. The region numbers its nodes from 1 on.
+/// Marks an ensemble slot whose bookie is unavailable and has no replacement. The fragment is visibly under-replicated until a
+/// repair fills the slot. Real node ids start at 1.
 pub const VACANT: NodeId = NodeId(0);
 
-/// Where a ledger stands in its life.
+/// The lifecycle state of a ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum LedgerState {
     /// One writer may append.
     Open,
-    /// Somebody is taking it over: its writer may change nothing any more.
+    /// A recovery is in progress; the writer may no longer change anything.
     InRecovery,
-    /// Final. `last_entry` is [`EntryId::NONE`] when it is empty. `length` is the sum of the entries' bytes (head and
-    /// body): exact when the writer closed it, an estimate for what a recovery had no need to read.
+    /// Final. `last_entry` is [`EntryId::NONE`] if the ledger is empty. `length` is the total size of the entries (head and
+    /// body): exact if the writer closed it, estimated for entries that a recovery did not read.
     Closed { last_entry: EntryId, length: u64 },
 }
 
@@ -37,7 +37,7 @@ pub enum LedgerState {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Fragment {
     pub first_entry: EntryId,
-    /// The ensemble; the index is an entry's slot. [`VACANT`] holds nothing.
+    /// The ensemble, indexed by slot. A [`VACANT`] slot stores nothing.
     pub bookies: Vec<NodeId>,
 }
 
@@ -47,15 +47,15 @@ pub struct LedgerMetadata {
     pub state: LedgerState,
     pub replication: ReplicationConfig,
     pub fragments: Vec<Fragment>,
-    /// Unix milliseconds, for people.
+    /// Unix milliseconds; informational.
     pub created_ms: u64,
-    /// A recovery closed it: what its writer knew of copies that were still on their way is lost, so that bookies may lack
-    /// entries that their seats name. Until each of them was asked.
+    /// Set when a recovery closed the ledger: the writer's knowledge of in-flight replicas is lost, so bookies may be missing
+    /// entries of their slots. Cleared once each bookie has been checked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unchecked: bool,
 }
 
-/// A metadata record that breaks an invariant: damaged or written by something else.
+/// A metadata record that violates an invariant: corrupt, or written by other software.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MetadataError {
     #[error("ledger metadata has no fragment that starts at entry 0")]
@@ -71,7 +71,7 @@ pub enum MetadataError {
 }
 
 impl Fragment {
-    /// The seats on which nobody sits.
+    /// The vacant slots.
     pub fn vacant(&self) -> SlotSet {
         self.bookies.iter().zip(0..ENSEMBLE_MAX).filter(|(node, _)| **node == VACANT).map(|(_, slot)| slot).collect()
     }
@@ -89,10 +89,10 @@ impl LedgerMetadata {
         Ok(metadata)
     }
 
-    /// Checks I1–I3; call it on everything that was decoded.
+    /// Checks I1–I3; call it on every decoded record.
     ///
     /// # Errors
-    /// The first broken rule.
+    /// The first violated invariant.
     pub fn check(&self) -> Result<(), MetadataError> {
         let mut before: Option<EntryId> = None;
         for fragment in &self.fragments {
@@ -162,7 +162,7 @@ impl LedgerMetadata {
         self.fragments.get(index.max(1)).map(|fragment| fragment.first_entry)
     }
 
-    /// The first entry above the fragment that begins at `first_entry`, when no writer and no recovery adds to it any more;
+    /// The exclusive end of the fragment that starts at `first_entry`, if it is settled (no writer or recovery can add to it);
     /// `None` for the last fragment of a ledger that is not closed.
     pub fn settled_end(&self, first_entry: EntryId) -> Option<EntryId> {
         self.fragment_end(first_entry).or_else(|| self.closed().map(|(last_entry, _)| last_entry.next()))
@@ -180,12 +180,12 @@ impl LedgerMetadata {
         ensemble.filter(|node| *node != VACANT).collect()
     }
 
-    /// Whether a bookie is to have a copy of any entry of the range, which is below the end of the ledger.
+    /// Whether `node` should have a replica of any entry in `range`, which must lie within the ledger.
     pub fn is_assigned(&self, node: NodeId, range: EntryRange) -> bool {
         self.fragments.iter().any(|fragment| {
             let end = self.fragment_end(fragment.first_entry).unwrap_or(range.end);
             let (first, end) = (range.first.max(fragment.first_entry), range.end.min(end));
-            // In so many entries in a row every slot has its turn.
+            // The striping repeats after `ensemble` entries.
             let end = end.0.min(first.0 + i64::from(self.replication.ensemble()));
             let mut ensemble = fragment.bookies.iter().zip(0..).filter(|(bookie, _)| **bookie == node);
             ensemble.any(|(_, slot)| (first.0..end).any(|at| self.replication.write_set(EntryId(at)).contains(slot)))
@@ -209,8 +209,8 @@ impl LedgerMetadata {
         changed
     }
 
-    /// The same ledger with the seat of `node` vacant for the entries `from..below`, where a fragment has room for one more
-    /// vacancy: they are confirmed without it.
+    /// A copy in which the slot of `node` is vacant for the entries `from..below`, which were confirmed without it. Fragments
+    /// that cannot afford another vacancy are unchanged.
     #[must_use]
     pub fn with_vacated(&self, node: NodeId, from: EntryId, below: EntryId) -> Self {
         let mut fragments: Vec<Fragment> = Vec::with_capacity(self.fragments.len() + 2);
@@ -236,8 +236,8 @@ impl LedgerMetadata {
         Self { fragments, ..self.clone() }
     }
 
-    /// The same ledger with other bookies in these slots of the fragment that begins at `first_entry`, but for the entries
-    /// `except` (ascending, apart from each other), which become fragments of their own with the bookies of before.
+    /// A copy with new bookies in these slots of the fragment that starts at `first_entry`. The ranges in `except` (ascending,
+    /// not adjacent) become separate fragments that keep the old bookies.
     #[must_use]
     pub fn with_replaced(&self, first_entry: EntryId, slots: &[(u32, NodeId)], except: &[EntryRange]) -> Self {
         let mut fragments = Vec::with_capacity(self.fragments.len() + 2 * except.len());
@@ -246,7 +246,7 @@ impl LedgerMetadata {
                 fragments.push(fragment.clone());
                 continue;
             }
-            // That of a ledger that was closed empty holds nothing, and stays.
+            // The only fragment of an empty closed ledger is kept.
             let end = self.settled_end(first_entry).unwrap_or(EntryId(i64::MAX)).max(first_entry.next());
             let mut next = first_entry;
             for range in except.iter().chain([&EntryRange { first: end, end }]) {
@@ -269,13 +269,13 @@ impl LedgerMetadata {
         Self { state: LedgerState::InRecovery, ..self.clone() }
     }
 
-    /// The same ledger, whose bookies have all been asked what they lack.
+    /// A copy with `unchecked` cleared, after all bookies have reported their missing entries.
     #[must_use]
     pub fn checked(&self) -> Self {
         Self { unchecked: false, ..self.clone() }
     }
 
-    /// The same ledger closed. Fragments that hold nothing go, but for the first.
+    /// A closed copy. Empty fragments are dropped, except for the first.
     #[must_use]
     pub fn closed_at(&self, last_entry: EntryId, length: u64) -> Self {
         let mut closed = Self { state: LedgerState::Closed { last_entry, length }, ..self.clone() };
@@ -284,7 +284,7 @@ impl LedgerMetadata {
     }
 }
 
-/// These bookies with others in some slots.
+/// The ensemble with the given slots replaced.
 fn with_slots_replaced(bookies: &[NodeId], slots: &[(u32, NodeId)]) -> Vec<NodeId> {
     let other = |index: u32| slots.iter().find(|(slot, _)| *slot == index).map(|(_, node)| *node);
     bookies.iter().zip(0..).map(|(node, index)| other(index).unwrap_or(*node)).collect()

@@ -1,27 +1,27 @@
-//! Entries that were sent and are not confirmed yet, indexed by entry id.
+//! The window of sent but unconfirmed entries, indexed by entry id.
 //!
 //! **Invariants**
-//! - I1  ids are dense: entry `first + i` stands at index `i`.
+//! - I1  ids are dense: entry `first + i` is at index `i`.
 //! - I2  an acknowledgement counts only from a slot of the entry's own write set, and once.
 //! - I3  entries leave at the front, in order, and only with an ack quorum.
 //! - I4  `bytes` is the sum over the entries held.
-//! - I5  an empty window keeps room for at most [`IDLE_CAPACITY_MAX`] entries: an idle ledger is small.
+//! - I5  an empty window keeps capacity for at most [`IDLE_CAPACITY_MAX`] entries, so an idle ledger is small.
 
 use crate::{ReplicationConfig, Seeded, SeededBug, SlotSet};
 use base::{EntryData, EntryId, Mono};
 use std::collections::VecDeque;
 
-/// Room above which a window that runs empty shrinks, in entries; below it a busy ledger keeps its allocation.
+/// Capacity, in entries, above which an empty window shrinks; below it a busy ledger keeps its allocation.
 const IDLE_CAPACITY_MAX: usize = 64;
-/// Room that is left then.
+/// Capacity after shrinking.
 const IDLE_CAPACITY: usize = 16;
 
-/// One entry on its way to its write set.
+/// An entry in flight to its write set.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct PendingAdd {
     pub(crate) ctx: u64,
     pub(crate) data: EntryData,
-    /// When its missing copies are asked for again.
+    /// When the entry is resent to the slots that have not acknowledged it.
     pub(crate) deadline: Mono,
     acked: SlotSet,
 }
@@ -58,7 +58,7 @@ impl PendingAdds {
         entry
     }
 
-    /// `slot` holds `entry` durably. Late, doubled and foreign acknowledgements change nothing (I2).
+    /// Records that `slot` has `entry` durably. Late, duplicate and foreign acks are ignored (I2).
     pub(crate) fn record_ack(&mut self, entry: EntryId, slot: u32) {
         let write_set = self.replication.write_set(entry);
         if let (Some(index), true) = (self.index_of(entry), write_set.contains(slot)) {
@@ -68,7 +68,7 @@ impl PendingAdds {
         }
     }
 
-    /// The slots are other bookies from now on: what the former ones hold does not count any more.
+    /// Discards the acks of slots whose bookies are being replaced.
     pub(crate) fn forget_acks(&mut self, slots: SlotSet) {
         for add in &mut self.entries {
             add.acked = add.acked.without(slots);
@@ -102,7 +102,7 @@ impl PendingAdds {
         self.entries.front().is_some_and(|add| add.acked.count() >= quorum)
     }
 
-    /// Gives back the room of an empty window.
+    /// Frees the allocation of an empty window.
     pub(crate) fn shrink(&mut self) {
         base::release_if_empty(&mut self.entries);
     }
@@ -129,7 +129,7 @@ impl PendingAdds {
         self.bytes
     }
 
-    /// When the oldest entry's missing copies are asked for again.
+    /// When the oldest entry is due for a resend.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.entries.front().map(|add| add.deadline)
     }
@@ -148,7 +148,7 @@ impl PendingAdds {
         overdue.fold(SlotSet::EMPTY, |slots, (_, _, missing)| slots.union(missing))
     }
 
-    /// Moves the deadline of every entry overdue at `now`; answers how many there were at the front.
+    /// Postpones the deadline of every entry overdue at `now`; returns their number.
     pub(crate) fn postpone_overdue(&mut self, now: Mono, until: Mono) -> usize {
         let mut count = 0;
         for add in self.entries.iter_mut().take_while(|add| add.deadline <= now) {
@@ -158,7 +158,7 @@ impl PendingAdds {
         count
     }
 
-    /// Takes everything out and answers the contexts in entry order.
+    /// Removes all entries and returns their contexts in entry order.
     pub(crate) fn abandon(&mut self) -> Vec<u64> {
         self.bytes = 0;
         self.entries.drain(..).map(|add| add.ctx).collect()

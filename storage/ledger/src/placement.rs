@@ -1,16 +1,16 @@
-//! Chooses bookies for new ledgers and replacements for failed ones, spread over zones.
+//! Ensemble placement policy: zone-aware choice of bookies for new ledgers and for replacements.
 //!
-//! **What**  A random choice without repetition among the bookies that the owner believes to be available. A zone (a rack, a
-//! room, a data centre) is what fails together; the next bookie always comes from one of the zones that the ensemble uses
-//! least. Bookies without a zone share a nameless one: nothing says that they fail apart. Where the owner ranks the bookies, that holds
-//! among those of the highest rank that has one left.
+//! Picks randomly, without repetition, among the bookies that the owner considers available. A zone (a rack, a room, a data
+//! centre) is a failure domain; the next bookie always comes from one of the zones that the ensemble uses least. Bookies without
+//! a zone share a default one, since they may fail together. If the owner ranks the bookies, these rules apply within the highest
+//! rank that has a bookie left.
 //!
 //! **Invariants**
-//! - I1  no bookie stands twice in an ensemble, and a replacement is none of those to be avoided.
+//! - I1  no bookie appears twice in an ensemble, and a replacement is never an excluded bookie.
 //! - I2  an ensemble uses as many zones as it can: a zone gets another bookie only when no available zone has fewer.
 //! - I3  the same seed, bookies and zones give the same choices, in whatever order the bookies are listed.
 //!
-//! **Not here**  Knowing who is alive and in which zone (the owner).
+//! **Out of scope**  Tracking liveness and zones (the owner).
 //!
 //! **Tests**  properties below.
 
@@ -20,7 +20,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Which bookie stands in which zone; cheap to clone. A bookie that is not listed is in the nameless zone.
+/// The zone of each bookie; cheap to clone. Unlisted bookies are in the default zone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Zones(Arc<BTreeMap<NodeId, BookieLocation>>);
 
@@ -31,14 +31,14 @@ struct BookieLocation {
 }
 
 impl Zones {
-    /// The nameless zone, an empty name.
+    /// The name of the default zone.
     const DEFAULT: &str = "";
 
     pub fn of(&self, node: NodeId) -> &str {
         self.0.get(&node).map_or(Self::DEFAULT, |location| &location.zone)
     }
 
-    /// The same zones, where bookies of a higher rank are taken first. Those that are not named have rank 0.
+    /// Adds ranks: bookies of a higher rank are picked first. Unlisted bookies have rank 0.
     #[must_use]
     pub fn ranked(mut self, ranks: impl IntoIterator<Item = (NodeId, u8)>) -> Self {
         let locations = Arc::make_mut(&mut self.0);
@@ -59,10 +59,10 @@ impl FromIterator<(NodeId, String)> for Zones {
     }
 }
 
-/// The bookies to choose from and the dice.
+/// The candidate bookies and the random generator.
 #[derive(Clone, Debug, Hash)]
 pub struct Placement {
-    /// Ascending, none twice (I3).
+    /// Sorted, without duplicates (I3).
     available: Vec<NodeId>,
     zones: Zones,
     rng: Rng,
@@ -76,7 +76,7 @@ impl Placement {
         placement
     }
 
-    /// The same bookies and dice with zones.
+    /// Sets the zones.
     #[must_use]
     pub fn with_zones(self, zones: Zones) -> Self {
         Self { zones, ..self }
@@ -99,8 +99,8 @@ impl Placement {
         &self.available
     }
 
-    /// `count` different bookies in random order, over as many zones as possible; neighbours stand in different zones where
-    /// that is possible. `None` when fewer are available.
+    /// `count` distinct bookies in random order, spread over as many zones as possible, with adjacent slots in different zones
+    /// where possible. `None` if fewer are available.
     pub fn pick_ensemble(&mut self, count: u32) -> Option<Vec<NodeId>> {
         let mut picked: Vec<NodeId> = Vec::with_capacity(usize::try_from(count).ok()?);
         for _ in 0..count {
@@ -111,8 +111,8 @@ impl Placement {
         Some(picked)
     }
 
-    /// The ensemble of a new ledger: as [`Placement::pick_ensemble`], with vacant seats where bookies lack. `None` when so few
-    /// are available that not every entry could have its ack quorum.
+    /// The ensemble of a new ledger: like [`Placement::pick_ensemble`], but with vacant slots if there are too few bookies.
+    /// `None` if some entry could then not reach its ack quorum.
     pub fn pick_initial_ensemble(&mut self, replication: ReplicationConfig) -> Option<Vec<NodeId>> {
         let available = u32::try_from(self.available.len()).unwrap_or(u32::MAX);
         let taken = replication.ensemble().min(available);
@@ -125,8 +125,8 @@ impl Placement {
         Some(ensemble)
     }
 
-    /// Other bookies in the seats of as many suspects as possible. Of those for whom there is none, the ones that are not
-    /// available leave their seats vacant, when all of them can. `None` when nothing changes.
+    /// Replaces as many suspects as possible. The remaining suspects that are unavailable get vacant slots, provided that the
+    /// ensemble can afford all of those vacancies. `None` if nothing changes.
     pub fn replace_suspects(
         &mut self,
         ensemble: &[NodeId],
@@ -158,8 +158,8 @@ impl Placement {
         (!replaced.is_empty()).then_some((bookies, replaced))
     }
 
-    /// A bookie for the place of one that leaves `ensemble`: none of `leaving` and none that is in it, from one of the zones
-    /// that those who stay use least. `None` when there is none.
+    /// A replacement bookie that is in neither `ensemble` nor `leaving`, from one of the zones that the remaining bookies use
+    /// least. `None` if there is no candidate.
     pub fn pick_replacement(&mut self, ensemble: &[NodeId], leaving: &[NodeId]) -> Option<NodeId> {
         let stays = |node: &&NodeId| **node != VACANT && !leaving.contains(node);
         let stay: Vec<NodeId> = ensemble.iter().filter(stays).copied().collect();
@@ -192,7 +192,7 @@ mod tests {
         ids.iter().copied().map(NodeId).collect()
     }
 
-    /// Bookies 1, 2, … in these zones; zone 0 is the nameless one.
+    /// Bookies 1, 2, … in these zones; zone 0 is the default zone.
     fn placed(zones: &[u8], seed: u64) -> (Placement, Zones) {
         let all: Vec<NodeId> = (1..=zones.len() as u64).map(NodeId).collect();
         let named = all.iter().zip(zones).filter(|(_, zone)| **zone > 0);
@@ -204,7 +204,7 @@ mod tests {
         vec(0..5_u8, 1..14)
     }
 
-    /// How many of `nodes` stand in each zone that has an available bookie.
+    /// Per zone, how many available bookies are in `nodes` and how many are not.
     fn shares(nodes: &[NodeId], placement: &Placement, zones: &Zones) -> BTreeMap<String, (usize, usize)> {
         let mut shares: BTreeMap<String, (usize, usize)> = BTreeMap::new();
         for node in placement.available() {

@@ -1,8 +1,8 @@
-//! Quorum arithmetic as small pure objects: who answered, and is it enough.
+//! Quorum arithmetic: slot sets, fence coverage and recovery read tallies.
 //!
 //! **Invariants**
-//! - I1  a slot counts once, however often its answer arrives.
-//! - I2  an answer that is neither a clear yes nor a clear no never moves a verdict towards "no" (B5, B8).
+//! - I1  a slot counts once, however often its response arrives.
+//! - I2  an inconclusive response never counts as a negative (B5, B8).
 
 use crate::{ENSEMBLE_MAX, ReplicationConfig};
 
@@ -19,7 +19,7 @@ impl SlotSet {
         Self(u32::try_from((1u64 << count) - 1).unwrap_or(u32::MAX))
     }
 
-    /// Adds a slot; answers whether it was missing (I1).
+    /// Adds a slot; returns whether it was new (I1).
     pub fn insert(&mut self, slot: u32) -> bool {
         assert!(slot < ENSEMBLE_MAX, "ReplicationConfig I1: slot {slot} fits one word");
         let before = self.0;
@@ -91,12 +91,12 @@ impl FenceCoverage {
         Self { fenced: SlotSet::EMPTY, needed: replication.fence_coverage() }
     }
 
-    /// Coverage that asks for another number of fences than the protocol's; for seeded bugs.
+    /// Coverage with a non-standard number of required fences; for seeded bugs.
     pub(crate) fn with_required(needed: u32) -> Self {
         Self { fenced: SlotSet::EMPTY, needed }
     }
 
-    /// Slot `slot` answered that its fence is durable.
+    /// Records that `slot` is durably fenced.
     pub fn record_fenced(&mut self, slot: u32) {
         self.fenced.insert(slot);
     }
@@ -111,18 +111,18 @@ impl FenceCoverage {
     }
 }
 
-/// What the answers to a recovery read of one entry amount to.
+/// The outcome of the recovery read of one entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recoverability {
-    /// An ack quorum holds it: it may have been confirmed and has to survive.
+    /// An ack quorum has it: it may have been confirmed and must be kept.
     Recoverable,
-    /// Too few nodes can hold it for it ever to have been confirmed: the ledger ends before it.
+    /// Too few nodes can have it for it to have been confirmed: the ledger ends before it.
     Unrecoverable,
-    /// Neither yet.
+    /// Undecided.
     Unknown,
 }
 
-/// Counts the answers to the recovery read of one entry over its write set.
+/// Counts the responses of an entry's write set to a recovery read.
 #[derive(Clone, Copy, Debug, Hash)]
 pub struct ReadTally {
     write_set: SlotSet,
@@ -143,7 +143,7 @@ impl ReadTally {
         }
     }
 
-    /// The slot gave the entry back. Ignored from outside the write set.
+    /// The slot returned the entry. Ignored for slots outside the write set.
     pub fn record_positive(&mut self, slot: u32) {
         if self.write_set.contains(slot) {
             self.positives.insert(slot);
@@ -151,14 +151,14 @@ impl ReadTally {
         }
     }
 
-    /// The slot said that it does not have the entry. Ignored from outside the write set and after its yes.
+    /// The slot denied having the entry. Ignored for slots outside the write set or after a positive response.
     pub fn record_negative(&mut self, slot: u32) {
         if self.write_set.contains(slot) && !self.positives.contains(slot) {
             self.negatives.insert(slot);
         }
     }
 
-    /// Slots of the write set that gave no clear answer yet.
+    /// Slots of the write set without a conclusive response.
     pub fn unanswered(&self) -> SlotSet {
         self.write_set.without(self.positives).without(self.negatives)
     }

@@ -1,24 +1,23 @@
-//! Reads confirmed entries of one ledger, from whichever copy answers.
+//! The ledger reader: reads confirmed entries from any replica, with speculative reads.
 //!
-//! **What**  A read is cut into parts, each a run of entries that one bookie holds: one part where every bookie of the
-//! ensemble holds everything, several where entries are striped over it or the range crosses fragments. The first part
-//! goes out alone; once the size of its entries is known, as many more go out at once as `bytes_max` has room for. A part
-//! goes to one bookie with a copy; on a negative or an unclear answer it goes on to the next copy at once. A bookie that
-//! does not answer within `speculate_after` is not given up: the next copy is asked as well, and the first good answer
-//! wins. So one slow bookie costs a read that pause, not its timeout.
+//! A read is split into parts, each a run of entries on one bookie: one part if every bookie has every entry, several if entries
+//! are striped or the range crosses fragments. The first part is requested alone; once the entry size is known, as many further
+//! parts as fit in `bytes_max` are requested in parallel. A part goes to one replica, and to the next one immediately after a
+//! negative or inconclusive response. If a bookie does not respond within `speculate_after`, the next replica is tried as well
+//! and the first good response wins, so a slow bookie costs only that delay rather than a timeout.
 //!
-//! **States** (of each part)  Asked → Asked (one more copy, next copy) → over: complete, short or without an answer. A
-//! read is done when its first part that is not complete is over.
+//! **States** (of each part)  requested → requested (further replicas) → finished: complete, short or unanswered. A read is done
+//! when its first incomplete part is finished.
 //!
 //! **Invariants**
-//! - I1  a read gives consecutive entries, the first being the one asked for, and at least one of them or an error.
-//! - I2  no answer is given above a closed ledger's last entry.
-//! - I3  an entry is called lost only when every slot of its write set explicitly denied it (B5, B8) or is vacant.
-//! - I4  reads under way ≤ `options.reads_max`, each in at most [`PARTS_MAX`] parts; a part asks every copy at most once.
-//! - I5  a part is asked of one more bookie only when one asked said no, gave nothing usable, or was silent for
-//!   `speculate_after`; only the first good answer counts.
+//! - I1  a read returns one or more consecutive entries, starting at the requested one, or an error.
+//! - I2  no entry above a closed ledger's last entry is returned.
+//! - I3  an entry is reported lost only when every slot of its write set explicitly denied it (B5, B8) or is vacant.
+//! - I4  reads in flight ≤ `options.reads_max`, each in at most [`PARTS_MAX`] parts; a part tries each replica once.
+//! - I5  a part goes to another bookie only after a negative or unusable response, or none within
+//!   `speculate_after`; only the first good response counts.
 //!
-//! **Not here**  Caching, reading ahead, retrying a read that failed on every copy (`managed`).
+//! **Out of scope**  Caching, read-ahead, retrying a read that failed on every replica (`managed`).
 //!
 //! **Tests**  `reader/tests.rs`; the simulator in `tests/` reads everything back.
 
@@ -34,38 +33,37 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::bookie::{BookieRequest, BookieResponse, ReadOutcome};
 
-/// Parts of one read that are asked for at the same time.
+/// Maximum number of parts of one read in flight.
 const PARTS_MAX: usize = 16;
 
-/// What a reader asks for.
+/// The effects of a reader.
 pub type ReaderEffects = Effects<LedgerEffect<ReaderEvent>>;
 
-/// Bounds and times of one reader.
+/// Limits and timeouts of a reader.
 #[derive(Clone, Copy, Debug)]
 pub struct ReaderOptions {
-    /// A copy that does not answer for so long is given up.
+    /// Timeout of a request to one replica.
     pub read_timeout: Duration,
-    /// When the copy asked last has not answered for so long, the next one is asked as well. At or above `read_timeout`
-    /// copies are asked one after the other.
+    /// Delay after which the next replica is tried in parallel. At or above `read_timeout`, replicas are tried sequentially.
     pub speculate_after: Duration,
-    /// Reads under way at the same time.
+    /// Maximum number of concurrent reads.
     pub reads_max: usize,
-    /// The bookie to ask first where it has a copy, such as the one on this node.
+    /// The bookie to try first if it has a replica, such as the local one.
     pub prefer: Option<NodeId>,
 }
 
-/// Names one read of one reader.
+/// Identifies a read within one reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReadId(pub u64);
 
-/// What a reader tells its owner.
+/// An event for the reader's owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReaderEvent {
-    /// Consecutive entries, the first is the one asked for; at least one, possibly fewer than asked for.
+    /// One or more consecutive entries, starting at the requested one; possibly fewer than requested.
     ReadDone { id: ReadId, result: Result<Vec<(EntryId, EntryData)>, ReadError> },
 }
 
-/// Why a read gave nothing.
+/// A failed read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     #[error("entry {entry} of ledger {ledger} is beyond its end; read at or below the last confirmed entry")]
@@ -95,7 +93,7 @@ pub struct LedgerReader {
     ledger: LedgerId,
     metadata: LedgerMetadata,
     options: ReaderOptions,
-    /// Bookies that are asked only when no other copy is left.
+    /// Bookies that are tried only when no other replica is left.
     avoided: BTreeSet<NodeId>,
     next_read: u64,
     reads: Vec<PendingRead>,
@@ -106,11 +104,11 @@ impl LedgerReader {
         Self { ids, ledger, metadata, options, avoided: BTreeSet::new(), next_read: 0, reads: Vec::new() }
     }
 
-    /// Reads up to `entries_max` entries and about `bytes_max` bytes (at least one entry) from `from` on. In a ledger
-    /// that is not closed the caller asks only for confirmed entries: `from + entries_max − 1` ≤ LAC.
+    /// Reads up to `entries_max` entries and about `bytes_max` bytes (at least one entry), starting at `from`. If the ledger is
+    /// not closed, the caller must request only confirmed entries: `from + entries_max − 1` ≤ LAC.
     ///
     /// # Errors
-    /// [`ReadError::BeyondEnd`] and [`ReadError::Busy`] at once; the others come with the event.
+    /// [`ReadError::BeyondEnd`] and [`ReadError::Busy`] immediately; the others arrive with the event.
     pub fn read(
         &mut self,
         now: Now,
@@ -136,7 +134,7 @@ impl LedgerReader {
         Ok(id)
     }
 
-    /// A bookie's answer; one that this machine does not wait for is ignored.
+    /// Handles a bookie's response; unexpected ones are ignored.
     pub fn handle_bookie(&mut self, now: Now, from: NodeId, response: BookieResponse, fx: &mut ReaderEffects) {
         let BookieResponse::Read { id, outcome, .. } = response else { return };
         let Some(index) = self.reads.iter().position(|read| read.find_request(id, from).is_some()) else { return };
@@ -157,17 +155,17 @@ impl LedgerReader {
         self.advance(now, read, fx);
     }
 
-    /// New metadata of the same ledger: another ensemble, or its end.
+    /// Updates the metadata after an ensemble change or close.
     pub fn set_metadata(&mut self, metadata: LedgerMetadata) {
         self.metadata = metadata;
     }
 
-    /// These bookies are asked only when no other copy is left: they are down or in doubt.
+    /// Sets the bookies to try last, because they are down or suspect.
     pub fn avoid(&mut self, bookies: BTreeSet<NodeId>) {
         self.avoided = bookies;
     }
 
-    /// For an owner in this crate that asks more than reads.
+    /// For an owner in this crate that also sends other requests.
     pub(crate) fn ids(&mut self) -> &mut RequestIds {
         &mut self.ids
     }
@@ -192,7 +190,7 @@ impl LedgerReader {
         }
     }
 
-    /// Whether `id` is a request of this machine.
+    /// Whether `id` is a request of this reader.
     pub fn owns(&self, id: RequestId) -> bool {
         self.ids.owns(id)
     }
@@ -205,7 +203,7 @@ impl LedgerReader {
         &self.metadata
     }
 
-    /// Reads under way.
+    /// The number of reads in flight.
     pub fn reads(&self) -> usize {
         self.reads.len()
     }
@@ -214,7 +212,7 @@ impl LedgerReader {
         self.metadata.fragment_of(entry).bookies.get(usize::try_from(slot).ok()?).copied()
     }
 
-    /// Takes what came, asks for more parts, and ends the read when it waits for nothing more.
+    /// Collects results, requests further parts, and finishes the read when nothing is outstanding.
     fn advance(&mut self, now: Now, mut read: PendingRead, fx: &mut ReaderEffects) {
         let mut proceed = read.collect_results();
         while proceed && let Some(mut part) = read.next_part() {
@@ -229,7 +227,7 @@ impl LedgerReader {
         self.reads.push(read);
     }
 
-    /// Asks the next copy of a part, if there is one.
+    /// Requests a part from the next replica, if there is one.
     fn request_part(&mut self, now: Now, part: &mut Part, fx: &mut ReaderEffects) {
         let replication = self.metadata.replication;
         let vacant = self.metadata.fragment_of(part.next).vacant();
@@ -247,14 +245,15 @@ impl LedgerReader {
         assert!(!part.tried.contains(slot), "LedgerReader I4: slot {slot} is asked once for {}", part.next);
         part.tried.insert(slot);
         let deadline = now.mono + self.options.read_timeout;
-        // One who was silent has had its time: from now on the newest is watched (I5).
+        // Only the newest request can trigger another speculative read (I5).
         part.in_flight.iter_mut().for_each(|sent| sent.speculate_at = None);
         let more = !untried.without(SlotSet::from_iter([slot])).is_empty();
         let speculate_at = Some(now.mono + self.options.speculate_after).filter(|at| more && *at < deadline);
         part.in_flight.push(PartRequest { id, to, slot, count, deadline, speculate_at });
     }
 
-    /// Of those not avoided: the preferred bookie if it has a copy, else the slot that holds the longest run; entries held by all are spread.
+    /// Among bookies not avoided: the preferred one if it has a replica, else the slot with the longest run. Reads of entries
+    /// that all bookies have are spread over them.
     fn choose_slot(&self, entry: EntryId, candidates: SlotSet) -> Option<u32> {
         let replication = self.metadata.replication;
         let avoided = |slot: &u32| self.bookie_of(entry, *slot).is_some_and(|node| self.avoided.contains(&node));

@@ -1,19 +1,19 @@
-//! Takes a ledger over from a writer that may be dead or merely slow, and closes it.
+//! Ledger recovery: fences a writer that may be dead or merely slow, and closes its ledger.
 //!
-//! **States**  Marking (metadata to InRecovery) → Fencing (fence + LAC of the current ensemble) → Copying (fencing reads
-//! from LAC + 1, written back as they come) → Closing (metadata to Closed) → Ended. A lost compare-and-put starts over
-//! from what stands there; a ledger found closed ends at once.
+//! **States**  Marking (metadata to InRecovery) → Fencing (fence + LAC of the current ensemble) → Copying (fencing reads from LAC
+//! + 1, written back as they arrive) → Closing (metadata to Closed) → Ended. After a lost compare-and-put the recovery restarts
+//! from the current metadata; if the ledger is already closed, it ends immediately.
 //!
 //! **Invariants**
 //! - I1  nothing is read before `ensemble − ack_quorum + 1` bookies of the current ensemble are durably fenced, and the
 //!   ensemble is final before the first fence: the metadata says InRecovery.
-//! - I2  reading starts above the highest LAC heard and never below the current fragment's first entry.
+//! - I2  reading starts above the highest reported LAC and never below the current fragment's first entry.
 //! - I3  the close is proposed only when every recovered entry is on its ack quorum.
-//! - I4  the close is a compare-and-put on the version under which the recovery worked: of two recoveries one wins, the
-//!   other takes over its result.
+//! - I4  the close is a compare-and-put on the version under which the recovery worked: of two recoveries one wins, and
+//!   the other adopts its result.
 //! - I5  after Ended nothing is sent.
 //!
-//! **Not here**  Deciding who may take over (`managed`, by epoch), the last-but-one ledger of a topic (`managed`).
+//! **Out of scope**  Deciding which node may take over (`managed`, by epoch), a topic's last-but-one ledger (`managed`).
 //!
 //! **Tests**  `recovery/tests.rs`; the simulator in `tests/`.
 
@@ -33,25 +33,25 @@ use tail::{RetryUnresponsive, TailReads, TailStep};
 use wire::bookie::{BookieRequest, BookieResponse, LacOutcome};
 use write_back::WriteBack;
 
-/// What a recovery asks for.
+/// The effects of a recovery.
 pub type RecoveryEffects = Effects<LedgerEffect<RecoveryEvent>>;
 
-/// Bounds and times of one recovery.
+/// Limits and timeouts of a recovery.
 #[derive(Clone, Copy, Debug, Hash)]
 pub struct RecoveryOptions {
-    /// A request that is not answered for so long is sent again.
+    /// Timeout after which a request is resent.
     pub request_timeout: Duration,
-    /// So many timeouts in a row without any progress end the recovery as failed; the owner may start another.
+    /// Consecutive timeouts without progress after which the recovery fails; the owner may start another.
     pub attempts_max: u32,
     /// Entries held in memory between reading and writing back; at least 1.
     pub window_entries: u32,
-    /// Bytes asked for in one read.
+    /// Maximum bytes per read.
     pub read_bytes_max: u32,
     /// [`Seeded::NONE`].
     pub seeded: Seeded,
 }
 
-/// How a recovery ends; the last event of the machine.
+/// The final event of a recovery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RecoveryEvent {
     /// The ledger is closed (by this or by a concurrent recovery); [`LedgerRecovery::metadata`] is final.
@@ -63,7 +63,7 @@ pub enum RecoveryEvent {
     Failed(RecoveryError),
 }
 
-/// Why a recovery gave up. The ledger is still fenced where it was fenced; another recovery may continue.
+/// A failed recovery. Fences already placed remain, and another recovery may continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecoveryError {
     #[error("too few bookies of ledger {ledger} answer to recover it; bring them back, then try again")]
@@ -114,7 +114,7 @@ pub struct LedgerRecovery {
     options: RecoveryOptions,
     placement: Placement,
     phase: Phase,
-    /// When the bookies asked have had their time.
+    /// When the outstanding bookie requests time out.
     deadline: Mono,
     /// Deadlines in a row without progress.
     attempts: u32,
@@ -141,7 +141,7 @@ impl LedgerRecovery {
         recovery
     }
 
-    /// A bookie's answer; one that this machine does not wait for is ignored.
+    /// Handles a bookie's response; unexpected ones are ignored.
     pub fn handle_bookie(&mut self, now: Now, from: NodeId, response: BookieResponse, fx: &mut RecoveryEffects) {
         if !self.ids.owns(response.id()) {
             return;
@@ -158,7 +158,7 @@ impl LedgerRecovery {
                 self.progressed |= copying.write_back.handle_added(from, entry, outcome);
                 self.advance(now, fx);
             }
-            // Late answers; also a bookie that cannot say whether it is fenced: the deadline asks again.
+            // Late responses, or a bookie that cannot confirm its fence: the timeout retries.
             (
                 Phase::Marking(_) | Phase::Fencing { .. } | Phase::Copying(_) | Phase::Closing(_) | Phase::Ended,
                 BookieResponse::Lac { .. }
@@ -172,7 +172,7 @@ impl LedgerRecovery {
         }
     }
 
-    /// The answer to a metadata request of this machine; others are ignored.
+    /// Handles the response to a metadata request of this recovery; others are ignored.
     pub fn handle_metadata(&mut self, now: Now, id: RequestId, outcome: MetadataOutcome, fx: &mut RecoveryEffects) {
         let (Phase::Marking(cas) | Phase::Closing(cas)) = &mut self.phase else { return };
         match cas.handle(&mut self.ids, now, id, outcome, fx) {
@@ -191,7 +191,7 @@ impl LedgerRecovery {
         }
     }
 
-    /// The bookies that take entries from now on; the places of others are taken at once.
+    /// Updates the available bookies. Unavailable ones are replaced in the write-back ensemble immediately.
     pub fn set_available(&mut self, now: Now, bookies: Vec<NodeId>, fx: &mut RecoveryEffects) {
         self.placement.set_available(bookies);
         let Phase::Copying(copying) = &mut self.phase else { return };
@@ -223,7 +223,7 @@ impl LedgerRecovery {
         }
     }
 
-    /// Whether `id` is a request of this machine.
+    /// Whether `id` is a request of this recovery.
     pub fn owns(&self, id: RequestId) -> bool {
         self.ids.owns(id)
     }
@@ -242,7 +242,7 @@ impl LedgerRecovery {
         self.version
     }
 
-    /// Goes on from what the metadata says.
+    /// Starts the phase that matches the metadata's state.
     fn begin(&mut self, now: Now, fx: &mut RecoveryEffects) {
         self.attempts = 0;
         match self.metadata.state {
@@ -258,7 +258,7 @@ impl LedgerRecovery {
                 } else {
                     FenceCoverage::new(replication)
                 };
-                // Its writer counts nobody there, and the mark lets nobody sit down any more.
+                // A vacant slot cannot ack, and InRecovery prevents the writer from filling it.
                 self.metadata.last_fragment().vacant().iter().for_each(|slot| coverage.record_fenced(slot));
                 self.phase = Phase::Fencing { coverage, lac: EntryId::NONE };
                 self.wait_for_bookies(now);
@@ -311,7 +311,7 @@ impl LedgerRecovery {
         self.advance(now, fx);
     }
 
-    /// Decides what can be decided, asks for what is missing, closes when all is done.
+    /// Resolves the entries that can be decided, requests the rest, and closes the ledger when done.
     fn advance(&mut self, now: Now, fx: &mut RecoveryEffects) {
         let Phase::Copying(copying) = &mut self.phase else { return };
         let window = usize::try_from(self.options.window_entries.max(1)).unwrap_or(usize::MAX);
@@ -334,7 +334,7 @@ impl LedgerRecovery {
         }
     }
 
-    /// The bookies asked have had their time.
+    /// Handles a timeout of the outstanding bookie requests.
     fn retry(&mut self, now: Now, fx: &mut RecoveryEffects) {
         self.attempts = if self.progressed { 0 } else { self.attempts + 1 };
         if self.attempts > self.options.attempts_max {
@@ -374,7 +374,7 @@ impl Copying {
         let bytes = self.write_back.bytes();
         let length = bytes + bytes.checked_div(read).unwrap_or(0).saturating_mul(unread);
         let closed = self.write_back.metadata().closed_at(last_entry, length);
-        // Where every copy is needed for the ack quorum, none can lack.
+        // If the ack quorum equals the write quorum, no replica can be missing.
         let unchecked = last_entry >= EntryId(0) && closed.replication.vacancies_max() > 0;
         LedgerMetadata { unchecked, ..closed }
     }

@@ -1,31 +1,30 @@
-//! Gives the entries of a ledger back the copies that a lost bookie took away.
+//! Ledger repair: re-replicates the entries of a lost bookie.
 //!
-//! **What**  [`RepairWork::Replace`]: in every settled fragment that names a lost bookie, each entry of that bookie is read from
-//! the other copies and written to a replacement, then the replacement takes its place in the metadata. Vacant seats get
-//! bookies in the same way.
-//! [`RepairWork::Refill`]: a bookie that may have lost data gets its entries again and is then told that it is repaired.
-//! A fragment is settled when no writer or recovery adds to it any more: all but the last one of a ledger that is not closed.
+//! [`RepairWork::Replace`]: in every settled fragment that lists a lost bookie, its entries are read from the other replicas and
+//! written to a replacement, which then takes its slot in the metadata. Vacant slots are filled the same way.
+//! [`RepairWork::Refill`]: a bookie that may have lost data gets its entries again and is then notified of the repair.
+//! A fragment is settled when no writer or recovery can add to it: all except the last one of a ledger that is not closed.
 //!
-//! A replacement is asked first what it lacks: it may have much of the fragment from a repair that did not come to its end.
-//! An entry that no copy gives keeps nothing else waiting: it is passed over, and in the end the repair fails and names what
-//! is missing. The replacement then takes its place before and behind such entries, which become a fragment of their own.
+//! A replacement is first queried for its missing entries, since an interrupted repair may have copied much of the fragment. An
+//! entry that is unreadable on every replica is skipped; in the end the repair fails and reports it. The replacement still takes
+//! the slot before and after such entries, which become a separate fragment.
 //!
-//! **States**  Copying (`copying`) → Swapping (compare-and-put) → the next fragment → … → Telling (refill only) → Ended.
+//! **States**  Copying (`copying`) → Swapping (compare-and-put) → next fragment → … → Notifying (refill only) → Ended.
 //!
 //! **Invariants**
 //! - I1  the last fragment of a ledger that is not closed is never touched: its writer may still confirm entries there.
-//! - I2  a bookie takes a place in the metadata only when every entry of that place is durable on it; it is told that it is
-//!   repaired only when nothing was passed over.
-//! - I3  a swap changes nothing but lost bookies of one settled fragment, or of parts of it, by compare-and-put on the version
-//!   that it was planned with. Whatever else happened meanwhile (a recovery, another repair, a close) the plan is made anew.
-//! - I4  nothing but copies of confirmed entries is ever written, so stopping anywhere, starting over and a second repair at
-//!   the same time are harmless.
-//! - I5  over any time, entries are read at no more than `bytes_per_s` and one batch; one batch is in memory.
+//! - I2  a bookie takes a slot in the metadata only when every entry of that slot is durable on it; it is notified of the
+//!   repair only if nothing was skipped.
+//! - I3  a swap changes only lost bookies of one settled fragment, or of parts of it, by compare-and-put on the version
+//!   that it was planned with. After any concurrent change (a recovery, another repair, a close) it is planned again.
+//! - I4  only replicas of confirmed entries are written, so stopping at any point, restarting and concurrent repairs
+//!   are harmless.
+//! - I5  reads never exceed `bytes_per_s` by more than one batch; one batch is in memory.
 //! - I6  after Ended nothing is sent.
-//! - I7  a repair divides a fragment into at most [`PARTS_MAX`] parts, and no ledger beyond [`FRAGMENTS_MAX`] fragments.
+//! - I7  a repair splits a fragment into at most [`PARTS_MAX`] parts, and no ledger beyond [`FRAGMENTS_MAX`] fragments.
 //!
-//! **Not here**  Finding out what is lost ([`crate::UnderReplication`]), deciding when to repair and in which order (the owner),
-//! closing ledgers whose writer is gone (`recovery`).
+//! **Out of scope**  Detecting under-replication ([`crate::UnderReplication`]), scheduling repairs (the owner), closing ledgers
+//! whose writer is gone (`recovery`).
 //!
 //! **Tests**  `repair/tests.rs`; the simulator in `tests/` kills repairs and runs two at once.
 
@@ -50,12 +49,12 @@ use std::time::Duration;
 use wire::bookie::{BookieRequest, BookieResponse, EntryRange};
 pub use work::{RepairEvent, RepairOptions, RepairWork};
 
-/// Parts that a fragment is divided into where some of its entries cannot be read. With more, all of it waits for them.
+/// Maximum parts into which unreadable entries may split a fragment. With more, the whole fragment is left unchanged.
 const PARTS_MAX: usize = 33;
-/// Fragments of a ledger that a repair divides no further.
+/// A repair does not split a ledger beyond this many fragments.
 const FRAGMENTS_MAX: usize = 500;
 
-/// What a repair asks for.
+/// The effects of a repair.
 pub type RepairEffects = Effects<LedgerEffect<RepairEvent>>;
 
 #[derive(Debug)]
@@ -65,7 +64,7 @@ enum Phase {
         copied: Box<FragmentCopy>,
         cas: Box<MetadataCas>,
     },
-    /// The refilled bookie is told.
+    /// Notifying the refilled bookie.
     Notifying {
         id: RequestId,
         deadline: Mono,
@@ -81,20 +80,20 @@ pub struct LedgerRepair {
     version: u64,
     work: RepairWork,
     options: RepairOptions,
-    /// Reads the copies, and owns the ids of this machine.
+    /// Reads from the other replicas, and owns this state machine's request ids.
     reader: LedgerReader,
     phase: Phase,
     /// Fragments that begin below this are done.
     done_below: EntryId,
-    /// For some fragment there was no bookie.
+    /// No replacement bookie was available for some fragment.
     no_replacement: bool,
     /// Timeouts in a row.
     attempts: u32,
-    /// Failed reads in a row; above the bound for good once something was passed over.
+    /// Consecutive failed reads; stays above the limit once an entry has been skipped.
     failed_reads: u32,
-    /// The question whether the ledger is still there: bookies that deny an entry may have been told that it is not.
+    /// A metadata read to check that the ledger still exists: bookies may deny an entry because it was deleted.
     existence_check: Option<RequestId>,
-    /// What was passed over in the fragments that are done.
+    /// Entries skipped in the finished fragments.
     unreadable: Vec<EntryRange>,
     /// No read before this (I5).
     throttled_until: Mono,
@@ -144,7 +143,7 @@ impl LedgerRepair {
         repair
     }
 
-    /// A bookie's answer; one that this machine does not wait for is ignored.
+    /// Handles a bookie's response; unexpected ones are ignored.
     pub fn handle_bookie(&mut self, now: Now, from: NodeId, response: BookieResponse, fx: &mut RepairEffects) {
         match (&mut self.phase, response) {
             (Phase::Copying(copying), BookieResponse::Added { id, entry, outcome, .. }) if self.reader.owns(id) => {
@@ -172,22 +171,22 @@ impl LedgerRepair {
             (Phase::Notifying { id: sent, .. }, BookieResponse::Repaired { id, lifted: true, .. }) if *sent == id => {
                 self.done(fx);
             }
-            // It has lost or met something since, cannot say, or has too much to do: others need not wait for it.
+            // The bookie has a newer loss or damage, or is overloaded. Fail now, so that other repairs need not wait.
             (Phase::Notifying { id: sent, .. }, BookieResponse::Repaired { id, .. }) if *sent == id => {
                 if let RepairWork::Refill { bookie, .. } = self.work {
                     self.fail(RepairError::BookieUnavailable { ledger: self.ledger, bookie }, fx);
                 }
             }
-            // Late answers.
+            // Late responses.
             (Phase::Copying(_) | Phase::Swapping { .. } | Phase::Notifying { .. } | Phase::Ended, _) => (),
         }
     }
 
-    /// The answer to a metadata request of this machine; others are ignored.
+    /// Handles the response to a metadata request of this repair; others are ignored.
     pub fn handle_metadata(&mut self, now: Now, id: RequestId, outcome: MetadataOutcome, fx: &mut RepairEffects) {
         if self.existence_check == Some(id) && !matches!(self.phase, Phase::Ended) {
             self.existence_check = None;
-            // Any other change is met by the next swap (I3).
+            // The next swap detects any other change (I3).
             if outcome == MetadataOutcome::Current(None) {
                 self.end(RepairEvent::Deleted, fx);
             }
@@ -241,7 +240,7 @@ impl LedgerRepair {
         }
     }
 
-    /// Whether `id` is a request of this machine.
+    /// Whether `id` is a request of this repair.
     pub fn owns(&self, id: RequestId) -> bool {
         self.reader.owns(id)
     }
@@ -255,12 +254,12 @@ impl LedgerRepair {
         &self.metadata
     }
 
-    /// Copies that are durable so far, and their bytes.
+    /// The number and total size of the replicas written durably so far.
     pub fn copied(&self) -> (u64, u64) {
         (self.entries, self.bytes)
     }
 
-    /// When what was read so far is paid for (I5).
+    /// When the rate limit allows the next read (I5).
     pub fn throttled_until(&self) -> Mono {
         self.throttled_until
     }
@@ -271,7 +270,7 @@ impl LedgerRepair {
         self.reader.set_metadata(self.metadata.clone());
     }
 
-    /// Plans the next settled fragment that names a bookie to be repaired.
+    /// Plans the next settled fragment that lists a bookie to be repaired.
     fn next_fragment(&mut self, now: Now, fx: &mut RepairEffects) {
         let closed = self.metadata.closed().is_some();
         if matches!(self.work, RepairWork::Refill { .. }) && !closed {
@@ -313,7 +312,7 @@ impl LedgerRepair {
         if open { end.or(Some(EntryId(i64::MAX - 1))) } else { end }
     }
 
-    /// Who takes which seats of the fragment that begins at `first`; nobody when there is no bookie for any of them.
+    /// The target bookie for each affected slot of the fragment at `first`; empty if none is available.
     fn pick_targets(&mut self, first: EntryId) -> Vec<(u32, NodeId)> {
         let mut bookies = self.metadata.fragment_of(first).bookies.clone();
         let concerned: Vec<NodeId> = bookies.iter().filter(|node| self.work.affects(**node)).copied().collect();
@@ -337,7 +336,7 @@ impl LedgerRepair {
         targets
     }
 
-    /// Does the next thing that can be done now.
+    /// Takes the next possible step.
     fn advance(&mut self, now: Now, fx: &mut RepairEffects) {
         let Phase::Copying(copying) = &mut self.phase else { return };
         match copying.next_step(now, self.throttled_until) {
@@ -354,7 +353,7 @@ impl LedgerRepair {
         }
     }
 
-    /// Passes the reader's requests on and takes what it has read.
+    /// Forwards the reader's requests and handles its results.
     fn forward_reader_effects(&mut self, now: Now, mut inner: crate::ReaderEffects, fx: &mut RepairEffects) {
         for effect in inner.drain() {
             let result = match effect {
@@ -406,7 +405,7 @@ impl LedgerRepair {
         }
     }
 
-    /// Every entry of the fragment is where it should be, but for what was passed over.
+    /// Called when all entries of the fragment have been copied or skipped.
     fn on_fragment_copied(&mut self, now: Now, fx: &mut RepairEffects) {
         let Phase::Copying(copied) = std::mem::replace(&mut self.phase, Phase::Ended) else { return };
         assert!(copied.is_complete() || self.options.seeded != Seeded::NONE, "LedgerRepair I2: every entry is written");
@@ -416,13 +415,13 @@ impl LedgerRepair {
         }
     }
 
-    /// The metadata says from now on where the copies of the fragment are.
+    /// Commits the fragment's new ensemble to the metadata.
     fn swap(&mut self, now: Now, copied: Box<FragmentCopy>, fx: &mut RepairEffects) {
         let (first, slots, except) = (copied.first(), copied.slots(), copied.unreadable());
         let proposed = self.metadata.with_replaced(first, &slots, except);
         let parts = proposed.fragments.len() + 1 - self.metadata.fragments.len();
         if proposed == self.metadata || parts > PARTS_MAX || (parts > 1 && proposed.fragments.len() > FRAGMENTS_MAX) {
-            return self.fragment_done(now, &copied, fx); // I7: the copies stay, and spare the next repair the work.
+            return self.fragment_done(now, &copied, fx); // I7: the replicas remain, so the next repair need not copy them.
         }
         let settled = self.metadata.settled_end(first).is_some();
         assert!(settled || self.options.seeded != Seeded::NONE, "LedgerRepair I1: {first} is settled");
@@ -436,7 +435,7 @@ impl LedgerRepair {
         self.next_fragment(now, fx);
     }
 
-    /// Something else was committed meanwhile. The copies still count when this fragment is as it was (I3).
+    /// Handles a lost compare-and-put. The replicas still count if this fragment is unchanged (I3).
     fn handle_conflict(&mut self, now: Now, actual: VersionedMetadata, fx: &mut RepairEffects) {
         let Phase::Swapping { copied, .. } = std::mem::replace(&mut self.phase, Phase::Ended) else { return };
         let first = copied.first();
@@ -450,7 +449,7 @@ impl LedgerRepair {
         self.next_fragment(now, fx);
     }
 
-    /// The refilled bookie has everything.
+    /// Notifies the refilled bookie that it has all its entries.
     fn notify_repaired(&mut self, now: Now, fx: &mut RepairEffects) {
         let RepairWork::Refill { bookie: to, loss, .. } = self.work else { return };
         if self.attempts > self.options.attempts_max {
@@ -486,7 +485,7 @@ impl LedgerRepair {
     }
 }
 
-/// Who may have copies for a fragment.
+/// The bookies that may have replicas of a fragment.
 fn sources(metadata: &LedgerMetadata, copying: &FragmentCopy) -> BTreeSet<NodeId> {
     let slots = copying.slots();
     let bookies = metadata.fragment_of(copying.first()).bookies.iter().copied();

@@ -1,4 +1,4 @@
-//! How many bookies hold an entry, and which.
+//! Replication settings (ensemble size, write quorum, ack quorum) and round-robin striping.
 //!
 //! **Invariants**
 //! - I1  [`ENSEMBLE_MAX`] ≥ ensemble ≥ write_quorum ≥ ack_quorum ≥ 1.
@@ -28,7 +28,7 @@ struct Counts {
     ack_quorum: u32,
 }
 
-/// The three counts break a rule.
+/// Invalid ensemble size or quorums.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "replication {ensemble}/{write_quorum}/{ack_quorum} is not possible: it must hold that {max} >= ensemble >= write \
@@ -42,7 +42,7 @@ pub struct ReplicationError {
 }
 
 impl ReplicationConfig {
-    /// One copy on one bookie.
+    /// One replica on one bookie.
     pub const SINGLE: Self = Self { ensemble: 1, write_quorum: 1, ack_quorum: 1 };
 
     /// # Errors
@@ -60,12 +60,12 @@ impl ReplicationConfig {
         self.ensemble
     }
 
-    /// Copies of every entry.
+    /// Replicas of every entry.
     pub fn write_quorum(self) -> u32 {
         self.write_quorum
     }
 
-    /// Copies that must be durable before an entry is confirmed.
+    /// Replicas that must be durable before an entry is confirmed.
     pub fn ack_quorum(self) -> u32 {
         self.ack_quorum
     }
@@ -80,12 +80,12 @@ impl ReplicationConfig {
         self.write_quorum - self.ack_quorum + 1
     }
 
-    /// Seats of an ensemble that may be vacant: every write set keeps its ack quorum.
+    /// How many ensemble slots may be vacant while every write set keeps its ack quorum.
     pub fn vacancies_max(self) -> u32 {
         self.write_quorum - self.ack_quorum
     }
 
-    /// The slot of the ensemble that holds copy `copy` (0-based) of `entry` (I2).
+    /// The ensemble slot that stores replica `replica` (0-based) of `entry` (I2).
     pub fn slot(self, entry: EntryId, replica: u32) -> u32 {
         let first = entry.0.rem_euclid(i64::from(self.ensemble));
         (u32::try_from(first).unwrap_or(0) + replica) % self.ensemble

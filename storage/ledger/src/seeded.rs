@@ -1,32 +1,32 @@
-//! Known protocol bugs that a test may switch on, to prove that the checkers notice them.
+//! Seeded protocol bugs, which tests enable to prove that the checkers detect them.
 //!
-//! **What**  [`Seeded`] travels in every machine's options. Without the feature `seeded-bugs` it has no size and nothing
-//! can be switched on.
+//! [`Seeded`] is part of every state machine's options. Without the feature `seeded-bugs` it is zero-sized and no bug can be
+//! enabled.
 
 /// The bugs that can be seeded. Each names the invariant that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SeededBug {
-    /// B1: the writer confirms one copy too early.
+    /// B1: the writer confirms with one ack too few.
     AckBelowAckQuorum,
-    /// B1: the writer counts a "fenced" answer as a copy.
+    /// B1: the writer counts a `Fenced` response as an ack.
     AnyAnswerCountsAsAck,
     /// B1: the writer confirms an entry while an earlier one is not.
     ConfirmOutOfOrder,
-    /// B1, B7: copies on a bookie that was replaced still count for the new ensemble.
+    /// B1, B7: acks from a replaced bookie still count for the new ensemble.
     LacCountsReplacedBookies,
-    /// B2: the fence is taken for complete one node early.
+    /// B2: the fence is considered complete one node early.
     FenceCoverageShort,
     /// B3: recovery reads do not fence.
     RecoveryReadWithoutFence,
     /// B4: recovery ignores where the current fragment starts.
     RecoveryFromMinusOne,
-    /// B5, B8: silence and "unknown" count as "no such entry".
+    /// B5, B8: timeouts and `Unknown` count as "no such entry".
     UnknownCountedNegative,
     /// B6: the ledger is closed while recovered entries are still being written back.
     CloseBeforeWriteBack,
-    /// B6: recovery looks for the old writer's entries on the bookies that it has itself put in.
+    /// B6: recovery reads the old writer's entries from its own replacement bookies.
     RecoveryReadsItsOwnEnsemble,
-    /// B6: recovery announces as confirmed what stands in an ensemble that no close has committed yet.
+    /// B6: recovery advances the LAC over entries in an ensemble that no close has committed yet.
     RecoveryAdvancesLac,
     /// B7: the new ensemble starts at the LAC instead of LAC + 1.
     EnsembleStartsAtLac,
@@ -34,11 +34,11 @@ pub enum SeededBug {
     EnsembleBeforeCas,
     /// B7: after an ensemble change the unconfirmed entries are not sent to the new bookies.
     EnsembleWithoutResend,
-    /// B7: a writer that meets a recovery puts the ledger back to open and goes on.
+    /// B7: a writer that conflicts with a recovery reopens the ledger and continues.
     WriterOverwritesRecovery,
     /// B8 (bookie side): a bookie that may have lost data denies what it does not have.
     LimboDenies,
-    /// LedgerRepair I2: a replacement takes its place before every entry is durable on it.
+    /// LedgerRepair I2: a replacement takes its slot before every entry is durable on it.
     RepairSwapsEarly,
     /// LedgerRepair I1: the last fragment of a ledger that is not closed is repaired.
     RepairOfOpenFragment,
@@ -67,7 +67,7 @@ impl SeededBug {
     ];
 }
 
-/// The bug switched on, if any. Always [`Seeded::NONE`] outside tests.
+/// The enabled bug, if any. Always [`Seeded::NONE`] outside tests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Seeded {
     #[cfg(feature = "seeded-bugs")]
@@ -75,7 +75,7 @@ pub struct Seeded {
 }
 
 impl Seeded {
-    /// The protocol as it should be.
+    /// The correct protocol.
     pub const NONE: Self = Self {
         #[cfg(feature = "seeded-bugs")]
         bug: None,

@@ -1,50 +1,49 @@
-//! Which entries have too few copies, read off the metadata alone.
+//! Detection of under-replicated entries from ledger metadata alone.
 //!
-//! **What**  A pure look at a listing of ledger metadata and the bookies that are available: every fragment that names
-//! another bookie lacks that bookie's copies. It drives repairs, fewest copies first, and the metric "entries with fewer
-//! than write quorum copies".
+//! A pure function of a metadata listing and the set of available bookies: a fragment that lists any other bookie is missing that
+//! bookie's replicas. The result drives repairs, fewest replicas first, and the metric of under-replicated entries.
 //!
 //! **Invariants**
-//! - I1  entries are counted exactly, from the striping, without looking at them.
+//! - I1  entries are counted exactly, from the striping, without reading them.
 //! - I2  the last fragment of a ledger that is not closed is reported, but not as repairable (LedgerRepair I1).
 //!
-//! **Not here**  Copies that an available bookie should have and has not: it says so when asked (`reader`), and a refill
-//! (`repair`) gives them back.
+//! **Out of scope**  Replicas that are missing on an available bookie: it reports them on request (`reader`), and a refill
+//! (`repair`) restores them.
 
 use crate::{LedgerMetadata, ReplicationConfig, SlotSet};
 use base::{EntryId, LedgerId, NodeId};
 use std::collections::BTreeSet;
 
-/// One fragment with too few copies.
+/// A fragment with too few replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnderReplicatedFragment {
     pub ledger: LedgerId,
     pub first_entry: EntryId,
-    /// The bookies that it names and that are not available.
+    /// Its unavailable bookies.
     pub lost: BTreeSet<NodeId>,
-    /// Entries with fewer than write quorum copies; unknown, so 0, when not settled.
+    /// Entries with fewer replicas than the write quorum; 0 (unknown) if the fragment is not settled.
     pub entries: u64,
-    /// Copies that the worst of these entries has left at most.
+    /// Upper bound on the remaining replicas of its least replicated entry.
     pub replicas_left: u32,
-    /// Whether a repair may take it now; otherwise its writer or a recovery must go first.
+    /// Whether it can be repaired now; otherwise its writer or a recovery must act first.
     pub settled: bool,
 }
 
-/// What lacks copies.
+/// All under-replicated fragments, with totals.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnderReplication {
-    /// Fewest copies first, then by ledger and entry.
+    /// Fewest replicas first, then by ledger and entry.
     pub fragments: Vec<UnderReplicatedFragment>,
-    /// All entries with fewer than write quorum copies.
+    /// Entries with fewer replicas than the write quorum.
     pub entries: u64,
-    /// Those of them with fewer than ack quorum copies: one more loss than was paid for.
+    /// Entries with fewer replicas than the ack quorum, i.e. below their durability guarantee.
     pub entries_below_ack_quorum: u64,
-    /// Those of them with no copy left on an available bookie.
+    /// Entries with no replica on an available bookie.
     pub entries_without_replica: u64,
 }
 
 impl UnderReplication {
-    /// Looks at every ledger of a listing.
+    /// Examines every ledger of a listing.
     pub fn find<'a>(
         ledgers: impl IntoIterator<Item = (LedgerId, &'a LedgerMetadata)>,
         available: &BTreeSet<NodeId>,
@@ -96,7 +95,7 @@ impl UnderReplication {
     }
 }
 
-/// Of the entries `first..end`: how many there are of each place in the striping, and how many copies those have left (I1).
+/// For each stripe position: its number of entries in `first..end`, and their remaining replicas (I1).
 fn replicas_by_stripe(
     replication: ReplicationConfig,
     lost: SlotSet,

@@ -1,9 +1,9 @@
-//! Checks what a bookie gives back before anything trusts it.
+//! Validation of a bookie's read responses.
 
 use base::EntryId;
 use wire::bookie::StoredEntry;
 
-/// Whether an answer to a read is what was asked for: consecutive entries, at least one, the first being `from`.
+/// Whether a read response is well-formed: one or more consecutive entries, starting at `from`.
 pub(crate) fn is_consecutive_from(entries: &[StoredEntry], from: EntryId) -> bool {
     !entries.is_empty() && (from.0..).zip(entries).all(|(expected, stored)| stored.entry.0 == expected)
 }

@@ -1,7 +1,7 @@
-//! Appends entries to one open ledger and confirms them in order.
+//! The ledger writer: appends entries to one open ledger and confirms them in order.
 //!
-//! **States**  Open → Draining → Closing → Closed;  any of them → Fenced. Closed and Fenced are terminal. While Open or
-//! Draining, at most one ensemble change is under way (`writer/change.rs`).
+//! **States**  Open → Draining → Closing → Closed;  any of them → Fenced. Closed and Fenced are terminal. While Open or Draining,
+//! at most one ensemble change is in progress (`writer/change.rs`).
 //!
 //! **Invariants**
 //! - I1  ensemble ≥ write_quorum ≥ ack_quorum ≥ 1, fixed at creation.
@@ -10,15 +10,15 @@
 //! - I4  after Fenced or Closed nothing is confirmed; a late ack is ignored, a pending add ends as unknown, not failed.
 //! - I5  a new ensemble starts at LAC + 1 and is used only once its compare-and-put won.
 //! - I6  pending adds ≤ `options.pending_adds_max`, their bytes ≤ `options.pending_bytes_max` (or one single entry).
-//! - I7  while an ensemble change is under way only bookies of both ensembles count, so that whatever is confirmed
-//!   meanwhile has its ack quorum in whichever of the two a recovery finds.
-//! - I8  the ledger is closed by its writer only when nothing is pending, at its LAC; the copies that lack then are named.
+//! - I7  during an ensemble change only bookies of both ensembles count, so that entries confirmed meanwhile have
+//!   their ack quorum in whichever of the two a recovery finds.
+//! - I8  the writer closes the ledger only when nothing is pending, at its LAC; missing replicas are recorded then.
 //!
-//! An acknowledgement is a lasting fact (this bookie holds this entry), so it is taken from any answer that names the
-//! entry, whichever copy of the request it answers.
+//! An ack stays valid (this bookie has this entry), so it is accepted from any response for that entry, whichever retry of the
+//! request it belongs to.
 //!
-//! **Not here**  Choosing bookies (`placement`), taking over a dead writer's ledger (`recovery`), copying confirmed
-//! entries that a replaced bookie held (background repair).
+//! **Out of scope**  Choosing bookies (`placement`), taking over a dead writer's ledger (`recovery`), re-replicating the
+//! confirmed entries of a replaced bookie (background repair).
 //!
 //! **Tests**  `writer/tests.rs`; the simulator in `tests/`.
 
@@ -40,40 +40,40 @@ use slots::SlotMonitor;
 use std::time::Duration;
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse};
 
-/// How long a close waits for the copies beyond the ack quorum of its last entries, so that a slow third copy costs no repair.
+/// How long a close waits for acks beyond the ack quorum, so that a slow third replica does not cause a repair.
 const CLOSE_WAIT: Duration = Duration::from_millis(200);
 
-/// What a writer asks for.
+/// The effects of a writer.
 pub type WriterEffects = Effects<LedgerEffect<WriterEvent>>;
 
-/// Bounds and times of one writer.
+/// Limits and timeouts of a writer.
 #[derive(Clone, Copy, Debug, Hash)]
 pub struct WriterOptions {
-    /// Unconfirmed entries.
+    /// Maximum number of unconfirmed entries.
     pub pending_adds_max: usize,
-    /// Their bytes. One entry is always admitted when nothing is pending.
+    /// Maximum bytes of unconfirmed entries. One entry is always admitted when nothing is pending.
     pub pending_bytes_max: usize,
-    /// A bookie that has not answered an add for so long is replaced; without a spare one the add is sent again.
+    /// A bookie that does not respond to an add within this time is replaced; without a spare, the add is resent.
     pub add_timeout: Duration,
     /// [`Seeded::NONE`].
     pub seeded: Seeded,
 }
 
-/// What a writer tells its owner.
+/// An event for the writer's owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriterEvent {
     /// The entry is durable on its ack quorum, and so are all before it. Strictly in entry order.
     Confirmed { ctx: u64, entry: EntryId },
-    /// Somebody else has taken the ledger over: nothing will be confirmed any more. Whether the pending adds are in the
-    /// ledger is unknown until the recovery's result is read; `unknown` lists their `ctx` in entry order.
+    /// Another node has taken the ledger over; nothing more will be confirmed. Whether the pending adds are in the ledger is
+    /// unknown until the recovery's result is read; `unknown` lists their `ctx` in entry order.
     Fenced { unknown: Vec<u64> },
     /// [`LedgerWriter::metadata`] has a new ensemble; readers of the open ledger need it.
     EnsembleChanged,
-    /// Closed with everything that was added before. The end of this machine.
+    /// The ledger is closed and contains all added entries. This is the final event.
     Closed { last_entry: EntryId, length: u64 },
 }
 
-/// Why an add was not taken; nothing was sent.
+/// A rejected add; nothing was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddError {
     #[error(
@@ -119,9 +119,9 @@ pub struct LedgerWriter {
     pending: PendingAdds,
     slots: SlotMonitor,
     change: Option<Box<EnsembleChange>>,
-    /// A bookie of the ensemble is away; without a next entry it is left then.
+    /// When an unavailable bookie is replaced if no add triggers that earlier.
     replace_at: Option<Mono>,
-    /// The close waits so long for copies beyond the ack quorum.
+    /// Until when the close waits for acks beyond the ack quorum.
     close_by: Option<Mono>,
     /// Bytes of the confirmed entries.
     length: u64,
@@ -184,10 +184,10 @@ impl LedgerWriter {
         Ok(entry)
     }
 
-    /// Whether an entry of `bytes` would be taken now.
+    /// Whether an entry of `bytes` would be accepted now.
     ///
     /// # Errors
-    /// What [`LedgerWriter::add_entry`] would answer.
+    /// The error that [`LedgerWriter::add_entry`] would return.
     pub fn check_add(&self, bytes: usize) -> Result<(), AddError> {
         match self.phase {
             Phase::Open => (),
@@ -200,10 +200,10 @@ impl LedgerWriter {
         if fits || pending_adds == 0 { Ok(()) } else { Err(AddError::Full { pending_adds, pending_bytes }) } // I6
     }
 
-    /// One bookie's answer to an add. Any other answer is ignored.
+    /// Handles a bookie's response to an add. Other responses are ignored.
     pub fn handle_add_response(&mut self, now: Now, from: NodeId, response: &BookieResponse, fx: &mut WriterEffects) {
         match self.phase {
-            Phase::Closed | Phase::Fenced => return, // I4: late answers are expected.
+            Phase::Closed | Phase::Fenced => return, // I4: late responses are expected.
             Phase::Open | Phase::Draining | Phase::Closing(_) => (),
         }
         let BookieResponse::Added { ledger, entry, outcome, .. } = response else { return };
@@ -226,7 +226,7 @@ impl LedgerWriter {
         }
     }
 
-    /// The answer to a metadata request of this machine; others are ignored.
+    /// Handles the response to a metadata request of this writer; others are ignored.
     pub fn handle_metadata(&mut self, now: Now, id: RequestId, outcome: MetadataOutcome, fx: &mut WriterEffects) {
         match &mut self.phase {
             Phase::Closing(cas) => match cas.handle(&mut self.ids, now, id, outcome, fx) {
@@ -242,7 +242,7 @@ impl LedgerWriter {
         }
     }
 
-    /// Where the bookies stand, for the replacements that are chosen from now on.
+    /// Updates the zones used to choose replacements.
     pub fn set_zones(&mut self, zones: Zones) {
         self.placement.set_zones(zones);
     }
@@ -269,7 +269,7 @@ impl LedgerWriter {
             Phase::Closing(cas) => Some(cas.next_deadline()),
             Phase::Open | Phase::Draining => {
                 let change = self.change.as_ref().map(|change| change.next_deadline());
-                // While something else is in the way of the close, its own time is no reason to wake up.
+                // The close deadline matters only when nothing else blocks the close.
                 let close = self.close_by.filter(|_| self.change.is_none() && self.pending.is_empty());
                 let change = earliest(change, earliest(self.replace_at, close));
                 earliest(change, earliest(self.pending.next_deadline(), self.slots.next_deadline()))
@@ -297,12 +297,12 @@ impl LedgerWriter {
         self.close_when_drained(now, fx);
     }
 
-    /// Whether `id` is a request of this machine.
+    /// Whether `id` is a request of this writer.
     pub fn owns(&self, id: RequestId) -> bool {
         self.ids.owns(id)
     }
 
-    /// Gives back the room of empty queues.
+    /// Frees the allocations of empty queues.
     pub fn shrink(&mut self) {
         self.pending.shrink();
     }
@@ -316,7 +316,7 @@ impl LedgerWriter {
         self.pending.first().previous()
     }
 
-    /// The highest entry id given out.
+    /// The highest assigned entry id.
     pub fn last_added(&self) -> EntryId {
         self.pending.end().previous()
     }
@@ -398,7 +398,7 @@ impl LedgerWriter {
         self.phase = Phase::Closing(Box::new(cas));
     }
 
-    /// Whether a bookie that is there owes copies and has a little time left for them.
+    /// Whether an available bookie has outstanding acks and `CLOSE_WAIT` has not expired.
     fn waits_for_replicas(&mut self, now: Now) -> bool {
         let ensemble = self.metadata.last_fragment().bookies.iter().zip(0..);
         let mut available = ensemble.filter(|(node, _)| self.placement.available().contains(node));
@@ -412,7 +412,7 @@ impl LedgerWriter {
     fn handle_close_conflict(&mut self, now: Now, actual: Option<VersionedMetadata>, fx: &mut WriterEffects) {
         let Some(actual) = actual else { return self.become_fenced(fx) };
         match actual.metadata.state {
-            // A recovery closed it at the very same end.
+            // A recovery closed it at the same last entry.
             LedgerState::Closed { last_entry, .. } if last_entry == self.last_confirmed() => {
                 self.become_closed(actual, fx);
             }

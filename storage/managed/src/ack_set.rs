@@ -1,12 +1,12 @@
-//! Which messages of one batch are still unacknowledged.
+//! Batch acknowledgement set: the messages of one batch that are still unacknowledged.
 //!
-//! **What**  Pulsar's `ack_set`: little-endian 64-bit words, bit *i* set means message *i* of the batch is **not yet**
-//! acknowledged. Messages beyond the last word count as acknowledged.
+//! Pulsar's `ack_set`: little-endian 64-bit words, bit *i* set means message *i* of the batch is **not yet** acknowledged.
+//! Messages beyond the last word count as acknowledged.
 //!
 //! **Invariants**
 //! - I1  the last word is never zero, so equal sets are equal values and an empty set has no words.
 
-/// Most messages a batch may have for its set to be kept, in words of 64.
+/// Maximum size of a stored set, in words of 64 messages.
 pub const ACK_SET_WORDS_MAX: usize = 1 << 14;
 
 /// The still unacknowledged messages of one batch.
@@ -16,7 +16,7 @@ pub struct AckSet {
 }
 
 impl AckSet {
-    /// From the words as they stand on the wire.
+    /// Converts from the wire format.
     pub fn from_wire(words: &[i64]) -> Self {
         Self::from_words(words.iter().map(|w| w.cast_unsigned()).collect())
     }
@@ -39,7 +39,7 @@ impl AckSet {
         Self { words: words.into_boxed_slice() }
     }
 
-    /// The words as they go on the wire.
+    /// Converts to the wire format.
     pub fn to_wire(&self) -> Vec<i64> {
         self.words.iter().map(|w| w.cast_signed()).collect()
     }

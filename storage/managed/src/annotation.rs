@@ -1,21 +1,21 @@
-//! A short text of the owner that becomes durable in one record with the cursor operations that it is about.
+//! Annotation: a short text from the owner, persisted atomically with the cursor operations that it describes.
 //!
-//! **What**  On disk it is a property of cursor 0, which never exists: a version that knows no notes passes over it, and leaves it
-//! out of its next snapshot.
+//! It is stored as a property of cursor 0, which never exists, so a version without annotations ignores it and omits it from its
+//! next snapshot.
 //!
-//! **Not here**  Keeping records back until the note is known (`machine/accounts`).
+//! **Out of scope**  Holding back records until the annotation is known (`machine/metering`).
 //!
-//! **Tests**  `machine/tests/notes.rs`.
+//! **Tests**  `machine/tests/annotations.rs`.
 
 use crate::CursorId;
 use crate::cursor_record::CursorOp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The cursor whose operations are notes.
+/// The reserved cursor id under which annotations are stored.
 pub(crate) const ANNOTATION_CURSOR: CursorId = CursorId(0);
 
-/// The newest note, the one in the record under way, and the one that a replay would find.
+/// The newest annotation, the one in the in-flight record, and the one that a replay would recover.
 #[derive(Debug, Default)]
 pub(crate) struct Annotation {
     newest: Arc<str>,
@@ -28,7 +28,7 @@ impl Annotation {
         CursorOp::Properties { id: ANNOTATION_CURSOR.0, properties: BTreeMap::from([(String::new(), text)]) }
     }
 
-    /// Takes in what [`Self::op`] made.
+    /// Applies an operation created by [`Self::op`].
     pub(crate) fn apply(&mut self, properties: &BTreeMap<String, String>) {
         self.newest = properties.get("").map_or("", String::as_str).into();
     }

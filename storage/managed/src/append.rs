@@ -1,15 +1,15 @@
-//! Appends entries: the open ledger, the queue before it, the way from one ledger to the next.
+//! The append path: the open ledger, the queue of adds in front of it, and ledger rollover.
 //!
-//! **States**  None → Creating → Open → Closing → None. The next ledger's id may be drawn in any of them.
+//! **States**  None → Creating → Open → Closing → None. The next ledger's id may be allocated in any of them.
 //!
 //! **Invariants**
-//! - I1  entries are confirmed in the order of the adds: a ledger takes entries only after the one before is closed and
+//! - I1  entries are confirmed in the order of the adds: a ledger takes entries only after the previous one is closed and
 //!   its end is in the metadata, and within a ledger confirmations come in entry order.
-//! - I2  unconfirmed adds ≤ `pending_adds_max`, their bytes ≤ `pending_bytes_max` (one add is always taken).
-//! - I3  a new ledger's id stands above every id of the chain.
-//! - I4  an entry goes only to a ledger under the newest version of the log's keys; in clear only while the log has no keys.
+//! - I2  unconfirmed adds ≤ `pending_adds_max`, their bytes ≤ `pending_bytes_max` (one add is always accepted).
+//! - I3  a new ledger's id is greater than every id in the chain.
+//! - I4  an entry goes only to a ledger with the newest key version; in plaintext only while the log has no keys.
 //!
-//! **Not here**  Replication (`ledger`), what is readable (`chain`), when a consumed ledger is given up (`trim`).
+//! **Out of scope**  Replication (`ledger`), the readable range (`chain`), trimming of consumed ledgers (`trim`).
 //!
 //! **Tests**  `machine` property tests.
 
@@ -75,12 +75,12 @@ impl Appender {
         Self { tail: Tail::None, next_id: NextLedgerId::None, sent: VecDeque::new(), queued: VecDeque::new(), bytes: 0 }
     }
 
-    /// Whether a ledger is being made, and whether one is being closed.
+    /// Whether a ledger is being created, and whether one is being closed.
     pub(crate) fn creates_and_closes(&self) -> (bool, bool) {
         (matches!(self.tail, Tail::Creating(_)), matches!(self.tail, Tail::Closing(_)))
     }
 
-    /// Takes one add; `flush` sends it.
+    /// Queues one add; `flush` sends it.
     pub(crate) fn add(&mut self, ctx: u64, data: EntryData, cx: &Context) -> Result<(), AddRejected> {
         let (pending, bytes) = (self.pending(), self.bytes + data.len() as u64);
         let (pending_max, bytes_max) = (cx.options.pending_adds_max, cx.options.pending_bytes_max);
@@ -92,7 +92,7 @@ impl Appender {
         Ok(())
     }
 
-    /// Sends what waits to the open ledger, closes a full one, begins a new one.
+    /// Sends queued adds to the open ledger, closes it if it is full, and creates the next one.
     pub(crate) fn flush(
         &mut self,
         now: Now,
@@ -102,7 +102,7 @@ impl Appender {
     ) -> Vec<WriterEvent> {
         let mut inner = Effects::new();
         while let Tail::Open(current) = &mut self.tail {
-            // A new key ends a ledger only when an entry comes: a rotation would end those of all resting logs at once.
+            // A new key causes a rollover only on the next add; otherwise a rotation would roll all idle logs at once.
             if current.is_full(now, cx, store) || (!self.queued.is_empty() && !current.has_newest_key(cx)) {
                 self.begin_close(now, &mut inner);
                 break;
@@ -119,7 +119,7 @@ impl Appender {
                     self.sent.push_back(add);
                 }
                 Err(_) => {
-                    // Only a fenced writer refuses; its event ends us.
+                    // Only a fenced writer rejects adds; its `Fenced` event stops this log.
                     self.queued.push_front(add);
                     break;
                 }
@@ -131,7 +131,7 @@ impl Appender {
         relay_all(&mut inner, fx)
     }
 
-    /// Draws an id, then registers the next ledger once the one before is closed.
+    /// Allocates an id, then registers the next ledger once the previous one is closed.
     fn begin_ledger(&mut self, now: Now, cx: &mut Context, store: &mut RecordStore, fx: &mut Fx) {
         match self.next_id {
             NextLedgerId::None => {
@@ -142,7 +142,7 @@ impl Appender {
             NextLedgerId::Requested(_) => (),
             NextLedgerId::Allocated(ledger) => {
                 if let Tail::None = self.tail {
-                    // Without a key (I4) or enough bookies the adds wait; every later input tries again.
+                    // Without a key (I4) or enough bookies the adds wait; every later input retries.
                     let cipher = cx.keys.as_ref().and_then(|keys| keys.cipher(&cx.key, ledger, keys.current_params()?));
                     if cx.keys.is_some() && cipher.is_none() {
                         return;
@@ -159,7 +159,7 @@ impl Appender {
         }
     }
 
-    /// Closes the open ledger behind what was sent to it.
+    /// Closes the open ledger once its in-flight adds are confirmed.
     fn begin_close(&mut self, now: Now, inner: &mut WriterEffects) {
         if let Tail::Open(mut current) = std::mem::replace(&mut self.tail, Tail::None) {
             current.writer.close(now, inner);
@@ -167,14 +167,14 @@ impl Appender {
         }
     }
 
-    /// Ends the current ledger, if one is open.
+    /// Closes the current ledger, if one is open.
     pub(crate) fn roll_over(&mut self, now: Now, fx: &mut Fx) -> Vec<WriterEvent> {
         let mut inner = Effects::new();
         self.begin_close(now, &mut inner);
         relay_all(&mut inner, fx)
     }
 
-    /// Whether this id was asked for here; then it is taken, or asked for anew when it is not above the chain (I3).
+    /// Handles an allocated id; false if it was not requested here. Requests another if it is not above the chain (I3).
     pub(crate) fn handle_ledger_id(
         &mut self,
         id: RequestId,
@@ -197,7 +197,7 @@ impl Appender {
         true
     }
 
-    /// The new ledger is registered.
+    /// Called when the new ledger is registered in the metadata.
     pub(crate) fn handle_started(
         &mut self,
         now: Now,
@@ -213,7 +213,7 @@ impl Appender {
         self.tail = Tail::Open(Box::new(CurrentLedger { writer, cipher, entries: 0, bytes: 0, opened: now.mono }));
     }
 
-    /// The writer confirmed the oldest add.
+    /// Removes the oldest add, which the writer has confirmed.
     pub(crate) fn take_confirmed(&mut self, ctx: u64) -> (LedgerId, PendingAdd) {
         let (Some(add), Some(current)) = (self.sent.pop_front(), self.current()) else {
             panic!("Appender I1: a confirmation has its add and its ledger")
@@ -224,7 +224,7 @@ impl Appender {
         (ledger, add)
     }
 
-    /// The ledger is closed: what the record must say of it.
+    /// Called when the ledger is closed; returns its final record.
     pub(crate) fn take_closed(&mut self, now: Now) -> LedgerRecord {
         let Tail::Closing(current) = std::mem::replace(&mut self.tail, Tail::None) else {
             panic!("Appender I1: a ledger closes because it was asked to")
@@ -240,7 +240,7 @@ impl Appender {
         }
     }
 
-    /// Gives back the room of empty queues.
+    /// Frees the allocations of empty queues.
     pub(crate) fn shrink(&mut self) {
         base::release_if_empty(&mut self.sent);
         base::release_if_empty(&mut self.queued);
@@ -249,7 +249,7 @@ impl Appender {
         }
     }
 
-    /// Every unconfirmed add, oldest first; the appender is stopped.
+    /// Stops the appender and returns the contexts of all unconfirmed adds, oldest first.
     pub(crate) fn stop(&mut self) -> Vec<u64> {
         let ctxs = self.sent.iter().chain(self.queued.iter()).map(|add| add.ctx).collect();
         *self = Self::new();
@@ -272,7 +272,7 @@ impl Appender {
         }
     }
 
-    /// A bookie's answer to an add; `None` when it is not ours.
+    /// Handles a bookie's response to an add; `None` if it is not ours.
     pub(crate) fn handle_added(
         &mut self,
         now: Now,
@@ -286,7 +286,7 @@ impl Appender {
         Some(relay_all(&mut inner, fx))
     }
 
-    /// A metadata answer to the writer; `None` when it is not ours.
+    /// Handles a metadata response for the writer; `None` if it is not ours.
     pub(crate) fn handle_meta(
         &mut self,
         now: Now,
@@ -332,12 +332,12 @@ impl Appender {
         self.bytes
     }
 
-    /// Whether nothing is open, under way or waiting.
+    /// Whether no ledger is open, being created or being closed, and no add is queued.
     pub(crate) fn is_idle(&self) -> bool {
         matches!(self.tail, Tail::None) && self.queued.is_empty()
     }
 
-    /// Whether the open ledger has nothing to wait for before it may be closed for good.
+    /// Whether a ledger is open and no add is queued, so that the log may close.
     pub(crate) fn may_close(&self) -> bool {
         matches!(self.tail, Tail::Open(_)) && self.queued.is_empty()
     }

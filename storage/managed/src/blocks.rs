@@ -1,11 +1,11 @@
-//! Blocks of older entries in memory: what catching-up readers read, and what was read ahead for them.
+//! Block cache for catch-up reads and read-ahead.
 //!
 //! **Invariants**
 //! - I1  a block is consecutive in the log and never empty; no rank is in two blocks.
 //! - I2  `bytes` is the sum of the costs of the entries held.
-//! - I3  after blocks were given up unread, nothing is read ahead until readers have taken [`WASTE_PENALTY`] times as many bytes.
+//! - I3  after unread blocks were evicted, read-ahead pauses until readers have read [`WASTE_PENALTY`] times as many bytes.
 //!
-//! **Not here**  Fetching (`reads`), the budget (`reads`).
+//! **Out of scope**  Fetching and the memory budget (`reads`).
 
 use crate::Entry;
 use crate::cache::{cost, take_within};
@@ -19,7 +19,7 @@ struct Block {
     entries: Vec<Entry>,
     bytes: u64,
     last_used: u64,
-    /// The first rank that no reader has taken.
+    /// The first rank that no reader has read.
     unread_from: u64,
 }
 
@@ -34,29 +34,29 @@ impl Block {
     }
 }
 
-/// What a block gave.
+/// The result of a cache hit.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct BlockRead {
     pub(crate) entries: Vec<Entry>,
     /// The first rank after the block.
     pub(crate) block_end: u64,
-    /// Whether the reader is beyond the middle of the block: time to read ahead.
+    /// Whether the reader is past the middle of the block, which triggers read-ahead.
     pub(crate) past_middle: bool,
 }
 
-/// A few blocks, least recently used out first.
+/// A small LRU cache of blocks.
 #[derive(Debug, Default)]
 pub(crate) struct Blocks {
     blocks: Vec<Block>,
     bytes: u64,
     clock: u64,
     evicted: u64,
-    /// Bytes that readers must take before reading ahead resumes (I3).
+    /// Bytes that readers must read before read-ahead resumes (I3).
     penalty: u64,
 }
 
 impl Blocks {
-    /// Keeps entries whose first has this rank. What other blocks hold already is cut off.
+    /// Caches entries starting at `first_rank`, without those that other blocks already contain.
     pub(crate) fn insert(&mut self, mut first_rank: u64, mut entries: Vec<Entry>) {
         while let Some(block) = self.block_at(first_rank) {
             let held = usize::try_from(block.end_rank() - first_rank).unwrap_or(usize::MAX).min(entries.len());
@@ -75,7 +75,7 @@ impl Blocks {
         self.blocks.push(Block { first_rank, entries, bytes, last_used: self.clock, unread_from: first_rank });
     }
 
-    /// Where the first block behind this rank begins.
+    /// The start of the first block after this rank.
     pub(crate) fn next_after(&self, rank: u64) -> Option<u64> {
         self.blocks.iter().map(|block| block.first_rank).filter(|first| *first > rank).min()
     }
@@ -97,7 +97,7 @@ impl Blocks {
         Some(BlockRead { entries, block_end, past_middle })
     }
 
-    /// A reader has taken entries up to `end_rank`, exclusive.
+    /// Records that a reader has read up to `end_rank`, exclusive.
     pub(crate) fn record_read(&mut self, end_rank: u64) {
         let holds_last = |block: &&mut Block| block.first_rank < end_rank && end_rank <= block.end_rank();
         let Some(block) = self.blocks.iter_mut().find(holds_last) else { return };
@@ -105,12 +105,12 @@ impl Blocks {
         block.unread_from = block.unread_from.max(end_rank);
     }
 
-    /// I3
+    /// Whether no read-ahead penalty is outstanding (I3).
     pub(crate) fn may_read_ahead(&self) -> bool {
         self.penalty == 0
     }
 
-    /// Like [`Self::evict_to`], when other logs need the memory: reading as far ahead again would waste it again (I3).
+    /// Like [`Self::evict_to`], when other logs need the memory. Unread bytes incur the read-ahead penalty (I3).
     pub(crate) fn evict_under_pressure(&mut self, bytes: u64) {
         let unread = |all: &Self| all.blocks.iter().map(|b| b.unread_bytes_before(b.end_rank())).sum::<u64>();
         let before = unread(self);
@@ -123,8 +123,8 @@ impl Blocks {
         self.evict_where(|block| block.end_rank() <= rank.min(block.unread_from));
     }
 
-    /// The first rank from this one on that no block holds and the bytes held before it, unless they are `bytes` or more. The
-    /// blocks up to there count as used: their reader is coming.
+    /// The first uncached rank at or after `rank` and the bytes cached before it; `None` if those reach `bytes`. The blocks
+    /// passed are marked as recently used, because their reader is approaching.
     pub(crate) fn gap_within(&mut self, mut rank: u64, bytes: u64) -> Option<(u64, u64)> {
         let mut held = 0;
         while let Some(block) = self.blocks.iter_mut().find(|b| (b.first_rank..b.end_rank()).contains(&rank)) {
@@ -166,12 +166,12 @@ impl Blocks {
         }
     }
 
-    /// Entries evicted since this was last asked.
+    /// Entries evicted since the last call.
     pub(crate) fn take_evicted(&mut self) -> u64 {
         std::mem::take(&mut self.evicted)
     }
 
-    /// Gives back the room of blocks that were evicted.
+    /// Frees unused capacity.
     pub(crate) fn shrink(&mut self) {
         self.blocks.shrink_to_fit();
     }

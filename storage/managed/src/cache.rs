@@ -1,13 +1,13 @@
-//! Recent entries in memory: what tailing readers read.
+//! The tail cache: recent entries in memory, for tailing readers.
 //!
-//! **What**  A ring of the newest confirmed entries, oldest evicted first, so what every active reader has passed goes
-//! before what they still need.
+//! A ring of the newest confirmed entries. The oldest are evicted first, so entries that all active readers have passed go before
+//! those that they still need.
 //!
 //! **Invariants**
 //! - I1  the ring is consecutive in the log: entry `i` of the ring has rank `first_rank + i`.
 //! - I2  `bytes` is the sum of the costs of the entries held, and stays within the budget that was last set.
 //!
-//! **Not here**  Read-ahead blocks (`blocks`), the process-wide budget (the owner sets ours).
+//! **Out of scope**  Read-ahead blocks (`blocks`), the process-wide budget (the owner sets ours).
 
 use crate::Entry;
 use std::collections::VecDeque;
@@ -21,7 +21,7 @@ pub(crate) fn cost(entry: &Entry) -> u64 {
     entry.data.len() as u64 + ENTRY_OVERHEAD_BYTES
 }
 
-/// Takes entries until one of the bounds is reached; the first always.
+/// Takes entries until either limit is reached; always at least one.
 pub(crate) fn take_within<'a>(
     entries: impl Iterator<Item = &'a Entry>,
     entries_max: u32,
@@ -78,7 +78,7 @@ impl EntryCache {
         self.release_if_empty();
     }
 
-    /// Evicts what stands before `rank`, until at most `bytes` are held.
+    /// Evicts entries before `rank` until at most `bytes` are held.
     pub(crate) fn evict_before(&mut self, rank: u64, bytes: u64) {
         while self.first_rank < rank && self.bytes > bytes {
             self.pop();
@@ -100,14 +100,14 @@ impl EntryCache {
         }
     }
 
-    /// Gives back the room of a ring that is mostly empty.
+    /// Shrinks the allocation of a mostly empty ring.
     pub(crate) fn shrink(&mut self) {
         if self.ring.len() <= self.ring.capacity() / 4 {
             self.ring.shrink_to_fit();
         }
     }
 
-    /// Entries evicted since this was last asked.
+    /// Entries evicted since the last call.
     pub(crate) fn take_evicted(&mut self) -> u64 {
         std::mem::take(&mut self.evicted)
     }

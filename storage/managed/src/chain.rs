@@ -1,14 +1,14 @@
-//! The chain of ledgers as one sequence of entries.
+//! The ledger chain, viewed as one sequence of entries.
 //!
-//! **What**  Every entry has a *rank*: its number in the sequence since this owner opened the log. Ranks are never
-//! renumbered by trimming, so they name entries in caches; all questions about positions are answered by ranks.
+//! Every entry has a *rank*: its index in the sequence since this owner opened the log. Trimming never renumbers ranks, so they
+//! serve as cache keys, and all position arithmetic uses them.
 //!
 //! **Invariants**
-//! - I1  ledger ids strictly ascend; ranks are dense: a ledger starts where the one before ends.
+//! - I1  ledger ids strictly ascend; ranks are dense: a ledger starts where the previous one ends.
 //! - I2  only the last ledger grows.
 //! - I3  `last` never moves back.
 //!
-//! **Not here**  Who writes the ledgers (`append`), what stands in the metadata (`record`).
+//! **Out of scope**  Writing the ledgers (`append`), the stored metadata (`record`).
 
 use crate::record::ManagedRecord;
 use base::{EntryId, LedgerId, Position};
@@ -41,8 +41,8 @@ impl Link {
     }
 
     fn last(&self) -> Position {
-        position(self.info.ledger, self.info.entries) // one too far …
-            .previous() // … and back.
+        position(self.info.ledger, self.info.entries) // One past the end.
+            .previous()
     }
 }
 
@@ -50,7 +50,7 @@ fn position(ledger: LedgerId, entry: u64) -> Position {
     Position { ledger, entry: EntryId(i64::try_from(entry).unwrap_or(i64::MAX)) }
 }
 
-/// How many entries of a ledger stand at or below `entry`. Any value may come from outside, the largest too.
+/// The number of entries up to and including `entry`. Safe for any client-supplied value, including the maximum.
 fn count(entry: EntryId) -> u64 {
     u64::try_from(entry.0).map_or(0, |entry| entry + 1)
 }
@@ -67,7 +67,7 @@ pub(crate) struct Chain {
 }
 
 impl Chain {
-    /// The log as the metadata knows it, after all its ledgers were closed.
+    /// Builds the chain from a metadata record whose ledgers are all closed.
     pub(crate) fn new(record: &ManagedRecord) -> Self {
         let trimmed = record.trimmed;
         let mut chain = Self { links: VecDeque::new(), last: trimmed, trimmed, trimmed_ranks: 0, trimmed_bytes: 0 };
@@ -96,12 +96,12 @@ impl Chain {
         self.links.push_back(link);
     }
 
-    /// A new ledger to write to.
+    /// Appends a new, open ledger.
     pub(crate) fn start(&mut self, ledger: LedgerId) {
         self.push(LedgerInfo { ledger, entries: 0, bytes: 0, closed_ms: None });
     }
 
-    /// One more entry is durable; answers its position and rank.
+    /// Appends a confirmed entry; returns its position and rank.
     pub(crate) fn confirm(&mut self, ledger: LedgerId, entry: EntryId, bytes: u64) -> (Position, u64) {
         let last = self.links.back_mut().filter(|link| link.info.ledger == ledger);
         let Some(link) = last else { panic!("Chain I2: only the last ledger grows, {ledger} is not the last") };
@@ -113,7 +113,7 @@ impl Chain {
         (self.last, rank)
     }
 
-    /// The ledger is closed with what was confirmed; an empty one disappears.
+    /// Marks the ledger as closed; an empty one is removed.
     pub(crate) fn end(&mut self, ledger: LedgerId, closed_ms: u64) {
         let Ok(index) = self.links.binary_search_by_key(&ledger, |link| link.info.ledger) else { return };
         self.links[index].info.closed_ms = Some(closed_ms);
@@ -122,7 +122,7 @@ impl Chain {
         }
     }
 
-    /// A closed ledger has so many bytes.
+    /// Corrects the size of a closed ledger.
     pub(crate) fn resize(&mut self, ledger: LedgerId, bytes: u64) {
         let Ok(index) = self.links.binary_search_by_key(&ledger, |link| link.info.ledger) else { return };
         self.links[index].info.bytes = bytes;
@@ -133,7 +133,7 @@ impl Chain {
         }
     }
 
-    /// Forgets the oldest ledgers up to and including `ledger`.
+    /// Removes the oldest ledgers up to and including `ledger`.
     pub(crate) fn trim(&mut self, ledger: LedgerId) {
         while let Some(link) = self.links.front().filter(|link| link.info.ledger <= ledger) {
             (self.trimmed_ranks, self.trimmed_bytes) = (link.end_rank(), link.end_bytes());
@@ -148,9 +148,9 @@ impl Chain {
         self.trimmed
     }
 
-    // ---- the whole ----
+    // ---- whole chain ----
 
-    /// The last durable entry ever, also when it was trimmed.
+    /// The last confirmed entry, even if it was trimmed.
     pub(crate) fn last(&self) -> Position {
         self.last
     }
@@ -172,12 +172,12 @@ impl Chain {
         self.links.back().map(|link| link.info)
     }
 
-    /// The first rank that is still there.
+    /// The first untrimmed rank.
     pub(crate) fn start_rank(&self) -> u64 {
         self.links.front().map_or(self.trimmed_ranks, |link| link.start_rank)
     }
 
-    /// The first rank that is not yet given.
+    /// The rank of the next entry to be confirmed.
     pub(crate) fn end_rank(&self) -> u64 {
         self.links.back().map_or(self.trimmed_ranks, Link::end_rank)
     }
@@ -216,7 +216,7 @@ impl Chain {
 
     /// The rank of the first entry at or after `position`.
     pub(crate) fn rank_from(&self, position: Position) -> u64 {
-        // One entry earlier, but −1 itself stands before the first entry of its ledger already.
+        // Step back one entry; −1 is already before the first entry of its ledger.
         self.rank_after(Position { ledger: position.ledger, entry: position.entry.previous() })
     }
 
@@ -227,7 +227,7 @@ impl Chain {
         (rank < link.end_rank()).then(|| position(link.info.ledger, rank - link.start_rank))
     }
 
-    /// Ranks of the ledger that holds `rank`: first, and first beyond.
+    /// The ledger that contains `rank`, with its first rank and its exclusive end rank.
     pub(crate) fn ledger_ranks(&self, rank: u64) -> Option<(LedgerId, u64, u64)> {
         let link = self.link_at_or_before(self.at(rank)?.ledger)?;
         Some((link.info.ledger, link.start_rank, link.end_rank()))

@@ -1,9 +1,8 @@
-//! What every procedure of one managed ledger shares: who owns it, its options, its bookies, request ids, dice.
+//! The context shared by all procedures of a managed ledger: owner, options, bookies, request ids and randomness.
 //!
-//! **What**  Also the one place where effects of the ledger machines become effects of this crate, and where metadata
-//! answers become theirs.
+//! Also translates effects of the ledger state machines into this crate's effects, and metadata responses into theirs.
 //!
-//! **Not here**  Any state of a procedure.
+//! **Out of scope**  The state of any procedure.
 
 use crate::{ManagedEffect, ManagedOptions};
 use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng};
@@ -17,16 +16,15 @@ use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What this crate's machines push.
+/// The effect list of this crate's state machines.
 pub(crate) type Fx = Effects<ManagedEffect>;
 
 /// How long a metadata request may take before it is sent again.
 pub(crate) const META_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause after the metadata store said that it is unavailable.
+/// Backoff after the metadata store reported that it is unavailable.
 pub(crate) const META_PAUSE: Duration = Duration::from_millis(200);
 
-/// A bookie that has not answered a read for so long is joined by the next copy. Far above what a disk needs, far below
-/// what a consumer notices.
+/// Delay before a speculative read from the next replica. Far above disk latency, far below what a consumer notices.
 const SPECULATE_AFTER: Duration = Duration::from_millis(50);
 
 /// The shared part of one managed ledger.
@@ -35,12 +33,12 @@ pub(crate) struct Context {
     pub(crate) key: String,
     pub(crate) options: Arc<ManagedOptions>,
     pub(crate) bookies: Vec<NodeId>,
-    /// Where they stand: copies are spread over as many zones as there are.
+    /// The bookies' zones; replicas are spread over as many as possible.
     pub(crate) zones: Zones,
     /// `None`: new ledgers are not encrypted.
     pub(crate) keys: Option<Arc<LogKeys>>,
     owner: OwnerId,
-    /// Ids of the requests that no ledger machine makes; machine number 0.
+    /// Ids for requests that do not come from a ledger state machine; machine number 0.
     ids: RequestIds,
     machines: u32,
     rng: Rng,
@@ -67,9 +65,9 @@ impl Context {
         self.ids.allocate()
     }
 
-    /// Ids for one more ledger machine.
+    /// Request ids for a new ledger state machine.
     pub(crate) fn machine_ids(&mut self) -> RequestIds {
-        // Number 0 is taken; 24 bits count.
+        // Number 0 is reserved; only 24 bits are used.
         self.machines = (self.machines % 0x00ff_ffff) + 1;
         RequestIds::new(self.owner, self.machines)
     }
@@ -79,7 +77,7 @@ impl Context {
         Placement::new(self.bookies.clone(), Rng::new(seed)).with_zones(self.zones.clone())
     }
 
-    /// Metadata for a new ledger, with vacant seats where bookies lack; `None` when too few are available.
+    /// Metadata for a new ledger, with vacant slots if bookies are missing; `None` if too few are available.
     pub(crate) fn new_ledger(&mut self, now: Now) -> Option<LedgerMetadata> {
         let replication = self.options.replication;
         let ensemble = self.placement().pick_initial_ensemble(replication)?;
@@ -107,7 +105,7 @@ impl Context {
     }
 
     pub(crate) fn recovery_options(&self) -> RecoveryOptions {
-        // Somebody waits for every recovery, and its requests may be sent twice: sooner again than an add, and as long in all.
+        // Recovery blocks the open and its requests are idempotent, so retry sooner than an add, for as long in total.
         RecoveryOptions {
             request_timeout: self.options.bookie_timeout / 5,
             attempts_max: 30,
@@ -118,7 +116,7 @@ impl Context {
     }
 }
 
-/// Passes an effect of a ledger machine on; its events come back to the caller.
+/// Forwards an effect of a ledger state machine; returns it if it is an event.
 pub(crate) fn relay<E>(effect: LedgerEffect<E>, fx: &mut Fx) -> Option<E> {
     match effect {
         LedgerEffect::Bookie { to, request } => fx.push(ManagedEffect::Bookie { to, request }),
@@ -134,12 +132,12 @@ pub(crate) fn relay<E>(effect: LedgerEffect<E>, fx: &mut Fx) -> Option<E> {
     None
 }
 
-/// Passes all effects on and collects the events.
+/// Forwards all effects and collects the events.
 pub(crate) fn relay_all<E>(inner: &mut Effects<LedgerEffect<E>>, fx: &mut Fx) -> Vec<E> {
     inner.drain().filter_map(|effect| relay(effect, fx)).collect()
 }
 
-/// A metadata answer in the words of the ledger machines. Damaged metadata counts as unavailable: it proves nothing.
+/// Converts a metadata response for the ledger state machines. Corrupt metadata proves nothing and counts as unavailable.
 pub(crate) fn metadata_outcome(response: MetaResponse) -> MetadataOutcome {
     match response {
         MetaResponse::Value(None) => MetadataOutcome::Current(None),

@@ -1,12 +1,12 @@
-//! One reader's place in the log: mark-delete, entries acknowledged beyond it, partly acknowledged batches.
+//! Cursor state: the mark-delete position, individual acks beyond it, and partly acknowledged batches.
 //!
 //! **Invariants**
 //! - I1  nothing at or below the mark-delete is kept as a range or a partial batch.
-//! - I2  the entry after the mark-delete is not wholly acknowledged: else the mark-delete would stand there.
-//! - I3  no entry is both wholly and partly acknowledged; a partial batch has something left.
+//! - I2  the entry after the mark-delete is not fully acknowledged; otherwise the mark-delete would advance.
+//! - I3  no entry is both fully and partly acknowledged; a partial batch has unacknowledged messages.
 //! - I4  `acked_entries` counts the entries of all ranges, `ranges` the ranges, `partial_words` the words of all partial batches.
 //!
-//! **Not here**  Whether an entry exists (`cursor_ops` checks), durability (`cursor_log`), read positions (the owner).
+//! **Out of scope**  Request validation (`machine/cursors`), durability (`cursor_log`), read positions (the owner).
 //!
 //! **Tests**  `cursor/tests.rs`: against a plain set of acknowledged messages.
 
@@ -22,12 +22,12 @@ use std::ops::Range;
 #[cfg(test)]
 mod tests;
 
-/// Whether a cursor survives the owner.
+/// Whether a cursor is durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CursorKind {
     /// Kept in the cursor ledger; holds back trimming.
     Durable,
-    /// Memory only; holds back nothing.
+    /// Non-durable: in memory only, and does not hold back trimming.
     Volatile,
 }
 
@@ -67,7 +67,7 @@ impl Cursor {
         }
     }
 
-    // ---- what owners ask ----
+    // ---- queries ----
 
     pub fn name(&self) -> &str {
         &self.name
@@ -87,7 +87,7 @@ impl Cursor {
         position <= self.mark_delete || self.acked_through(position).is_some()
     }
 
-    /// What is left of a partly acknowledged batch; `None` when none or all of it is acknowledged.
+    /// The unacknowledged messages of a partly acknowledged batch; `None` if none or all of it is acknowledged.
     pub fn batch_ack(&self, position: Position) -> Option<&AckSet> {
         self.partial.get(&position)
     }
@@ -102,7 +102,7 @@ impl Cursor {
         self.acked.iter().flat_map(|(ledger, set)| set.iter_from(0).map(|(start, end)| (*ledger, start, end)))
     }
 
-    /// How many of them there are.
+    /// The number of acknowledged ranges beyond the mark-delete.
     pub fn range_count(&self) -> usize {
         self.ranges
     }
@@ -156,7 +156,7 @@ impl Cursor {
         batches.take_while(move |(position, _)| *position < page.end)
     }
 
-    /// The last acknowledged entry of the range that holds `position`: a reader goes on behind it.
+    /// The last entry of the acknowledged range that contains `position`; a reader continues after it.
     pub fn acked_through(&self, position: Position) -> Option<Position> {
         let (_, end) = self.acked.get(&position.ledger)?.range_of(position.entry.0)?;
         Some(Position::new(position.ledger, end))
@@ -207,7 +207,7 @@ impl Cursor {
         }
     }
 
-    /// Acknowledges a part of one entry: what is left is at most `left`.
+    /// Acknowledges part of a batch: at most the messages in `left` remain unacknowledged.
     pub(crate) fn ack_partly(&mut self, chain: &Chain, position: Position, left: &AckSet) {
         if self.is_acked(position) || !chain.contains(position) {
             return;
@@ -220,7 +220,7 @@ impl Cursor {
         self.partial_words -= self.partial.insert(position, left).map_or(0, |before| before.words().len());
     }
 
-    /// Moves the mark-delete to `to`, wherever it stood, and forgets what was acknowledged beyond it.
+    /// Moves the mark-delete to `to`, in either direction, and discards all individual acks.
     pub(crate) fn reset(&mut self, to: Position) {
         self.acked.clear();
         self.partial.clear();
@@ -232,7 +232,7 @@ impl Cursor {
         self.properties = properties;
     }
 
-    /// Leaves behind what the log no longer holds.
+    /// Advances the cursor past trimmed entries.
     pub(crate) fn skip_trimmed(&mut self, chain: &Chain) {
         let floor = chain.clamp(self.mark_delete);
         if floor > self.mark_delete {
@@ -241,7 +241,7 @@ impl Cursor {
         self.advance(chain);
     }
 
-    /// Moves the mark-delete over the entries behind it that are acknowledged already (I2).
+    /// Advances the mark-delete over the following entries that are already acknowledged (I2).
     fn advance(&mut self, chain: &Chain) {
         while !self.acked.is_empty() {
             let next = chain.next(self.mark_delete);
@@ -280,28 +280,28 @@ impl Cursor {
 
     // ---- bookkeeping for the log ----
 
-    /// What would have to be kept separately beyond the mark-delete: ranges and partial batches.
+    /// The number of ranges and partial batches beyond the mark-delete.
     pub(crate) fn item_count(&self) -> usize {
         self.ranges + self.partial.len()
     }
 
-    /// Nothing up to here is needed by the cursor, also after a crash.
+    /// The position up to which the cursor needs no entries, even after a crash.
     pub(crate) fn floor(&self) -> Position {
         self.durable.lowest()
     }
 
-    /// All operations so far are in a record under way; answers the mark-delete as of it.
+    /// Called when a record with all operations so far is in flight; returns the mark-delete as of that record.
     pub(crate) fn seal(&mut self) -> Position {
         self.durable.seal(self.mark_delete);
         self.mark_delete
     }
 
-    /// The record under way is durable.
+    /// Called when the in-flight record is durable.
     pub(crate) fn set_durable(&mut self, mark_delete: Position) {
         self.durable.confirm(mark_delete);
     }
 
-    /// The operations that make this cursor from nothing; only its creation if it has more than `pieces_max` pieces.
+    /// The operations that rebuild this cursor; only `Create` if it has more than `items_max` ranges and batches.
     pub(crate) fn snapshot(&self, id: u64, items_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
         let (name, properties) = (self.name.clone(), self.properties.clone());
         let create = CursorOp::Create { id, name, mark_delete: self.mark_delete, properties };

@@ -1,6 +1,6 @@
-//! The cursors of one log ordered by position, so that the slowest is found without looking at the others.
+//! Index of a log's cursors by position, to find the slowest without a scan.
 //!
-//! **Not here**  Changing cursors (`cursor_set`, which keeps this up to date).
+//! **Out of scope**  Changing cursors (`cursor_set`, which keeps this up to date).
 
 use crate::{Cursor, CursorId, CursorKind};
 use base::{Position, SmallMap};
@@ -12,7 +12,7 @@ type Ordered = SmallMap<(Position, CursorId), ()>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Marks {
     mark_delete: Position,
-    /// `None` for a volatile cursor, which holds nothing back.
+    /// `None` for a non-durable cursor, which does not hold back trimming.
     floor: Option<Position>,
 }
 
@@ -25,13 +25,13 @@ impl Marks {
     }
 }
 
-/// See the module.
+/// The cursors ordered by mark-delete and by trim floor.
 #[derive(Debug, Default)]
 pub(crate) struct CursorIndex {
     durable: Ordered,
     volatile: Ordered,
     floors: Ordered,
-    /// Deleted, but not durably: the floor that each still needs.
+    /// The floors of cursors whose deletion is not durable yet.
     deleting: BTreeMap<CursorId, Position>,
     durable_names: SmallMap<Box<str>, ()>,
 }
@@ -54,7 +54,7 @@ impl CursorIndex {
         }
     }
 
-    /// The cursor's deletion is durable.
+    /// Called when the cursor's deletion is durable.
     pub(crate) fn release_floor(&mut self, id: CursorId) {
         if let Some(floor) = self.deleting.remove(&id) {
             self.floors.remove(&(floor, id));
@@ -66,7 +66,7 @@ impl CursorIndex {
         self.deleting.keys().copied()
     }
 
-    /// Changes a cursor and follows its positions.
+    /// Changes a cursor and updates the index.
     pub(crate) fn change<R>(&mut self, id: CursorId, cursor: &mut Cursor, change: impl FnOnce(&mut Cursor) -> R) -> R {
         let before = Marks::of(cursor);
         let result = change(cursor);
@@ -97,7 +97,7 @@ impl CursorIndex {
         self.durable.keys().take(1).chain(self.volatile.keys().take(1)).map(|(mark, _)| *mark).min()
     }
 
-    /// The lowest position that a durable cursor needs, also one whose deletion is not durable yet.
+    /// The lowest floor of any durable cursor, including those whose deletion is not durable yet.
     pub(crate) fn floor(&self) -> Option<Position> {
         self.floors.keys().next().map(|(floor, _)| *floor)
     }

@@ -1,20 +1,20 @@
-//! Makes cursor operations and checkpoints durable in the cursor ledger.
+//! The cursor log: persists cursor operations and checkpoints in the cursor ledger.
 //!
-//! **What**  Operations collect in one record while the record before is being written (group commit). The ledger is
-//! made on the first operation; when it has grown, and after every open, a snapshot in a fresh ledger replaces it.
+//! Operations accumulate in one record while the previous record is being written (group commit). The ledger is created on the
+//! first operation. When it has grown, and after every open, a snapshot in a new ledger replaces it.
 //!
-//! **States**  Absent → Open;  Sealed (as the open found it) → Open;  Open → Open (roll);  Open → Closing → Sealed.
-//! The roll is a procedure of its own: `roll`.
+//! **States**  Absent → Open;  Sealed (recovered at open) → Open;  Open → Open (roll);  Open → Closing → Sealed. The roll is a
+//! separate procedure: `roll`.
 //!
 //! **Invariants**
-//! - I1  an operation is answered only after the record that holds it, and all before it, are durable.
-//! - I2  a snapshot holds everything that was answered or may still be answered by records before it.
-//! - I3  the record names a cursor ledger only when its snapshot is durable (or when there was nothing to take over).
-//! - I4  one record is under way at a time; none while a roll drains, fills or switches.
+//! - I1  an operation completes only after its record and all earlier ones are durable.
+//! - I2  a snapshot contains every operation that earlier records have completed or may still complete.
+//! - I3  the metadata record points to a cursor ledger only when its snapshot is durable (or there was no earlier state).
+//! - I4  one record is in flight at a time; none while a roll drains, fills or switches.
 //!
-//! **Not here**  What operations do to cursors (`cursor_set`), reading them back (`replay`).
+//! **Out of scope**  Applying operations to cursors (`cursor_set`), reading them back (`replay`).
 //!
-//! **Tests**  `machine` property tests (crash at every step, acks never forgotten).
+//! **Tests**  `machine` property tests (crash at every step, acks never lost).
 
 use crate::context::{Context, Fx, relay_all};
 use crate::cursor_record::CursorOp;
@@ -30,13 +30,13 @@ use bytes::Bytes;
 use ledger::{LedgerMetadata, LedgerWriter, MetadataOutcome, VersionedMetadata, WriterEffects, WriterEvent};
 use wire::bookie::BookieResponse;
 
-/// What the log tells the managed ledger.
+/// A result that the cursor log reports to the managed ledger.
 #[derive(Debug)]
 pub(crate) enum LogOutcome {
     Durable(CommitGroup),
     /// Another owner has fenced the cursor ledger.
     Fenced,
-    /// This ledger is no longer named anywhere: its copies may go.
+    /// This ledger is no longer referenced; its replicas can be deleted.
     Discard {
         ledger: LedgerId,
         bookies: Vec<NodeId>,
@@ -58,15 +58,15 @@ struct OpenLedger {
     group: Option<CommitGroup>,
 }
 
-/// The durable side of the cursors.
+/// The durable state of the cursors.
 #[derive(Debug)]
 pub(crate) struct CursorLog {
     phase: Phase,
     roll: Option<Box<Roll>>,
     pending: PendingOps,
-    /// The newest checkpoint asked for.
+    /// The newest submitted checkpoint.
     checkpoint: Option<Checkpoint>,
-    /// How far checkpoints cover the log; before the first one that is nothing.
+    /// The position that checkpoints cover; `Position::EARLIEST` before the first one.
     checkpoint_mark: DurableMark,
     written_bytes: u64,
     roll_bytes: u64,
@@ -98,13 +98,12 @@ impl CursorLog {
 
     // ---- operations ----
 
-    /// Takes operations on one cursor, already applied in memory, for the next record.
+    /// Queues operations on one cursor, already applied in memory, for the next record.
     pub(crate) fn submit(&mut self, cursor: CursorId, ops: &[CursorOp], waiter: Waiter) {
         self.pending.push(cursor, ops, waiter);
     }
 
-    /// Lets a waiter whose operation changed nothing wait for everything submitted before it. Answers whether there is
-    /// anything to wait for.
+    /// Makes a no-op wait for all operations submitted before it. Returns false if there is nothing to wait for.
     pub(crate) fn attach(&mut self, waiter: Waiter) -> bool {
         if !self.pending.is_empty() {
             self.pending.attach(waiter);
@@ -126,12 +125,12 @@ impl CursorLog {
         self.checkpoint = Some(checkpoint);
     }
 
-    /// Operations that are not answered yet.
+    /// The number of operations that have not completed.
     pub(crate) fn pending_count(&self) -> usize {
         self.pending.waiters() + self.groups().map(|group| group.waiters.len()).sum::<usize>()
     }
 
-    /// Bytes that wait for the next record.
+    /// Bytes queued for the next record.
     pub(crate) fn pending_bytes(&self) -> usize {
         self.pending.bytes()
     }
@@ -144,14 +143,14 @@ impl CursorLog {
         writing.into_iter().chain(self.roll.as_ref().and_then(|roll| roll.group()))
     }
 
-    /// Gives back the room of empty queues.
+    /// Frees the allocations of empty queues.
     pub(crate) fn shrink(&mut self) {
         if let Phase::Open(writing) = &mut self.phase {
             writing.writer.shrink();
         }
     }
 
-    /// Everyone who still waits, oldest first; the log is stopped.
+    /// Stops the log and returns all waiters, oldest first.
     pub(crate) fn stop(&mut self) -> Vec<Waiter> {
         let mut waiters: Vec<Waiter> = self.groups().flat_map(|group| group.waiters.iter().copied()).collect();
         waiters.extend(self.pending.take_waiters());
@@ -161,7 +160,7 @@ impl CursorLog {
 
     // ---- driving ----
 
-    /// Starts what can be started: the next record, the first ledger, a roll.
+    /// Starts any work that is possible now: the next record, the first ledger or a roll.
     pub(crate) fn pump(
         &mut self,
         now: Now,
@@ -193,7 +192,7 @@ impl CursorLog {
         self.write_record(now, cx, cursors, fx)
     }
 
-    /// Writes what is pending as one record (I4).
+    /// Writes the pending operations as one record (I4).
     fn write_record(&mut self, now: Now, cx: &Context, cursors: &mut CursorSet, fx: &mut Fx) -> Vec<LogOutcome> {
         if self.pending.is_empty() || self.roll.as_ref().is_some_and(|roll| roll.holds_records()) {
             return Vec::new();
@@ -207,10 +206,10 @@ impl CursorLog {
         let entry = writing.writer.last_added().next();
         let is_due = last_summary_entry(entry, cx.options.summary_every) == Some(entry);
         let head = if is_due { summary(cursors, self.checkpoint.as_ref()) } else { Some(Bytes::new()) };
-        // A summary that is too large counts as written: then the roll bounds what a replay has to read.
+        // An oversized summary still counts as written, so that the roll bounds the replay length.
         self.written_bytes += (record.len() + head.as_ref().map_or(SUMMARY_BYTES_MAX, Bytes::len)) as u64;
         let mut inner = Effects::new();
-        // A refused add means that the writer was fenced: its event ends us, the group stays unanswered (I1).
+        // A rejected add means that the writer was fenced: its event stops this log, and the group never completes (I1).
         let _ = writing.writer.add_entry(now, RECORD, EntryData::new(head.unwrap_or_default(), record), &mut inner);
         if cx.options.seeded.has(SeededBug::CursorDoneBeforeDurable) {
             writing.group = Some(CommitGroup::default());
@@ -222,7 +221,7 @@ impl CursorLog {
         self.handle_events(relay_all(&mut inner, fx))
     }
 
-    /// Writes a snapshot to the registered next ledger once no record is under way (I2, I4).
+    /// Writes a snapshot to the registered next ledger once no record is in flight (I2, I4).
     fn fill_next(
         &mut self,
         now: Now,
@@ -245,7 +244,7 @@ impl CursorLog {
         self.handle_events(events)
     }
 
-    /// The record names a new cursor ledger, as `next` or (the very first) as the one in use.
+    /// Called when a new cursor ledger is registered, as the next one or (if it is the first) as the current one.
     pub(crate) fn handle_registered(
         &mut self,
         ledger: LedgerId,
@@ -264,14 +263,14 @@ impl CursorLog {
         }
     }
 
-    /// The record names the filled ledger as the one in use.
+    /// Called when the metadata record has switched to the ledger with the snapshot.
     pub(crate) fn handle_switched(&mut self) -> Vec<LogOutcome> {
         let Some(SnapshotLedger { writer, group, bytes }) = self.roll.take().and_then(|roll| roll.finish()) else {
             panic!("CursorLog I3: a switch ends a roll")
         };
         let writing = Box::new(OpenLedger { writer, group: None });
         let old = std::mem::replace(&mut self.phase, Phase::Open(writing));
-        // The next roll comes when the log has doubled, so that a large snapshot is not written again and again.
+        // The next roll waits until the log has doubled, so that a large snapshot is not rewritten constantly.
         (self.written_bytes, self.roll_bytes) = (bytes, bytes * 2);
         let mut outcomes = Vec::new();
         match old {
@@ -286,7 +285,7 @@ impl CursorLog {
         outcomes
     }
 
-    /// A record or snapshot with the checkpoint at this position is under way.
+    /// Records that a record or snapshot with this checkpoint position is in flight.
     fn seal_checkpoint(&mut self, position: Option<Position>) {
         if let Some(position) = position {
             self.checkpoint_mark.seal(position);
@@ -325,7 +324,7 @@ impl CursorLog {
         outcomes
     }
 
-    /// Closes the ledger when nothing is under way; answers whether it is closed already.
+    /// Closes the ledger once nothing is in flight; returns whether it is closed.
     pub(crate) fn close(&mut self, now: Now, fx: &mut Fx) -> bool {
         if !self.pending.is_empty() || self.roll.is_some() {
             return false;
@@ -345,12 +344,12 @@ impl CursorLog {
 
     // ---- inputs ----
 
-    /// Whether this id was asked for here; then it is taken.
+    /// Handles an allocated ledger id; false if it was not requested here.
     pub(crate) fn handle_ledger_id(&mut self, id: RequestId, ledger: LedgerId) -> bool {
         self.roll.as_mut().is_some_and(|roll| roll.handle_ledger_id(id, ledger))
     }
 
-    /// The writer that owns this request id.
+    /// Passes an input to the writer that owns this request id.
     fn with_writer(
         &mut self,
         now: Now,
@@ -375,7 +374,7 @@ impl CursorLog {
         Some(self.handle_events(events))
     }
 
-    /// A bookie's answer to one of our adds; `None` when it is not ours.
+    /// Handles a bookie's response to an add; `None` if it is not ours.
     pub(crate) fn handle_added(
         &mut self,
         now: Now,
@@ -390,7 +389,7 @@ impl CursorLog {
         })
     }
 
-    /// A metadata answer to one of our writers; `None` when it is not ours.
+    /// Handles a metadata response for one of our writers; `None` if it is not ours.
     pub(crate) fn handle_meta(
         &mut self,
         now: Now,
@@ -421,7 +420,7 @@ impl CursorLog {
         self.with_all_writers(now, store, cx, fx, |writer, now, fx| writer.on_deadline(now, fx))
     }
 
-    /// Every writer there is.
+    /// Passes an input to every writer.
     fn with_all_writers(
         &mut self,
         now: Now,
@@ -444,7 +443,7 @@ impl CursorLog {
         self.handle_events(events)
     }
 
-    /// The nodes that may take new entries.
+    /// Passes the available bookies and their zones to every writer.
     pub(crate) fn set_available(
         &mut self,
         now: Now,
@@ -460,7 +459,7 @@ impl CursorLog {
 
     // ---- getters ----
 
-    /// Every cursor ledger that may have copies.
+    /// Every cursor ledger that may have replicas, with its bookies.
     pub(crate) fn ledgers(&self) -> impl Iterator<Item = (LedgerId, Vec<NodeId>)> + '_ {
         let of = |writer: &LedgerWriter| (writer.ledger(), writer.metadata().bookies().into_iter().collect());
         let present = match &self.phase {
@@ -479,12 +478,12 @@ impl CursorLog {
         if let Phase::Sealed { ledger, .. } = self.phase { Some(ledger) } else { None }
     }
 
-    /// Whether a ledger is being made, and whether one is being closed.
+    /// Whether a ledger is being created, and whether one is being closed.
     pub(crate) fn creates_and_closes(&self) -> (bool, bool) {
         (self.roll.is_some(), matches!(self.phase, Phase::Closing(_)))
     }
 
-    /// What the checkpoint covers, also after a crash.
+    /// The position that the checkpoint covers even after a crash.
     pub(crate) fn checkpoint_floor(&self) -> Position {
         self.checkpoint_mark.lowest()
     }

@@ -1,15 +1,15 @@
-//! The bytes of the cursor ledger's entries.
+//! The encoding of cursor ledger entries.
 //!
-//! **What**  One entry holds one record: version (1 byte), CRC32C of the rest (4 bytes, little-endian), operations.
-//! An operation is a tag byte and its fields; numbers are LEB128, entry ids are stored plus one (−1 becomes 0), texts
-//! and byte strings carry their length first. Snapshots of large cursors use one more operation: `packed`.
+//! One entry holds one record: version (1 byte), CRC32C of the rest (4 bytes, little-endian), operations. An operation is a tag
+//! byte and its fields; numbers are LEB128, entry ids are stored plus one (−1 becomes 0), and strings are length-prefixed.
+//! Snapshots of large cursors use one more operation: `packed`.
 //!
 //! **Invariants**
-//! - I1  a record that was damaged in any byte is refused, never half applied.
+//! - I1  a record with any corrupt byte is rejected, never partly applied.
 //!
-//! **Not here**  What the operations do (`cursor_set`), when they are written (`cursor_log`).
+//! **Out of scope**  Applying the operations (`cursor_set`), writing them (`cursor_log`).
 //!
-//! **Tests**  golden bytes, a property test of round trips and one of damage, below.
+//! **Tests**  golden bytes, and property tests of round trips and corruption, below.
 
 mod packed;
 
@@ -75,7 +75,7 @@ const DELETE: u8 = 7;
 const CHECKPOINT: u8 = 8;
 const PACKED: u8 = 9;
 
-/// Why bytes are not a record.
+/// An error decoding a record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum RecordError {
     #[error("version {0} instead of {VERSION}")]

@@ -1,11 +1,11 @@
-//! All cursors of one managed ledger, and the one place that changes them: live and when replaying the cursor ledger.
+//! The cursors of one managed ledger. All changes, live or replayed from the cursor ledger, go through this module.
 //!
 //! **Invariants**
-//! - I1  ids ascend and are never given twice by one owner; durable names are unique.
-//! - I2  the same operations in the same order make the same acknowledgements, live and in a replay.
+//! - I1  ids ascend and are never reused by one owner; durable names are unique.
+//! - I2  the same operations in the same order produce the same acknowledgements, live and in a replay.
 //! - I3  a cursor that is being deleted holds back trimming until its deletion is durable.
 //!
-//! **Not here**  Checks of what clients send (`cursor_ops`), durability (`cursor_log`).
+//! **Out of scope**  Request validation (`machine/cursors`), durability (`cursor_log`).
 
 use crate::annotation::{ANNOTATION_CURSOR, Annotation};
 use crate::chain::Chain;
@@ -14,7 +14,6 @@ use crate::cursor_record::CursorOp;
 use crate::{Cursor, CursorId, CursorKind};
 use base::Position;
 
-/// The cursors.
 #[derive(Debug)]
 pub(crate) struct CursorSet {
     /// By ascending id.
@@ -92,13 +91,13 @@ impl CursorSet {
         self.annotation.as_deref()
     }
 
-    /// The operations that make all that is durable from nothing, except the acknowledgements of [`Self::larger_than`].
+    /// The operations that rebuild all durable state, except the acknowledgements of [`Self::larger_than`].
     pub(crate) fn snapshot(&self, items_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
         let cursors = self.durable().flat_map(move |(id, cursor)| cursor.snapshot(id.0, items_max));
         cursors.chain(self.annotation().map(Annotation::snapshot))
     }
 
-    /// The durable cursors with more than so many ranges and partly acknowledged batches.
+    /// The durable cursors with more than `items` ranges and partly acknowledged batches.
     pub(crate) fn larger_than(&self, items: usize) -> impl Iterator<Item = (CursorId, &Cursor)> + '_ {
         self.durable().filter(move |(_, cursor)| cursor.item_count() > items)
     }
@@ -107,7 +106,7 @@ impl CursorSet {
         self.cursors.len()
     }
 
-    /// Whether this id was never given.
+    /// Whether this id was never allocated.
     pub(crate) fn is_fresh(&self, id: CursorId) -> bool {
         id.0 >= self.next_id
     }
@@ -153,20 +152,20 @@ impl CursorSet {
 
     fn remove(&mut self, id: CursorId) {
         if let Some(index) = self.index(id) {
-            self.by_position(); // Built while it still has the cursor.
+            self.by_position(); // Build the index while the cursor is still in the list.
             let (_, cursor) = self.cursors.remove(index);
             self.by_position().remove(id, &cursor); // I3
         }
     }
 
-    /// The log lost its oldest ledgers.
+    /// Advances all cursors past trimmed ledgers.
     pub(crate) fn skip_trimmed(&mut self, chain: &Chain) {
         for id in self.iter().map(|(id, _)| id).collect::<Vec<_>>() {
             self.update(id, |cursor| cursor.skip_trimmed(chain));
         }
     }
 
-    /// These mark-deletes are on disk now; a cursor that is gone is durably gone.
+    /// Records that these mark-deletes are durable; `None` means that the cursor's deletion is durable.
     pub(crate) fn set_durable(&mut self, marks: &[(CursorId, Option<Position>)]) {
         for (id, mark) in marks {
             match mark {
@@ -179,8 +178,8 @@ impl CursorSet {
         }
     }
 
-    /// A record with all operations so far on these cursors is under way: their mark-deletes as of it, in the form of
-    /// [`CursorSet::set_durable`].
+    /// Called when a record with all operations so far on these cursors is in flight. Returns their mark-deletes as of that
+    /// record, for [`CursorSet::set_durable`].
     pub(crate) fn seal(&mut self, ids: &[CursorId]) -> Vec<(CursorId, Option<Position>)> {
         ids.iter().map(|id| (*id, self.seal_one(*id))).collect()
     }
@@ -190,10 +189,10 @@ impl CursorSet {
             return self.update(id, Cursor::seal);
         }
         self.annotation.as_mut()?.seal();
-        Some(Position::EARLIEST) // It frees no ledger.
+        Some(Position::EARLIEST) // An annotation never allows trimming.
     }
 
-    /// The same for a snapshot, which is of all cursors.
+    /// Like `seal`, for a snapshot of all cursors.
     pub(crate) fn seal_all(&mut self) -> Vec<(CursorId, Option<Position>)> {
         let gone = self.by_position.iter().flat_map(|ordered| ordered.deleting());
         let ids: Vec<CursorId> =
@@ -201,13 +200,13 @@ impl CursorSet {
         self.seal(&ids)
     }
 
-    /// After a replay everything is on disk.
+    /// Marks all state as durable, after a replay.
     pub(crate) fn set_all_durable(&mut self) {
         let marks = self.seal_all();
         self.set_durable(&marks);
     }
 
-    /// The lowest position that a durable cursor needs to keep as its mark-delete; `None` when there is no such cursor.
+    /// The lowest trim floor of any durable cursor; `None` if there is no such cursor.
     pub(crate) fn floor(&self) -> Option<Position> {
         let only = || self.durable().next().map(|(_, only)| only.floor());
         self.by_position.as_ref().map_or_else(only, |ordered| ordered.floor())

@@ -1,14 +1,14 @@
-//! Tells bookies to forget ledgers that no metadata names any more.
+//! Deletion of unreferenced ledgers from their bookies.
 //!
-//! **What**  A deletion is sent again until it is answered, a bounded number of times. A bookie that never hears of it
-//! drops the ledger when it next compares what it holds with the metadata.
+//! A delete request is retried a bounded number of times. A bookie that never receives it garbage-collects the ledger when it
+//! next compares its ledgers with the metadata.
 
 use crate::ManagedEffect;
 use crate::context::{Context, Fx};
 use base::{LedgerId, Mono, NodeId, Now, RequestId};
 use wire::bookie::BookieRequest;
 
-/// How often one deletion is sent.
+/// Maximum attempts per delete request.
 const ATTEMPTS_MAX: u32 = 4;
 
 #[derive(Debug)]
@@ -20,14 +20,15 @@ struct DeleteRequest {
     sent: u32,
 }
 
-/// Deletions that are not answered yet.
+/// Unacknowledged delete requests.
 #[derive(Debug, Default)]
 pub(crate) struct LedgerDeletions {
     in_flight: Vec<DeleteRequest>,
 }
 
 impl LedgerDeletions {
-    /// Tells these bookies. The ledger's metadata must be durably gone: without it nobody can ask for the entries.
+    /// Sends delete requests to these bookies. The ledger's metadata must already be durably deleted, so that no reader can
+    /// request its entries.
     pub(crate) fn start(&mut self, now: Now, ledger: LedgerId, bookies: Vec<NodeId>, cx: &mut Context, fx: &mut Fx) {
         for to in bookies {
             let mut request = DeleteRequest { id: cx.request_id(), to, ledger, due: now.mono, sent: 0 };

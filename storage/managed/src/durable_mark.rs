@@ -1,14 +1,14 @@
-//! How low a position that is being made durable may be found again after a crash.
+//! The lowest value that a position being persisted could have after a crash.
 //!
-//! **What**  A mark-delete or a checkpoint is on disk, in the one record under way, or in operations that no record holds
-//! yet; a crash leaves any of the three. A reset lowers it, only durable records raise it.
+//! A mark-delete or checkpoint position is on disk, in the in-flight record, or in operations not yet written; a crash may leave
+//! any of the three. A reset lowers the bound; only durable records raise it.
 //!
 //! **Invariants**
 //! - I1  `lowest` is at or below every value that a crash now could leave.
 
 use base::Position;
 
-/// The three places of one position.
+/// One position at the three stages of being persisted.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DurableMark {
     on_disk: Position,
@@ -17,23 +17,23 @@ pub(crate) struct DurableMark {
 }
 
 impl DurableMark {
-    /// A position that holds from now on, also for a crash.
+    /// Starts at a position that also holds after a crash.
     pub(crate) fn new(mark: Position) -> Self {
         Self { on_disk: mark, in_flight: mark, unwritten: mark }
     }
 
-    /// An operation that no record holds yet moved it down to here.
+    /// Records that an unwritten operation lowered the position to `to`.
     pub(crate) fn lower(&mut self, to: Position) {
         self.unwritten = self.unwritten.min(to);
     }
 
-    /// A record with all operations so far is under way; they led to `mark`.
+    /// Called when a record with all operations so far, resulting in `mark`, is in flight.
     pub(crate) fn seal(&mut self, mark: Position) {
         assert!(self.unwritten <= mark, "DurableMark I1: {} is the lowest on the way to {mark}", self.unwritten);
         (self.in_flight, self.unwritten) = (self.unwritten, mark);
     }
 
-    /// The record under way, which led to `mark`, is durable.
+    /// Called when the in-flight record, resulting in `mark`, is durable.
     pub(crate) fn confirm(&mut self, mark: Position) {
         (self.on_disk, self.in_flight) = (mark, mark);
     }

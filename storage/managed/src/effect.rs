@@ -1,4 +1,4 @@
-//! What a managed ledger asks for and what it tells its owner.
+//! Effects and events of a managed ledger.
 
 use crate::{CursorError, DeleteError, OpenError, ReadError};
 use base::{EntryData, NodeId, Position, RequestId};
@@ -6,20 +6,20 @@ use bytes::Bytes;
 use meta_api::MetaRequest;
 use wire::bookie::BookieRequest;
 
-/// One thing to do. The owner executes them in order and brings every answer back by its [`RequestId`].
+/// One effect. The owner executes effects in order and routes each response back by its [`RequestId`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum ManagedEffect {
-    /// Answer with [`crate::ManagedLedger::handle_bookie`].
+    /// Pass the response to [`crate::ManagedLedger::handle_bookie`].
     Bookie {
         to: NodeId,
         request: BookieRequest,
     },
-    /// Answer with [`crate::ManagedLedger::handle_meta`].
+    /// Pass the response to [`crate::ManagedLedger::handle_meta`].
     Meta {
         id: RequestId,
         request: MetaRequest,
     },
-    /// Draw a fresh ledger id of this region, larger than every one drawn before; answer with
+    /// Allocate a ledger id of this region, larger than all earlier ones, and pass it to
     /// [`crate::ManagedLedger::handle_ledger_id`].
     NeedLedgerId {
         id: RequestId,
@@ -27,15 +27,15 @@ pub enum ManagedEffect {
     Event(ManagedEvent),
 }
 
-/// News for the owner.
+/// An event for the owner.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ManagedEvent {
-    /// Ready: cursors are listed, reads and adds work. What the owner last saved comes with it; the owner rebuilds its
-    /// state from the checkpoint and the log after `checkpoint.position`.
+    /// The log is ready for reads, adds and cursor operations. The owner rebuilds its state from the last saved checkpoint and
+    /// the entries after `checkpoint.position`.
     Opened {
         checkpoint: Option<Checkpoint>,
     },
-    /// It never became ready; drop it.
+    /// Opening failed; drop the managed ledger.
     OpenFailed {
         error: OpenError,
     },
@@ -66,15 +66,15 @@ pub enum ManagedEvent {
     Checkpointed {
         ctx: u64,
     },
-    /// Everything before `first` was given up: it can no longer be read.
+    /// Everything before `first` was trimmed and can no longer be read.
     Trimmed {
         first: Position,
     },
-    /// The answer to `delete`: metadata and copies are gone. Terminal when `Ok`.
+    /// The result of `delete`: metadata and replicas are deleted. Terminal if `Ok`.
     Deleted {
         result: Result<(), DeleteError>,
     },
-    /// The answer to `close`: every pending add and cursor operation has been answered. Terminal.
+    /// The result of `close`: every pending add and cursor operation has completed. Terminal.
     Closed,
 }
 
@@ -96,15 +96,15 @@ pub struct Checkpoint {
 /// Largest accepted checkpoint, in bytes: with everything else that a record may hold it fits one entry.
 pub const CHECKPOINT_BYTES_MAX: usize = 12 << 20;
 
-/// Names one pending read.
+/// Identifies a pending read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReadId(pub u64);
 
-/// Names one cursor of one opened managed ledger; never reused, meaningless after the next open.
+/// Identifies a cursor within one opened managed ledger; never reused, and invalid after the next open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CursorId(pub u64);
 
-/// What `read` answers.
+/// The result of `read`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Read {
     /// At least one entry, consecutive in the log.
@@ -113,17 +113,17 @@ pub enum Read {
     Pending(ReadId),
     /// Nothing readable at or after the position now.
     AtTail,
-    /// Too many reads are pending, or the managed ledger is not open: ask again after an event.
+    /// Too many reads are pending, or the managed ledger is not open: retry after the next event.
     Busy,
 }
 
 /// How reads were served, in entries and bytes of their data.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReadCounts {
-    /// From memory …
+    /// Served from memory.
     pub hit_entries: u64,
     pub hit_bytes: u64,
-    /// … and from bookies.
+    /// Fetched from bookies.
     pub miss_entries: u64,
     pub miss_bytes: u64,
     pub evicted_entries: u64,

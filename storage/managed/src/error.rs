@@ -1,11 +1,11 @@
-//! Typed refusals and failures, one small enum per operation.
+//! Error types, one enum per operation.
 
 use base::{ErrorClass, LedgerId, Position};
 use std::time::Duration;
 
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// Why a managed ledger could not be opened.
+/// An error opening a managed ledger.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
     #[error("managed ledger '{name}' does not exist")]
@@ -32,7 +32,7 @@ impl OpenError {
     }
 }
 
-/// Why an add was not taken; nothing was written.
+/// A rejected add; nothing was written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddRejected {
     #[error("the managed ledger is not open for writing ({state}); open it again")]
@@ -51,7 +51,7 @@ impl AddRejected {
     }
 }
 
-/// Why a read gave nothing.
+/// A failed read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     #[error("no copy of entry {position} could be read now: {reason}")]
@@ -68,7 +68,7 @@ impl ReadError {
     }
 }
 
-/// Why a cursor operation failed. Unless it says otherwise nothing was changed.
+/// A failed cursor operation. Nothing was changed, unless the variant says otherwise.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CursorError {
     #[error("cursor {id} does not exist")]
@@ -102,7 +102,7 @@ impl CursorError {
     }
 }
 
-/// Why a managed ledger could not be deleted; it is unchanged unless another owner changed it.
+/// A failed deletion. The managed ledger is unchanged unless another owner changed it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DeleteError {
     #[error("metadata is unavailable: {reason}")]

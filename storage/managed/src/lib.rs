@@ -1,16 +1,15 @@
-//! A topic's log as a chain of ledgers, and its durable cursors.
+//! The managed ledger: a topic's log as a chain of ledgers, with durable cursors.
 //!
-//! **What**  [`ManagedLedger`] is one log: entries are added and become readable when a quorum holds them; cursors
-//! remember what their readers have acknowledged; what nobody needs is trimmed. Storage knows nothing of topics or
-//! tenants: a log is a metadata key, an entry is opaque bytes.
+//! [`ManagedLedger`] is one log. Added entries become readable once a quorum has stored them, cursors track what their readers
+//! have acknowledged, and ledgers that are no longer needed are trimmed. Storage knows nothing of topics or tenants: a log is a
+//! metadata key, and an entry is opaque bytes.
 //!
-//! **Reading order**  `machine` (routing), then one file per procedure: `open` → `recover` → `replay`; `append`; `reads`
-//! → `readers`, `blocks`, `cache`; `cursor` → `range_set`, `cursor_set`, `cursor_record`, `pending_ops`,
-//! `cursor_log` → `roll`, `summary`, `note`; `trim`, `discard`;
-//! `store` → `record`, `pages`; `chain` and `site` are below all of them.
+//! **Reading order**  `machine` (routing), then one file per procedure: `open` → `recover` → `replay`; `append`; `reads` →
+//! `readers`, `blocks`, `cache`; `cursor` → `range_set`, `cursor_set`, `cursor_record`, `pending_ops`, `cursor_log` → `roll`,
+//! `summary`, `annotation`; `trim`, `deletion`; `store` → `record`, `pages`. All of them use `chain` and `context`.
 //!
-//! **Not here**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), who owns a log (`cluster`), what entries
-//! mean (`broker`).
+//! **Out of scope**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), log ownership (`cluster`), the meaning of
+//! entries (`broker`).
 
 mod ack_set;
 mod annotation;

@@ -1,17 +1,17 @@
-//! One topic's log: routes inputs to the procedures and carries their outcomes from one to the other.
+//! The managed ledger state machine: routes inputs to its procedures and passes their outcomes between them.
 //!
-//! **What**  Entries are appended to a chain of ledgers, read from memory or from bookies, consumed by cursors, trimmed
-//! when nobody needs them. Everything that outlives the owner is in the ledgers and in one metadata record.
+//! Entries are appended to a chain of ledgers, read from memory or from bookies, consumed by cursors, and trimmed when no longer
+//! needed. All state that outlives the owner is in the ledgers and in one metadata record.
 //!
 //! **States**  Opening → Open → Closing → Stopped;  Open → Deleting → Stopped;  any → Stopped (fenced, failed).
 //!
 //! **Invariants**
 //! - I1  an entry becomes readable, and is reported, only when it is confirmed; reports come in the order of the adds.
-//! - I2  after Stopped nothing is reported any more and no request is sent.
-//! - I3  when fenced, every add and cursor operation that was not answered is answered as unknown, once.
+//! - I2  after Stopped no event is emitted and no request is sent.
+//! - I3  when fenced, every pending add and cursor operation completes as unknown, exactly once.
 //!
-//! **Not here**  One file per procedure: `open`, `recover`, `replay`, `append`, `reads`, `cursor_log`, `roll`, `trim`,
-//! `discard`, `store`. The machine's own methods by theme: `machine/{adds,cursors,keys,shape,care,accounts}`.
+//! **Out of scope**  The procedures, one file each: `open`, `recover`, `replay`, `append`, `reads`, `cursor_log`, `roll`, `trim`,
+//! `deletion`, `store`. Further methods by subject: `machine/{adds,cursors,keys,positions,maintenance,metering}`.
 //!
 //! **Tests**  `machine/tests`: seeded crashes between any two effects against a reference model, takeovers, seeded bugs.
 
@@ -49,14 +49,14 @@ enum Phase {
     Opening(Box<Opening>),
     Open,
     Closing,
-    /// The ledgers whose copies go once the metadata is gone.
+    /// The ledgers whose replicas are deleted after the metadata.
     Deleting(Vec<(LedgerId, Vec<NodeId>)>),
     Stopped(&'static str),
 }
 
 /// A topic's log: a chain of ledgers with cursors.
 ///
-/// `owner` must be another for every open: answers to the requests of an earlier one must not be taken for ours.
+/// `owner` must differ for every open, so that responses to an earlier instance's requests are not mistaken for ours.
 #[derive(Debug)]
 pub struct ManagedLedger {
     cx: Context,
@@ -66,17 +66,17 @@ pub struct ManagedLedger {
     appender: Appender,
     cache: EntryCache,
     reads: Reads,
-    /// Entries and bytes read from memory since they were last asked for.
+    /// Entries and bytes served from memory since the last `take_read_counts`.
     hits: (u64, u64),
     cursors: CursorSet,
     cursor_log: CursorLog,
     deletions: LedgerDeletions,
     trimming: TrimState,
-    /// The owner has asked for the ledgers to be closed.
+    /// The owner has called `close`.
     close_requested: bool,
-    /// The owner has not counted what comes after this.
+    /// The owner has not yet metered the entries after this position, so they must not be trimmed.
     kept_after: Position,
-    /// Cursor operations wait for the owner's note.
+    /// Cursor records are held back until the owner supplies its annotation.
     holds_records: bool,
 }
 
@@ -115,8 +115,8 @@ impl ManagedLedger {
         }
     }
 
-    /// What creates the log together with what it belongs to, in one transaction of the owner; not while it is open. With the
-    /// transaction's version the log then needs no more than [`Self::open_created`].
+    /// The conditions and write that create the log as part of the owner's own transaction; not for an open log. After the
+    /// commit, [`Self::open_created`] opens the log with the transaction's version.
     pub fn create_txn(&self) -> CreateTxn {
         let key = self.cx.key.clone();
         let compare = std::iter::once(Compare::Absent { key: key.clone() }).chain(self.cx.options.guard.clone());
@@ -126,11 +126,11 @@ impl ManagedLedger {
         }
     }
 
-    /// Opens a log whose [`Self::create_txn`] was committed with this version. The caller sends nothing of what
-    /// [`Self::open`] asked for. [`ManagedEvent::Opened`] follows.
+    /// Opens a log whose [`Self::create_txn`] was committed at this version. The caller must discard the effects of
+    /// [`Self::open`]. [`ManagedEvent::Opened`] follows.
     ///
     /// # Panics
-    /// When the log has gone on opening meanwhile.
+    /// If the regular open has made progress meanwhile.
     pub fn open_created(&mut self, now: Now, version: u64, fx: &mut Fx) {
         let Phase::Opening(opening) = &self.phase else { panic!("a log is born before it is open") };
         let opened = opening.created();
@@ -141,7 +141,7 @@ impl ManagedLedger {
 
     // ---- inputs ----
 
-    /// An answer of the metadata store. Answers that are not awaited (any more) are ignored.
+    /// Handles a response of the metadata store; unexpected ones are ignored.
     pub fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse, fx: &mut Fx) {
         let stored = self.store.handle_meta(now, id, &response);
         match &mut self.phase {
@@ -163,7 +163,7 @@ impl ManagedLedger {
         self.settle(now, fx);
     }
 
-    /// To whichever ledger machine asked.
+    /// Routes a metadata response to the ledger state machine that requested it.
     fn route_meta(&mut self, now: Now, id: RequestId, response: MetaResponse, fx: &mut Fx) {
         let (reads, mut scope) = self.read_scope(now, fx);
         reads.handle_meta(id, &response, &mut scope);
@@ -175,7 +175,7 @@ impl ManagedLedger {
         self.handle_log(now, log.unwrap_or_default(), fx);
     }
 
-    /// A bookie's answer. Answers that are not awaited (any more) are ignored.
+    /// Handles a bookie's response; unexpected ones are ignored.
     pub fn handle_bookie(&mut self, now: Now, from: NodeId, response: BookieResponse, fx: &mut Fx) {
         match &mut self.phase {
             Phase::Stopped(_) => return,
@@ -209,7 +209,7 @@ impl ManagedLedger {
         self.handle_log(now, log.unwrap_or_default(), fx);
     }
 
-    /// A fresh ledger id. One that does not stand above the log's ledgers is asked for again.
+    /// Handles an allocated ledger id. If it is not above the log's ledgers, another is requested.
     pub fn handle_ledger_id(&mut self, now: Now, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
         if self.is_running() && !self.appender.handle_ledger_id(id, ledger, &self.chain, &mut self.cx, fx) {
             self.cursor_log.handle_ledger_id(id, ledger);
@@ -261,9 +261,9 @@ impl ManagedLedger {
         self.settle(now, fx);
     }
 
-    // ---- the end of every input ----
+    // ---- after every input ----
 
-    /// Starts whatever the input made possible.
+    /// Starts any work that the input made possible.
     fn settle(&mut self, now: Now, fx: &mut Fx) {
         if let Phase::Open | Phase::Closing = self.phase {
             let events = self.appender.flush(now, &mut self.cx, &mut self.store, fx);
@@ -284,7 +284,7 @@ impl ManagedLedger {
         }
     }
 
-    /// The reads and what they need of the rest.
+    /// Borrows the read path together with the state that it needs.
     fn read_scope<'a>(&'a mut self, now: Now, fx: &'a mut Fx) -> (&'a mut Reads, ReadScope<'a>) {
         let (chain, appender, cache) = (&self.chain, &self.appender, &self.cache);
         let record = self.store.record();
@@ -339,7 +339,7 @@ impl ManagedLedger {
         }
     }
 
-    /// Ends everything as unknown (I3): somebody else owns the log now.
+    /// Stops the log because another node owns it; pending operations complete as unknown (I3).
     fn fence(&mut self, reason: String, fx: &mut Fx) {
         if let Phase::Stopped(_) = self.phase {
             return;
@@ -349,7 +349,7 @@ impl ManagedLedger {
         fx.push(ManagedEffect::Event(ManagedEvent::Fenced { reason }));
     }
 
-    /// Answers every pending add, read and cursor operation: what became of it is unknown.
+    /// Completes every pending add, read and cursor operation with an unknown outcome.
     fn fail_pending(&mut self, state: &'static str, fx: &mut Fx) {
         let ctxs = self.appender.stop();
         if !ctxs.is_empty() {
@@ -369,7 +369,7 @@ impl ManagedLedger {
         matches!(self.phase, Phase::Open | Phase::Closing)
     }
 
-    /// In words, for refusals.
+    /// The state as text, for error messages.
     fn state_name(&self) -> &'static str {
         match &self.phase {
             Phase::Opening(_) => "being opened",

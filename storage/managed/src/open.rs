@@ -1,16 +1,16 @@
-//! Opens a managed ledger: takes over from whoever had it, ends what was being written, rebuilds the cursors.
+//! Opening a managed ledger: fences the previous owner, recovers the open ledgers and rebuilds the cursors.
 //!
-//! **States**  Reading (the record) → TakingOver (raise the epoch) → Reading (its pages, if it has any) → Recovering (every
-//! ledger that may have a writer) → Ending (their ends go into the record) → Replaying (the cursor ledger) → done.
+//! **States**  Reading (the record) → TakingOver (raise the epoch) → Reading (its pages, if any) → Recovering (every ledger that
+//! may have a writer) → RecordingEnds (in the record) → Replaying (the cursor ledger) → done.
 //!
 //! **Invariants**
 //! - I1  the epoch is raised before anything is recovered: the old owner can no longer start a ledger that we do not
 //!   know; recovery then stops it from writing to those that we do know.
 //! - I2  every ledger of the record that is not marked closed is recovered, and so is the cursor ledger.
 //! - I3  a crash between any two steps leaves a state that the next open handles: each step is one compare-and-put or
-//!   may be repeated.
+//!   is idempotent.
 //!
-//! **Not here**  Fencing and recovery of one ledger (`ledger`), reading the cursor ledger (`replay`).
+//! **Out of scope**  Fencing and recovery of one ledger (`ledger`), reading the cursor ledger (`replay`).
 //!
 //! **Tests**  `machine` property tests: crash and takeover at every step.
 
@@ -29,7 +29,7 @@ use ledger::LedgerMetadata;
 use meta_api::{MetaResponse, Versioned};
 use wire::bookie::BookieResponse;
 
-/// How often the record is asked for before the open fails.
+/// Maximum attempts to read the record before the open fails.
 const ATTEMPTS_MAX: u32 = 20;
 
 #[derive(Debug)]
@@ -59,11 +59,11 @@ pub(crate) struct Opened {
     pub(crate) chain: Chain,
     pub(crate) cursors: CursorSet,
     pub(crate) cursor_log: CursorLog,
-    /// Ledgers that left the record.
+    /// Ledgers removed from the record, whose replicas must be deleted.
     pub(crate) deletions: Vec<(LedgerId, Vec<NodeId>)>,
 }
 
-/// The procedure.
+/// The state of an open in progress.
 #[derive(Debug)]
 pub(crate) struct Opening {
     mode: OpenMode,
@@ -75,16 +75,16 @@ pub(crate) struct Opening {
 }
 
 impl Opening {
-    /// Asks for the record.
+    /// Requests the metadata record.
     pub(crate) fn start(mode: OpenMode, now: Now, cx: &mut Context, fx: &mut Fx) -> Self {
         let step = request_metadata(None, 1, now, cx, fx);
         Self { mode, step, recoveries: Vec::new(), deletions: Vec::new(), cursors: None }
     }
 
-    /// How a log opens that was created just now, instead of all other steps.
+    /// The outcome for a log that was just created, which skips all other steps.
     ///
     /// # Panics
-    /// When other steps were taken.
+    /// If other steps were taken.
     pub(crate) fn created(&self) -> OpenOutcome {
         assert!(matches!(self.step, Step::Reading { .. }), "a log is born before anything was read of it");
         let (chain, deletions) = (Chain::new(&ManagedRecord::created()), Vec::new());
@@ -94,7 +94,7 @@ impl Opening {
 
     // ---- inputs ----
 
-    /// An answer of the metadata store to the open itself or to one of its recoveries.
+    /// Handles a metadata response for the open itself or for one of its recoveries.
     pub(crate) fn handle_meta(
         &mut self,
         now: Now,
@@ -117,7 +117,7 @@ impl Opening {
         self.handle_recovery(now, index, outcome, cx, store, fx)
     }
 
-    /// The record, or nothing, or no answer.
+    /// Handles the response to the read of the record.
     fn handle_record(
         &mut self,
         now: Now,
@@ -156,7 +156,7 @@ impl Opening {
         None
     }
 
-    /// Some pages of the ledger list. They are read after the takeover, when only a later owner can change them.
+    /// Handles pages of the ledger list. They are read after the takeover, when only a later owner can change them.
     fn handle_pages(
         &mut self,
         now: Now,
@@ -183,7 +183,7 @@ impl Opening {
         self.recover(now, cx, store, fx)
     }
 
-    /// The store's transaction committed.
+    /// Called when the store's transaction has committed.
     pub(crate) fn handle_stored(
         &mut self,
         now: Now,
@@ -220,7 +220,7 @@ impl Opening {
         self.handle_recovery(now, index, outcome, cx, store, fx)
     }
 
-    /// Other bookies take entries from now on.
+    /// Passes the available bookies to the running recoveries.
     pub(crate) fn set_available(
         &mut self,
         now: Now,
@@ -397,7 +397,7 @@ impl Opening {
     }
 }
 
-/// Asks for the record, or once it is known for its next pages.
+/// Requests the record or, once that is known, its next pages.
 fn request_metadata(pages: Option<&Pages>, attempts: u32, now: Now, cx: &mut Context, fx: &mut Fx) -> Step {
     let id = cx.request_id();
     fx.push(match pages {

@@ -1,4 +1,4 @@
-//! What an owner decides about one managed ledger: replication, sizes, retention, bounds.
+//! Options of a managed ledger: replication, sizes, retention and limits.
 
 use crate::Seeded;
 use base::{NodeId, Now, RegionId};
@@ -6,16 +6,16 @@ use ledger::ReplicationConfig;
 use meta_api::Compare;
 use std::time::Duration;
 
-/// With [`ManagedOptions::scales_ledger_age`], one ledger covers up to this fraction of what the log keeps …
+/// With [`ManagedOptions::scales_ledger_age`], one ledger covers up to this fraction (1/n) of the retention.
 const RETENTION_PARTS: u32 = 12;
-/// … and at most this time.
+/// Upper limit of the scaled ledger age.
 const SCALED_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// How much of the log is kept after every durable cursor has passed it. A closed ledger goes when it is outside either
-/// limit; `None` means no limit of that kind. Both `None`: kept for ever. Both zero: gone as soon as it is consumed.
+/// How much of the log is kept after every durable cursor has passed it. A closed ledger is trimmed when it exceeds either limit;
+/// `None` means no limit of that kind. Both `None`: kept forever. Both zero: trimmed as soon as it is consumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Retention {
-    /// Bytes of the whole log to keep, consumed or not: the oldest consumed ledger goes when at least so many stay.
+    /// Bytes of the whole log to keep, consumed or not: the oldest consumed ledger is trimmed if at least this much remains.
     pub bytes: Option<u64>,
     /// Time to keep a ledger after it was closed.
     pub time: Option<Duration>,
@@ -38,7 +38,7 @@ pub enum CheckpointRule {
     Required,
 }
 
-/// What `open` does when the metadata knows no such managed ledger.
+/// What `open` does if the managed ledger does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
     /// Create it, empty.
@@ -47,37 +47,36 @@ pub enum OpenMode {
     MustExist,
 }
 
-/// The owner's decisions about one managed ledger. Every bound is named; exceeding one gives a typed refusal.
+/// The options of one managed ledger. Exceeding a limit yields a typed error.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ManagedOptions {
-    /// Copies and acknowledgements of the message ledgers and of the cursor ledger.
+    /// Ensemble size and quorums of the data ledgers and the cursor ledger.
     pub replication: ReplicationConfig,
-    /// The region in whose name ledger ids are drawn.
+    /// The region whose ledger ids are used.
     pub region: RegionId,
-    /// A ledger rolls over at this many entries …
+    /// A ledger rolls over at this many entries.
     pub ledger_entries_max: u64,
-    /// … or this many bytes …
+    /// A ledger rolls over at this many bytes.
     pub ledger_bytes_max: u64,
-    /// … or this age, when it holds at least one entry.
+    /// A non-empty ledger rolls over at this age.
     pub ledger_age_max: Duration,
-    /// None of these three limits ends a ledger that is younger.
+    /// Minimum age before any of the three limits above causes a rollover.
     pub ledger_age_min: Duration,
     /// Raises `ledger_age_max` for a log that keeps its entries for long, so that a slow log needs few ledgers.
     pub scales_ledger_age: bool,
-    /// The ledger list is paged once this owner has made it longer by so many ledgers.
+    /// The ledger list is paged once it has grown by this many ledgers under this owner.
     pub inline_growth_max: usize,
     /// Ledgers of one page; at least 1.
     pub page_ledgers: usize,
     /// False lets new ledgers use the reserve of a full metadata store.
     pub is_tenant_data: bool,
-    /// The current ledger is rolled early when all of it is consumed and it holds at least this many bytes, so that its
-    /// space comes back.
+    /// A fully consumed current ledger rolls over early at this size, so that its space can be reclaimed.
     pub consumed_bytes_min: u64,
-    /// … or when all of it is consumed and it is at least this old.
+    /// A fully consumed current ledger rolls over early at this age.
     pub consumed_age_min: Duration,
     pub retention: Retention,
-    /// What is kept while there is no durable cursor at all, when that is more than `retention` keeps: so that the first
-    /// subscription of a topic may come after its first messages, and after a restart.
+    /// Additional retention while there is no durable cursor at all, so that a topic's first subscription may be created after
+    /// its first messages, even across a restart.
     pub unsubscribed: Retention,
     pub checkpoint: CheckpointRule,
     /// Bytes of recent and read-ahead entries this topic may hold in memory.
@@ -86,7 +85,7 @@ pub struct ManagedOptions {
     pub read_block_bytes: u32,
     /// The cursor ledger is replaced by a snapshot beyond this many bytes.
     pub cursor_log_bytes_max: u64,
-    /// One in so many of its records carries a summary, at which a replay begins; 0: none does.
+    /// Every n-th cursor record carries a summary, from which a replay can start; 0 disables summaries.
     pub summary_every: u32,
     /// The [holes](crate::Cursor::holes) of a cursor at which its owner stops adding more. The log itself refuses none.
     pub cursor_ranges_max: usize,
@@ -98,14 +97,14 @@ pub struct ManagedOptions {
     pub pending_adds_max: usize,
     /// Bytes of those adds.
     pub pending_bytes_max: u64,
-    /// Reads and cursor operations that may be unanswered at once, each.
+    /// Limit on pending reads and, separately, on pending cursor operations.
     pub pending_requests_max: usize,
     /// How long a bookie may take before another is tried.
     pub bookie_timeout: Duration,
-    /// The bookie to read from first where it has a copy, such as the one on this node.
+    /// The bookie to read from first if it has a replica, such as the local one.
     pub local_bookie: Option<NodeId>,
-    /// What must hold besides for every change of the record: that the owner still owns the log. When it does not, the
-    /// log was taken over.
+    /// An extra condition on every change of the record, which checks that the owner still owns the log. If it fails, the log was
+    /// taken over.
     pub guard: Option<Compare>,
     /// [`Seeded::NONE`].
     pub seeded: Seeded,
@@ -147,7 +146,7 @@ impl ManagedOptions {
         }
     }
 
-    /// The age at which a ledger of so many bytes rolls over, when the oldest ledger of its log was closed at `oldest_ms`.
+    /// The age at which a ledger of `bytes` rolls over, given that the log's oldest ledger was closed at `oldest_ms`.
     pub(crate) fn rollover_age(&self, bytes: u64, oldest_ms: Option<u64>, now: Now) -> Duration {
         let fixed = self.ledger_age_max.max(self.ledger_age_min);
         let is_large = self.retention.bytes.is_some_and(|kept| kept > 0 && bytes >= kept / u64::from(RETENTION_PARTS));

@@ -1,13 +1,13 @@
-//! Pages of a long ledger list: its older part, stored under keys of their own so that a rollover does not rewrite it.
+//! Paging of long ledger lists: older ledgers are stored under separate keys, so that a rollover does not rewrite them.
 //!
-//! **What**  A page is a list of closed ledgers under `/pages<key of the log>/<id of its last ledger>`. Pages change only in
-//! transactions that also compare and write the log's record. An owner holds all of them in memory.
+//! A page is a list of closed ledgers under `/pages<key of the log>/<id of its last ledger>`. Pages change only in transactions
+//! that also compare and write the log's record. An owner holds all of them in memory.
 //!
 //! **Invariants**
 //! - I1  pages are not empty, and ledger ids ascend within and across them.
 //! - I2  the totals in the record are those of the pages.
 //!
-//! **Not here**  When a list is paged (`store`), reading the pages (`open`).
+//! **Out of scope**  Deciding when to page a list (`store`), reading the pages (`open`).
 //!
 //! **Tests**  `machine/tests/paging.rs`; the property tests of `machine` use pages of two ledgers.
 
@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// What the keys of all pages begin with.
+/// Prefix of all page keys.
 pub const PAGES_PREFIX: &str = "/pages/";
 /// Pages that one request reads, and one step decodes.
 const PAGES_PER_READ: u32 = 32;
@@ -115,10 +115,10 @@ impl Pages {
         MetaRequest::Range { prefix: prefix(log), after, limit: PAGES_PER_READ }
     }
 
-    /// Takes the next stored page.
+    /// Loads the next stored page.
     ///
     /// # Errors
-    /// Why it is no page, or not the next one (I1).
+    /// If it is malformed or out of order (I1).
     pub(crate) fn load(&mut self, log: &str, key: &str, stored: &[u8]) -> Result<(), String> {
         let page: Vec<LedgerRecord> = serde_json::from_slice(stored).map_err(|error| format!("page {key}: {error}"))?;
         let ids = self.loaded.back().map(|before| last_id(before)).into_iter().chain(page.iter().map(|row| row.id));
@@ -129,7 +129,7 @@ impl Pages {
         Ok(())
     }
 
-    /// Whether the loaded pages are those of a record (I2) that has trimmed up to `after` and goes on with `before`.
+    /// Whether the loaded pages match the record's totals (I2) and lie between the ledgers `after` and `before`.
     pub(crate) fn is_complete(&self, after: LedgerId, before: Option<LedgerId>) -> bool {
         let totals = self.iter().fold((0, 0), |(ledgers, bytes), ledger| (ledgers + 1, bytes + ledger.plain_bytes()));
         totals == (self.ledgers, self.bytes)

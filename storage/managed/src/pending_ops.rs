@@ -1,10 +1,10 @@
-//! Cursor operations between two records: collected while the record before is being written.
+//! Cursor operations queued for the next record while the previous one is being written.
 //!
 //! **Invariants**
-//! - I1  operations of one cursor keep their order; of mark-deletes and properties that follow each other only the last
-//!   is kept, so that a link that moves with every entry costs one operation per record.
+//! - I1  operations of one cursor keep their order; consecutive mark-deletes and property updates are coalesced,
+//!   so that a replication link that advances with every entry costs one operation per record.
 //!
-//! **Not here**  When a record is written (`cursor_log`), its bytes (`cursor_record`).
+//! **Out of scope**  When a record is written (`cursor_log`), its encoding (`cursor_record`).
 
 use crate::cursor_record::{CursorOp, RecordWriter};
 use crate::cursor_set::CursorSet;
@@ -13,16 +13,16 @@ use base::Position;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
-/// Who waits for an operation.
+/// The completion that is due when an operation is durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Waiter {
     Cursor(u64),
     Checkpoint(u64),
-    /// A note, of which nobody is told.
+    /// An annotation, which needs no completion event.
     Annotation,
 }
 
-/// What one durable record answers.
+/// The operations that one durable record completes.
 #[derive(Debug, Default)]
 pub(crate) struct CommitGroup {
     pub(crate) waiters: Vec<Waiter>,
@@ -31,11 +31,11 @@ pub(crate) struct CommitGroup {
     pub(crate) checkpoint: Option<Position>,
 }
 
-/// What the next record will hold.
+/// The content of the next record.
 #[derive(Debug, Default)]
 pub(crate) struct PendingOps {
     record: RecordWriter,
-    /// What a later operation of the same cursor may still replace (I1); it goes into the record last.
+    /// Operations that later ones of the same cursor may still replace (I1); they are written last.
     latest: BTreeMap<CursorId, Latest>,
     waiters: Vec<Waiter>,
     touched: Vec<CursorId>,
@@ -68,7 +68,7 @@ impl PendingOps {
         self.waiters.push(waiter);
     }
 
-    /// Puts what could still be replaced into the record: something that must stay behind it follows.
+    /// Writes the cursor's coalesced operations, because an operation follows that must come after them.
     fn write_latest(&mut self, cursor: CursorId) {
         let Some(Latest { mark, properties }) = self.latest.remove(&cursor) else { return };
         for op in mark.into_iter().chain(properties) {
@@ -76,18 +76,18 @@ impl PendingOps {
         }
     }
 
-    /// Bytes that wait in the record; what can still be replaced is not counted, it is bounded by the cursors.
+    /// Bytes queued in the record. Coalesced operations are not counted; the number of cursors bounds them.
     pub(crate) fn bytes(&self) -> usize {
         self.record.len()
     }
 
-    /// The record will hold the newest checkpoint there is when it is written; it will be at least this one.
+    /// Makes the next record include the newest checkpoint, which is at least this one.
     pub(crate) fn push_checkpoint(&mut self, position: Position, waiter: Waiter) {
         self.checkpoint = Some(position);
         self.waiters.push(waiter);
     }
 
-    /// Somebody waits for what was added so far.
+    /// Adds a waiter for the operations queued so far.
     pub(crate) fn attach(&mut self, waiter: Waiter) {
         self.waiters.push(waiter);
     }
@@ -104,7 +104,7 @@ impl PendingOps {
         self.checkpoint
     }
 
-    /// Finishes the record and says whom it will answer.
+    /// Finishes the record and returns it with the operations that it completes.
     pub(crate) fn take_record(
         &mut self,
         checkpoint: Option<&Checkpoint>,
@@ -122,7 +122,7 @@ impl PendingOps {
         (record.finish(), CommitGroup { waiters, marks: cursors.seal(&touched), checkpoint })
     }
 
-    /// Everything added so far is in a snapshot, or given up.
+    /// Takes the waiters and drops the operations, which are covered by a snapshot or abandoned.
     pub(crate) fn take_waiters(&mut self) -> Vec<Waiter> {
         std::mem::take(self).waiters
     }

@@ -1,11 +1,11 @@
-//! The ledger readers of one managed ledger, made when needed.
+//! LRU cache of a managed ledger's ledger readers, created on demand.
 //!
-//! **What**  The ledger being written is read with its writer's metadata; for every other one the metadata is fetched.
+//! The open ledger is read with its writer's metadata; for all others the metadata is fetched.
 //!
 //! **Invariants**
-//! - I1  readers without a read under way ≤ [`READERS_MAX`]; the least recently used goes first.
+//! - I1  idle readers ≤ [`READERS_MAX`]; the least recently used is evicted first.
 //!
-//! **Not here**  What is read (`reads`).
+//! **Out of scope**  Deciding what to read (`reads`).
 
 use crate::context::{Fx, META_PAUSE, META_TIMEOUT, decode_ledger, get, relay_all};
 use crate::reads::ReadScope;
@@ -17,7 +17,7 @@ use wire::bookie::BookieResponse;
 /// Ledgers that are read at once.
 const READERS_MAX: usize = 4;
 
-/// A reader, or the wait for its metadata.
+/// A reader that is ready or waiting for its metadata.
 #[derive(Debug)]
 pub(crate) enum ReaderState {
     /// `id` is `None` while pausing after a failure.
@@ -28,14 +28,13 @@ pub(crate) enum ReaderState {
     Ready(Box<ReadyReader>),
 }
 
-/// A reader that can read.
 #[derive(Debug)]
 pub(crate) struct ReadyReader {
     reader: LedgerReader,
 }
 
 impl ReadyReader {
-    /// Starts a read; `None` when the reader takes none now (then an answer or a deadline tries again).
+    /// Starts a read; `None` if the reader cannot accept one now (the next response or deadline retries).
     pub(crate) fn read(
         &mut self,
         now: Now,
@@ -59,7 +58,6 @@ struct Reader {
     last_used: u64,
 }
 
-/// The readers.
 #[derive(Debug, Default)]
 pub(crate) struct Readers {
     readers: Vec<Reader>,
@@ -67,7 +65,7 @@ pub(crate) struct Readers {
 }
 
 impl Readers {
-    /// The reader of this ledger, made if there is none.
+    /// The reader of this ledger, created if necessary.
     pub(crate) fn prepare(&mut self, ledger: LedgerId, scope: &mut ReadScope<'_>) -> &mut ReaderState {
         self.clock += 1;
         let written = scope.appender.metadata_of(ledger);
@@ -113,13 +111,13 @@ impl Readers {
         self.readers.retain(|reader| reader.ledger != ledger);
     }
 
-    /// Gives up the readers that read nothing.
+    /// Drops the idle readers.
     pub(crate) fn shrink(&mut self) {
         self.readers.retain(|reader| !reader.is_idle());
         self.readers.shrink_to_fit();
     }
 
-    /// Nothing is being fetched: one reader is enough to keep.
+    /// Keeps only the most recently used reader; called when no fetch is in flight.
     pub(crate) fn keep_newest(&mut self) {
         let newest = self.readers.iter().map(|reader| reader.last_used).max();
         self.readers.retain(|reader| Some(reader.last_used) == newest);
@@ -142,7 +140,7 @@ impl Readers {
         Some((ledger, relay_all(&mut inner, scope.fx)))
     }
 
-    /// Takes the metadata of a ledger; answers whether it was awaited here.
+    /// Handles a ledger's metadata; returns whether it was awaited here.
     pub(crate) fn handle_meta(&mut self, id: RequestId, response: &MetaResponse, scope: &mut ReadScope<'_>) -> bool {
         let awaited =
             |reader: &&mut Reader| matches!(reader.state, ReaderState::Loading { id: Some(own), .. } if own == id);
@@ -172,7 +170,7 @@ impl Readers {
         self.readers.iter().filter_map(due).min()
     }
 
-    /// Drives timeouts: metadata that did not come is asked for again by making the reader anew.
+    /// Drives timeouts. A reader whose metadata timed out is dropped, so that recreating it repeats the request.
     pub(crate) fn on_deadline(&mut self, scope: &mut ReadScope<'_>) -> Vec<(LedgerId, Vec<ReaderEvent>)> {
         let now = scope.now;
         self.readers.retain(|r| !matches!(r.state, ReaderState::Loading { due, .. } if due <= now.mono));

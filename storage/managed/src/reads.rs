@@ -1,17 +1,17 @@
-//! Reads of entries that are not in the tail ring: from read-ahead blocks, or from the bookies.
+//! Catch-up reads: entries that are not in the tail cache, served from read-ahead blocks or from the bookies.
 //!
-//! **What**  A read that memory cannot serve starts a fetch of one block (about `read_block_bytes`); every read that
-//! waits for an entry of the block is answered by it. When a reader is past the middle of a block the next ones are
-//! fetched ahead: [`READS_AHEAD`] times what it took, which follows its permits, and at least one. These fetches ask for as many
-//! entries as filled the last block, so that their ends are known and several are under way: the disk reads one while another is checked.
-//! When the node's cache is too small for all readers, a log that lost blocks unread fetches only what is asked for (`blocks`).
+//! A cache miss fetches one block (about `read_block_bytes`), which serves every read waiting for one of its entries. When a
+//! reader passes the middle of a block, the next ones are prefetched: [`READS_AHEAD`] times its last read, which follows its
+//! permits, and at least one block. Prefetches request as many entries as filled the last block, so their ends are known and
+//! several can be in flight: the disk reads one while another is verified. If the node's cache is too small for all readers, a
+//! log whose blocks were evicted unread fetches only the requested entries (`blocks`).
 //!
 //! **Invariants**
-//! - I1  every waiting read is covered by a fetch, or waits for one of the fetches to end.
-//! - I2  fetches ≤ [`FETCHES_MAX`]; waiting reads ≤ `pending_requests_max`.
+//! - I1  every pending read is covered by a fetch, or waits for one of the fetches to end.
+//! - I2  fetches ≤ [`FETCHES_MAX`]; pending reads ≤ `pending_requests_max`.
 //! - I3  only confirmed entries are fetched.
 //!
-//! **Not here**  Which copy is read (`ledger`), the tail (`cache`), block eviction by budget (the managed ledger).
+//! **Out of scope**  Choosing the replica (`ledger`), the tail (`cache`), block eviction by budget (the managed ledger).
 
 use crate::append::Appender;
 use crate::blocks::Blocks;
@@ -29,19 +29,19 @@ use wire::bookie::BookieResponse;
 
 /// Blocks being fetched at once.
 const FETCHES_MAX: usize = 8;
-/// A fetch asks for at most one entry per this many bytes, so that a block of tiny entries stays small too.
+/// A fetch requests at most one entry per this many bytes, so that a block of tiny entries stays small too.
 const ENTRY_BYTES_MIN: u64 = 160;
-/// Entries that a fetch asks for at least while nothing is read ahead.
+/// Minimum entries per fetch while read-ahead is suspended.
 const FETCH_ENTRIES_MIN: u32 = 32;
 /// How often a failed fetch is tried again with fresh metadata.
 const ATTEMPTS_MAX: u32 = 3;
 
-/// So many reads like a reader's last one are fetched ahead, within a quarter of the budget.
+/// Read-ahead window, in multiples of the reader's last read; capped at a quarter of the budget.
 const READS_AHEAD: u64 = 8;
-/// Fetches that are under way at once ahead of one reader.
+/// Maximum concurrent prefetches per reader.
 const FETCHES_AHEAD_MAX: usize = 3;
 
-/// What a reader will want.
+/// A reader's read-ahead window.
 #[derive(Clone, Copy, Debug)]
 struct ReadAhead {
     rank: u64,
@@ -49,7 +49,7 @@ struct ReadAhead {
 }
 
 impl ReadAhead {
-    /// Of one that took these entries from a block that ends at `rank`.
+    /// The window of a reader that read `taken` from a block that ends at `rank`.
     fn after(taken: &[Entry], rank: u64) -> Self {
         Self { rank, bytes: READS_AHEAD * taken.iter().map(cost).sum::<u64>() }
     }
@@ -66,18 +66,18 @@ struct PendingRead {
 #[derive(Debug)]
 struct Fetch {
     ledger: LedgerId,
-    /// Kept here: the ledger may have left the record when the answer comes.
+    /// Copied here because the ledger may be gone from the record when the response arrives.
     key: Option<KeyParams>,
-    /// Ranks asked for; the answer may end earlier.
+    /// The requested ranks; the response may end earlier.
     first_rank: u64,
     end_rank: u64,
     bytes_max: u64,
-    /// `None`: not sent yet, the reader is being made.
+    /// `None`: not sent yet, because the reader is being created.
     sent: Option<ledger::ReadId>,
     attempts: u32,
-    /// For whom to go on behind it.
+    /// The read-ahead to continue after this fetch.
     ahead: Option<ReadAhead>,
-    /// What it will bring, if its end was chosen so that all of it comes.
+    /// The expected size, if the range was chosen to fit the byte limit.
     expected_bytes: Option<u64>,
 }
 
@@ -86,7 +86,7 @@ impl Fetch {
         (self.first_rank..self.end_rank).contains(&rank)
     }
 
-    /// The entries as they were added.
+    /// Decrypts the fetched entries, if the ledger is encrypted.
     fn decrypt(&self, stored: Vec<(EntryId, EntryData)>, cx: &Context) -> Result<Vec<(EntryId, EntryData)>, String> {
         let Some(params) = self.key else { return Ok(stored) };
         let cipher = cx.keys.as_ref().and_then(|keys| keys.cipher(&cx.key, self.ledger, params));
@@ -97,7 +97,7 @@ impl Fetch {
     }
 }
 
-/// What a step of the reads needs of its surroundings.
+/// The parts of the managed ledger that the read path needs.
 pub(crate) struct ReadScope<'a> {
     pub(crate) now: Now,
     pub(crate) cx: &'a mut Context,
@@ -116,7 +116,7 @@ pub(crate) struct Reads {
     pending: Vec<PendingRead>,
     blocks: Blocks,
     next_id: u64,
-    /// Entries and bytes fetched since they were last asked for.
+    /// Entries and bytes fetched since the last `take_fetched`.
     fetched: (u64, u64),
     /// The mean cost of an entry in the last block; 0 before the first.
     entry_bytes: u64,
@@ -143,8 +143,8 @@ impl Reads {
         Read::Pending(id)
     }
 
-    /// Fetches the first blocks that are missing unless they are under way, beyond the log, or the budget is too small for two.
-    /// Nothing before `from`: what was evicted behind the last fetch would be fetched round and round.
+    /// Prefetches the first missing blocks, unless they are in flight, beyond the log, or the budget is too small for two.
+    /// Nothing before `from` is fetched, or blocks evicted behind the last fetch would be refetched endlessly.
     fn read_ahead(&mut self, ahead: ReadAhead, from: u64, scope: &mut ReadScope<'_>) {
         let budget = scope.cx.options.cache_bytes_max;
         if budget < u64::from(scope.cx.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
@@ -159,7 +159,7 @@ impl Reads {
             fetch.ahead = Some(ahead);
             let Some(expected) = fetch.expected_bytes else { break };
             (rank, wanted) = (fetch.end_rank, wanted.saturating_sub(held + expected));
-            // Half of the fetches are left to those who wait.
+            // Reserve half of the fetches for pending reads.
             if wanted == 0 || self.fetches.len() >= FETCHES_MAX / 2 {
                 break;
             }
@@ -167,7 +167,7 @@ impl Reads {
         self.advance(scope);
     }
 
-    /// Adds a fetch that leaves an eighth of its block for entries that are larger than those before.
+    /// Adds a fetch sized by the mean entry size, leaving an eighth of the block as slack for larger entries.
     fn fetch_sized(&mut self, rank: u64, scope: &ReadScope<'_>) {
         let before = self.fetches.len();
         self.fetch(rank, 0, 0, scope);
@@ -177,8 +177,7 @@ impl Reads {
         }
     }
 
-    /// Adds a fetch for this rank unless one covers it: of a whole block when memory keeps it, otherwise of what is asked
-    /// for.
+    /// Adds a fetch for this rank unless one covers it: a whole block if the cache can keep it, else only the requested part.
     fn fetch(&mut self, rank: u64, entries_max: u32, bytes_max: u64, scope: &ReadScope<'_>) {
         let covered = self.fetches.iter().any(|fetch| fetch.covers(rank));
         if covered || self.fetches.len() >= FETCHES_MAX {
@@ -212,7 +211,7 @@ impl Reads {
         });
     }
 
-    /// Sends what can be sent.
+    /// Sends the fetches whose readers are ready.
     fn advance(&mut self, scope: &mut ReadScope<'_>) {
         for index in 0..self.fetches.len() {
             let fetch = &mut self.fetches[index];
@@ -240,7 +239,7 @@ impl Reads {
         self.refetch(scope);
     }
 
-    /// Answers everyone who waits for an entry of the block, and keeps it.
+    /// Completes the reads that wait for entries of this block, and caches it.
     fn take_block(&mut self, fetch: &Fetch, entries: Vec<(EntryId, EntryData)>, scope: &mut ReadScope<'_>) {
         let ledger = fetch.ledger;
         let entry = |(entry, data)| Entry { position: Position { ledger, entry }, data };
@@ -272,7 +271,7 @@ impl Reads {
         }
     }
 
-    /// Tries a failed fetch again with fresh metadata, or gives its readers the reason.
+    /// Retries a failed fetch with fresh metadata, or fails its reads.
     fn retry(&mut self, mut fetch: Fetch, error: &str, scope: &mut ReadScope<'_>) {
         self.forget_reader(fetch.ledger);
         fetch.attempts += 1;
@@ -295,7 +294,7 @@ impl Reads {
         self.fetches.iter_mut().filter(|fetch| fetch.ledger == ledger).for_each(|fetch| fetch.sent = None);
     }
 
-    /// Holds I1 after fetches ended: moves reads over what was trimmed, fetches for those that are not covered.
+    /// Restores I1 after fetches end: moves reads past trimmed entries and starts fetches for uncovered ones.
     fn refetch(&mut self, scope: &mut ReadScope<'_>) {
         let (start, end) = (scope.chain.start_rank(), scope.chain.end_rank());
         self.pending.retain_mut(|pending| {
@@ -320,7 +319,7 @@ impl Reads {
 
     // ---- inputs ----
 
-    /// The log lost its oldest ledgers.
+    /// Called after the oldest ledgers were trimmed.
     pub(crate) fn handle_trimmed(&mut self, scope: &mut ReadScope<'_>) {
         self.blocks.evict_before(scope.chain.start_rank());
         self.refetch(scope);
@@ -332,7 +331,7 @@ impl Reads {
         }
     }
 
-    /// An answer to a read of ledger metadata; others are ignored.
+    /// Handles the response to a read of ledger metadata; others are ignored.
     pub(crate) fn handle_meta(&mut self, id: RequestId, response: &MetaResponse, scope: &mut ReadScope<'_>) {
         if self.readers.handle_meta(id, response, scope) {
             self.refetch(scope);
@@ -350,7 +349,7 @@ impl Reads {
         self.refetch(scope);
     }
 
-    /// Gives back the room of reads that are done.
+    /// Frees unused capacity and idle readers.
     pub(crate) fn shrink(&mut self) {
         self.fetches.shrink_to_fit();
         self.pending.shrink_to_fit();
@@ -360,7 +359,7 @@ impl Reads {
         }
     }
 
-    /// Ends every waiting read.
+    /// Fails every pending read.
     pub(crate) fn stop(&mut self, chain: &Chain, fx: &mut Fx) {
         for pending in std::mem::take(self).pending {
             let position = chain.at(pending.rank).unwrap_or_else(|| chain.last());
@@ -370,7 +369,7 @@ impl Reads {
 
     // ---- memory ----
 
-    /// Entries and bytes that came from bookies since this was last asked.
+    /// Entries and bytes fetched from bookies since the last call.
     pub(crate) fn take_fetched(&mut self) -> (u64, u64) {
         std::mem::take(&mut self.fetched)
     }

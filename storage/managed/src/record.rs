@@ -1,10 +1,10 @@
-//! The metadata record of one managed ledger: its chain of ledgers, its cursor ledger, the epoch of its owner.
+//! The metadata record of a managed ledger: its ledger chain, its cursor ledger and its owner's epoch.
 //!
 //! **Invariants**
 //! - I1  ledger ids in the chain strictly ascend, above everything trimmed.
-//! - I2  a record with an encrypted ledger is stored so that a program that knows no encryption cannot read it: that would take
-//!   ciphertext for messages, and drop the marks with its first write.
-//! - I3  a record with pages is stored so that a version that knows no pages cannot read it: that would lose the paged ledgers.
+//! - I2  a record with an encrypted ledger is unreadable to versions without encryption, which would deliver ciphertext as
+//!   messages and drop the key parameters on their first write.
+//! - I3  a record with pages is unreadable to versions without paging, which would lose the paged ledgers.
 
 use crate::context::encode_json;
 use crate::pages::Pages;
@@ -26,15 +26,15 @@ pub struct LedgerRecord {
     pub bytes: u64,
     /// Unix milliseconds; `None` while the ledger is written: the next owner recovers it before anything else.
     pub closed_ms: Option<u64>,
-    /// Every node that holds a part of it, so that its copies can be deleted; empty while the ledger is written.
+    /// Every node that stores part of it, so that its replicas can be deleted; empty while the ledger is written.
     pub bookies: Vec<NodeId>,
-    /// What its entries are encrypted under; given when it begins.
+    /// The parameters of its encryption key; set at creation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyParams>,
 }
 
 impl LedgerRecord {
-    /// Its entries' bytes as they were added, before encryption made them longer.
+    /// The size of its entries before encryption added the tags.
     pub fn plain_bytes(&self) -> u64 {
         self.bytes.saturating_sub(self.key.map_or(0, |_| self.entries * TAG_BYTES as u64))
     }
@@ -64,12 +64,12 @@ fn serialize_ledgers<S: Serializer>(ledgers: &[LedgerRecord], serializer: S) -> 
     if ledgers.len() <= NAMED_LEDGERS_MAX { ledgers.serialize(serializer) } else { Rows(ledgers).serialize(serializer) }
 }
 
-/// What stands under the managed ledger's key. Changed only by compare-and-put.
+/// The value stored under the managed ledger's key. Changed only by compare-and-put.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedRecord {
-    /// Raised by every open: a record with a larger one ends the owner of a smaller one.
+    /// Incremented by every open; a higher epoch fences the owner of a lower one.
     pub epoch: Epoch,
-    /// Raised by every write of one owner: with the epoch it names one write.
+    /// Incremented by every write of one owner; together with the epoch it identifies a write.
     pub serial: u64,
     /// The chain, or with pages its newest part, which is never empty.
     #[serde(serialize_with = "serialize_ledgers")]
@@ -79,16 +79,17 @@ pub struct ManagedRecord {
     pub(crate) pages: Option<Box<Pages>>,
     /// The ledger from which the cursors are rebuilt.
     pub cursor_ledger: Option<LedgerId>,
-    /// A cursor ledger that is being filled with a snapshot; rubbish for the next owner.
+    /// A cursor ledger that is being filled with a snapshot; the next owner deletes it.
     pub cursor_ledger_next: Option<LedgerId>,
-    /// The last entry that was ever trimmed: positions never start anew.
+    /// The last entry ever trimmed, so that positions never restart.
     pub trimmed: Position,
-    /// Every owner so far has counted what went through the log: a version that does not leaves this out.
+    /// Whether every owner so far has metered the log; versions without metering drop this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub metered: bool,
 }
 
-/// How a record with an encrypted ledger is stored (I2). An older program expects a number as the epoch, and quotes what it finds.
+/// The stored form of a record with an encrypted ledger (I2). Older versions expect a numeric epoch and quote this text in their
+/// error.
 #[derive(Serialize, Deserialize)]
 struct Encrypted<R> {
     #[serde(skip_deserializing)]
@@ -109,10 +110,10 @@ struct Paged<P, R> {
 
 const PAGED_NOTICE: &str = "not damaged but a paged ledger list: run a newer Meridian";
 
-/// What creates a managed ledger as part of a larger transaction.
+/// The conditions and write that create a managed ledger within a larger transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreateTxn {
-    /// First that there is none of that name, then the owner's guard if it has one.
+    /// First that the key is absent, then the owner's guard if there is one.
     pub compare: Vec<Compare>,
     pub write: Write,
 }
@@ -127,7 +128,7 @@ pub(crate) enum RecordError {
 }
 
 impl ManagedRecord {
-    /// A managed ledger that nobody has opened yet.
+    /// The record of a managed ledger that was never opened.
     pub(crate) fn empty() -> Self {
         Self {
             epoch: Epoch(0),
@@ -141,7 +142,7 @@ impl ManagedRecord {
         }
     }
 
-    /// One that its first owner has opened.
+    /// The record of a new managed ledger, opened by its first owner.
     pub(crate) fn created() -> Self {
         Self { epoch: Epoch(1), ..Self::empty() }
     }
@@ -156,7 +157,7 @@ impl ManagedRecord {
         }
     }
 
-    /// A record as the metadata has it; `None` when it is damaged. Its pages are not loaded.
+    /// Decodes a stored record without loading its pages; `None` if it is corrupt.
     pub fn read(bytes: &[u8]) -> Option<Self> {
         Self::decode(bytes).ok()
     }
@@ -188,7 +189,7 @@ impl ManagedRecord {
         Self::decode(stored).is_ok_and(|record| record.ledgers.iter().any(|known| known.id == ledger))
     }
 
-    /// What a ledger of the chain is encrypted under.
+    /// The key parameters of a ledger of the chain.
     pub(crate) fn key_of(&self, ledger: LedgerId) -> Option<KeyParams> {
         self.ledger(ledger)?.key
     }

@@ -1,8 +1,8 @@
-//! One ledger that an open must end: reads its metadata, then recovers it.
+//! Recovery of one ledger during open: reads its metadata, then runs the ledger recovery.
 //!
-//! **States**  Reading → Running → Done. Rubbish (a cursor ledger that was never used) is only read, for its bookies.
+//! **States**  Reading → Running → Done. An abandoned (never used) cursor ledger is only looked up, to find its bookies.
 //!
-//! **Not here**  The recovery itself (`ledger`).
+//! **Out of scope**  The recovery protocol (`ledger`).
 
 use crate::context::{Context, Fx, META_PAUSE, META_TIMEOUT, decode_ledger, get, is_due, metadata_outcome, relay_all};
 use base::{Effects, LedgerId, Mono, NodeId, Now, RequestId};
@@ -10,10 +10,10 @@ use ledger::{LedgerMetadata, LedgerRecovery, RecoveryEvent};
 use meta_api::MetaResponse;
 use wire::bookie::BookieResponse;
 
-/// How often the metadata is asked for.
+/// Maximum attempts to read the metadata.
 const ATTEMPTS_MAX: u32 = 20;
 
-/// What the ledger is to the managed ledger.
+/// The ledger's role in the managed ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
     Message,
@@ -30,11 +30,11 @@ enum Step {
         attempts: u32,
     },
     Running(Box<LedgerRecovery>),
-    /// `None`: the metadata is gone, which only rubbish may be.
+    /// `None`: the metadata is gone, which is allowed only for an abandoned ledger.
     Done(Option<LedgerMetadata>),
 }
 
-/// What a step led to.
+/// The result of one step.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum RecoveryOutcome {
     Pending,
@@ -43,7 +43,7 @@ pub(crate) enum RecoveryOutcome {
     Damaged { reason: String },
 }
 
-/// The procedure for one ledger.
+/// The recovery of one ledger.
 #[derive(Debug)]
 pub(crate) struct Recovery {
     ledger: LedgerId,
@@ -56,7 +56,7 @@ impl Recovery {
         Self { ledger, role, step: request_metadata(ledger, 1, now, cx, fx) }
     }
 
-    /// Whether an answer with this id belongs here.
+    /// Whether a response with this id belongs to this recovery.
     pub(crate) fn awaits(&self, id: RequestId) -> bool {
         match &self.step {
             Step::Reading { id: requested, .. } => *requested == Some(id),
@@ -143,7 +143,7 @@ impl Recovery {
         self.handle_events(relay_all(&mut inner, fx))
     }
 
-    /// The bookies that take what is recovered from now on.
+    /// Updates the bookies that are available for write-back.
     pub(crate) fn set_available(&mut self, now: Now, bookies: &[NodeId], fx: &mut Fx) -> RecoveryOutcome {
         let Step::Running(recovery) = &mut self.step else { return RecoveryOutcome::Pending };
         let mut inner = Effects::new();

@@ -1,10 +1,10 @@
-//! Rebuilds the cursors from the closed cursor ledger.
+//! Cursor replay: rebuilds the cursors from the closed cursor ledger.
 //!
 //! **Invariants**
-//! - I1  the last summary and every record behind it are applied in order, without a summary all records;
-//!   a damaged one ends the open rather than forget acks.
+//! - I1  the last summary and all later records (or, without a summary, all records) are applied in order;
+//!   a corrupt one fails the open rather than losing acks.
 //!
-//! **Not here**  Recovering the ledger (`recover`), what operations do (`cursor_set`).
+//! **Out of scope**  Recovering the ledger (`recover`), applying operations (`cursor_set`).
 
 use crate::chain::Chain;
 use crate::context::{Context, Fx, relay_all};
@@ -16,14 +16,14 @@ use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now};
 use ledger::{LedgerMetadata, LedgerReader, ReaderEffects, ReaderEvent};
 use wire::bookie::BookieResponse;
 
-/// Records asked for at once.
+/// Maximum records per read.
 const RECORDS_MAX: u32 = 10_000;
-/// Bytes asked for at once: they are applied in one step, and may hold one range per two bytes.
+/// Maximum bytes per read: they are applied in one step, and may hold one range per two bytes.
 const BYTES_MAX: u32 = 128 << 10;
 /// How often a failed read is repeated.
 const ATTEMPTS_MAX: u32 = 5;
 
-/// What a step led to.
+/// The result of one step.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum ReplayOutcome {
     Pending,
@@ -32,13 +32,13 @@ pub(crate) enum ReplayOutcome {
     Damaged { reason: String },
 }
 
-/// The procedure.
+/// The state of a replay in progress.
 #[derive(Debug)]
 pub(crate) struct Replay {
     reader: LedgerReader,
     next: EntryId,
     last: EntryId,
-    /// The entry whose summary is to come first.
+    /// The entry whose summary is applied first.
     summary_at: Option<EntryId>,
     bytes_max: u32,
     attempts: u32,
@@ -116,7 +116,7 @@ impl Replay {
     }
 
     fn handle_events(&mut self, now: Now, events: Vec<ReaderEvent>, fx: &mut Fx) -> ReplayOutcome {
-        // One read is under way at a time, so there is at most one event.
+        // One read is in flight at a time, so there is at most one event.
         let Some(ReaderEvent::ReadDone { result, .. }) = events.into_iter().next() else {
             return ReplayOutcome::Pending;
         };
@@ -168,7 +168,7 @@ impl Replay {
         Ok(())
     }
 
-    /// What was rebuilt.
+    /// Returns the rebuilt state.
     pub(crate) fn finish(self) -> (LedgerId, Vec<NodeId>, Chain, CursorSet, Option<Checkpoint>) {
         let bookies = self.reader.metadata().bookies().into_iter().collect();
         (self.reader.ledger(), bookies, self.chain, self.cursors, self.checkpoint)

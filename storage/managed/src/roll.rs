@@ -1,15 +1,15 @@
-//! Replaces the cursor ledger: one procedure from drawing a ledger id to the record naming the new ledger.
+//! Cursor ledger rollover: from allocating a ledger id to switching the metadata record to the new ledger.
 //!
-//! **States**  Asked (for an id) → Drawn (waiting for enough bookies) → Registering → Registered (waiting until no
-//! record is under way in the old ledger) → Filling → Switching. The very first cursor ledger ends after Registering.
+//! **States**  AwaitingId → Allocated (waiting for enough bookies) → Registering → Registered (waiting until no record is in
+//! flight in the old ledger) → Filling → Switching. The very first cursor ledger is done after Registering.
 //!
 //! **Invariants**
-//! - I1  the switch is asked for only when every entry of the snapshot is durable.
+//! - I1  the switch is requested only when every entry of the snapshot is durable.
 //!
-//! A crash before the switch leaves the old ledger in use and the new one as rubbish that the next open drops; a crash
-//! after it leaves the new one in use. Nothing is answered in between but what the old ledger holds.
+//! After a crash before the switch, the old ledger stays in use and the next open deletes the new one; after the switch, the new
+//! one is in use. In between, only operations stored in the old ledger complete.
 //!
-//! **Not here**  What goes on in the old ledger meanwhile (`cursor_log`).
+//! **Out of scope**  Writes to the old ledger meanwhile (`cursor_log`).
 
 use crate::context::{Context, Fx, relay_all};
 use crate::cursor_record::{CursorOp, RecordWriter, pack};
@@ -27,10 +27,10 @@ pub(crate) const RECORD: u64 = 0;
 pub(crate) const SNAPSHOT: u64 = 1;
 /// A snapshot is cut into records of about this size.
 const SNAPSHOT_RECORD_BYTES: usize = 256 << 10;
-/// The same in the packed form, so that replaying one record stays a short step.
+/// Record size for the packed form, smaller so that replaying one record stays a short step.
 const PACKED_RECORD_BYTES: usize = 64 << 10;
 
-/// Where the new ledger goes in the record.
+/// The field of the metadata record that the new ledger goes into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RollTarget {
     /// There is no cursor ledger yet.
@@ -38,7 +38,7 @@ pub(crate) enum RollTarget {
     Next,
 }
 
-/// A ledger that holds a snapshot, and whom it answers.
+/// A ledger that holds a snapshot, and the operations that the snapshot completes.
 #[derive(Debug)]
 pub(crate) struct SnapshotLedger {
     pub(crate) writer: LedgerWriter,
@@ -64,14 +64,14 @@ pub(crate) struct Roll {
 }
 
 impl Roll {
-    /// Asks for a ledger id.
+    /// Requests a ledger id.
     pub(crate) fn start(cx: &mut Context, fx: &mut Fx) -> Self {
         let id = cx.request_id();
         fx.push(ManagedEffect::NeedLedgerId { id });
         Self { step: Step::AwaitingId(id) }
     }
 
-    /// Whether this id was asked for here; then it is taken.
+    /// Handles an allocated ledger id; false if it was not requested here.
     pub(crate) fn handle_ledger_id(&mut self, id: RequestId, ledger: LedgerId) -> bool {
         let ours = matches!(self.step, Step::AwaitingId(requested) if requested == id);
         if ours {
@@ -80,7 +80,7 @@ impl Roll {
         ours
     }
 
-    /// Registers the drawn ledger as soon as there are enough bookies for it.
+    /// Registers the allocated ledger as soon as there are enough bookies for it.
     pub(crate) fn register(&mut self, now: Now, target: RollTarget, cx: &mut Context, store: &mut RecordStore) {
         let Step::Allocated(ledger) = self.step else { return };
         let Some(metadata) = cx.new_ledger(now) else { return };
@@ -95,7 +95,7 @@ impl Roll {
         self.step = Step::Registered(writer);
     }
 
-    /// Writes a snapshot of everything; the events are those that the caller must see.
+    /// Writes a full snapshot; returns the writer events that the caller must handle.
     #[expect(clippy::too_many_arguments, reason = "one step of a procedure that touches every part")]
     pub(crate) fn fill(
         &mut self,
@@ -115,14 +115,14 @@ impl Roll {
         let unconfirmed = records.len();
         let mut inner = Effects::new();
         for record in records {
-            // A refused add means that the writer was fenced: its event ends us before the switch (I1).
+            // A rejected add means that the writer was fenced: its event stops this log before the switch (I1).
             let _ = writer.add_entry(now, SNAPSHOT, EntryData::new(Bytes::new(), record), &mut inner);
         }
         self.step = Step::Filling { filled: SnapshotLedger { writer, group, bytes }, unconfirmed };
         self.handle_events(relay_all(&mut inner, fx), cx, store)
     }
 
-    /// Counts confirmations and asks for the switch at the last (I1). Other events come back.
+    /// Counts confirmations and requests the switch after the last (I1). Returns the other events.
     pub(crate) fn handle_events(
         &mut self,
         events: Vec<WriterEvent>,
@@ -147,7 +147,7 @@ impl Roll {
         others
     }
 
-    /// The switch is durable.
+    /// Finishes the roll once the switch is durable.
     pub(crate) fn finish(self) -> Option<SnapshotLedger> {
         match self.step {
             Step::Switching(filled) => Some(filled),
@@ -178,7 +178,7 @@ impl Roll {
         }
     }
 
-    /// Who waits for the snapshot.
+    /// The operations that wait for the snapshot.
     pub(crate) fn group(&self) -> Option<&CommitGroup> {
         self.filled().map(|filled| &filled.group)
     }
@@ -207,7 +207,7 @@ impl Roll {
     }
 }
 
-/// Everything that is durable about cursors, as records.
+/// Encodes all durable cursor state as records.
 fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, cx: &Context) -> Vec<Bytes> {
     let forgets = cx.options.seeded.has(SeededBug::SnapshotForgetsBatchAcks);
     let (mut records, mut record) = (Vec::new(), RecordWriter::default());

@@ -1,20 +1,19 @@
-//! Known bugs that a test may switch on, to prove that the checkers notice them.
+//! Seeded bugs, which tests enable to prove that the checkers detect them.
 //!
-//! **What**  [`Seeded`] travels in [`crate::ManagedOptions`]. Without the feature `seeded-bugs` it has no size and
-//! nothing can be switched on.
+//! [`Seeded`] is part of [`crate::ManagedOptions`]. Without the feature `seeded-bugs` it is zero-sized and no bug can be enabled.
 
 /// The bugs that can be seeded. Each names the invariant that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SeededBug {
-    /// CursorLog I1: a cursor operation is answered before its record is durable.
+    /// CursorLog I1: a cursor operation completes before its record is durable.
     CursorDoneBeforeDurable,
     /// CursorLog I3: the cursor ledger is replaced before the snapshot is durable.
     SwitchBeforeSnapshot,
     /// CursorLog I2: a snapshot leaves partly acknowledged batches out.
     SnapshotForgetsBatchAcks,
-    /// Trimmer I1: a ledger goes though a durable cursor has not passed it.
+    /// Trimmer I1: a ledger is trimmed although a durable cursor has not passed it.
     TrimIgnoresCursors,
-    /// Trimmer I1: a ledger goes by a mark-delete that is not durable yet.
+    /// Trimmer I1: a ledger is trimmed based on a mark-delete that is not durable yet.
     TrimBeforeDurable,
     /// RecordStore I2: opening does not raise the epoch.
     TakeoverWithoutEpoch,
@@ -34,17 +33,17 @@ impl SeededBug {
     ];
 }
 
-/// The bug switched on, if any. Always [`Seeded::NONE`] outside tests.
+/// The enabled bug, if any. Always [`Seeded::NONE`] outside tests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Seeded {
     #[cfg(feature = "seeded-bugs")]
     bug: Option<SeededBug>,
-    /// Bugs of the ledger machines underneath.
+    /// Bugs of the underlying ledger state machines.
     pub ledger: ledger::Seeded,
 }
 
 impl Seeded {
-    /// The protocol as it should be.
+    /// The correct protocol.
     pub const NONE: Self = Self {
         #[cfg(feature = "seeded-bugs")]
         bug: None,

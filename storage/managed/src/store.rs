@@ -1,20 +1,20 @@
-//! Writes the metadata record of one managed ledger, and the ledger records that change with it.
+//! The writer of a managed ledger's metadata record, and of the ledger metadata that changes with it.
 //!
-//! **What**  Procedures ask for changes; the store puts them into one compare-and-put transaction together with every
-//! other change that queued meanwhile, and says when they are durable.
+//! Procedures queue changes. The store batches all queued changes into one compare-and-put transaction and reports when they are
+//! durable.
 //!
-//! **States**  Idle ⇄ Sent ⇄ Pausing (the answer was "unavailable" or did not come).
+//! **States**  Idle ⇄ Sent ⇄ Pausing (the response was "unavailable" or timed out).
 //!
 //! **Invariants**
-//! - I1  at most one transaction is under way; a change is reported only after its transaction committed.
-//! - I2  every transaction compares the record's version: an owner whose epoch was passed changes nothing more.
-//! - I3  a transaction whose outcome is unknown is sent again as it was; meeting its own write, named by epoch and
-//!   serial, proves that it committed. Taking over is the exception: before it, no epoch is ours alone.
-//! - I4  every transaction carries the owner's guard, right after the record's version: who does not own the log any more
-//!   changes nothing.
-//! - I5  a new ledger that a full metadata store refuses is retried later and delays no other change, so trimming goes on.
+//! - I1  at most one transaction is in flight; a change is reported only after its transaction committed.
+//! - I2  every transaction compares the record's version: an owner with a superseded epoch can change nothing.
+//! - I3  a transaction with an unknown outcome is resent unchanged; a conflict with its own write, identified by epoch and
+//!   serial, proves that it committed. The takeover is the exception: before it, no epoch is ours alone.
+//! - I4  every transaction carries the owner's guard, right after the record's version: a node that no longer owns the log
+//!   can change nothing.
+//! - I5  a new ledger that a full metadata store rejects is retried later and delays no other change, so trimming continues.
 //!
-//! **Not here**  What the changes mean to the procedures.
+//! **Out of scope**  How the procedures react to the changes.
 //!
 //! **Tests**  `machine` property tests (unavailable metadata, takeover at every step).
 
@@ -32,11 +32,11 @@ use std::time::Duration;
 const INLINE_LEDGERS_MAX: usize = 20_000;
 /// The newest ledgers stay in the record: the one being written, which disappears if it stays empty, and one more.
 const UNPAGED_LEDGERS_MIN: usize = 2;
-/// Pause before a refused ledger is requested again; it doubles with each refusal.
+/// Backoff before a rejected ledger is requested again; doubles with each rejection.
 const RETRY_MIN: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(30);
 
-/// One wanted change of the record.
+/// A requested change of the record.
 #[derive(Clone, Debug)]
 pub(crate) enum Change {
     /// A new owner: raise the epoch. Creates the record when there is none.
@@ -45,28 +45,28 @@ pub(crate) enum Change {
     StartLedger { ledger: LedgerId, metadata: LedgerMetadata, key: Option<KeyParams> },
     /// A ledger of the chain is closed; an empty one leaves the chain. It keeps the key that it began with.
     EndLedger { record: LedgerRecord },
-    /// The first cursor ledger: it may be used as soon as it is registered, because there is nothing to take over.
+    /// Registers the first cursor ledger, which is usable immediately because there is no earlier state.
     FirstCursorLedger { ledger: LedgerId, metadata: LedgerMetadata },
     /// A cursor ledger that will be filled with a snapshot.
     NextCursorLedger { ledger: LedgerId, metadata: LedgerMetadata },
-    /// The next cursor ledger is complete: it replaces the present one, which is forgotten.
+    /// Replaces the current cursor ledger with the completed next one.
     SwitchCursorLedger,
-    /// A cursor ledger that an earlier owner did not complete is forgotten.
+    /// Removes a cursor ledger that an earlier owner did not complete.
     DropNextCursorLedger,
-    /// The oldest ledgers, up to and including `last`, are forgotten.
+    /// Removes the oldest ledgers, up to and including `last`.
     Trim { last: Position },
-    /// Everything is forgotten.
+    /// Removes the record and all its ledgers.
     Remove,
 }
 
-/// What became of the changes.
+/// The outcome of a transaction.
 #[derive(Debug)]
 pub(crate) enum StoreOutcome {
     /// Durable; new ledger records have this version.
     Done { changes: Vec<Change>, version: u64 },
     /// The record belongs to another owner, or is gone.
     Superseded,
-    /// The store will never take the transaction.
+    /// The store rejected the transaction permanently.
     Refused { reason: String },
     /// A new ledger was refused and will be requested again; the other changes are queued again (I5).
     Postponed,
@@ -89,7 +89,7 @@ struct Transaction {
     request: MetaRequest,
     /// Whether condition 1 is the owner's guard.
     guarded: bool,
-    /// The id under which an answer is awaited; `None` while pausing.
+    /// The id of the outstanding request; `None` while pausing.
     sent: Option<RequestId>,
     due: Mono,
 }
@@ -122,18 +122,18 @@ impl RecordStore {
         Self { record, version, queued: Vec::new(), in_flight: None, removes, postponed: None, ledgers_at_open }
     }
 
-    /// Asks for a change; `pump` sends it.
+    /// Queues a change; `pump` sends it.
     pub(crate) fn change(&mut self, change: Change) {
         self.queued.push(change);
     }
 
-    /// Drops what was asked for but not sent.
+    /// Drops the changes that were not sent yet.
     pub(crate) fn clear_queued(&mut self) {
         self.queued.clear();
         self.postponed = None;
     }
 
-    /// Sends what queued, unless a transaction is under way.
+    /// Sends the queued changes, unless a transaction is in flight.
     pub(crate) fn pump(&mut self, now: Now, cx: &mut Context, fx: &mut Fx) {
         if self.in_flight.is_some() || self.queued.is_empty() {
             return;
@@ -187,7 +187,7 @@ impl RecordStore {
         proposed.ledgers.shrink_to_fit();
     }
 
-    /// The answer to a transaction; `None` when it is not ours, late, or says nothing yet.
+    /// Handles the response to a transaction; `None` if it is not ours, late or inconclusive.
     pub(crate) fn handle_meta(&mut self, now: Now, id: RequestId, response: &MetaResponse) -> Option<StoreOutcome> {
         let transaction = self.in_flight.as_mut().filter(|transaction| transaction.sent == Some(id))?;
         match response {
@@ -220,14 +220,14 @@ impl RecordStore {
         let changes = self.in_flight.take().map(|transaction| transaction.changes).unwrap_or_default();
         let (mut starts, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(starts_ledger);
         self.queued.splice(..0, others);
-        // An earlier sending may still commit, and must not be taken for the next transaction (I3).
+        // An earlier attempt may still commit, and must not be mistaken for the next transaction (I3).
         self.record.serial += 1;
         let pause = self.postponed.as_ref().map_or(RETRY_MIN, |before| RETRY_MAX.min(2 * before.pause));
         let retry = starts.pop().map(|change| (change, now.mono + pause));
         self.postponed = Some(Box::new(Postponed { reason, pause, retry }));
     }
 
-    /// Why the next ledger cannot be created, from the refusal until it is created.
+    /// The reason why the next ledger was rejected, until it is created.
     pub(crate) fn rejection(&self) -> Option<&str> {
         self.postponed.as_ref().map(|postponed| postponed.reason.as_str())
     }
@@ -287,7 +287,7 @@ impl Transaction {
         fx.push(ManagedEffect::Meta { id, request: self.request.clone() });
     }
 
-    /// The version of our own write, when that is what stands there (an earlier sending of it committed).
+    /// The stored version, if the stored record is our own write (an earlier attempt committed).
     fn own_write_version(&self, actual: Option<&Versioned>) -> Option<u64> {
         if self.changes.iter().any(|change| matches!(change, Change::TakeOver)) {
             return None;
@@ -307,7 +307,7 @@ fn starts_ledger(change: &Change) -> bool {
     matches!(change, Change::StartLedger { .. })
 }
 
-/// Forgets the ledgers up to and including `last`, and the pages that become empty.
+/// Removes the ledgers up to and including `last`, and the pages that become empty.
 fn trim_ledgers(last: LedgerId, cx: &Context, proposed: &mut ManagedRecord, writes: &mut Vec<Write>) {
     proposed.all_ledgers().take_while(|ledger| ledger.id <= last).for_each(|ledger| delete_ledger(ledger.id, writes));
     proposed.ledgers.retain(|ledger| ledger.id > last);
@@ -325,7 +325,7 @@ fn delete_ledger(ledger: LedgerId, writes: &mut Vec<Write>) {
     writes.push(Write::Delete { key: ledger.key() });
 }
 
-/// Puts one change into the wanted record and the transaction.
+/// Applies one change to the proposed record and the transaction.
 fn apply_change(
     change: &Change,
     cx: &Context,

@@ -1,10 +1,10 @@
-//! The state of all cursors, beside every so many records of the cursor ledger: a replay begins at the last one (ADR 0020).
+//! Cursor summaries: periodic inline snapshots in the cursor ledger, from which a replay starts (ADR 0020).
 //!
-//! **What**  Records are tiny and stand far apart in a bookie's log, so that each costs a replay one read of the disk. A summary is a
-//! record like those of a snapshot, in the *head* of an entry, and holds the state after that entry's body. Bodies are complete
-//! without it: a version that reads no heads replays them all, and so does this one where the last summary is missing.
+//! Records are tiny and scattered over a bookie's log, so each costs a replay one disk read. A summary is a snapshot record in
+//! the *head* of an entry and holds the state after that entry's body. The bodies are complete without it: a version that ignores
+//! heads replays them all, and so does this one if the last summary is missing.
 //!
-//! **Not here**  Writing (`cursor_log`) and reading (`replay`).
+//! **Out of scope**  Writing (`cursor_log`) and reading (`replay`).
 //!
 //! **Tests**  `machine/tests/cursors.rs`; the property tests of `machine` have a summary every few records.
 
@@ -17,13 +17,13 @@ use bytes::Bytes;
 /// A larger state gets no summary. A head holds less than twice as much.
 pub(crate) const SUMMARY_BYTES_MAX: usize = 32 << 10;
 
-/// The last entry up to this one that is to carry a summary. The first of a ledger needs none.
+/// The last entry at or before `up_to` that should carry a summary. A ledger's first entry needs none.
 pub(crate) fn last_summary_entry(up_to: EntryId, every: u32) -> Option<EntryId> {
     let entry = up_to.0 - up_to.0.checked_rem(i64::from(every))?;
     (entry > 0).then_some(EntryId(entry))
 }
 
-/// `None` when it is too large; empty when there is nothing to keep.
+/// Encodes a summary; `None` if it is too large, empty if there is no state.
 pub(crate) fn summary(cursors: &CursorSet, checkpoint: Option<&Checkpoint>) -> Option<Bytes> {
     if checkpoint.is_some_and(|checkpoint| checkpoint.bytes.len() > SUMMARY_BYTES_MAX) {
         return None;

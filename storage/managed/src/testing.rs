@@ -1,8 +1,8 @@
-//! In-memory bookies and metadata for tests: enough to drive a managed ledger to rest without a clock or a disk.
+//! In-memory bookies and metadata for tests, enough to drive a managed ledger without a clock or a disk.
 //!
-//! **What**  [`Storage`] answers every request at once and keeps everything, so that dropping a log and opening it again
-//! is a crash. [`Storage::drive`] runs one log to rest; tests that want to reorder, lose or delay answers take them one
-//! by one from [`Storage::execute`].
+//! [`Storage`] responds to every request immediately and keeps everything, so dropping a log and reopening it simulates a crash.
+//! [`Storage::drive`] runs one log to quiescence; tests that reorder, drop or delay responses take them one by one from
+//! [`Storage::execute`].
 
 use crate::{ManagedEffect, ManagedEvent, ManagedLedger};
 use base::{Effects, EntryId, LedgerId, NodeId, Now, RegionId, RequestId};
@@ -10,7 +10,7 @@ use meta_api::{Admission, MetaRequest, MetaResponse, MetaState};
 use std::collections::BTreeMap;
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome, ReadOutcome, StoredEntry};
 
-/// An answer on its way to the log that asked.
+/// A response to be delivered to the requesting log.
 #[derive(Clone, Debug, PartialEq)]
 pub enum StorageResponse {
     Bookie { from: NodeId, response: BookieResponse },
@@ -19,7 +19,7 @@ pub enum StorageResponse {
 }
 
 impl StorageResponse {
-    /// Hands the answer in.
+    /// Delivers the response.
     pub fn deliver(self, now: Now, log: &mut ManagedLedger, fx: &mut Effects<ManagedEffect>) {
         match self {
             Self::Bookie { from, response } => log.handle_bookie(now, from, response, fx),
@@ -29,7 +29,7 @@ impl StorageResponse {
     }
 }
 
-/// What executing an effect gave.
+/// The result of executing an effect.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Executed {
     Response(StorageResponse),
@@ -58,7 +58,7 @@ impl Storage {
         self.bookies.keys().copied().collect()
     }
 
-    /// The metadata store, for tests that look or meddle.
+    /// The metadata store, for tests to inspect or modify.
     pub fn meta(&mut self) -> &mut MetaState {
         &mut self.meta
     }
@@ -95,7 +95,7 @@ impl Storage {
         }
     }
 
-    /// Executes everything in `fx` and feeds the answers back until nothing is left to do. Returns the events in order.
+    /// Executes everything in `fx` and feeds the responses back until nothing is left. Returns the events in order.
     pub fn drive(&mut self, now: Now, log: &mut ManagedLedger, fx: &mut Effects<ManagedEffect>) -> Vec<ManagedEvent> {
         let mut events = Vec::new();
         while !fx.is_empty() {
@@ -158,7 +158,7 @@ impl Bookie {
         }
     }
 
-    /// A fence makes the ledger known, so that it holds against later adds.
+    /// A fence creates the ledger, so that it also blocks later adds.
     fn open(&mut self, ledger: LedgerId, fence: bool) -> Option<&Replica> {
         if fence {
             self.ledgers.entry(ledger).or_default().fenced = true;

@@ -1,11 +1,11 @@
-//! Decides which ledgers may go, and when the current one should be ended so that it may go too.
+//! Trim planning: which ledgers can be deleted, and when to roll over the current one so that it can be deleted too.
 //!
 //! **Invariants**
-//! - I1  a ledger goes only when it is closed, every durable cursor has durably passed all of it, the checkpoint (when
+//! - I1  a ledger is trimmed only when it is closed, every durable cursor has durably passed all of it, the checkpoint (when
 //!   one is required) covers it, and it is outside the retention.
-//! - I2  ledgers go oldest first.
+//! - I2  ledgers are trimmed oldest first.
 //!
-//! **Not here**  Doing it (`care`), deleting copies (`discard`).
+//! **Out of scope**  Executing the plan (`machine/maintenance`), deleting replicas (`deletion`).
 //!
 //! **Tests**  below; `machine` property tests compare with a model that holds every entry.
 
@@ -14,13 +14,13 @@ use crate::{ManagedOptions, Retention};
 use base::{Mono, Now, Position, earliest};
 use std::time::Duration;
 
-/// Most ledgers that one transaction forgets.
+/// Maximum ledgers trimmed in one transaction.
 const LEDGERS_MAX: usize = 256;
 
-/// What trimming is held back by.
+/// The limit that cursors, checkpoints and metering put on trimming.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Floor {
-    /// Nobody needs anything.
+    /// No entry is needed.
     Nothing,
     /// Everything after this position is needed.
     After(Position),
@@ -35,10 +35,10 @@ impl Floor {
     }
 }
 
-/// What to do now, and when to look again.
+/// What to do now, and when to check again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TrimPlan {
-    /// Everything up to here may go; it is the last entry of a ledger.
+    /// Everything up to here can be trimmed; it is the last entry of a ledger.
     pub(crate) up_to: Option<Position>,
     pub(crate) current: RolloverAction,
     pub(crate) due: Option<Mono>,
@@ -51,7 +51,7 @@ pub(crate) enum RolloverAction {
     RollOver,
 }
 
-/// Plans. What any of the retentions keeps is kept; `opened` is when the current ledger was opened, if there is one.
+/// Plans a trim. A ledger is kept if any of `retentions` keeps it; `opened` is when the current ledger, if any, was opened.
 pub(crate) fn plan(
     chain: &Chain,
     floor: Floor,
@@ -86,7 +86,7 @@ pub(crate) fn plan(
     plan
 }
 
-/// Ends the ledger being written at `due`, unless it is empty.
+/// Rolls over the current ledger at `due`, unless it is empty.
 fn plan_current(plan: &mut TrimPlan, newest: LedgerInfo, due: Mono, now: Now) {
     if newest.entries == 0 {
         return;
@@ -98,8 +98,8 @@ fn plan_current(plan: &mut TrimPlan, newest: LedgerInfo, due: Mono, now: Now) {
     }
 }
 
-/// `None`: nothing keeps a ledger that was closed then, when `left_bytes` stay after it. `Some`: something does, and for
-/// how long until it is worth looking again if time ends it.
+/// `None` if no retention keeps a ledger that was closed at `closed_ms` and has `left_bytes` after it. Otherwise `Some`, with the
+/// time until the next check if a time limit applies.
 fn retained(retentions: &[Retention], left_bytes: u64, closed_ms: u64, now: Now) -> Option<Option<Duration>> {
     let kept = retentions.iter().filter_map(|retention| retained_for(*retention, left_bytes, closed_ms, now));
     kept.reduce(|left, right| left.into_iter().chain(right).min())

@@ -1,4 +1,4 @@
-//! Where a bucket is, and how objects are written to it.
+//! Bucket configuration: location, addressing, checksums and encryption.
 
 use crate::{Credentials, Error, RetryPolicy};
 use http_client::http::Uri;

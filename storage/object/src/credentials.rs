@@ -1,4 +1,4 @@
-//! Where the keys that sign requests come from.
+//! Sources of the credentials that sign requests.
 
 use crate::Error;
 use crate::config::parse_url;

@@ -1,4 +1,4 @@
-//! Why a request to a bucket failed, and whether another attempt can succeed.
+//! Bucket errors, and their classification as transient or permanent.
 
 use http_client::ErrorKind;
 use std::error::Error as StdError;

@@ -1,7 +1,7 @@
-//! Objects in an S3 bucket.
+//! S3 object storage client.
 //!
-//! **What**  [`Bucket`] puts, gets, lists and deletes through `object_store`, over our own HTTP client (`transport`). A cloud's
-//! metadata service is contacted only if the [`Credentials`] name it.
+//! [`Bucket`] puts, gets, lists and deletes through `object_store`, over our own HTTP client (`transport`). A cloud's metadata
+//! service is contacted only if the [`Credentials`] name it.
 //!
 //! **Invariants**
 //! - I1  every attempt is signed anew with current credentials, which is why `retry` replaces `object_store`'s retries.
@@ -39,7 +39,7 @@ pub struct Object {
     pub tier: Tier,
 }
 
-/// What an object's storage class says about reading it.
+/// Whether an object's storage class allows reading it directly.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tier {
     #[default]

@@ -9,7 +9,7 @@ const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(15);
 /// An endpoint that has never responded is more likely mistyped than down.
 const FIRST_CONTACT: Duration = Duration::from_secs(6);
-/// The failure of a request that is reported as slow.
+/// A request is reported as slow at this failure count.
 const REPORTED_FAILURE: u32 = 5;
 
 /// How transient errors are retried.

@@ -1,4 +1,4 @@
-//! Connects `object_store` to our HTTP client, and keeps what `object_store` discards: error codes and storage classes.
+//! Adapter from `object_store` to our HTTP client. Keeps what `object_store` discards: error codes and storage classes.
 
 use crate::{Error, Rejection, Tier};
 use async_trait::async_trait;

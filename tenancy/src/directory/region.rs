@@ -1,4 +1,4 @@
-//! What the directory knows of the region as a whole: settings changed at run time, and resource groups.
+//! Region-wide parts of the directory: dynamic configuration and resource groups.
 
 use super::{Directory, DirectoryChange};
 use crate::resource_group::ResourceGroup;
@@ -7,7 +7,7 @@ use base::{Domain, NamespaceName, TenantName, TopicName};
 use std::ops::Bound;
 
 impl Directory {
-    /// Lays all that was changed at run time over the configuration again. A value that cannot be used counts as absent (I2).
+    /// Reapplies all dynamic settings over the configuration. An unusable value counts as absent (I2).
     pub(super) fn apply_dynamic_config(
         &mut self,
         name: String,
@@ -40,7 +40,7 @@ impl Directory {
         self.resource_groups.keys().map(String::as_str)
     }
 
-    /// A namespace or topic that is attached to the group, in words.
+    /// A description of some namespace or topic that is attached to the group.
     pub fn user_of_resource_group(&self, name: &str) -> Option<String> {
         let found = self.namespaces().find(|(_, record)| record.policies.resource_group_name.as_deref() == Some(name));
         found.map(|(namespace, _)| format!("namespace {namespace}")).or_else(|| {

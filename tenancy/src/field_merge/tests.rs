@@ -20,7 +20,7 @@ fn edited(record: &PolicyRecord, by: &str, edit: impl FnOnce(&mut Policies)) -> 
     changed.versioned(record, &region(by))
 }
 
-/// What two regions have once each has heard of the other's record.
+/// The policies of two regions after each has merged the other's record.
 fn merge_both_ways(one: &PolicyRecord, two: &PolicyRecord) -> Policies {
     let (first, second) = (one.merged(two).unwrap(), two.merged(one).unwrap());
     assert_eq!(first, second, "I1");

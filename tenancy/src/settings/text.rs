@@ -1,4 +1,4 @@
-//! Values of settings as text, in any letter case.
+//! Case-insensitive parsing and formatting of setting values.
 
 use crate::values::SubscriptionKind;
 use base::NamespaceName;
@@ -28,7 +28,7 @@ pub(super) fn limit<T: FromStr + Default + Ord>(value: &str) -> Result<T, String
     }
 }
 
-/// The same as an option.
+/// Like `limit`, with `None` for no limit.
 pub(super) fn optional(value: &str) -> Result<Option<i32>, String> {
     limit(value).map(|read: i32| (read > 0).then_some(read))
 }

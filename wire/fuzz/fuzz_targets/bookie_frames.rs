@@ -1,4 +1,4 @@
-//! Any bytes as a request to a bookie and as an answer of one, with and without a right checksum.
+//! Any bytes as a bookie request and as a bookie response, with and without a valid checksum.
 
 #![no_main]
 

@@ -1,7 +1,7 @@
-//! What must hold for any bytes: the checks behind the fuzz targets.
+//! The checks behind the fuzz targets, which must hold for any input.
 //!
-//! **What**  One function per target; each panics when a promise of `wire` breaks. `wire/tests/corpus.rs` runs the same
-//! functions over the corpus and over damaged golden bytes, without cargo-fuzz.
+//! One function per target; each panics when an invariant of `wire` is violated. `wire/tests/corpus.rs` runs the same functions
+//! over the corpus and over damaged golden bytes, without cargo-fuzz.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use wire::frame::{FrameError, FrameLimits, FrameSplitter, RawFrame, decode_command, encode_command};
@@ -41,7 +41,7 @@ fn split_frames(stream: &[u8], chunk: usize) -> (Vec<RawFrame>, Option<FrameErro
     (frames, error)
 }
 
-/// Gives a stream to a reader chunk by chunk, and looks after the memory.
+/// Feeds a stream to a reader chunk by chunk, and checks its memory use.
 fn feed<E>(stream: &[u8], chunk: usize, mut read: impl FnMut(&mut BytesMut) -> Result<(), E>) -> Option<E> {
     let mut buf = BytesMut::new();
     for chunk in stream.chunks(chunk) {
@@ -95,7 +95,7 @@ pub fn payload_view(data: &[u8]) {
     }
 }
 
-/// Refusals for reasons that a protobuf decoder does not know.
+/// Errors for rules that a protobuf decoder does not enforce.
 fn is_beyond_protobuf(error: &PayloadError) -> bool {
     match error {
         PayloadError::MissingField { .. }
@@ -111,7 +111,7 @@ fn is_beyond_protobuf(error: &PayloadError) -> bool {
     }
 }
 
-/// Hints say what the decoded metadata says.
+/// Asserts that the hints match the decoded metadata.
 pub fn compare(hints: &PayloadHints, metadata: &MessageMetadata, payload: &Bytes) {
     assert_eq!(hints.producer_name, metadata.producer_name.as_bytes());
     assert_eq!(hints.sequence_id, metadata.sequence_id);
@@ -196,8 +196,7 @@ pub fn bookie_frames(data: &[u8]) {
     }
 }
 
-/// A frame between Meridian's processes, without its length: checksum, version, and what stands behind it in `rest`: kind,
-/// length of the bodies, fields, bodies.
+/// Builds a peer frame without its length: checksum, version, then `rest` (kind, length of the bodies, fields, bodies).
 fn sealed(rest: &[u8]) -> Bytes {
     let bodies = rest.get(1..5).and_then(|field| <[u8; 4]>::try_from(field).ok()).map_or(0, u32::from_be_bytes);
     let covered = rest.len().saturating_sub(usize::try_from(bodies).unwrap_or(usize::MAX));

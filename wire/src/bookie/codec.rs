@@ -1,7 +1,7 @@
-//! Bytes of the frames between a ledger client and a bookie.
+//! Encoding of bookie protocol frames.
 //!
-//! **What**  The envelope of `peer` around the fields of each request and response, in the order of their declaration.
-//! Requests and responses have kinds of their own, so one can never be taken for the other.
+//! The envelope of `peer` around the fields of each request and response, in declaration order. Requests and responses have
+//! separate kinds, so one can never be mistaken for the other.
 
 use super::{
     AddOutcome, BookieRequest, BookieResponse, EntryRange, LacOutcome, LimboLedger, LimboStatus, ReadOutcome,
@@ -11,7 +11,7 @@ use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
 use base::LedgerId;
 use bytes::{Buf, Bytes, BytesMut};
 
-/// Kinds of frames on the wire; numbers are never given twice.
+/// Frame kinds on the wire; numbers are never reused.
 mod kind {
     pub(super) const ADD: u8 = 1;
     pub(super) const READ: u8 = 2;
@@ -39,10 +39,10 @@ mod outcome {
     pub(super) const NO_SUCH_LEDGER: u8 = 5;
 }
 
-/// Room for the fields of a frame and the head of one entry, in bytes.
+/// Initial capacity for the fields of a frame and the head of one entry, in bytes.
 const FIELDS_CAPACITY: usize = 128;
 
-/// Appends a whole frame, length first; the body of an entry is a piece of its own, uncopied.
+/// Appends a whole frame, length first; an entry's body is a separate buffer, not copied.
 pub fn encode_request(request: &BookieRequest, out: &mut Vec<Bytes>) {
     let kind = match request {
         BookieRequest::Add { .. } => kind::ADD,
@@ -89,7 +89,7 @@ pub fn encode_request(request: &BookieRequest, out: &mut Vec<Bytes>) {
     writer.finish();
 }
 
-/// Appends a whole frame, length first; bodies of entries are pieces of their own, uncopied.
+/// Appends a whole frame, length first; entry bodies are separate buffers, not copied.
 pub fn encode_response(response: &BookieResponse, out: &mut Vec<Bytes>) {
     let kind = match response {
         BookieResponse::Added { .. } => kind::ADDED,
@@ -150,7 +150,7 @@ fn put_range(range: EntryRange, writer: &mut FrameWriter<'_>) {
     writer.put_entry_id(range.end);
 }
 
-/// The number of ledgers stands where other answers have the ledger.
+/// The ledger count takes the place of the ledger id in other responses.
 fn put_limbo(found: &LimboStatus, writer: &mut FrameWriter<'_>) {
     match found {
         LimboStatus::Unmeasured => {
@@ -190,11 +190,11 @@ fn put_read_outcome(outcome: &ReadOutcome, writer: &mut FrameWriter<'_>) {
     }
 }
 
-/// Decodes one request, given without its length. Its body is a slice of `frame`; whether an entry that is to be stored
-/// holds is not looked at, since its checksum is stored with it.
+/// Decodes one request, given without its length. Its body is a slice of `frame`. The checksum of an entry to be added is not
+/// verified, since it is stored with the entry.
 ///
 /// # Errors
-/// [`PeerFrameError`] for fields that are damaged, cut, followed by more, or no request.
+/// [`PeerFrameError`] for fields that are corrupt, truncated, followed by more bytes, or not a request.
 pub fn decode_request(frame: &Bytes) -> Result<BookieRequest, PeerFrameError> {
     let (kind, mut rest) = peer::open(frame)?;
     let fields = &mut rest.fields;
@@ -230,7 +230,7 @@ pub fn decode_request(frame: &Bytes) -> Result<BookieRequest, PeerFrameError> {
 /// Decodes one response, given without its length. Bodies of entries are slices of `frame`.
 ///
 /// # Errors
-/// [`PeerFrameError`] for bytes that are damaged, cut, followed by more, or no response.
+/// [`PeerFrameError`] for bytes that are corrupt, truncated, followed by more, or not a response.
 pub fn decode_response(frame: &Bytes) -> Result<BookieResponse, PeerFrameError> {
     let (kind, mut rest) = peer::open(frame)?;
     let fields = &mut rest.fields;
@@ -271,7 +271,7 @@ fn take_limbo(count: u64, fields: &mut Bytes) -> Result<LimboStatus, PeerFrameEr
         outcome::UNKNOWN if count == 0 => Ok(LimboStatus::Unmeasured),
         outcome::DONE => {
             let more = peer::take_flag(fields)?;
-            // As in a read: what is really there decides, not the count.
+            // As for reads: allocate by the bytes received, not by the declared count.
             let mut ledgers = Vec::new();
             for _ in 0..count {
                 let ledger = LedgerId(fields.try_get_u64()?);
@@ -339,11 +339,11 @@ impl BookieFrameSplitter {
         Self { frame_max }
     }
 
-    /// The next complete frame without its length, taken off the front of `buf`, or `None` until more bytes have arrived;
-    /// `buf` then has room for some of them.
+    /// Removes the next complete frame from `buf` and returns it without its length. Returns `None` until more bytes have
+    /// arrived, and reserves room for some of them.
     ///
     /// # Errors
-    /// A frame above the limit. The stream is lost.
+    /// A frame above the limit. The stream is then unusable.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<Bytes>, PeerFrameError> {
         peer::next_frame(buf, self.frame_max)
     }

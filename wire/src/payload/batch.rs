@@ -1,6 +1,6 @@
-//! The messages inside a batch that is neither compressed nor encrypted.
+//! Parser and builder for batches that are neither compressed nor encrypted.
 //!
-//! **What**  A batch repeats: u32 size of the single metadata, the metadata, the message's bytes.
+//! A batch repeats: u32 size of the single metadata, the metadata, the message's bytes.
 //!
 //! **Tests**  `payload/tests.rs`, `tests/properties.rs`, fuzz target `payload_view`.
 
@@ -11,7 +11,7 @@ use crate::pulsar::SingleMessageMetadata;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 
-/// Most messages of one batch.
+/// Maximum messages per batch.
 pub const BATCH_MESSAGES_MAX: u32 = 10_000;
 
 /// One message of a batch.
@@ -22,7 +22,7 @@ pub struct BatchMessage {
     pub payload: Bytes,
 }
 
-/// Walks over the messages of a batch. Yields an error where the bytes are no batch of the declared count, and ends there.
+/// Iterator over the messages of a batch. Yields an error and ends if the bytes do not match the declared count.
 #[derive(Clone, Debug)]
 pub struct BatchView {
     rest: Bytes,
@@ -31,7 +31,7 @@ pub struct BatchView {
 }
 
 impl BatchView {
-    /// `payload` is what stands behind the metadata, `messages` the count that the metadata declares.
+    /// `payload` is the part after the metadata, `messages` the count that the metadata declares.
     pub fn new(payload: Bytes, messages: u32) -> Self {
         Self { rest: payload, messages, left: messages }
     }
@@ -82,8 +82,8 @@ impl Iterator for BatchView {
 const PAYLOAD_SIZE: u32 = 3;
 const SEQUENCE_ID: u32 = 8;
 
-/// The highest sequence id of a stored message. Some clients number only a batch's first message in its metadata; then the last
-/// message tells, unless it is compressed or encrypted.
+/// The highest sequence id of a stored message. Some clients put only the first id of a batch in its metadata; then it is read
+/// from the last message, unless the batch is compressed or encrypted.
 pub fn last_sequence_id(body: &[u8], hints: &PayloadHints) -> u64 {
     let known = hints.last_sequence_id();
     let has_highest = hints.highest_sequence_id.is_some_and(|highest| highest > 0);
@@ -115,7 +115,7 @@ fn last_in(mut rest: &[u8]) -> Option<u64> {
     last
 }
 
-/// Puts the payload of a batch together.
+/// Builds the payload of a batch.
 #[derive(Debug, Default)]
 pub struct BatchBuilder {
     out: BytesMut,
@@ -141,7 +141,7 @@ impl BatchBuilder {
         self.messages
     }
 
-    /// The payload to put behind the metadata.
+    /// The payload, which follows the metadata.
     pub fn finish(self) -> Bytes {
         self.out.freeze()
     }

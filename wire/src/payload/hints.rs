@@ -1,9 +1,9 @@
 //! The fields of MessageMetadata that a broker needs, read without decoding the rest.
 //!
-//! **What**  One walk over the metadata. Of a field that stands twice the last counts, as in protobuf.
+//! One pass over the metadata. If a field is repeated the last value wins, as in protobuf.
 //!
 //! **Invariants**
-//! - I1  nothing is allocated unless the message names regions to go to, of which there are at most [`REGIONS_MAX`].
+//! - I1  nothing is allocated unless the message has `replicate_to`, with at most [`REGIONS_MAX`] regions.
 //! - I2  `num_messages` is between 1 and [`BATCH_MESSAGES_MAX`].
 //!
 //! **Tests**  `payload/tests.rs`, against the decoded metadata; fuzz target `payload_view`.
@@ -13,12 +13,12 @@ use super::view::{PayloadError, split_body};
 use crate::protobuf::{self, FieldError, FieldReader, FieldValue};
 use bytes::Bytes;
 
-/// Most properties of one message.
+/// Maximum properties per message.
 const PROPERTIES_MAX: usize = 1024;
-/// Most bytes of all properties of one message.
+/// Maximum total bytes of a message's properties.
 const PROPERTIES_BYTES_MAX: usize = 64 * 1024;
 
-/// Most regions that one message may name.
+/// Maximum regions in a message's `replicate_to`.
 const REGIONS_MAX: usize = 255;
 
 /// What a broker needs to know about a message. Texts are slices of the body, not checked to be UTF-8.
@@ -45,7 +45,7 @@ pub struct PayloadHints {
     pub ordering_key: Option<Bytes>,
     /// Set on markers that are never delivered to clients.
     pub marker_type: Option<i32>,
-    /// Regions to copy the message to; empty for "as the namespace says".
+    /// Regions to replicate the message to; empty to follow the namespace policy.
     pub replicate_to: Vec<Bytes>,
     pub has_encryption_keys: bool,
     pub chunk: Option<Chunk>,
@@ -57,10 +57,10 @@ pub struct PayloadHints {
     pub txn: Option<(u64, u64)>,
 }
 
-/// Which piece of a message that was cut into several entries.
+/// One chunk of a chunked message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Chunk {
-    /// The same for all pieces of a message.
+    /// The same for all chunks of a message.
     pub uuid: Bytes,
     /// From 0.
     pub id: i32,
@@ -122,7 +122,7 @@ mod field {
     pub(super) const CHUNK_ID: u32 = 29;
 }
 
-/// A scan under way: what was found so far.
+/// The state of a scan.
 struct Scan<'a> {
     body: &'a Bytes,
     hints: PayloadHints,
@@ -218,7 +218,7 @@ impl<'a> Scan<'a> {
         Ok(())
     }
 
-    /// A field whose wire type none of ours has, or one that is not ours.
+    /// Rejects a known field with an unexpected wire type; ignores unknown fields.
     fn take_fixed(&self, number: u32) -> Result<(), PayloadError> {
         match number {
             field::PRODUCER_NAME..=field::PROPERTIES

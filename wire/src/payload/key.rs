@@ -1,6 +1,6 @@
-//! The hash by which Key_Shared subscriptions spread messages over consumers.
+//! The sticky key hash, by which Key_Shared subscriptions spread messages over consumers.
 //!
-//! **What**  Murmur3 of the message's key, the same in every Pulsar client and broker.
+//! Murmur3 of the message's key, the same in every Pulsar client and broker.
 
 use super::PayloadHints;
 use base64::Engine;
@@ -14,8 +14,8 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// The hash of a message's key, below 2^31. The key is the ordering key, else the partition key (out of its Base64, if it
-/// is in one), else producer name and sequence id, which spreads messages without a key.
+/// The hash of a message's key, below 2^31. The key is the ordering key, else the partition key (Base64-decoded if so flagged),
+/// else producer name and sequence id, which spreads messages without a key.
 pub fn key_hash(hints: &PayloadHints) -> u32 {
     let key = match (&hints.ordering_key, &hints.partition_key) {
         (Some(key), _) => murmur3_32(key),
@@ -30,7 +30,7 @@ pub fn key_hash(hints: &PayloadHints) -> u32 {
     key & 0x7fff_ffff
 }
 
-/// A partition key out of its Base64. One that is none after all still tells messages apart as it stands.
+/// Decodes a Base64 partition key. Invalid Base64 is used as it is, which still distinguishes keys.
 pub(super) fn decode_key(text: &[u8], is_b64: bool) -> Cow<'_, [u8]> {
     let key = is_b64.then(|| BASE64.decode(text).ok()).flatten();
     key.map_or(Cow::Borrowed(text), Cow::Owned)

@@ -1,7 +1,7 @@
-//! What messages say about themselves to those who choose among them: properties, key and event time.
+//! Message attributes for selectors and filters: properties, key and event time.
 //!
-//! **What**  [`Labels`] of an entry, or of each message of a batch ([`BatchLabels`]), read in place. Nothing of the payload is
-//! decoded or copied.
+//! [`Labels`] of an entry, or of each message of a batch ([`BatchLabels`]), read in place. The payload is neither decoded nor
+//! copied.
 
 use super::key::decode_key;
 use super::view::{PayloadError, split_body};
@@ -12,9 +12,9 @@ use std::borrow::Cow;
 /// The properties, the key and the event time of one message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Labels<'a> {
-    /// Names and values as they stand; of a name that stands twice the last counts. What is no UTF-8 is left out.
+    /// Names and values in wire order; for a repeated name the last wins. Pairs that are not UTF-8 are left out.
     pub properties: Vec<(&'a str, &'a str)>,
-    /// Out of its Base64, if it is in one.
+    /// Base64-decoded if so flagged.
     pub key: Option<Cow<'a, [u8]>>,
     /// Unix milliseconds, given by the application.
     pub event_time_ms: Option<u64>,
@@ -29,23 +29,23 @@ struct Fields {
     payload_bytes: u32,
 }
 
-/// Of MessageMetadata, which knows no size of the payload.
+/// For MessageMetadata, which has no payload size.
 const ENTRY: Fields = Fields { properties: 4, key: 6, key_b64: 17, event_time: 12, payload_bytes: u32::MAX };
 /// Of SingleMessageMetadata.
 const SINGLE: Fields = Fields { properties: 1, key: 2, key_b64: 6, event_time: 5, payload_bytes: 3 };
 
 impl<'a> Labels<'a> {
-    /// Those of an entry's own metadata. Of a batch they stand for all of its messages, and are mostly absent.
+    /// The labels in an entry's own metadata. For a batch they apply to all of its messages, and are mostly absent.
     ///
     /// # Errors
-    /// A body that ends too early, or metadata that is no protobuf.
+    /// A truncated body, or metadata that is not valid protobuf.
     pub fn of_entry(body: &'a [u8]) -> Result<Self, PayloadError> {
         let (metadata, _) = split_body(body)?;
         read(metadata, &ENTRY).map(|(labels, _)| labels).map_err(PayloadError::MalformedMetadata)
     }
 }
 
-/// Reads a message's metadata; answers the size of its payload as well, where that is said.
+/// Reads a message's metadata; also returns its payload size, if present.
 fn read<'a>(metadata: &'a [u8], numbers: &Fields) -> Result<(Labels<'a>, usize), FieldError> {
     let (mut labels, mut payload_bytes) = (Labels::default(), 0);
     let (mut key, mut key_b64) = (None, false);
@@ -80,8 +80,8 @@ fn property(pair: &[u8]) -> Result<Option<(&str, &str)>, FieldError> {
     Ok(std::str::from_utf8(name).ok().zip(std::str::from_utf8(value).ok()))
 }
 
-/// Walks over the labels of a batch that is neither compressed nor encrypted. Yields an error where its bytes are no batch, and
-/// ends there.
+/// Iterator over the labels of a batch that is neither compressed nor encrypted. Yields an error and ends if the batch is
+/// malformed.
 #[derive(Clone, Debug)]
 pub struct BatchLabels<'a> {
     rest: &'a [u8],

@@ -1,14 +1,14 @@
-//! The body that consumers get of a message from another region: the same, with `replicated_from` in its metadata.
+//! The body of a replicated message as consumers get it: unchanged except for `replicated_from` in its metadata.
 //!
-//! **What**  [`ReplicatedBody`] appends the field to the metadata, where protobuf allows any order and of two
-//! takes the last. Only the beginning of the body is copied; the payload is a slice of what is stored.
+//! [`ReplicatedBody`] appends the field to the metadata; protobuf allows any order, and the last value wins. Only the header of
+//! the body is copied; the payload is a slice of the stored entry.
 //!
 //! **Invariants**
-//! - I1  the new checksum is right exactly when the old one was: damage done on the way stays visible to the client.
+//! - I1  the new checksum is valid exactly when the old one was: corruption in transit stays visible to the client.
 //!
-//! The checksum is derived from the old one, because CRCs are linear: the old and the new beginning differ by a known value,
-//! which is shifted over the payload's length. That costs at most two multiplications of polynomials for every bit of the
-//! length, some 40 of them for 5 MiB, and does not read the payload.
+//! The checksum is derived from the old one, because CRCs are linear: the old and the new header differ by a known value, which
+//! is shifted over the payload's length. That costs at most two polynomial multiplications for every bit of the length, about 40
+//! for 5 MiB, and does not read the payload.
 //!
 //! **Tests**  `payload/tests_replicated.rs`.
 
@@ -46,18 +46,18 @@ impl<'a> ReplicatedBody<'a> {
         Ok(Self { metadata, field, checksum, payload: body.slice_ref(payload) })
     }
 
-    /// Bytes of beginning and payload together.
+    /// Bytes of header and payload together.
     pub fn body_bytes(&self) -> usize {
         let checksum_bytes = if self.checksum.is_some() { CHECKSUM_BYTES } else { 0 };
         checksum_bytes + SIZE_BYTES + self.metadata.len() + self.field.len() + self.payload.len()
     }
 
-    /// Everything behind the metadata, uncopied.
+    /// Everything after the metadata, not copied.
     pub fn payload(&self) -> Bytes {
         self.payload.clone()
     }
 
-    /// Appends what stands before the payload: checksum, metadata size, metadata.
+    /// Appends the header: checksum, metadata size, metadata.
     ///
     /// # Panics
     /// When the metadata reaches 4 GiB, which no frame can hold.

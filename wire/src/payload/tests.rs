@@ -1,4 +1,4 @@
-//! Tests of hints, key hash and batches where single cases say more than properties.
+//! Example-based tests of hints, key hash and batches.
 
 use super::{
     BatchBuilder, BatchLabels, BatchView, Checksum, Chunk, Labels, PayloadError, PayloadHints, PayloadView, build_body,

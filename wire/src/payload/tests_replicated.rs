@@ -1,4 +1,4 @@
-//! Tests of bodies that name the region they came from.
+//! Tests of bodies with `replicated_from`.
 
 use super::{BatchBuilder, BatchView, Checksum, PayloadView, ReplicatedBody, build_body, verify_checksum};
 use crate::pulsar::{MessageMetadata, SingleMessageMetadata};

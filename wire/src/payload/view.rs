@@ -1,7 +1,7 @@
-//! The body of a SEND or MESSAGE: its checksum, and where metadata and payload stand.
+//! Layout and checksum of the body of a SEND or MESSAGE.
 //!
-//! **What**  Layout: u16 magic 0x0e01 and u32 CRC32C, both optional on SEND; u32 metadata size,
-//! metadata, payload. The checksum covers everything behind it.
+//! Layout: u16 magic 0x0e01 and u32 CRC32C, both optional on SEND; u32 metadata size, metadata, payload. The checksum covers
+//! everything after it.
 
 use crate::protobuf::FieldError;
 use crate::pulsar::MessageMetadata;
@@ -56,10 +56,9 @@ impl PayloadError {
     }
 }
 
-/// What a body says about its own bytes.
+/// The result of verifying a body's checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Checksum {
-    /// There is one, and it is right.
     Valid,
     /// There is none: allowed on SEND, never sent to consumers.
     Absent,
@@ -69,7 +68,7 @@ pub enum Checksum {
 #[derive(Clone, Debug, PartialEq)]
 pub struct PayloadView {
     pub metadata: MessageMetadata,
-    /// Everything behind the metadata, as it came: compressed, encrypted, a batch, or plain.
+    /// Everything after the metadata, unchanged: compressed, encrypted, a batch, or plain.
     pub payload: Bytes,
     pub had_checksum: bool,
 }
@@ -88,10 +87,10 @@ impl PayloadView {
     }
 }
 
-/// Compares the checksum with the bytes behind it.
+/// Verifies the checksum, if there is one.
 ///
 /// # Errors
-/// [`PayloadError::ChecksumMismatch`], or [`PayloadError::Truncated`] when the checksum itself is cut.
+/// [`PayloadError::ChecksumMismatch`], or [`PayloadError::Truncated`] when the checksum itself is truncated.
 pub fn verify_checksum(body: &[u8]) -> Result<Checksum, PayloadError> {
     let Some((stored, rest)) = split_checksum(body)? else { return Ok(Checksum::Absent) };
     let computed = crc32c::crc32c(rest);
@@ -101,7 +100,7 @@ pub fn verify_checksum(body: &[u8]) -> Result<Checksum, PayloadError> {
     Ok(Checksum::Valid)
 }
 
-/// An entry of a body that [`verify_checksum`] has let pass: what that has read is not read again.
+/// Builds an entry from a body that passed [`verify_checksum`], reusing that checksum instead of rereading the bytes.
 pub fn verified_entry(head: Bytes, body: Bytes) -> EntryData {
     match split_checksum(&body).ok().flatten().map(|(stored, covered)| (stored, covered.len())) {
         Some((stored, covered)) => EntryData::with_suffix_crc(head, body, covered, stored),
@@ -145,10 +144,10 @@ pub fn build_body(metadata: &MessageMetadata, payload: &[u8]) -> Bytes {
     with_checksum(&covered)
 }
 
-/// The body itself when it has a checksum; otherwise a copy with one in front, because consumers insist on it.
+/// The body itself when it has a checksum; otherwise a copy with one in front, because consumers require it.
 ///
 /// # Errors
-/// [`PayloadError::Truncated`] when the checksum is cut.
+/// [`PayloadError::Truncated`] when the checksum is truncated.
 pub fn ensure_checksum(body: &Bytes) -> Result<Bytes, PayloadError> {
     Ok(if split_checksum(body)?.is_some() { body.clone() } else { with_checksum(body) })
 }

@@ -1,13 +1,13 @@
-//! Bytes of the frames between regions.
+//! Encoding of the frames between regions.
 //!
-//! **What**  The envelope of `peer` around the fields of each [`RegionFrame`], in the order of their declaration.
+//! The envelope of `peer` around the fields of each [`RegionFrame`], in declaration order.
 
 use super::RegionFrame;
 use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
 use base::{EntryData, RegionId, RegionName, TopicName};
 use bytes::{Buf, Bytes, BytesMut};
 
-/// Kinds of frames on the wire; numbers are never given twice.
+/// Frame kinds on the wire; numbers are never reused.
 pub(super) mod kind {
     pub(super) const HELLO: u8 = 1;
     pub(super) const OPEN: u8 = 2;
@@ -30,12 +30,12 @@ pub(super) mod kind {
     pub(super) const DROPPED: u8 = 41;
 }
 
-/// Room for the fields of a frame without long texts, in bytes.
+/// Initial capacity for the fields of a frame without long texts, in bytes.
 const FIELDS_CAPACITY: usize = 128;
-/// Ways in one frame, and regions on each: as many as there are numbers.
+/// Maximum routes per frame, and regions per route: one per possible region number.
 const ROUTES_MAX: usize = 255;
 
-/// Appends a whole frame, length first; the body of an entry is a piece of its own, uncopied.
+/// Appends a whole frame, length first; an entry's body is a separate buffer, not copied.
 pub fn encode(frame: &RegionFrame, out: &mut Vec<Bytes>) {
     let mut writer = FrameWriter::new(kind_of(frame), FIELDS_CAPACITY, out);
     put_fields(frame, &mut writer);
@@ -105,7 +105,7 @@ fn put_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
     }
 }
 
-/// Of frames that belong to no link of the two regions.
+/// Writes the fields of frames that belong to no link.
 fn put_non_link_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
     match frame {
         RegionFrame::Hello { version, region, number } => {
@@ -144,7 +144,7 @@ fn put_non_link_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
             writer.put_blob(topic.to_string().as_bytes());
             writer.put_u32(*messages);
         }
-        _ => (), // Of a link.
+        _ => (), // Link frames are written by `put_fields`.
     }
 }
 
@@ -178,8 +178,7 @@ fn kind_of(frame: &RegionFrame) -> u8 {
 /// Decodes one frame, given without its length. Bodies and values are slices of it.
 ///
 /// # Errors
-/// [`PeerFrameError`] for bytes that are damaged, cut, followed by more, or of an unknown kind, and for names that break
-/// the rules of names.
+/// [`PeerFrameError`] for bytes that are corrupt, truncated, followed by more, or of an unknown kind, and for invalid names.
 pub fn decode(frame: &Bytes) -> Result<RegionFrame, PeerFrameError> {
     let (kind, mut rest) = peer::open(frame)?;
     let frame = read(kind, &mut rest)?;
@@ -238,7 +237,7 @@ fn read(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFrameError>
     })
 }
 
-/// Of frames that belong to no link of the two regions.
+/// Reads frames that belong to no link.
 fn read_non_link(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFrameError> {
     let fields = &mut rest.fields;
     Ok(match kind {
@@ -258,7 +257,7 @@ fn read_non_link(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFr
             let (from, to) = (take_region(fields)?, take_region(fields)?);
             let (hops, group, kind) = (fields.try_get_u8()?, fields.try_get_u64()?, fields.try_get_u8()?);
             if matches!(kind, kind::HELLO | kind::ROUTES | kind::RELAY | kind::DEQUEUED | kind::DROPPED) {
-                return Err(PeerFrameError::UnknownKind(kind)); // Between neighbours only.
+                return Err(PeerFrameError::UnknownKind(kind)); // These kinds are never relayed.
             }
             RegionFrame::Relay { from, to, hops, group, frame: Box::new(read(kind, rest)?) }
         }
@@ -314,11 +313,11 @@ impl RegionFrameSplitter {
         self.frame_max = frame_max;
     }
 
-    /// The next complete frame, taken off the front of `buf`, or `None` until more bytes have arrived; `buf` then has room
+    /// Removes and returns the next complete frame from `buf`. Returns `None` until more bytes have arrived, and reserves room
     /// for some of them.
     ///
     /// # Errors
-    /// A frame above the limit, or one that [`decode`] refuses. The stream is lost.
+    /// A frame above the limit, or one that [`decode`] rejects. The stream is then unusable.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<RegionFrame>, PeerFrameError> {
         peer::next_frame(buf, self.frame_max)?.map(|frame| decode(&frame)).transpose()
     }

@@ -1,23 +1,23 @@
-//! Entries whose bodies are compressed on the way between regions: one LZ4 block each.
+//! Compressed entry frames between regions: one LZ4 block per body.
 //!
-//! **What**  The frame carries head and checksum of the entry as it is, so that what is unpacked is known to be what was packed.
-//! Readers of frames see a [`RegionFrame::Entry`].
+//! The frame carries the head and checksum of the uncompressed entry, so the result of decompression is verified. The decoder
+//! returns a [`RegionFrame::Entry`].
 
 use super::RegionFrame;
 use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
 use base::EntryData;
 use bytes::{Buf, Bytes};
 
-/// Largest body that is unpacked, in bytes; larger ones are not packed.
+/// Largest body that is decompressed, in bytes; larger ones are not compressed.
 const BODY_BYTES_MAX: u32 = 16 << 20;
-/// An entry travels packed when that takes at most this share of it.
+/// An entry is sent compressed if it shrinks to at most this percentage.
 const COMPRESSED_PERCENT_MAX: usize = 90;
-/// No LZ4 block grows to more than this times its size.
+/// The maximum expansion ratio of an LZ4 block.
 const LZ4_RATIO_MAX: usize = 255;
-/// Room for the fields of the frame, in bytes.
+/// Initial capacity for the fields of the frame, in bytes.
 const FIELDS_CAPACITY: usize = 128;
 
-/// As [`super::encode`], of an entry and packed. Answers whether that pays; if not, nothing was appended.
+/// Like [`super::encode`], compressing an entry. Returns false and appends nothing if it does not shrink enough.
 pub fn encode_compressed(frame: &RegionFrame, out: &mut Vec<Bytes>) -> bool {
     let RegionFrame::Entry { link, previous, position, data } = frame else { return false };
     let Some(bytes) = u32::try_from(data.body.len()).ok().filter(|bytes| *bytes <= BODY_BYTES_MAX) else {

@@ -1,4 +1,4 @@
-//! Arbitrary values of what the codecs carry.
+//! Proptest strategies for the values that the codecs carry.
 
 use base::{EntryData, EntryId, LedgerId, OwnerId, Position, RegionId, RegionName, RequestId, TopicName};
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! What several test files need: hexadecimal text, and the golden tables of `conformance/`.
+//! Shared test helpers: hexadecimal text, and the golden tables of `conformance/`.
 
 #![allow(dead_code, reason = "each test file uses its own part")]
 

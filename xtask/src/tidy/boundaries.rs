@@ -1,9 +1,9 @@
-//! Walls inside of a crate: folders that must not know something.
+//! Module boundaries within a crate: directories that must not use certain names.
 
 use super::{Finding, SourceFile};
 use crate::source;
 
-/// Below the folder, code outside of tests names none of the words.
+/// Non-test code under the directory must not contain any of the words.
 struct Boundary {
     dir: &'static str,
     words: &'static [&'static str],

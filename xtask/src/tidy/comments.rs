@@ -1,21 +1,21 @@
-//! What comments promise: invariants that something asserts, and files that exist.
+//! Comment checks: every invariant is asserted, and every cited file exists.
 //!
-//! **What**  An invariant is a line `//! - I7 …`, with any capital letter. It is held up where `I7` stands again, in an assertion,
-//! in a comment at the line that makes it true, or in the name of a test: in the same file or in its tests. Those are the tests
-//! beside it and the files that its header names under **Tests**. `Reader I7` speaks of the file in which the type `Reader` is.
+//! An invariant is a line `//! - I7 …`, with any capital letter. It counts as asserted if `I7` appears again in an assertion, in
+//! a comment on the line that enforces it, or in a test name, in the same file or its tests: the tests beside it and the files
+//! that its header lists under **Tests**. `Reader I7` refers to the file that defines `Reader`.
 //!
-//! **Not here**  Sizes and words (`files`).
+//! **Out of scope**  Sizes and forbidden words (`files`).
 
 use super::{Finding, SourceFile};
 use crate::source::{self, is_word};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Endings of files that comments may cite. Others are mostly a user's own.
+/// Extensions of files that comments may cite. Others are mostly users' own files.
 const CITED: [&str; 3] = [".md", ".rs", ".py"];
-/// Folders that a crate may have; those at the root are known as well.
+/// Directories that a crate may have, in addition to those at the root.
 const CRATE_DIRS: [&str; 4] = ["tests", "examples", "fixtures", "fuzz"];
 
-/// The files in which a type of this name stands, by crate and name.
+/// The files that define a type, by crate and type name.
 type Types = BTreeMap<(String, String), BTreeSet<String>>;
 
 /// Every numbered invariant is asserted in its file or in the tests of that.
@@ -62,7 +62,7 @@ fn is_number(word: &str) -> bool {
         .is_some_and(|digits| !digits.is_empty() && digits.chars().all(|c| c.is_ascii_digit()))
 }
 
-/// Whether a text speaks of this invariant behind its header, and means the one of this file.
+/// Whether a text mentions this invariant outside its header, and means this file's.
 fn quotes(text: &str, number: &str, foreign: &impl Fn(&str) -> bool) -> bool {
     let test = format!("fn {}_", number.to_lowercase());
     text.lines().filter(|line| !line.trim_start().starts_with("//!")).any(|line| {
@@ -85,7 +85,7 @@ fn owner(before: &str) -> Option<&str> {
     if is_number(word) || word == "and" { owner(rest) } else { Some(word) }
 }
 
-/// Whether the file at `path` tests `file`, which belongs to the crate in `home`.
+/// Whether the file at `path` tests `file`, which belongs to the crate in `crate_dir`.
 fn tests(crate_dir: &str, file: &SourceFile, path: &str) -> bool {
     let (dir, stem) = split_path(&file.path);
     let beside = [
@@ -96,13 +96,13 @@ fn tests(crate_dir: &str, file: &SourceFile, path: &str) -> bool {
         format!("{crate_dir}tests/{stem}.rs"),
         format!("{crate_dir}tests/{}", if stem == "lib" { String::new() } else { stem + "/" }),
     ];
-    // What a file of tests states is checked by those below it.
+    // Invariants of a test file may be asserted by its submodules.
     let below = file.path.contains("/tests/") && path.starts_with(&module_dir(&file.path));
     let is_test = below || beside.iter().any(|start| path.starts_with(start)) || named(file, path);
     is_test && path.starts_with(crate_dir)
 }
 
-/// Whether the header of `file` names `path`, or a folder around it, under **Tests**.
+/// Whether the header of `file` lists `path`, or a parent directory, under **Tests**.
 fn named(file: &SourceFile, path: &str) -> bool {
     let header = file.text.lines().take_while(|line| line.starts_with("//!"));
     let mut tests = header.skip_while(|line| !line.contains("**Tests**"));
@@ -116,7 +116,7 @@ fn named(file: &SourceFile, path: &str) -> bool {
     })
 }
 
-/// Every file and folder that a comment names exists.
+/// Checks that every file and directory named in a comment exists.
 pub(super) fn check_references(paths: &BTreeSet<String>, sources: &[SourceFile]) -> Vec<Finding> {
     let dirs: BTreeSet<&str> =
         paths.iter().filter_map(|path| Some(path.split_once('/')?.0)).chain(CRATE_DIRS).collect();
@@ -142,7 +142,7 @@ pub(super) fn check_references(paths: &BTreeSet<String>, sources: &[SourceFile])
     findings
 }
 
-/// The words of a comment as far as they can be paths, without a `/` at their end.
+/// The words of a comment that could be paths, without a trailing `/`.
 fn cited(line: &str) -> impl Iterator<Item = &str> {
     let words = line.split(|c: char| c.is_whitespace() || "`()[]<>,;\"'".contains(c));
     words
@@ -151,7 +151,7 @@ fn cited(line: &str) -> impl Iterator<Item = &str> {
         .filter(|word| !word.is_empty())
 }
 
-/// From where paths may be meant: the module's own folder, then each folder around it, up to the root.
+/// Base directories for cited paths: the module's own, then each ancestor up to the root.
 fn around(path: &str) -> impl Iterator<Item = String> {
     let mut next = Some(path.strip_suffix(".rs").unwrap_or(path).to_owned() + "/");
     std::iter::from_fn(move || {
@@ -164,7 +164,7 @@ fn around(path: &str) -> impl Iterator<Item = String> {
     })
 }
 
-/// Folder, with a `/` at its end, and name without ending.
+/// The directory, with a trailing `/`, and the file stem.
 fn split_path(path: &str) -> (String, String) {
     let (dir, name) = path.rsplit_once('/').map_or(("", path), |(dir, name)| (dir, name));
     let dir = if dir.is_empty() { String::new() } else { format!("{dir}/") };
@@ -208,7 +208,7 @@ mod tests {
         SourceFile { path: path.to_owned(), text: text.to_owned() }
     }
 
-    /// The places of what is found in file `a` of a crate with one more file.
+    /// The locations of findings for file `a` in a crate with one more file.
     fn unasserted(text: &str, other: &str, content: &str) -> Vec<String> {
         let dirs = [("ledger".to_owned(), "storage/ledger/".to_owned())];
         let files = [file("storage/ledger/src/a.rs", text), file(&format!("storage/ledger/{other}"), content)];

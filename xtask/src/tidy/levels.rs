@@ -1,10 +1,10 @@
-//! Who may know whom: the table of rooms, compared with every Cargo.toml and with the source below the line.
+//! Dependency layering: the table of crate levels, checked against every Cargo.toml and the source of the core crates.
 
 use super::{Finding, SourceFile};
 use crate::metadata::Package;
 use crate::source;
 
-/// One crate's place.
+/// One crate's level and kind: `core` (no I/O) or `shell` (I/O layer).
 struct CrateLevel {
     name: &'static str,
     level: u8,
@@ -53,11 +53,11 @@ const LEVELS: [CrateLevel; 34] = [
     level("xtask", 9, "shell"),
 ];
 
-/// The highest level that decides and does not act. `identity` shares it: shells use it, and no core can. `files`, below it, is
-/// among [`IO_CRATES`].
+/// The highest level of I/O-free state machines. `identity` shares it: I/O crates use it, and no core crate can. `files`, on a
+/// lower level, is among [`IO_CRATES`].
 const PURE_LEVEL_MAX: u8 = 6;
 
-/// Crates that a core cannot name, not even in tests.
+/// Crates that a core crate cannot depend on, even in tests.
 const IO_CRATES: [&str; 12] = [
     "tokio",
     "tokio-rustls",
@@ -73,7 +73,7 @@ const IO_CRATES: [&str; 12] = [
     "files",
 ];
 
-/// What source below the line cannot say: files, sockets, threads, clocks, entropy, tasks.
+/// Forbidden in core crates up to [`PURE_LEVEL_MAX`]: files, sockets, threads, clocks, entropy, tasks.
 const IO_WORDS: [&str; 14] = [
     "std::fs",
     "std::net",
@@ -91,7 +91,7 @@ const IO_WORDS: [&str; 14] = [
     "thread_rng",
 ];
 
-/// What no core can say, above the line either: simulators and models use threads, and their runs depend on no clock.
+/// Forbidden in core crates of any level: simulators and models may use threads, but must not depend on a clock.
 const CLOCK_WORDS: [&str; 2] = ["Instant", "SystemTime"];
 
 /// Compares every package with the table.
@@ -132,7 +132,7 @@ fn check_declaration(package: &Package, entry: &CrateLevel) -> Option<Finding> {
     })
 }
 
-/// Looks for shell words in the source of every core. The programs of a core above the line (`src/bin`) are shells.
+/// Searches every core crate for I/O words. Binaries (`src/bin`) of core crates above [`PURE_LEVEL_MAX`] are exempt.
 pub(super) fn check_sources(dirs: &[(String, String)], sources: &[SourceFile]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (name, dir) in dirs {
@@ -162,7 +162,7 @@ mod tests {
     use crate::tidy::SourceFile;
     use serde_json::json;
 
-    /// All rooms as declared, with the given edges of one of them.
+    /// All crates as declared, with the given dependencies for one of them.
     fn packages(of: &str, edges: &[(&str, Option<&str>)]) -> Vec<Package> {
         let package = |entry: &super::CrateLevel| {
             let edges: &[_] = if entry.name == of { edges } else { &[] };

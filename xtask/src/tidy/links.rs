@@ -1,9 +1,9 @@
-//! What pages link to: files that exist, and headings that they have.
+//! Link checker for Markdown pages: target files and headings must exist.
 
 use super::{Finding, SourceFile};
 use std::collections::BTreeSet;
 
-/// Every link of a page to another place of the repository leads there.
+/// Checks that every link within the repository resolves.
 pub(super) fn check(paths: &BTreeSet<String>, pages: &[SourceFile]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for page in pages {
@@ -35,7 +35,7 @@ fn prose(text: &str) -> impl Iterator<Item = (usize, &str)> {
     })
 }
 
-/// Line and target of each `[text](target)` that is no address of the web.
+/// Line and target of each `[text](target)` that is not a URL.
 fn links(text: &str) -> Vec<(usize, &str)> {
     let mut links = Vec::new();
     for (at, line) in prose(text) {
@@ -45,7 +45,7 @@ fn links(text: &str) -> Vec<(usize, &str)> {
     links
 }
 
-/// The names by which headings are linked to: small letters, digits and `-` for each space.
+/// Heading anchors: lower-case letters, digits, and `-` for each space.
 fn headings(text: &str) -> impl Iterator<Item = String> {
     let titles = prose(text).filter(|(_, line)| line.starts_with('#'));
     titles.map(|(_, line)| {
@@ -54,7 +54,7 @@ fn headings(text: &str) -> impl Iterator<Item = String> {
     })
 }
 
-/// Where a link of a page leads to, from the root.
+/// Resolves a page's link to a path from the root.
 fn resolve(page: &str, link: &str) -> String {
     let mut parts: Vec<&str> = page.split('/').collect();
     parts.pop();

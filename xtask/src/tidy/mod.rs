@@ -1,6 +1,6 @@
-//! `cargo xtask tidy`: the rules of the house that a machine can check.
+//! `cargo xtask tidy`: automated checks of the repository's conventions.
 //!
-//! **What**  Each check gives findings: where, which rule, what to do. All checks run; one finding fails the run.
+//! Each check returns findings with a location, the rule and the remedy. All checks run; any finding fails the run.
 
 mod boundaries;
 mod comments;
@@ -70,7 +70,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     Ok(ExitCode::from(u8::from(!findings.is_empty())))
 }
 
-/// Package name and its folder relative to the root, with a `/` at the end.
+/// Each package's name and directory relative to the root, with a trailing `/`.
 fn crate_dirs(root: &Path, workspace: &Metadata) -> Vec<(String, String)> {
     let dir = |path: &Path| relative(root, path.parent().unwrap_or(path)) + "/";
     workspace.packages.iter().map(|package| (package.name.clone(), dir(&package.manifest_path))).collect()
@@ -80,13 +80,13 @@ fn relative(root: &Path, path: &Path) -> String {
     path.strip_prefix(root).unwrap_or(path).to_string_lossy().replace('\\', "/")
 }
 
-/// What the folder of the workspace holds.
+/// The contents of the workspace directory.
 struct Tree {
     /// Rust files.
     sources: Vec<SourceFile>,
     /// Markdown files.
     pages: Vec<SourceFile>,
-    /// All files and folders.
+    /// All files and directories.
     paths: BTreeSet<String>,
 }
 
@@ -99,7 +99,7 @@ impl Tree {
             for entry in entries {
                 let path = entry?.path();
                 let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-                // Build output, data, packages of others and hidden folders hold no source of ours.
+                // Build output, data, third-party packages and hidden directories contain none of our source.
                 if path.is_dir()
                     && (matches!(name.as_str(), "target" | "data" | "node_modules") || name.starts_with('.'))
                 {

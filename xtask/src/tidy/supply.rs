@@ -1,4 +1,4 @@
-//! What comes from others: one version of each, a known licence, one registry, and a written reason.
+//! Supply chain checks: one version per crate, an allowed licence, one registry, and a documented reason.
 
 use super::Finding;
 use crate::metadata::Package;
@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// The only place that code of others comes from.
+/// The only allowed source of third-party code.
 const REGISTRY: &str = "registry+https://github.com/rust-lang/crates.io-index";
 /// Licences that need nothing from us but their text.
 const LICENCES: [&str; 8] = [
@@ -95,7 +95,7 @@ pub(super) fn check_duplicates(duplicates: &BTreeMap<String, BTreeSet<String>>) 
     new.chain(gone).collect()
 }
 
-/// Every crate of others comes from crates.io under a licence of the list.
+/// Checks that every third-party crate comes from crates.io under an allowed licence.
 pub(super) fn check_origin(packages: &[Package]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for package in packages {
@@ -145,10 +145,10 @@ fn split<'a>(expression: &'a str, word: &str) -> Vec<&'a str> {
     parts
 }
 
-/// Every dependency on others' code has its line in docs/dependencies.md.
+/// Checks that every third-party dependency has a line in docs/dependencies.md.
 ///
 /// # Errors
-/// When that file cannot be read.
+/// If that file cannot be read.
 pub(super) fn check_reasons(root: &Path, packages: &[Package]) -> Result<Vec<Finding>> {
     let text = std::fs::read_to_string(root.join(REASONS)).with_context(|| format!("cannot read {REASONS}"))?;
     Ok(missing_reasons(&text, packages))

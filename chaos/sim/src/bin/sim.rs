@@ -1,9 +1,9 @@
-//! The simulator's program: the only place of this crate that reads a clock, and only to stop in time.
+//! The simulator's binary: the only code in this crate that reads a real clock, and only for the time budget.
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-/// Whether there is time left; `--cluster-minutes` runs from the first question.
+/// Returns a check for remaining time; `--cluster-minutes` counts from its first call.
 #[expect(clippy::disallowed_methods, reason = "how long the campaign of a slow machine lasts, and nothing in a seed")]
 fn until(minutes: Option<u64>) -> impl FnMut() -> bool {
     let (time, mut began) = (minutes.map(|minutes| Duration::from_secs(60 * minutes)), None);

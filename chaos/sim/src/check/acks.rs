@@ -1,4 +1,4 @@
-//! What was acknowledged stays so; exclusive consumers read in order; a seek brings everything again.
+//! Checks of ack durability, delivery order for exclusive consumers, and redelivery after a seek.
 
 use super::loads::TopicLoads;
 use super::{Violation, ViolationKind};
@@ -6,8 +6,8 @@ use crate::history::{AUDIT, Delivered, History, SEEKER, SubKey};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An acknowledgement that was answered is never forgotten: its entry, or its message of a batch, does not leave the server
-/// again. Subscriptions that seek want to forget.
+/// A confirmed ack is never forgotten: its entry, or its message of a batch, is not delivered again. Subscriptions that seek are
+/// exempt.
 pub(super) fn check_ack_durability(history: &History, found: &mut Vec<Violation>) {
     let loads = TopicLoads::of(history);
     let mut answered: BTreeMap<(&SubKey, Position, Option<u32>), (u64, u64)> = BTreeMap::new();
@@ -23,7 +23,7 @@ pub(super) fn check_ack_durability(history: &History, found: &mut Vec<Violation>
         for part in std::iter::once(None).chain(parts.map(Some)) {
             if let Some((step, boot)) = answered.get(&(&delivered.sub, delivered.position, part))
                 && *step < delivered.step
-                // A frozen owner goes on for a moment with what it knew: only who opened the log later has to know.
+                // A frozen owner briefly continues with stale state: only an owner that opened the log later must know.
                 && loads.opened_at(&delivered.sub, delivered.boot, delivered.step) >= loads.opened_at(&delivered.sub, *boot, *step)
             {
                 let text = format!(
@@ -49,8 +49,8 @@ pub(super) fn check_delivery_order(history: &History, found: &mut Vec<Violation>
     }
 }
 
-/// After the last seek of a subscription, if it was answered, everything in the log comes again from the place asked for on,
-/// or from the first place that is still there; what was not acknowledged is.
+/// After a subscription's last seek, if it was confirmed, the log is redelivered from the target, or from the first retained
+/// position; unacknowledged entries are always retained.
 pub(super) fn check_seeks(history: &History, found: &mut Vec<Violation>) {
     let last: BTreeMap<&SubKey, &crate::history::Seek> = history.seeks.iter().map(|seek| (&seek.sub, seek)).collect();
     for (sub, seek) in last {

@@ -1,14 +1,13 @@
-//! Who holds what in Shared and Key_Shared subscriptions.
+//! Dispatch checks for Shared and Key_Shared subscriptions.
 //!
-//! **What**  Plays what left servers and clients in the order of steps. A client holds an entry from when it left the server
-//! until the client lets it go, its connection ends or the server closes its consumer. Entries of another life of the
-//! server are held by nobody.
+//! Replays server and client events in step order. A client holds an entry from its dispatch until the client releases it, its
+//! connection ends or the server closes its consumer. Entries from an earlier server incarnation are not held.
 //!
 //! **Invariants** checked
 //! - H1  an entry is never sent to a consumer while another one holds it.
 //! - H2  Key_Shared: an entry is never sent to a consumer while another one holds an entry of the same key.
 //! - H3  Key_Shared: entries of one key go out for the first time in log order.
-//! - H4  the redelivery count of an entry never falls, unless the server or the topic began anew.
+//! - H4  the redelivery count of an entry never falls, unless the server restarted or the topic was reloaded.
 
 use super::loads::TopicLoads;
 use super::{Violation, ViolationKind};
@@ -29,7 +28,7 @@ struct Holders {
     /// Key → the last entry that went out for the first time.
     newest: BTreeMap<u64, Position>,
     redeliveries: BTreeMap<Position, u32>,
-    /// Of which process, and when it had opened the topic.
+    /// The server incarnation, and the step in which it opened the topic.
     owner: (u64, Option<u64>),
 }
 

@@ -1,6 +1,6 @@
-//! Judges a history. Pure: no machine, no clock.
+//! History checkers. Pure: no state machines, no clock.
 //!
-//! **Tests**  `tests.rs`: each checker finds what was planted into a correct history.
+//! **Tests**  `tests.rs`: each checker finds a fault injected into a correct history.
 
 mod acks;
 mod dispatch;
@@ -27,16 +27,15 @@ pub(crate) use usage::check_usage;
 use crate::history::History;
 use std::fmt;
 
-/// What went wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ViolationKind {
-    /// An answered publish is not in a region's log, or a subscription never got it.
+    /// A message with a receipt is not in a region's log, or a subscription never got it.
     Lost,
-    /// A message stands twice in a log.
+    /// A message is stored twice in a log.
     Duplicate,
-    /// A message of nobody.
+    /// A message that no producer sent.
     Phantom,
-    /// Messages of one producer stand out of order.
+    /// Messages of one producer are stored out of order.
     Order,
     /// Two regions hold different sequences of one origin.
     Divergence,
@@ -44,21 +43,21 @@ pub enum ViolationKind {
     Position,
     /// An exclusive consumer was sent entries out of order.
     DeliveryOrder,
-    /// An answered acknowledgement was forgotten.
+    /// A confirmed acknowledgement was forgotten.
     AckForgotten,
-    /// A seek did not bring everything again.
+    /// A seek did not redeliver everything.
     Seek,
-    /// A region that is not the home served all the same.
+    /// A region that is not the primary delivered messages.
     Fence,
-    /// Two consumers of a subscription had the same, or keys were out of order.
+    /// Two consumers of a subscription held the same entry or key, or keys were out of order.
     Sharing,
-    /// Somebody changed what another one owns, or two own the same.
+    /// A node changed what another one owns, or a bundle has two owners.
     Ownership,
     /// More was published than the quota allows.
     Quota,
-    /// Usage went back, or is not what was stored and acknowledged.
+    /// Usage decreased, or does not match what was stored and acknowledged.
     Usage,
-    /// The world did not come to rest in time.
+    /// The simulation did not become quiescent in time.
     Liveness,
     /// The server itself failed: a panic-worthy state, a log that does not open.
     Server,
@@ -83,7 +82,7 @@ impl fmt::Display for Violation {
     }
 }
 
-/// At most this many findings of one kind are worth reading.
+/// Maximum violations reported per check.
 const PER_CHECK_MAX: usize = 5;
 
 /// All findings.

@@ -1,4 +1,4 @@
-//! A replicated subscription goes on in another region exactly where it stood.
+//! Checks that a replicated subscription resumes in another region exactly where it was.
 
 use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, History, Message, Moved, SubKey};
@@ -9,8 +9,8 @@ fn got<'a>(history: &'a History, sub: &SubKey) -> BTreeSet<&'a Message> {
     history.delivered.iter().filter(|delivered| delivered.sub == *sub).flat_map(|d| d.present()).collect()
 }
 
-/// Everything that the subscription got was acknowledged before it moved: none of that comes again. What only the other region has
-/// does come, from the first message on that was there when the subscription came into being: before, nobody kept it there.
+/// The subscription acknowledged everything that it got before the move, so none of that is redelivered. Other messages are
+/// delivered, starting from those that the new region retained once the subscription existed there.
 pub(super) fn check_moved(history: &History, found: &mut Vec<Violation>) {
     let whole = |moved: &&Moved| !history.is_lost(moved.from.region) && !history.is_lost(moved.to.region);
     for moved in history.moved.iter().filter(whole) {
@@ -56,7 +56,7 @@ fn messages_at<'a>(
     }
 }
 
-/// What a subscription whose region is lost must still get in the other one: all that is there and that nobody acknowledged.
+/// What a subscription of a lost region must still get in the new one: all messages there that were never acknowledged.
 pub(crate) fn owed_messages(history: &History, moved: &Moved) -> BTreeSet<Message> {
     let audit = SubKey { name: AUDIT.to_owned(), ..moved.to.clone() };
     let mut left: BTreeSet<Message> = got(history, &audit).into_iter().cloned().collect();
@@ -69,8 +69,8 @@ pub(crate) fn owed_messages(history: &History, moved: &Moved) -> BTreeSet<Messag
     left
 }
 
-/// A region was lost and its subscriptions went on elsewhere: what nobody had acknowledged came there, and what had been acknowledged
-/// long enough before did not.
+/// After a region loss, its subscriptions get all unacknowledged messages elsewhere, and none that were acknowledged long enough
+/// before.
 pub(super) fn check_failed_over(history: &History, found: &mut Vec<Violation>) {
     for lost in &history.lost {
         let own = |moved: &&Moved| moved.from.region == lost.region && !history.is_lost(moved.to.region);

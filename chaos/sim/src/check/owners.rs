@@ -1,13 +1,13 @@
-//! What the metadata promises of owners, seen from outside: at each revision a bundle has one owner, and only that one
-//! changes the logs of its topics.
+//! Ownership checks on the metadata history: at each revision a bundle has one owner, and only that owner changes the logs of its
+//! topics.
 //!
-//! **What**  Judges the changes themselves, not the conditions that they were asked under.
+//! They check the writes themselves, not their conditions.
 //!
 //! **Invariants** checked
-//! - O1  a log is changed only by the life of a node that its bundle's record names at that moment (ADR 0009 §6).
-//! - O2  an owner that takes the place of another one has an epoch one above (`cluster::View` I3).
-//! - O3  a bundle is given to a life that counts as alive (`cluster::View` I3).
-//! - O4  an owner's record is taken away by that owner alone.
+//! - O1  a log is changed only by the node incarnation that its bundle's record names at that moment (ADR 0009 §6).
+//! - O2  an owner that replaces another one has the next epoch (`cluster::View` I3).
+//! - O3  a bundle is assigned to an incarnation that is alive (`cluster::View` I3).
+//! - O4  an owner's record is deleted only by that owner.
 
 use super::{Violation, ViolationKind};
 use crate::history::{History, OwnerChanged};
@@ -25,7 +25,7 @@ pub(super) fn check_owners(history: &History, found: &mut Vec<Violation>) {
 fn violated_rule(change: &OwnerChanged) -> Option<&'static str> {
     match (change.before, change.after) {
         (Some(before), None) => (before.holder != change.by).then_some("O4: an owner was put out by another one"),
-        (Some(before), Some(after)) if before == after => None, // It is asked to hand the bundle over.
+        (Some(before), Some(after)) if before == after => None, // A handover request.
         (Some(before), Some(after)) if after.epoch != before.epoch + 1 => Some("O2: two owners under one epoch"),
         (_, Some(after)) => (change.alive != Some(after.holder.incarnation)).then_some("O3: given to a dead node"),
         (None, None) => None,

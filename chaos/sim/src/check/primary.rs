@@ -1,10 +1,10 @@
-//! A namespace with a home: its replicated subscriptions are served there alone.
+//! Checks for a namespace with a primary region, which alone serves its replicated subscriptions.
 //!
 //! **Invariants** checked
-//! - F1  a process that was told that its region is not the home, or that the home is being left, delivers nothing more.
-//! - F2  while all moves are planned and nothing else goes wrong, what was acknowledged comes nowhere again.
-//! - F3  every message that was answered reaches the subscription in one region or another.
-//! - F4  while all moves are planned and nothing else goes wrong, a client discards only messages that it has received before.
+//! - F1  a process that has learned that its region is not the primary, or is being drained, delivers nothing more.
+//! - F2  with only planned moves and no other faults, an acknowledged message is never redelivered in any region.
+//! - F3  every message with a receipt reaches the subscription in some region.
+//! - F4  with only planned moves and no other faults, a client discards only messages that it has received before.
 
 use super::{Violation, ViolationKind};
 use crate::history::{History, MOVER, Message, PrimaryUpdate};
@@ -17,7 +17,7 @@ pub(super) fn check_fences(history: &History, found: &mut Vec<Violation>) {
     }
     for delivered in history.delivered.iter().filter(|delivered| delivered.sub.name == MOVER) {
         let known = updates.get(&delivered.boot).into_iter().flatten();
-        // What is delivered in the step in which a node is told follows from that.
+        // A delivery in the same step as an update results from that update.
         let last = known.take_while(|updates| updates.step <= delivered.step).last();
         if let Some(fence) = last.filter(|updates| !updates.serves) {
             let text = format!(

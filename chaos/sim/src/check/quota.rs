@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 /// The span over which a quota is measured.
 const SPAN: Time = 10 * SECOND;
 
-/// Within one life of a server, no ten seconds see more than the quota, two percent, and what the limiter allows on top: one
-/// charge, and what was admitted before and answered late. A server's seconds are those of its own clock.
+/// Within one server incarnation, no ten seconds exceed the quota plus two percent, plus what the limiter allows on top: one
+/// charge, and earlier admissions with late receipts. Time is measured on the server's own clock.
 pub(super) fn check_quota(history: &History, found: &mut Vec<Violation>) {
     let Some(rate) = history.quota else { return };
     let mut by_incarnation: BTreeMap<(usize, u64), Vec<(Time, u64)>> = BTreeMap::new();

@@ -1,9 +1,9 @@
-//! Judges runs in which producers restart, or a region is restored from an old disk.
+//! Checks for runs in which producers restart, or a region is restored from an old disk.
 //!
 //! **Invariants** checked
-//! - R1  every message with a receipt is in every region, unless the restored region accepted it between the copy and the restore.
-//! - R2  a message is stored twice only if it was unanswered when its producer restarted or moved, or if the restored region had
-//!   accepted it.
+//! - R1  every message with a receipt is in every region, unless the restored region accepted it between snapshot and restore.
+//! - R2  a message is stored twice only if it had no receipt when its producer restarted or moved, or if the restored
+//!   region had accepted it.
 
 use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, Acked, History, Message, SubKey};

@@ -1,6 +1,6 @@
-//! A replicated subscription that is deleted and created again inherits no acknowledgement.
+//! Checks that a replicated subscription that is deleted and recreated inherits no acknowledgement.
 //!
-//! **Not here**  That the last incarnation gets everything (`copies`), and that it is replicated in spite of the deletions (`moved`).
+//! **Out of scope**  That the last incarnation gets everything (`replicas`), and is replicated despite the deletions (`moved`).
 
 use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, History, Message, SubKey, is_incarnation};

@@ -1,7 +1,7 @@
-//! A topic that is deleted and created again converges, and a region reports it for as long as it has not.
+//! Checks that a deleted and recreated topic converges, and that a region reports it until it has.
 //!
-//! **What**  A message is *live* if its receipt names a ledger that was not deleted with the topic. Every region must get the
-//! live messages of all regions, once each. A region that has messages which another one lacks must not report a healthy status.
+//! A message is *live* if its receipt names a ledger that was not deleted with the topic. Every region must get the live messages
+//! of all regions, once each. A region that has messages which another one lacks must not report a healthy status.
 
 use super::{Violation, ViolationKind};
 use crate::history::{History, Message, Recreated};

@@ -1,4 +1,4 @@
-//! Loss, duplicates, order, and whether the regions hold the same.
+//! Checks for loss, duplicates, order, and equality of the regions' replicas.
 
 use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, Delivered, History, Message, SubKey};
@@ -26,16 +26,16 @@ fn audits(history: &History) -> impl Iterator<Item = &SubKey> {
     history.subs.iter().filter(|sub| sub.name == AUDIT)
 }
 
-/// The same without those of lost regions.
+/// The audit subscriptions of regions that are not lost.
 fn surviving(history: &History) -> impl Iterator<Item = &SubKey> {
     audits(history).filter(|sub| !history.is_lost(sub.region))
 }
 
-/// Each log by itself: no message twice, none of nobody, producers in order; receipts name the right place.
+/// Per log: no duplicates, no phantom messages, producer order is kept, and receipts have the right position.
 pub(super) fn check_logs(history: &History, found: &mut Vec<Violation>) {
     let sent: BTreeSet<&Message> = history.sent.iter().map(|sent| &sent.message).collect();
     let origins = origins(history);
-    // What a producer sends again after the loss of its region may come from there all the same, later.
+    // A message resent after the loss of its region may still arrive from that region later.
     let may_repeat =
         |message: &Message| history.has_primary && !history.is_fault_free && history.resent.contains(message);
     for sub in audits(history) {
@@ -53,7 +53,7 @@ pub(super) fn check_logs(history: &History, found: &mut Vec<Violation>) {
                 let other = others.last().copied();
                 others.push(*position);
                 if may_repeat(message) {
-                    // Sent again elsewhere, it stands in both places.
+                    // Resent to another region, so it is stored twice.
                 } else if let Some(other) = other {
                     found.push(Violation::new(
                         ViolationKind::Duplicate,
@@ -72,13 +72,13 @@ pub(super) fn check_logs(history: &History, found: &mut Vec<Violation>) {
     }
 }
 
-/// Where each message stands in one copy of a topic.
+/// The positions of each message in one replica of a topic.
 type Positions<'a> = BTreeMap<&'a Message, Vec<Position>>;
 
 fn check_receipts(history: &History, sub: &SubKey, positions: &Positions<'_>, found: &mut Vec<Violation>) {
     for acked in &history.acked {
         let plan = &history.producers[acked.producer];
-        // What a lost region had told nobody is lost with it.
+        // Unreplicated messages are lost with their region.
         if !plan.reaches(sub.region, &sub.topic) || history.may_be_lost(acked) || history.is_lost(sub.region) {
             continue;
         }
@@ -100,8 +100,8 @@ fn check_receipts(history: &History, sub: &SubKey, positions: &Positions<'_>, fo
     }
 }
 
-/// The same messages of each origin region in the same order in every region that is left. Of a lost one, regions that hear only
-/// of each other's own messages have what it had told them: the same up to some point.
+/// Every surviving region has the same messages of each origin, in the same order. Without backfill, the messages of a lost
+/// region need only agree on a common prefix.
 pub(super) fn check_regions(history: &History, found: &mut Vec<Violation>) {
     let mut ignored = Vec::new();
     let origins = origins(history);
@@ -160,7 +160,7 @@ fn difference(topic: &str, origin: usize, a: &(usize, Vec<Message>), b: &(usize,
     Violation::new(ViolationKind::Divergence, text)
 }
 
-/// Of each producer of a lost region, every region that is left has the first messages and none after a gap.
+/// Every surviving region has a gapless prefix of the messages of each producer of a lost region.
 pub(super) fn check_gaps(history: &History, found: &mut Vec<Violation>) {
     let of_lost = |producer: &usize| history.is_lost(history.producers[*producer].region);
     if history.lost.is_empty() || history.has_primary {
@@ -181,7 +181,7 @@ pub(super) fn check_gaps(history: &History, found: &mut Vec<Violation>) {
     }
 }
 
-/// What was answered is still there when everything is read once more at the end.
+/// Every message with a receipt is still there in the final read-back.
 pub(super) fn check_read_back(history: &History, found: &mut Vec<Violation>) {
     let Some(step) = history.read_back else { return };
     for sub in audits(history) {
@@ -200,7 +200,7 @@ pub(super) fn check_read_back(history: &History, found: &mut Vec<Violation>) {
     }
 }
 
-/// Every subscription got every message that was answered.
+/// Every subscription got every message with a receipt.
 pub(super) fn check_subscriptions(history: &History, found: &mut Vec<Violation>) {
     for sub in history.subs.iter().filter(|sub| sub.name != AUDIT && !history.is_lost(sub.region)) {
         let got: BTreeSet<&Message> =

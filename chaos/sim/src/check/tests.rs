@@ -1,4 +1,4 @@
-//! Each checker notices what it is there for, and is silent otherwise.
+//! Tests of the checkers: each detects its violation and reports nothing on a correct history.
 
 use super::{ViolationKind, check};
 use crate::clocks::Drift;

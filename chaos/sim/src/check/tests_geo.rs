@@ -1,4 +1,4 @@
-//! The checkers of worlds that lose regions, and of namespaces with a home.
+//! Tests of the checkers for region loss and for namespaces with a primary region.
 
 use super::{ViolationKind, check};
 use crate::history::{
@@ -15,7 +15,7 @@ fn message(number: u64) -> Message {
     Message { producer: 0, number }
 }
 
-/// Where message `number` stands in a region.
+/// The position of message `number` in a region.
 fn position_of(region: u8, number: u64) -> Position {
     Position::new(LedgerId::compose(RegionId(region + 1), 1), i64::try_from(number).unwrap())
 }

@@ -1,4 +1,4 @@
-//! What regions say was used, against what clients saw.
+//! Checks of the regions' usage accounting against the client history.
 
 use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, History, MOVER, SubKey, is_incarnation};
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What a subscription got: each entry's size, and its producer.
 type Received = BTreeMap<Position, (Amount, usize)>;
 
-/// No counter ever goes back, and in the end each is what the history says.
+/// No counter ever decreases, and in the end each matches the history.
 pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
     let mut last: BTreeMap<usize, Usage> = BTreeMap::new();
     for (region, usage) in &history.usage {
@@ -57,7 +57,7 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
     }
 }
 
-/// What the log keeps with each entry.
+/// Maximum size of the stored head of an entry.
 const HEAD_BYTES_MAX: u64 = 39;
 
 fn got(history: &History) -> BTreeMap<&SubKey, Received> {
@@ -71,7 +71,7 @@ fn got(history: &History) -> BTreeMap<&SubKey, Received> {
     got
 }
 
-/// The least and the most that a subscription at rest has acknowledged in its region.
+/// Lower and upper bound of what a quiescent subscription has acknowledged in its region.
 fn acknowledged(
     history: &History,
     all: &BTreeMap<&SubKey, Received>,
@@ -88,14 +88,14 @@ fn acknowledged(
         |at: &Position| history.delivered.iter().filter(|one| one.position == *at && one.sub == *sub).count() == 1;
     match sub.name.as_str() {
         AUDIT if history.read_back.is_some() => (nothing, nothing),
-        // What it got here it may have acknowledged there.
+        // Messages received here may have been acknowledged in the other region.
         MOVER if all.keys().any(is_twin) => (nothing, once),
         // An acknowledgement may reach the other region and not the own log. It comes back as that region's, also when its
         // entry was sent again meanwhile.
         MOVER => (sum(acked.into_iter().filter(|at| came_once(at)).filter_map(size)), once),
         name if is_incarnation(name) => (nothing, once),
         _ if seeks == 0 => (once, once),
-        // A seek passes over what is not acknowledged, and brings again what was.
+        // A seek skips unacknowledged messages, and redelivers acknowledged ones.
         _ => (sum(acked.into_iter().filter_map(size)), sum((0..=seeks).map(|_| once))),
     }
 }
@@ -114,7 +114,7 @@ mod tests {
     use crate::history::{Delivered, Message, ProducerPlan};
     use base::LedgerId;
 
-    /// What is found when a region that stored and delivered a batch of two, of 50 bytes, says so in turn.
+    /// The violations for a region that stored and delivered a 50-byte batch of two, given two usage reports.
     fn violations(change: impl Fn(&mut Usage), then: impl Fn(&mut Usage)) -> Vec<String> {
         let (topic, position) = ("t".to_owned(), Position::new(LedgerId(1), 0));
         let sub = SubKey { region: 0, topic: topic.clone(), name: AUDIT.to_owned() };

@@ -1,8 +1,8 @@
-//! A consumer that acknowledges what it gets, sometimes late or in parts, gives some back, and wants to hear that it was done.
+//! Simulated consumer: acks with receipts, sometimes late or partially, and nacks some entries.
 //!
 //! **States**  Down → Dialing → Subscribing → Ready → (connection lost) Down
 //!
-//! **Not here**  What it does with entries that it holds (`holding`).
+//! **Out of scope**  Tracking unacknowledged entries (`unacked`).
 
 use super::unacked::{PendingAck, UnackedEntry};
 use super::{ClientIo, RESPONSE_TIMEOUT, Recreation, SendStamp, messages_of};
@@ -30,11 +30,11 @@ pub enum AckMode {
     Partial,
     /// Everything up to an entry.
     Cumulative,
-    /// Nothing: all of it comes again.
+    /// No acks: everything is redelivered.
     Never,
 }
 
-/// What a consumer is.
+/// A consumer's configuration.
 #[derive(Clone, Debug)]
 pub struct ConsumerPlan {
     pub region: usize,
@@ -45,11 +45,11 @@ pub struct ConsumerPlan {
     pub permits: u32,
     /// Longest pause between two rounds of acknowledging.
     pub pause_max: Time,
-    /// Of a hundred rounds, so many give entries back.
+    /// Percentage of rounds that nack entries.
     pub nacks: u64,
-    /// How often it goes back.
+    /// Number of seeks.
     pub seeks: u64,
-    /// What it acknowledges is to count in the other region.
+    /// The subscription is replicated.
     pub replicated: bool,
 }
 
@@ -73,9 +73,9 @@ pub struct Consumer {
     index: u64,
     requests: u64,
     pub(super) held: BTreeMap<Position, UnackedEntry>,
-    /// Acknowledgements that were not answered yet, by request.
+    /// Acks without a response yet, by request id.
     pending_acks: BTreeMap<u64, PendingAck>,
-    /// A seek under way: its request, and its place in the history.
+    /// The pending seek: its request id, and its index in the history.
     seeking: Option<(u64, usize)>,
     /// The newest entry that ever came, and the newest since the last seek.
     newest: Option<Position>,
@@ -108,7 +108,7 @@ impl Consumer {
         }
     }
 
-    /// Everything it got is acknowledged and answered, and what it went back to came again.
+    /// All its acks are confirmed, and it has caught up after its last seek.
     pub fn is_quiet(&self) -> bool {
         let holds = !self.held.is_empty() && self.plan.acking != AckMode::Never;
         !holds
@@ -122,12 +122,12 @@ impl Consumer {
         self.state == State::Ready && self.held.is_empty() && self.pending_acks.is_empty() && self.seeking.is_none()
     }
 
-    /// What it went back to came again.
+    /// Everything after its last seek has been redelivered.
     pub fn has_caught_up(&self) -> bool {
         self.seeking.is_none() && self.newest == self.newest_now
     }
 
-    /// For people who wonder why a run does not end.
+    /// Diagnostic text for a run that does not finish.
     pub fn status(&self) -> String {
         let (sub, held, pending) = (&self.plan.sub, self.held.len(), self.pending_acks.len());
         format!(
@@ -228,7 +228,7 @@ impl Consumer {
         io.history.released.push(Released { client: self.index, position, step: io.step });
     }
 
-    /// Goes back to something that it got before, so that nothing is skipped.
+    /// Seeks back to an entry that it got before, so that nothing is skipped.
     fn seek(&mut self, io: &mut ClientIo<'_>) {
         let seen: Vec<Position> =
             io.history.delivered.iter().filter(|d| d.sub == self.plan.sub).map(|d| d.position).collect();
@@ -272,7 +272,7 @@ impl Consumer {
         self.last_heard = io.now;
         match command {
             Command::Connected(_) => {
-                // Whatever was asked on another connection: nobody knows.
+                // The outcome of a seek on an earlier connection is unknown.
                 self.seeking = None;
                 self.subscribe(io);
             }
@@ -286,7 +286,7 @@ impl Consumer {
                 }
             }
             Command::ActiveConsumerChange(_) => {
-                // Another order begins, and what is held comes again to whoever is active now.
+                // A new session starts, and held entries are redelivered to the active consumer.
                 self.held.clear();
                 self.sessions += 1;
             }
@@ -322,7 +322,7 @@ impl Consumer {
     fn on_ack_response(&mut self, response: &CommandAckResponse, io: &mut ClientIo<'_>) {
         let Some(pending) = self.pending_acks.remove(&response.request_id()) else { return };
         if response.error.is_some() {
-            // It did not happen, or nobody knows: start over, everything comes again.
+            // The ack failed or its outcome is unknown: reconnect, which redelivers everything.
             io.close = true;
             return;
         }

@@ -1,6 +1,6 @@
 //! Simulated Pulsar clients: real frames, no sockets.
 //!
-//! **What**  A client owns at most one connection. It is told what happens to it and answers through [`ClientIo`].
+//! A client owns at most one connection. It receives events and acts through [`ClientIo`].
 
 mod consumer;
 mod producer;
@@ -25,13 +25,13 @@ pub struct ClientIo<'a> {
     pub now: Time,
     pub rng: &'a mut Rng,
     pub history: &'a mut History,
-    /// Counts what happens in the world.
+    /// The global event counter.
     pub step: u64,
-    /// When the bytes being handled left the server: step of the world, instant, life of the server.
+    /// When and by which server incarnation the bytes being handled were sent.
     pub stamp: SendStamp,
     /// Bytes for the connection, in order.
     pub sends: Vec<Bytes>,
-    /// The client gives its connection up.
+    /// The client closes its connection.
     pub close: bool,
     /// The client wants a connection.
     pub dial: bool,
@@ -39,7 +39,7 @@ pub struct ClientIo<'a> {
     pub wake: Option<Time>,
 }
 
-/// When bytes left a server, and which.
+/// When and by which server bytes were sent.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SendStamp {
     pub region: usize,
@@ -73,7 +73,7 @@ impl Client {
         }
     }
 
-    /// Whether it has nothing to do until somebody tells it something.
+    /// Whether it has nothing to do until its next input.
     pub fn is_idle(&self) -> bool {
         match self {
             Self::Producer(producer) => producer.is_done(),
@@ -81,7 +81,7 @@ impl Client {
         }
     }
 
-    /// Whether it goes where the namespace has its home.
+    /// Whether it follows the namespace's primary region.
     pub fn follows_home(&self) -> bool {
         match self {
             Self::Producer(_) => true,
@@ -149,10 +149,10 @@ impl Stream {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// The next command and what stands behind it.
+    /// The next command and its payload.
     ///
     /// # Errors
-    /// What the server sent is no command.
+    /// The server sent an invalid frame.
     pub fn next_command(&mut self) -> Result<Option<(Command, Option<Bytes>)>, String> {
         let Some(frame) = self.splitter.next(&mut self.buffer).map_err(|error| error.to_string())? else {
             return Ok(None);
@@ -163,7 +163,7 @@ impl Stream {
     }
 }
 
-/// How long a client waits for any answer before it gives its connection up.
+/// How long a client waits for any response before it closes its connection.
 pub(crate) const RESPONSE_TIMEOUT: Time = 20 * crate::queue::SECOND;
 
 /// Parses the messages of a body; payloads are `producer:number:padding`.

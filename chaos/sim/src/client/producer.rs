@@ -1,5 +1,5 @@
-//! A producer that numbers its messages, keeps a window of unanswered SENDs and repeats them after a reconnect. After a
-//! restart it continues from the last sequence id that it is told, as the stock clients do.
+//! Simulated producer: numbers its messages, keeps a window of pending SENDs and resends them after a reconnect. After a restart
+//! it continues from the broker's last sequence id, as the stock clients do.
 //!
 //! **States**  Down → Dialing → Opening → Ready → (connection lost) Down
 
@@ -78,7 +78,7 @@ impl Producer {
         }
     }
 
-    /// Everything is published and answered.
+    /// Every message has a receipt.
     pub fn is_done(&self) -> bool {
         self.next == self.plan.messages && self.pending.is_empty()
     }
@@ -100,7 +100,7 @@ impl Producer {
         (self.sequence_id, self.epoch) = (None, 0);
     }
 
-    /// For people who wonder why a run does not end.
+    /// Diagnostic text for a run that does not finish.
     pub fn status(&self) -> String {
         let (state, next, of) = (self.state, self.next, self.plan.messages);
         format!("producer {} {state:?} {next}/{of}, {} unanswered", self.index, self.pending.len())
@@ -227,7 +227,7 @@ impl Producer {
                 }
             }
             Command::SendReceipt(receipt) => self.on_receipt(&receipt, io),
-            // The client does not know what became of its messages: it repeats them.
+            // The outcome of its messages is unknown: reconnect and resend them.
             Command::SendError(_) | Command::Error(_) => io.close = true,
             _ => (),
         }

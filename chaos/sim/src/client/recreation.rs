@@ -7,9 +7,9 @@ use super::ConsumerPlan;
 use crate::history::incarnation;
 use base::Rng;
 
-/// Of a hundred rounds in which the consumer is idle, so many end an incarnation.
+/// Percentage of the consumer's idle rounds that end an incarnation.
 const END_CHANCE: u64 = 30;
-/// Of a hundred incarnations, so many are deleted in both regions. The others leave a replica with their acknowledgements.
+/// Percentage of incarnations that are deleted in both regions. The others leave a replica with their acks.
 const BOTH_CHANCE: u64 = 50;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! What a consumer holds and has not acknowledged, and which of it to acknowledge next.
+//! A consumer's unacknowledged entries, and the choice of which to acknowledge next.
 
 use super::consumer::{AckMode, Consumer};
 use base::{Position, Rng};
@@ -15,7 +15,7 @@ pub(super) struct UnackedEntry {
     unacked: BTreeSet<u32>,
 }
 
-/// An acknowledgement that waits for its answer.
+/// An ack that is waiting for its response.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PendingAck {
     pub(super) positions: Vec<Position>,

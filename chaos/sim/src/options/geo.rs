@@ -1,4 +1,4 @@
-//! What a seed decides for worlds of more than two regions, and what goes wrong between them.
+//! Options and faults for runs with more than two regions.
 
 use super::{ClusterOptions, Options, PrimaryOptions, Recovery};
 use crate::clocks::Clocks;
@@ -10,12 +10,12 @@ use std::fmt;
 pub const REGIONS_MAX: usize = 5;
 /// How far the wall clocks of a region are off at most, in milliseconds.
 const SKEWS: [u64; 4] = [0, 50, 60_000, 7_200_000];
-/// Of a hundred worlds, so many have regions of three nodes.
+/// Percentage of runs with regions of three nodes.
 const MULTI_NODE_PERCENT: u64 = 8;
-/// Of a hundred worlds, so many lose a region for ever; half of those see nothing else go wrong.
+/// Percentage of runs that lose a region permanently; half of those have no other faults.
 const REGION_LOSS_PERCENT: u64 = 40;
 
-/// Which regions have a way to each other.
+/// Which regions are directly connected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Topology {
     /// Each with each.
@@ -33,7 +33,7 @@ impl Topology {
     pub const ALL: [(&'static str, Self); 4] =
         [("mesh", Self::Mesh), ("ring", Self::Ring), ("chain", Self::Chain), ("star", Self::Star)];
 
-    /// The pairs of regions with a way between them.
+    /// The directly connected pairs of regions.
     pub fn links(self, regions: usize) -> Vec<(usize, usize)> {
         let pairs = (0..regions).flat_map(|a| (a + 1..regions).map(move |b| (a, b)));
         pairs.filter(|(a, b)| self.joins(*a, *b, regions)).collect()
@@ -48,7 +48,7 @@ impl Topology {
         }
     }
 
-    /// Whether the others still have ways to each other when this region is gone.
+    /// Whether the other regions stay connected when this one is lost.
     pub fn stays_connected(self, lost: usize, regions: usize) -> bool {
         match self {
             Self::Mesh | Self::Ring => true,
@@ -58,7 +58,7 @@ impl Topology {
     }
 }
 
-/// What goes wrong between regions, beyond what two of them see.
+/// Multi-region faults.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GeoOptions {
     pub shape: Topology,
@@ -66,7 +66,7 @@ pub struct GeoOptions {
     pub outages: u64,
     /// One region is lost for ever.
     pub loses_region: bool,
-    /// Nothing else goes wrong before that: what it had said long enough before is known elsewhere.
+    /// No other faults, so everything sent long enough before the loss has arrived.
     pub fault_free: bool,
     /// Times that one direction between two regions is cut.
     pub one_way_cuts: u64,
@@ -74,7 +74,7 @@ pub struct GeoOptions {
     pub skew_ms: Vec<i64>,
     /// Times that a region is taken out of the namespace's replication for a while.
     pub departures: u64,
-    /// Who moves the home of the namespace, if it has one.
+    /// Moves of the namespace's primary region, if it has one.
     pub primary: PrimaryOptions,
     /// The first region fails and comes back. Such a run has its own checks.
     pub recovery: Option<Recovery>,
@@ -122,7 +122,7 @@ impl Options {
         options.with_regions(3)
     }
 
-    /// The same, and nothing goes wrong but the loss of a region.
+    /// These options with no faults except the loss of a region.
     pub(super) fn without_faults(self) -> Self {
         let geo = GeoOptions { outages: 0, one_way_cuts: 0, departures: 0, ..self.geo };
         let cluster = ClusterOptions { partitions: 0, elections: 0, meta_unknown: 0, ..self.cluster };
@@ -154,12 +154,12 @@ impl Options {
         Self { regions, clocks: Clocks::of_seed(self.seed, nodes), geo: GeoOptions { skew_ms, ..self.geo }, ..self }
     }
 
-    /// The same with other ways between the regions.
+    /// These options with another topology.
     pub fn with_shape(self, shape: Topology) -> Self {
         Self { geo: GeoOptions { shape, ..self.geo }, ..self }
     }
 
-    /// Whether topics keep all that they ever had: who comes back, or takes over, is then to get everything.
+    /// Whether retention is unlimited, so that a returning or promoted region can get everything.
     pub(crate) fn keeps_all(&self) -> bool {
         self.geo.loses_region
             || self.geo.departures > 0

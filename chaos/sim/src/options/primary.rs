@@ -1,34 +1,34 @@
-//! What a seed decides for namespaces that have a home region, and for the operators who move it.
+//! Options for namespaces with a primary region, and for its switchovers and failovers.
 
 use super::{GeoOptions, Options};
 use crate::queue::{MS, SECOND};
 use base::Rng;
 
-/// Of a hundred worlds with a home, so many see nothing else go wrong than that it moves.
+/// Percentage of these runs with no faults other than switchovers.
 const FAULT_FREE_PERCENT: u64 = 50;
 /// Percentage of these worlds whose replicated subscriptions have a cumulative consumer.
 const CUMULATIVE: u64 = 30;
 
-/// Operators.
+/// How often the primary moves, and the kind of consumer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PrimaryOptions {
     /// Planned moves.
     pub switchovers: u64,
-    /// Moves that do not ask the old home.
+    /// Moves that do not involve the old primary.
     pub failovers: u64,
     /// Each replicated subscription has one Exclusive consumer that acknowledges cumulatively, instead of two Shared ones.
     pub cumulative: bool,
 }
 
 impl PrimaryOptions {
-    /// Whether the namespace has a home at all.
+    /// Whether the namespace has a primary region at all.
     pub fn has_primary(&self) -> bool {
         self.switchovers + self.failovers > 0
     }
 }
 
 impl Options {
-    /// The options of a seed for three regions, one of which serves.
+    /// The options of a seed for three regions, one of which is the primary.
     pub fn of_primary_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("home options");
         let base = Self::of_geo_seed(seed);

@@ -19,7 +19,7 @@ pub(super) struct Conn {
     client: usize,
     host: usize,
     boot: u64,
-    /// It is the node that serves the client's topic, as that node said.
+    /// The lookup confirmed that this node owns the client's topic.
     is_owner: bool,
     /// The server still knows it.
     server_open: bool,
@@ -27,7 +27,7 @@ pub(super) struct Conn {
     client_open: bool,
     splitter: FrameSplitter,
     buffer: BytesMut,
-    /// The server does not read; what came meanwhile.
+    /// Reads are paused; the frames that arrived meanwhile.
     paused: bool,
     held: VecDeque<RawFrame>,
     to_node_at: Time,
@@ -47,7 +47,7 @@ impl Conn {
 }
 
 impl World {
-    /// Sets a client's alarm.
+    /// Sets a client's timer.
     pub(super) fn wake_at(&mut self, client: usize, at: Time) {
         self.wakes.insert(client, at);
         self.queue.schedule(at, Event::Wake { client });
@@ -69,7 +69,7 @@ impl World {
         !follows && self.lost.contains(&self.clients[client].region())
     }
 
-    /// Runs `act` on a client and does what it wants.
+    /// Runs `act` on a client and executes its effects.
     pub(super) fn with_client(
         &mut self,
         index: usize,
@@ -111,7 +111,7 @@ impl World {
         self.queue.schedule(conn.to_node_at, Event::ToNode { conn: id, bytes });
     }
 
-    /// A client connects, or finds nobody.
+    /// Connects a client, or schedules a retry if the node is down.
     pub(super) fn dial(&mut self, client: usize) {
         if self.conn_of.contains_key(&client) || self.is_gone(client) {
             return;
@@ -193,7 +193,7 @@ impl World {
         if bytes.is_empty() {
             self.pass_frames(id);
         } else {
-            // Behind whatever else arrives in this instant: the node reads it all at once.
+            // Queued after other arrivals of this instant, so that the node reads them all at once.
             self.queue.schedule(self.now, Event::ToNode { conn: id, bytes: Bytes::new() });
         }
     }
@@ -285,7 +285,7 @@ impl World {
                         self.wake_at(client, self.now + 100 * MS);
                     }
                     if is_sent_away {
-                        // It asks again where to go.
+                        // It repeats the lookup.
                         return self.kill_conn(id);
                     }
                 }
@@ -309,7 +309,7 @@ impl World {
         self.targets.remove(&client).or(any).unwrap_or(hosts[0])
     }
 
-    /// What a client library does before it uses a topic: it asks for its node and goes there.
+    /// Performs the topic lookup of a client library, and reconnects to the owner.
     fn handle_lookup(&mut self, id: ConnId, client: usize, command: Command) {
         match command {
             Command::Connected(_) => {

@@ -1,10 +1,10 @@
-//! What goes wrong with whole regions and between more than two.
+//! Faults of whole regions and between more than two regions.
 //!
-//! **What**  Regions that are down for a while, or lost for ever; ways that are cut in one direction; operators who take a region out of
-//! the namespace's replication and put it back.
+//! Temporary outages, permanent region loss, one-way cuts, and operators who remove a region from the namespace's replication and
+//! add it back.
 //!
 //! **Invariants**
-//! - I1  the namespace is replicated to all regions in the end, whatever became of the operators' requests.
+//! - I1  in the end the namespace is replicated to all regions, whatever happened to the operators' requests.
 
 use super::nemesis::one_of;
 use super::{Event, Fault, World};
@@ -15,27 +15,27 @@ use admin::Method;
 use base::Rng;
 use bytes::Bytes;
 
-/// A region that is lost while nothing else goes wrong was in peace for so long.
+/// In a run without other faults, the minimum time before the region is lost.
 const QUIET_PERIOD: Time = 4 * SECOND;
-/// How soon subscriptions of a lost region go on in another one.
+/// How soon subscriptions of a lost region resume in another one.
 const RESUME_WITHIN: Time = 3 * SECOND;
-/// How late an acknowledgement may be known elsewhere, besides the way there: what is told is collected for a tenth of a second.
+/// Maximum ack sync delay on top of the link delay: acks are collected for 100 ms.
 const ACK_SYNC_WITHIN: Time = 100 * MS;
-/// A topic that went to another node speaks with other regions again after so long.
+/// Time until a topic that moved to another node replicates again.
 const OPEN_WITHIN: Time = 2 * SECOND;
 /// Pause between two tries to have the namespace replicated to all.
 const RETRY_INTERVAL: Time = 2 * SECOND;
 
-/// One thing that goes wrong with a region, or is over.
+/// The start or end of a region-level fault.
 #[derive(Clone, Copy, Debug)]
 pub enum GeoFault {
-    /// All nodes end, and come back with their disks.
+    /// All nodes crash, and restart with their disks.
     Outage { region: usize, down_for: Time },
-    /// All nodes end, and nobody ever sees their disks again.
+    /// All nodes crash, and their disks are lost.
     Loss { region: usize },
-    /// What one side sends does not get through, and nobody connects meanwhile.
+    /// One direction is cut, and no new connection is made meanwhile.
     OneWayCut { link: usize, side: usize, for_time: Time },
-    /// An operator in region `asked` takes `region` out of the namespace's replication.
+    /// An operator in region `via` removes `region` from the namespace's replication.
     Departure { via: usize, region: usize, for_time: Time },
     /// It is put back.
     Return { via: usize },
@@ -92,7 +92,7 @@ impl World {
         }
     }
 
-    /// A region and all its clients are gone; its replicated subscriptions go on elsewhere.
+    /// Removes a region and all its clients; its replicated subscriptions resume elsewhere.
     fn lose(&mut self, region: usize) {
         let is_open = self.owners_changed_at == 0 || self.now > self.owners_changed_at + OPEN_WITHIN;
         let synced_until = (self.options.geo.fault_free && is_open).then(|| {

@@ -1,7 +1,7 @@
-//! The ways between regions: who holds their ends, and what travels on them.
+//! Links between regions: their gateways, and frame delivery.
 //!
-//! **What**  Which regions have a way to each other is the run's [`Shape`](crate::options::Shape). In each region one node holds the
-//! ends of all its connections, as `server` has it; for a moment two may believe that they do.
+//! The run's [`Topology`](crate::options::Topology) decides which regions are linked. In each region one node, the gateway, holds
+//! all connections, as in `server`; briefly two nodes may both act as gateway.
 
 use super::nemesis::IDLE_TIMEOUT;
 use super::{Event, Phase, World};
@@ -11,7 +11,7 @@ use broker::io::RegionEvent;
 use node::Input;
 use wire::region::RegionFrame;
 
-/// One side of a way.
+/// One end of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LinkEnd {
     link: usize,
@@ -27,7 +27,7 @@ impl World {
         ends.filter(|end| self.links[end.link].ends[end.side] == host).collect()
     }
 
-    /// What lies at the other end.
+    /// The region at the other end.
     fn remote_region(&self, link: usize, side: usize) -> RegionName {
         self.regions[self.links[link].between[1 - side]].name.clone()
     }
@@ -41,7 +41,7 @@ impl World {
         }
     }
 
-    /// Whatever this node holds towards other regions ends.
+    /// Closes this node's connections to other regions.
     pub(super) fn break_ends(&mut self, host: usize) {
         for end in self.ends_of(host) {
             self.break_link(end.link);
@@ -84,7 +84,7 @@ impl World {
         self.queue.schedule(self.now + pause, Event::Connect { link });
     }
 
-    /// A node that is to hold the connections to other regions. Two may believe that they are.
+    /// A node that acts as the region's gateway; there may be two.
     fn gateway_of(&mut self, region: usize) -> Option<usize> {
         let active = |index: &usize| {
             self.hosts[*index].process.as_ref().is_some_and(|process| process.active && !process.frozen)
@@ -99,7 +99,7 @@ impl World {
         let there = self.links[end.link].between[1 - end.side];
         for frame in self.injector.outgoing(there, frame) {
             let scrambled = self.options.scrambled;
-            // What regions tell each other of themselves keeps its order.
+            // Frames that belong to no link keep their order.
             let of_link = frame.link().is_some();
             if of_link && self.rng.link.percent(scrambled) {
                 self.transmit(end, None, frame.clone());

@@ -1,14 +1,14 @@
-//! Regions of some nodes, the ways between them, clients, and everything that goes wrong, from one seed.
+//! The simulated world: regions, nodes, links, clients and faults, from one seed.
 //!
-//! **What**  [`World::run`] takes one event after the other from the queue. All randomness comes from forks of the seed.
+//! [`World::run`] processes the event queue. All randomness comes from forks of the seed.
 //!
-//! **States**  connecting (until every subscription exists) → faults → healed → moving → counting → at rest, or out of time; where
-//! there were takeovers everything is read back instead of moved.
+//! **States**  connecting (until every subscription exists) → faults → healed → moving → counting → quiescent, or out of time;
+//! takeover runs read everything back instead of moving.
 //!
 //! **Invariants**
 //! - I1  the same seed and bug give the same trace.
 //!
-//! **Not here**  Judging (`check`), what a seed decides (`options`).
+//! **Out of scope**  Checking (`check`), deriving options from a seed (`options`).
 //!
 //! **Tests**  `tests/seeds.rs`.
 
@@ -55,14 +55,14 @@ use wire::region::RegionFrame;
 
 pub use nemesis::Fault;
 
-/// A world that is not at rest so long after the faults is stuck.
+/// A world that is not quiescent this long after the faults is stuck.
 const QUIESCE_WITHIN: Time = 240 * SECOND;
 /// Subscribing takes at most so long without faults.
 const CONNECT_WITHIN: Time = 60 * SECOND;
-/// More events than this mean that something runs in circles.
+/// More events than this indicate a livelock.
 const EVENTS_MAX: u64 = 3_000_000;
 
-/// What can happen. `boot` names the life of the process that it is meant for.
+/// A simulation event. `boot` identifies the process incarnation that it is for.
 enum Event {
     /// A completion or a change for the node.
     Input {
@@ -92,7 +92,7 @@ enum Event {
         boot: u64,
         pending: PendingMeta,
     },
-    /// A write whose outcome nobody learned happens after all.
+    /// A write with an unknown outcome is applied late.
     LateWrite {
         region: usize,
         by: Option<NodeIncarnation>,
@@ -153,15 +153,15 @@ enum Event {
         link: usize,
     },
     Fault(Fault),
-    /// An operator goes on.
+    /// A move sends its next requests.
     Drive {
         index: usize,
     },
-    /// An operator has waited long enough for an answer.
+    /// A move's request times out.
     RequestTimeout {
         id: HttpId,
     },
-    /// Looks whether the world may go on to the next state.
+    /// Checks whether the world can enter the next phase.
     CheckPhase,
 }
 
@@ -174,7 +174,7 @@ enum Phase {
     Healed {
         since: Time,
     },
-    /// Replicated subscriptions go on in another region.
+    /// Replicated subscriptions resume in another region.
     Moving {
         since: Time,
     },
@@ -182,7 +182,7 @@ enum Phase {
     ReadBack {
         since: Time,
     },
-    /// Usage catches up; it is judged next at this instant.
+    /// Usage catches up; it is checked again at `next`.
     Counting {
         since: Time,
         next: Time,
@@ -198,32 +198,32 @@ pub struct Outcome {
     pub events: u64,
     /// Simulated time.
     pub time: Time,
-    /// What the servers wanted operators to hear.
+    /// The alarms that servers raised.
     pub alarms: Vec<String>,
-    /// The server failed in itself.
+    /// An internal server failure.
     pub broken: Option<String>,
 }
 
-/// Everything.
+/// The complete state of a simulation.
 pub struct World {
     options: Options,
     now: Time,
-    /// Counts what happens, for [`crate::history`].
+    /// The global event counter, for [`crate::history`].
     step: u64,
     queue: Queue<Event>,
     regions: Vec<Region>,
     hosts: Vec<Host>,
-    /// Of regions with several nodes, every start of every node: [`life`] → what it is.
+    /// In multi-node regions, every start of every node, by [`incarnation_id`].
     incarnations: BTreeMap<u64, NodeIncarnation>,
     leaders: Vec<Leadership>,
-    /// Host → when it hears the last of who leads.
+    /// Host → when its last leadership update arrives.
     leader_news_at: Vec<Time>,
     peers: Peers,
     /// Between which regions there are connections.
     links: Vec<RegionLink>,
     /// Regions that are lost for ever.
     lost: BTreeSet<usize>,
-    /// Before that nobody asks again for the namespace to be replicated to all.
+    /// The earliest retry of the request to replicate the namespace to all regions.
     retry_replication_at: Time,
     /// When a bundle of topics last went to another node.
     owners_changed_at: Time,
@@ -233,7 +233,7 @@ pub struct World {
     conns: BTreeMap<ConnId, Conn>,
     /// Client → the node that it was sent to.
     targets: BTreeMap<usize, usize>,
-    /// Client → its one alarm: a newer one replaces it.
+    /// Client → its only timer: a newer one replaces it.
     wakes: BTreeMap<usize, Time>,
     last_conn: u64,
     http_ids: u64,
@@ -262,7 +262,7 @@ struct Rngs {
     peers: Rng,
 }
 
-/// One number for one life of one server.
+/// A unique number for one incarnation of one server.
 fn incarnation_id(host: usize, boot: u64) -> u64 {
     (host as u64) << 32 | boot
 }

@@ -1,7 +1,7 @@
-//! What goes wrong, and when.
+//! The nemesis: schedules and applies faults.
 //!
 //! **Invariants**
-//! - I1  whatever begins a fault plans its end with it: at last every region runs and the ways are open.
+//! - I1  every fault schedules its own end: eventually every region runs and all links are healed.
 
 use super::geo_faults::GeoFault;
 use super::recovery::RecoveryStep;
@@ -14,12 +14,12 @@ use base::Rng;
 use bytes::Bytes;
 use node::Input;
 
-/// Silence after which a side of the connection between regions gives it up.
+/// Idle timeout of a connection between regions.
 pub(super) const IDLE_TIMEOUT: Time = 10 * SECOND;
-/// Divisions of bundles in one run at most.
+/// Maximum bundle splits per run.
 const SPLITS_MAX: u64 = 4;
 
-/// One thing that goes wrong, or is over.
+/// The start or end of a fault.
 #[derive(Clone, Debug)]
 pub enum Fault {
     Crash {
@@ -43,13 +43,13 @@ pub enum Fault {
     Heal {
         link: usize,
     },
-    /// One direction stands still.
+    /// One direction stalls.
     Stall {
         link: usize,
         side: usize,
         for_time: Time,
     },
-    /// So long a stall ends the connection, unless it is another one by now.
+    /// A stall reaches the idle timeout and closes the connection, if it is still the same one.
     StallNoticed {
         link: usize,
         conn: u64,
@@ -69,7 +69,7 @@ pub enum Fault {
         region: usize,
         topic: u64,
     },
-    /// An operator divides the bundle with the most topics; `unload`: the parts are to be served apart.
+    /// An operator splits the bundle with the most topics; `unload`: the halves are reassigned.
     Split {
         region: usize,
         unload: bool,
@@ -102,19 +102,19 @@ pub enum Fault {
     DeleteTopic {
         region: usize,
     },
-    /// An operator moves the home of the namespace.
+    /// An operator moves the namespace's primary region.
     MovePrimary {
         to: usize,
         planned: bool,
     },
-    /// A node ends, and comes back on a copy of its disk that was made a while ago.
+    /// A node stops, and restarts from an older disk snapshot.
     OldDisk {
         host: usize,
         down_for: Time,
     },
 }
 
-/// One of so many. Of two it is drawn as it was before there could be more, so that pinned seeds mean what they meant.
+/// A random index below `count`. Two has its own draw, so that pinned seeds stay reproducible.
 pub(super) fn one_of(count: usize, rng: &mut Rng) -> usize {
     match count {
         0 | 1 => 0,
@@ -140,7 +140,7 @@ impl World {
             faults.push(Fault::Cut { link: one_of(ways, rng), for_time: rng.range(100 * MS, 15 * SECOND) });
         }
         for _ in 0..options.kills {
-            // Half of them hit a producer (they come first): what it sent and nobody answered is sent again.
+            // Half of them hit a producer (they come first), which then resends its pending messages.
             let among = if rng.percent(50) { self.history.producers.len() } else { self.clients.len() };
             let client = usize::try_from(rng.below(among as u64)).unwrap_or(0);
             faults.push(Fault::Kill { client });
@@ -176,7 +176,7 @@ impl World {
         self.plan_deletions(from, until);
     }
 
-    /// In regions of several nodes bundles are divided. From a source of their own, so that pinned seeds mean what they meant.
+    /// Schedules bundle splits in multi-node regions. Uses its own RNG fork, so that pinned seeds stay reproducible.
     fn plan_splits(&mut self, from: Time, until: Time) {
         let mut rng = self.rng.nemesis.fork("splits");
         for _ in 0..if self.options.nodes > 1 { rng.below(SPLITS_MAX + 1) } else { 0 } {
@@ -185,7 +185,7 @@ impl World {
         }
     }
 
-    /// What goes wrong between the nodes of regions.
+    /// Draws the faults between the nodes of a region.
     fn draw_cluster_faults(&mut self) -> Vec<Fault> {
         let mut faults = Vec::new();
         for _ in 0..self.options.cluster.partitions {
@@ -262,7 +262,7 @@ impl World {
         self.lose_ends(host);
     }
 
-    /// A direction that stands still for so long ends the connection.
+    /// A stall longer than the idle timeout closes the connection.
     pub(super) fn notice_stall(&mut self, link: usize, for_time: Time) {
         if for_time > IDLE_TIMEOUT {
             let conn = self.links[link].conn;
@@ -279,11 +279,11 @@ impl World {
         }
     }
 
-    /// Asks every node of a region for a change.
+    /// Sends an admin request to every node of a region.
     pub(super) fn admin_request(&mut self, region: usize, method: Method, path: String, query: String, body: Bytes) {
         self.http_ids += 1;
         let id = HttpId(self.http_ids);
-        // Whoever does not serve what it concerns sends the operator on.
+        // Nodes that do not own the resource respond with a redirect.
         for host in self.hosts_of(region) {
             self.send_http(host, id, method, path.clone(), query.clone(), body.clone());
         }

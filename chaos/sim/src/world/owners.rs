@@ -1,13 +1,13 @@
-//! What changes of the metadata do to owners and logs, for the checker.
+//! Records of ownership and log changes in the metadata, for the checker.
 //!
-//! **Not here**  Judging (`check::owners`).
+//! **Out of scope**  Checking (`check::owners`).
 
 use super::{World, incarnation_id};
 use crate::history::{BundleOwner, LogChanged, NodeIncarnation, OwnerChanged};
 use meta_api::{MetaRequest, Write};
 use tenancy::keys::{self, Key};
 
-/// What stood there before a change.
+/// The owners before a change.
 #[derive(Debug, Default)]
 pub(super) struct OwnersBefore {
     owners: Vec<(String, Option<BundleOwner>)>,
@@ -15,12 +15,12 @@ pub(super) struct OwnersBefore {
 }
 
 impl World {
-    /// Which start of which node a process is or was.
+    /// The node and incarnation of a process.
     pub(super) fn incarnation_of(&self, host: usize, boot: u64) -> Option<NodeIncarnation> {
         self.incarnations.get(&incarnation_id(host, boot)).copied()
     }
 
-    /// What a request is about to change.
+    /// The current owners of what a request is about to change.
     pub(super) fn owners_before(&self, region: usize, request: &MetaRequest) -> OwnersBefore {
         let MetaRequest::Txn { writes, .. } = request else { return OwnersBefore::default() };
         let (mut before, region) = (OwnersBefore::default(), &self.regions[region]);

@@ -1,9 +1,9 @@
-//! The connections between the nodes of a region, as `peer` makes them.
+//! Simulated connections between the nodes of a region, modelled on `peer`.
 //!
-//! **What**  Each node dials each other one and sends on what it dialled. Frames of one kind keep their order; while the way
-//! is cut they wait, and when the connection ends those that did not arrive never do. A connection on which nothing comes
-//! back for a second of the dialler's clock ends; the end of a process ends its connections at once; a dead process refuses. A
-//! cut is of one direction; one between two nodes that a third one reaches is a bridge.
+//! Each node dials each other one and sends on that connection. Frames of one kind keep their order; during a partition they
+//! wait, and they are lost when the connection closes. A connection closes after a second of silence on the dialler's clock, or
+//! at once when a process exits; a dead process refuses connections. A partition is one-directional; one between two nodes that a
+//! third one reaches is a bridge.
 //!
 //! **Invariants**
 //! - I1  of the frames of a connection and kind a prefix arrives, in order and once.
@@ -49,13 +49,13 @@ impl PeerFrame {
     }
 }
 
-/// What one node holds towards another.
+/// One node's connection to another.
 #[derive(Debug, Default)]
 struct Link {
     /// Number of the newest connection.
     conn: u64,
     alive: bool,
-    /// The lives of the processes that it connects.
+    /// The boot numbers of the two processes.
     boots: (u64, u64),
     /// The dialler was told last that it is up, or refused.
     up: bool,
@@ -189,7 +189,7 @@ impl World {
         self.feed(from, boot, Input::PeerActivity { node });
     }
 
-    /// The way is open again.
+    /// The partition has healed.
     fn release_held(&mut self, from: usize, to: usize) {
         let at = self.now + self.peer_delay();
         let Some(link) = self.peers.links.get_mut(&(from, to)) else { return };
@@ -215,7 +215,7 @@ impl World {
         }
     }
 
-    /// The dialler's system says that the other end is gone; false when there is no connection, or nobody awake to hear it.
+    /// Resets the dialler's connection; false if there is none, or the dialler is not running.
     pub(super) fn reset_link(&mut self, from: usize, to: usize) -> bool {
         let (boot, node) = (self.hosts[from].boot, self.hosts[to].node);
         let hears = self.hosts[from].is_awake();
@@ -253,7 +253,7 @@ impl World {
         }
     }
 
-    /// Draws who cannot reach whom: a node that is alone, one direction, or two nodes of three.
+    /// Draws a partition: one isolated node, one direction, or two nodes of three.
     pub(super) fn draw_cut(&mut self) -> Vec<(usize, usize)> {
         let region = one_of(self.regions.len(), &mut self.rng.nemesis);
         let mut hosts = self.hosts_of(region);

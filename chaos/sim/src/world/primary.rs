@@ -1,10 +1,10 @@
-//! Operators who move the home of the namespace, and clients that follow it.
+//! Simulated operators that move the namespace's primary region, and clients that follow it.
 //!
-//! **What**  Each move is driven by the same machine as in the program ([`parity::PrimaryMove`]), over the regions' own REST API. Several may be
-//! under way at once, and know nothing of each other. A client that is sent to another region goes there and asks again.
+//! Each move uses the same state machine as the CLI ([`parity::PrimaryMove`]), over the regions' REST API. Several may run
+//! concurrently and independently. A client that is redirected to another region repeats its lookup there.
 //!
 //! **Invariants**
-//! - I1  a home that is lost for ever gets a successor: in the end somebody takes over.
+//! - I1  a permanently lost primary gets a successor: eventually another region takes over.
 
 use super::nemesis::one_of;
 use super::{Event, Fault, Phase, World};
@@ -24,18 +24,17 @@ use std::time::Duration;
 use tenancy::PrimaryRecord;
 use tenancy::keys::Key;
 
-/// An answer that takes longer is none.
 const REQUEST_TIMEOUT: Time = 3 * SECOND;
-/// How long nobody may be served in a planned move.
+/// The longest client pause in a planned move.
 const PAUSE_MAX: Duration = Duration::from_secs(8);
-/// How soon somebody takes over from a lost home.
+/// How soon a failover starts after the primary is lost.
 const TAKE_OVER_WITHIN: Time = 5 * SECOND;
 
-/// Everybody who moves something.
+/// All moves of a run.
 #[derive(Default)]
 pub(super) struct Operators {
     moves: Vec<PrimaryMove>,
-    /// Requests under way.
+    /// Requests in flight.
     pending: BTreeMap<HttpId, (usize, MoveQuery)>,
 }
 
@@ -56,14 +55,14 @@ impl World {
             let at = from + SECOND + rng.below(until - from);
             self.queue.schedule(at, Event::Fault(Fault::MovePrimary { to, planned }));
             if rng.percent(20) {
-                // Somebody else has the same idea, or another one.
+                // A concurrent operator, with the same or another target.
                 let (to, soon) = (one_of(regions, &mut rng), rng.below(SECOND));
                 self.queue.schedule(at + soon, Event::Fault(Fault::MovePrimary { to, planned }));
             }
         }
     }
 
-    /// An operator begins.
+    /// Starts a move.
     pub(super) fn move_primary(&mut self, to: usize, planned: bool) {
         let plan = MovePlan {
             kind: if planned { MoveKind::Switchover } else { MoveKind::Failover },
@@ -85,7 +84,7 @@ impl World {
         MoveRegion { name: self.regions[region].name.clone(), number, record }
     }
 
-    /// Asks what is to be asked next.
+    /// Sends a move's next requests.
     pub(super) fn drive(&mut self, index: usize) {
         let now = self.operator_now();
         let rest = self.operators.moves[index].delay(now.mono);
@@ -128,7 +127,7 @@ impl World {
         self.finish_request(id, answer);
     }
 
-    /// Nobody did, in time.
+    /// A request timed out.
     pub(super) fn on_request_timeout(&mut self, id: HttpId) {
         self.finish_request(id, MoveResponse::Unreachable("no answer".to_owned()));
     }
@@ -140,7 +139,7 @@ impl World {
         self.queue.schedule(self.now, Event::Drive { index });
     }
 
-    /// Whether nobody moves anything, and the home is one of the regions that are left (I1).
+    /// Whether no move is running, and the primary is a surviving region (I1).
     pub(super) fn is_settled(&mut self) -> bool {
         if !self.options.geo.primary.has_primary() {
             return true;
@@ -163,7 +162,7 @@ impl World {
         }
     }
 
-    /// The region that is lost may be the home: an operator sees to it.
+    /// Schedules a failover, since the lost region may be the primary.
     pub(super) fn plan_successor(&mut self, lost: usize) {
         let others: Vec<usize> = (0..self.regions.len()).filter(|region| *region != lost).collect();
         if self.options.geo.primary.has_primary() && self.phase != Phase::Over {
@@ -173,9 +172,9 @@ impl World {
         }
     }
 
-    // ---- what nodes are told
+    // ---- primary updates
 
-    /// A node is told of changes: from now on it knows whose home the namespace is.
+    /// Records the primary region updates that a node receives.
     pub(super) fn record_primary_updates(&mut self, host: usize, events: &[MetaEvent]) {
         if !self.options.geo.primary.has_primary() {
             return;
@@ -191,7 +190,7 @@ impl World {
 
     // ---- clients that follow
 
-    /// Where a URL of brokers leads first.
+    /// The first surviving host in a service URL.
     pub(super) fn host_of_service_url(&self, urls: &str) -> Option<usize> {
         let (scheme, hosts) = urls.split_once("://")?;
         let alive = |host: &usize| !self.lost.contains(&self.hosts[*host].region);
@@ -199,7 +198,7 @@ impl World {
     }
 }
 
-/// How the program asks it.
+/// The HTTP request that the CLI sends.
 fn request(ask: &MoveRequest) -> (Method, String, Bytes) {
     let write = |mut write: Value, (term, step): (u64, u64)| {
         (write["term"], write["step"]) = (json!(term), json!(step));

@@ -1,4 +1,4 @@
-//! How far a world is: who is subscribed, what is still missing.
+//! Progress of a run: which clients are subscribed, and which messages are still missing.
 
 use super::{Event, Fault, Phase, World};
 use crate::check::{ViolationKind, check_recovery, owed_messages};
@@ -38,7 +38,7 @@ impl World {
         quiet && self.missing().is_none() && self.missing_after_loss().is_none() && self.missing_after_move().is_none()
     }
 
-    /// A subscription whose consumers follow the home and lack something that all regions have.
+    /// A subscription that follows the primary and lacks messages that all regions have.
     fn missing_after_move(&self) -> Option<(SubKey, usize)> {
         let region = (0..self.regions.len()).find(|region| !self.lost.contains(region))?;
         self.history.followed.iter().find_map(|topic| {
@@ -51,7 +51,7 @@ impl World {
         })
     }
 
-    /// A subscription of a lost region that has not got all that it is to get elsewhere.
+    /// A subscription of a lost region that still lacks messages in its new region.
     fn missing_after_loss(&self) -> Option<(SubKey, usize)> {
         let of_lost = |moved: &&Moved| self.lost.contains(&moved.from.region) && !self.lost.contains(&moved.to.region);
         self.history.moved.iter().filter(of_lost).find_map(|moved| {
@@ -62,7 +62,7 @@ impl World {
         })
     }
 
-    /// All nodes end at once, and what is durable is read from the beginning by who never acknowledged anything.
+    /// Crashes all nodes at once; consumers that never ack then read the durable log from the beginning.
     pub(super) fn begin_read_back(&mut self) {
         self.trace.record(self.now, format_args!("phase read back"));
         self.phase = Phase::ReadBack { since: self.now };
@@ -73,7 +73,7 @@ impl World {
             let down_for = self.rng.nemesis.range(10 * MS, SECOND);
             self.queue.schedule(self.now + down_for, Event::Fault(Fault::Restart { host }));
         }
-        // What is on its way to clients says nothing of what is durable.
+        // Messages in flight to clients prove nothing about durability.
         for conn in self.conns.keys().copied().collect::<Vec<_>>() {
             self.on_client_closed(conn);
         }
@@ -115,8 +115,8 @@ impl World {
         })
     }
 
-    /// How many messages of a producer in a lost region are to reach a subscription: those that its region has, or, where
-    /// regions pass them on, those that any has.
+    /// How many messages of a lost region's producer must reach a subscription: those in its region or, with backfill, those in
+    /// any surviving region.
     fn survived(&self, producer: usize, sub: &SubKey) -> u64 {
         let audits = self.progress.got.iter().filter(|(audit, _)| audit.name == AUDIT && audit.topic == sub.topic);
         let counts = |audit: &SubKey| match self.history.backfills {

@@ -1,6 +1,6 @@
-//! The first region fails and comes back, while producers restart under their names.
+//! Recovery scenarios: the first region fails and comes back, while producers restart under the same names.
 //!
-//! **Not here**  Judging (`check::recovery`).
+//! **Out of scope**  Checking (`check::recovery`).
 
 use super::{Event, Fault, World};
 use crate::bugs::Bug;
@@ -89,7 +89,7 @@ impl World {
                 if let Some(restored) = &mut history.restored {
                     (restored.steps.end, restored.times.end) = (self.step, self.now + 1);
                 }
-                // The copy does not know which of these the other region has.
+                // The snapshot does not record which of these the other region has.
                 let sent = history.sent.iter().map(|sent| sent.message.clone());
                 history.may_repeat.extend(sent.filter(|message| history.producers[message.producer].region == FAILED));
             }

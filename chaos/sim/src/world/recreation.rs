@@ -1,10 +1,10 @@
-//! A topic that operators delete, in one region or in all, while its producers create it again.
+//! Scenario of a topic that operators delete, in one region or in all, while its producers recreate it.
 //!
-//! **What**  One extra topic has a producer in each region and keeps everything. Once the faults are over, every node is asked for
-//! the topic's `geo status`. Then a reader subscribes in each region, which creates the topic where it is still deleted, and reads
-//! it from the start.
+//! One extra topic has a producer in each region and unlimited retention. After the faults, every node is asked for the topic's
+//! `geo status`. Then a reader subscribes in each region, which creates the topic where it is still deleted, and reads it from
+//! the start.
 //!
-//! **Not here**  What the readers must get (`check::recreated_topic`).
+//! **Out of scope**  What the readers must get (`check::recreated_topic`).
 
 use super::nemesis::one_of;
 use super::{Event, Fault, World};
@@ -27,7 +27,7 @@ const MESSAGES: u64 = 40;
 /// How long after its producers have finished the topic is left alone, so that deletions and link retries end.
 const QUIET: Time = 45 * SECOND;
 
-/// How far the scenario is.
+/// The state of the scenario.
 #[derive(Debug, Default)]
 pub(super) struct TopicRecreation {
     /// The readers, until they start.

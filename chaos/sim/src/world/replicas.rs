@@ -1,4 +1,4 @@
-//! Whether bookies have what the metadata says that they have: after the faults it must come true by itself.
+//! Replica check: after the faults, bookies must converge to what the metadata assigns to them.
 
 use super::World;
 use crate::host::Host;
@@ -7,7 +7,7 @@ use ledger::{LedgerMetadata, VACANT};
 use wire::bookie::EntryRange;
 
 impl World {
-    /// A closed ledger with a copy too few.
+    /// Describes an under-replicated closed ledger, if there is one.
     pub(super) fn under_replicated(&self) -> Option<String> {
         self.regions.iter().enumerate().filter(|(index, _)| !self.lost.contains(index)).find_map(|(index, region)| {
             let hosts: Vec<&Host> = self.hosts.iter().filter(|host| host.region == index).collect();

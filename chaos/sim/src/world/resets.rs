@@ -1,7 +1,7 @@
-//! Connections that are reset: nodes take that for the death of the other end and act at once, whether it is true or not.
+//! Connection resets: nodes treat one as the peer's death and act at once, whether or not the peer is dead.
 //!
-//! **What**  A node is killed or lives on, and one or both of the others see their connections to it reset. When both miss their
-//! leader, another one leads without any wait, as `meta` has it; the old one may go on as an owner.
+//! A node is killed or keeps running, and one or both of the others see their connections to it reset. When both lose their
+//! leader, a new one is elected without delay, as in `meta`; the old one may continue as an owner.
 
 use super::nemesis::one_of;
 use super::{Event, Fault, World};

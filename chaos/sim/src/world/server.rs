@@ -1,4 +1,4 @@
-//! Servers: what they are told, and what they want done.
+//! Simulated servers: delivering their inputs and executing their outputs.
 
 use super::peers::PeerFrame;
 use super::store::PendingMeta;
@@ -22,7 +22,7 @@ use wire::region::RegionFrame;
 const SLOW_DISK: Time = 2 * SECOND;
 /// How long it takes an operator to put the right disk back.
 const OLD_DISK_FOR: Time = SECOND;
-/// Pause between two looks of a starting process for the metadata.
+/// Retry interval of a starting process that cannot reach the metadata store.
 const START_RETRY: Time = 200 * MS;
 
 impl World {
@@ -65,7 +65,7 @@ impl World {
         }
     }
 
-    /// Tells a process something, unless it is another one by now.
+    /// Delivers an input to a process, unless it has restarted since.
     pub(super) fn feed(&mut self, index: usize, boot: u64, input: Input) {
         let host = &mut self.hosts[index];
         let Some(process) = host.process.as_mut().filter(|_| host.boot == boot) else { return };
@@ -179,7 +179,7 @@ impl World {
                     self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
                 }
             }
-            // Whoever asked asks again; links notice a gap and go back.
+            // If it is lost, the requester retries; links detect the gap and rewind.
             Output::PeerResponse { to, response } => {
                 self.send_to_peer(index, to, PeerFrame::Response(response));
             }
@@ -220,7 +220,7 @@ impl World {
         }
     }
 
-    /// The first change that an owner asks for of a topic's log opens it.
+    /// An owner's first write of a topic's log record opens the log.
     pub(super) fn record_opening(&mut self, index: usize, owner: OwnerId, request: &MetaRequest) {
         let MetaRequest::Txn { writes, .. } = request else { return };
         let host = &self.hosts[index];
@@ -237,7 +237,7 @@ impl World {
 
     // ---- disk
 
-    /// When a disk is done with what begins now.
+    /// When a disk operation that starts now completes.
     fn disk_done_at(&mut self, index: usize) -> Time {
         let slow = self.now < self.hosts[index].slow_until;
         let longest = if slow { SLOW_DISK } else { self.options.disk_delay };

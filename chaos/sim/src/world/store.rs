@@ -1,16 +1,16 @@
-//! The metadata stores: one for each region, agreed on by the majority of its nodes.
+//! Simulated metadata stores: one per region, replicated by a majority of its nodes.
 //!
-//! **What**  Requests are applied one after the other to one state, so reads are linearizable and writes happen once. Where a
-//! region has several nodes, a leader is elected among those that reach a majority; a request of a node that reaches no such
-//! leader waits and is then `Unavailable`. During the faults a write's outcome may stay unknown: it happens at once, later,
-//! or never. Nodes hear of changes late, in order, and not while they reach no leader; they hear of a new leader when they
-//! can, and of the loss of theirs at some time.
+//! Requests are applied serially to one state, so reads are linearizable and writes happen once. In a multi-node region, a leader
+//! is elected among the nodes that reach a majority; a request of a node that reaches no such leader waits and is then
+//! `Unavailable`. During the faults a write's outcome may be unknown: it happens at once, later, or never. Watch events arrive
+//! late, in order, and only while the node reaches a leader; nodes learn of a new leader when they reach it, and of a lost one
+//! after a random delay.
 //!
 //! **Invariants**
-//! - I1  a write is applied at most once; one that was answered with anything but `Unavailable` was applied before.
-//! - I2  a node is told every change once and in order, and those of one transaction together.
+//! - I1  a write is applied at most once; one with any response but `Unavailable` was applied before the response.
+//! - I2  a node receives every change once and in order, and those of one transaction together.
 //!
-//! **Not here**  Raft itself (`meta`).
+//! **Out of scope**  Raft itself (`meta`).
 
 use super::{Event, Phase, World};
 use crate::bugs::Bug;
@@ -21,18 +21,18 @@ use meta_api::{MetaRequest, MetaResponse};
 use node::Input;
 use tenancy::keys;
 
-/// How long a request waits for a leader, as `meta` has it; by the clock of who asks.
+/// How long a request waits for a leader, as in `meta`; on the requester's clock.
 const LEADER_WAIT: Time = 5 * SECOND;
-/// How late a write may be whose outcome nobody learned …
+/// Maximum delay of a write with an unknown outcome.
 const LATE: Time = 6 * SECOND;
-/// … and where leaders come and go with it in their logs.
+/// Like `LATE`, for takeover runs, where the write may survive several leader changes.
 const LATE_LONG: Time = 15 * SECOND;
-/// How often elections and the nodes that are behind are looked after.
+/// Interval of elections and of catch-up for lagging nodes.
 const TICK: Time = 100 * MS;
 /// Longest time until a lost leader is replaced.
 const ELECTION_MAX: Time = 600 * MS;
 
-/// Who leads the metadata of a region.
+/// The metadata leader of a region.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Leadership {
     leader: Option<usize>,
@@ -47,7 +47,7 @@ pub(super) struct PendingMeta {
     pub(super) request: MetaRequest,
     /// When it was asked.
     pub(super) since: Time,
-    /// Only a node that leads may ask it.
+    /// Only the leader may issue it.
     pub(super) leader_only: bool,
 }
 
@@ -93,7 +93,7 @@ impl World {
     pub(super) fn on_meta(&mut self, index: usize, boot: u64, pending: PendingMeta) {
         let PendingMeta { id, request, since, leader_only } = pending;
         if self.hosts[index].boot != boot || self.hosts[index].process.is_none() {
-            // The process is gone; what it asked may be on its way all the same.
+            // The process is gone, but its request may still be in flight.
             if self.options.nodes > 1 && request.is_write() && self.rng.meta.percent(50) {
                 self.apply(self.hosts[index].region, self.incarnation_of(index, boot), &request);
             }
@@ -130,7 +130,7 @@ impl World {
         self.queue.schedule(at, Event::Input { host, boot, input: Box::new(Input::Meta { id, response }) });
     }
 
-    /// [`Bug::StaleReads`]: what the node itself knows, which lags behind.
+    /// [`Bug::StaleReads`]: reads the node's lagging local state.
     fn read_local(&mut self, index: usize, request: &MetaRequest) -> MetaResponse {
         let reaches = self.reaches_metadata(index);
         let at = if reaches { self.now } else { self.hosts[index].last_synced_at };
@@ -138,7 +138,7 @@ impl World {
         self.regions[self.hosts[index].region].read_as_of(at.saturating_sub(lag), request)
     }
 
-    /// Nobody learns what became of a write: it happens now, later, or never (I1).
+    /// Gives a write an unknown outcome: it happens now, later, or never (I1).
     fn lose_outcome(&mut self, host: usize, boot: u64, id: RequestId, request: MetaRequest) {
         let (region, by) = (self.hosts[host].region, self.incarnation_of(host, boot));
         match self.rng.meta.below(4) {
@@ -155,7 +155,7 @@ impl World {
         self.queue.schedule(at, Event::Input { host, boot, input: Box::new(Input::Meta { id, response }) });
     }
 
-    /// Applies a request; `by`: who asked, where several may ask.
+    /// Applies a request; `by` is the requester in a multi-node region.
     pub(super) fn apply(&mut self, region: usize, by: Option<NodeIncarnation>, request: &MetaRequest) -> MetaResponse {
         if self.injector.is(Bug::MetadataNotDurable) && request.is_write() {
             self.regions[region].save_for_rollback();
@@ -175,7 +175,7 @@ impl World {
 
     // ---- watching
 
-    /// Every node will hear of what changed, each in its own time.
+    /// Schedules watch events for every node, each with its own delay.
     pub(super) fn announce_changes(&mut self, region: usize) {
         let (up_to, lag) =
             (self.regions[region].changes(), self.options.cluster.watch_lag.max(self.options.meta_delay));
@@ -189,10 +189,10 @@ impl World {
     }
 
     pub(super) fn on_watch(&mut self, index: usize, boot: u64, up_to: usize) {
-        // Who wakes up has to catch up first.
+        // A thawed node has to catch up first.
         let sleeps = self.options.cluster.takeovers.is_some() && !self.hosts[index].is_awake();
         if self.hosts[index].boot != boot || sleeps || !self.reaches_metadata(index) {
-            return; // The tick tells it later.
+            return; // A later tick delivers it.
         }
         let host = &mut self.hosts[index];
         let Some(process) = host.process.as_mut().filter(|process| process.watched < up_to) else { return };
@@ -240,7 +240,7 @@ impl World {
         }
     }
 
-    /// Elects somebody; another one than now, if there is one.
+    /// Elects a leader, a different one if possible.
     pub(super) fn elect_other(&mut self, region: usize) {
         let now = self.leaders[region].leader;
         let able: Vec<usize> = self.hosts_of(region).into_iter().filter(|index| self.can_lead(*index)).collect();
@@ -264,13 +264,13 @@ impl World {
         self.announce_leader(region);
     }
 
-    /// Nodes hear who leads; one that does not reach the leader notices that at some time.
+    /// Notifies nodes of the leader; one that cannot reach it notices after a random delay.
     fn announce_leader(&mut self, region: usize) {
         let Leadership { leader, term, .. } = self.leaders[region];
         let number = leader.map(|leader| self.hosts[leader].node);
         for host in self.hosts_of(region) {
             let reaches = self.reaches_metadata(host);
-            // Nobody is told of a lost leader who did not know one before.
+            // A node that knew no leader is not notified of its loss.
             let apart = !reaches && !self.can_lead(host);
             let boot = self.hosts[host].boot;
             let Some(process) = self.hosts[host].process.as_mut().filter(|process| !process.frozen) else { continue };

@@ -1,7 +1,7 @@
-//! Stories of owners that lose their bundles and do not know it, or of those who come after them and know too little.
+//! Takeover scenarios: owners that lose their bundles without noticing, and successors with stale state.
 //!
-//! **What**  Each aims at a node that a producer is connected to just then. A story is a few of the other faults, in an order
-//! that chance alone seldom finds.
+//! Each targets a node that currently serves a producer. A scenario is a sequence of ordinary faults that random scheduling
+//! seldom produces.
 
 use super::nemesis::one_of;
 use super::{Event, Fault, World};
@@ -12,17 +12,17 @@ use base::Rng;
 /// What happens to an owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scenario {
-    /// It and the leader of the metadata do not reach each other; the third node reaches both.
+    /// It is partitioned from the metadata leader; the third node reaches both.
     Bridge,
-    /// It stops and goes on later, and has to catch up.
+    /// It freezes, resumes later, and has to catch up.
     Freeze,
-    /// The others are away for a moment; when they are back, it is away.
+    /// The others crash briefly; when they are back, it crashes.
     Relay,
-    /// All nodes end at once.
+    /// All nodes crash at once.
     Outage,
-    /// It starts again, so soon that nobody need have noticed.
+    /// It restarts so quickly that the others may not notice.
     Restart,
-    /// Another node starts with a copy of its disk from before its last start, and then the owner is away.
+    /// Another node starts from a disk snapshot of an earlier incarnation, and then the owner crashes.
     OldDisk,
 }
 
@@ -92,7 +92,7 @@ impl World {
                 self.schedule_fault(0, Fault::Crash { host: owner, down_for: rng.range(10 * MS, 150 * MS) });
             }
             Scenario::OldDisk => {
-                // A copy of the present life is nobody's to notice: it starts once more before the copy comes.
+                // A snapshot of the current incarnation is undetectable, so restart once before installing it.
                 let host = others[0];
                 self.hosts[host].snapshot_disk();
                 self.schedule_fault(0, Fault::Crash { host, down_for: rng.range(10 * MS, 150 * MS) });

@@ -1,14 +1,14 @@
-//! What the metadata of each region says was used, for the checker.
+//! Records of each region's reported usage, for the checker.
 //!
-//! **Not here**  Judging (`check::usage`).
+//! **Out of scope**  Checking (`check::usage`).
 
 use super::{Phase, World};
 use crate::check::check_usage;
 use crate::queue::{SECOND, Time};
 
-/// So long after everything is at rest, something that is counted twice would have shown …
+/// Time after quiescence within which double counting would show.
 const COUNTED_AFTER: Time = 3 * SECOND;
-/// … and after so long everything must be counted.
+/// Time after quiescence by which everything must be counted.
 const COUNTED_WITHIN: Time = 60 * SECOND;
 
 impl World {
@@ -21,7 +21,7 @@ impl World {
         }
     }
 
-    /// Everything is at rest. A planted bug is to be found by what it does to messages.
+    /// Starts the usage check. Skipped with a seeded bug, which must be caught by its effect on messages.
     pub(super) fn begin_counting(&mut self) {
         let (since, next) = (self.now, self.now + COUNTED_AFTER);
         // The history does not show what a deleted topic had stored.

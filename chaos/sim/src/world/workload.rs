@@ -1,8 +1,8 @@
-//! Which clients a world has.
+//! The workload: the clients of a run.
 //!
-//! **What**  Producers and consumers of every topic in both regions. The clients of the late topic wait: its consumers for
-//! the faults, its producers for all its consumers, so that retention keeps everything for them. One subscription of each topic
-//! is replicated: its consumer in another region waits until everything is at rest.
+//! Every topic has producers and consumers in each region. The clients of the late topic wait: its consumers for the faults, its
+//! producers for all its consumers, so that retention keeps everything for them. One subscription of each topic is replicated:
+//! its consumer in another region waits until the world is quiescent.
 
 use super::World;
 use super::nemesis::one_of;
@@ -14,10 +14,10 @@ use crate::region::NAMESPACE;
 use base::Rng;
 use wire::pulsar::command_subscribe::SubType;
 
-/// How long a region may take to hear of the last acknowledgements: the last faults between the regions go on for a while, and it
-/// takes some more until links notice that they stood still.
+/// Time for the last acks to reach another region: the last faults between regions continue for a while, and links need more time
+/// to detect a stall.
 const MOVE_AFTER: Time = 45 * SECOND;
-/// How long a subscription goes on in the other region.
+/// How long a subscription runs in the other region.
 const MOVE_FOR: Time = 5 * SECOND;
 
 /// Clients that do not begin with the others.
@@ -66,7 +66,7 @@ impl World {
             for region in 0..regions {
                 self.add_producers(region, &topic, late);
             }
-            // What kinds of subscriptions do is a matter of the others.
+            // Subscription types are covered by the two-region runs.
             let kinds = if regions > 2 || self.history.is_recovery { &KINDS[..1] } else { &KINDS };
             for region in 0..regions {
                 for kind in kinds {
@@ -139,7 +139,7 @@ impl World {
         }
     }
 
-    /// A consumer in one region, and one that goes on in another.
+    /// A consumer in one region, and one that resumes its subscription in another.
     fn add_movers(&mut self, topic: &str, rng: &mut Rng) {
         let regions = self.regions.len();
         let first = one_of(regions, rng);
@@ -187,7 +187,7 @@ impl World {
         }
     }
 
-    /// Consumers of one subscription in two regions, who are sent where the namespace has its home.
+    /// Consumers of one subscription in two regions, which are redirected to the primary region.
     fn add_followers(&mut self, topic: &str, rng: &mut Rng) {
         self.history.followed.push(topic.to_owned());
         let cumulative = self.options.geo.primary.cumulative;
@@ -220,14 +220,14 @@ impl World {
         }
     }
 
-    /// Everything is at rest: replicated subscriptions go on in another region, once it has had time to hear of everything.
+    /// The world is quiescent: replicated subscriptions resume in another region, once their acks have had time to sync.
     pub(super) fn begin_moving(&mut self) {
         for client in self.late.movers.clone() {
             self.wake_at(client, self.now + MOVE_AFTER);
         }
     }
 
-    /// The clients that go on where subscriptions of a lost region do.
+    /// The consumers that resume the subscriptions of a lost region.
     pub(super) fn take_failover_consumers(&mut self, lost: usize) -> Vec<usize> {
         let clients = &self.clients;
         let moved = &self.history.moved;
@@ -242,7 +242,7 @@ impl World {
         successors
     }
 
-    /// Whether those that went on had time to get what was left.
+    /// Whether the resumed consumers have had time to get the remaining messages.
     pub(super) fn has_moved(&self, since: Time) -> bool {
         let at_rest = |client: &usize| match &self.clients[*client] {
             Client::Consumer(consumer) => self.is_gone(*client) || consumer.was_ready && consumer.is_quiet(),
@@ -251,7 +251,7 @@ impl World {
         self.now > since + MOVE_AFTER + MOVE_FOR && self.late.movers.iter().all(at_rest)
     }
 
-    /// The faults begin: late consumers come at some time.
+    /// Schedules the late consumers at random times during the faults.
     pub(super) fn plan_late(&mut self, until: Time) {
         for client in self.late.consumers.clone() {
             let at = self.now + self.rng.clients.below((until - self.now) / 2);
@@ -259,7 +259,7 @@ impl World {
         }
     }
 
-    /// Late producers come when all late consumers were there.
+    /// Starts the late producers once all late consumers have subscribed.
     pub(super) fn start_late_producers(&mut self) {
         let was_ready = |client: &usize| match &self.clients[*client] {
             Client::Consumer(consumer) => consumer.was_ready,

@@ -1,6 +1,6 @@
-//! Reads a region into the form of a file, with many requests under way. Nothing here loads a topic.
+//! Concurrent reading of a region's configuration into manifest form. Never loads a topic.
 //!
-//! **What**  A *scope* is null for everything, or an object with the names that are wanted and the scope inside of each.
+//! A *scope* is null for everything, or an object that maps the selected names to their inner scopes.
 
 use super::layout::{NAMESPACE_POLICIES, full_name, key_of};
 use crate::admin::api::{Api, REQUESTS_MAX, entries, strings};
@@ -13,7 +13,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Policies that the record of a namespace has under another name.
+/// Policies that have another name in the namespace record.
 pub(super) const NAMESPACE_ALIASES: &[(&str, &str)] = &[
     ("allowAutoUpdateSchemaWithReplicator", "is_allow_auto_update_schema_with_replicator"),
     ("allowedClusters", "allowed_clusters"),
@@ -57,10 +57,10 @@ pub(super) const NAMESPACE_ALIASES: &[(&str, &str)] = &[
     ("subscriptionExpirationTime", "subscription_expiration_time_minutes"),
     ("subscriptionTypesEnabled", "subscription_types_enabled"),
 ];
-/// The record has these for each region; their own paths answer for this one.
+/// The record stores these per region; their own routes return this region's value.
 const BY_REGION: [&str; 5] =
     ["publishRate", "dispatchRate", "subscriptionDispatchRate", "replicatorDispatchRate", "subscribeRate"];
-/// Policies that the answer for a topic has under another name.
+/// Policies that have another name in the response for a topic.
 const TOPIC_ALIASES: &[(&str, &str)] = &[
     ("autoSubscriptionCreation", "autoSubscriptionCreationOverride"),
     ("backlogQuota", "backLogQuotaMap"),
@@ -86,7 +86,7 @@ pub(super) async fn region(api: &Api, groups: &Value, tenants: &Value) -> Fetche
     Ok(Value::from_iter([("resourceGroups", groups), ("tenants", tenants)]))
 }
 
-/// Those of the scope, or the last parts of all that `path` lists. The servers' own namespace is nobody's to set up.
+/// The names in the scope, or the last segments of all names listed at `path`, except the system namespace.
 async fn names(api: &Api, path: &str, scope: &Value) -> Result<Vec<String>, Failure> {
     if !scope.is_null() {
         return Ok(entries(scope).map(|(name, _)| name.clone()).collect());
@@ -99,7 +99,7 @@ async fn names(api: &Api, path: &str, scope: &Value) -> Result<Vec<String>, Fail
         .collect())
 }
 
-/// An object of what is found under these names.
+/// Reads each name and returns an object of those that exist.
 async fn each(names: Vec<String>, read: impl AsyncFn(&str) -> Fetched) -> Fetched {
     let found: Vec<Value> = stream::iter(&names).map(|name| read(name)).buffered(REQUESTS_MAX).try_collect().await?;
     Ok(names.into_iter().zip(found).filter(|(_, found)| !found.is_null()).collect())
@@ -187,7 +187,7 @@ async fn topic(api: &Api, name: &str, has_partitions: bool) -> Fetched {
         return Ok(Value::Null);
     }
     if own.is_null() {
-        // Deleted since it was listed, or a server without this call: a file must not lack policies unnoticed.
+        // Either deleted since the listing, or the server lacks this route. Policies must not be omitted silently.
         return match api.request("GET", &format!("{path}/properties"), None).await?.status {
             404 => Ok(Value::Null),
             _ => Err(Failure::refused(format!(

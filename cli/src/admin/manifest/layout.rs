@@ -1,4 +1,4 @@
-//! What a file may hold. A policy is named by the last word of its path in the admin API, and has the API's keys.
+//! The manifest file format. A policy is named after the last segment of its admin API path and has the API's keys.
 
 use super::shape::Absence::{Blank, Fault, Means, Stays};
 use super::shape::Shape::{Any, Checked, Derived, Flag, Fraction, List, Named, Number, Record, Set, Text, Word};
@@ -90,7 +90,7 @@ pub(super) const QUOTA: Shape = record! {
 pub(super) const NAMESPACE_POLICIES: Shape = Record(&[OF_NAMESPACE, OF_BOTH, DURABILITY]);
 pub(super) const TOPIC_POLICIES: Shape = Record(&[OF_BOTH, OF_TOPIC, DURABILITY]);
 
-/// The same in all regions, and so neither local nor global.
+/// Identical in all regions, so neither local nor global.
 const DURABILITY: &[Key] = keys! {
     "geoDurability" Checked(|value| typed::<GeoDurability>(value).map(drop), &record! {
         "mode" Word("async bounded sync") => Fault; "seconds" SECONDS; "regions" COUNT;
@@ -174,13 +174,13 @@ const OF_TOPIC: &[Key] = keys! {
     "dispatchRateOfSubscription" Named(subscription, &DISPATCH);
 };
 
-/// The full name of a topic that a file calls `new` or `non-persistent://new`.
+/// The full name of a topic whose key in the file is `new` or `non-persistent://new`.
 pub(super) fn full_name(namespace: &str, key: &str) -> String {
     let (domain, local) = key.split_once("://").unwrap_or(("persistent", key));
     format!("{domain}://{namespace}/{local}")
 }
 
-/// What a file calls a topic.
+/// A topic's key in the file.
 pub(super) fn key_of(topic: &TopicName) -> String {
     if topic.is_persistent() { topic.local().to_owned() } else { format!("non-persistent://{}", topic.local()) }
 }

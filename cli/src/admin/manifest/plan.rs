@@ -1,4 +1,4 @@
-//! From what a file wants and what a region has to the steps between them. Asks nobody.
+//! Planner: computes the steps from a region's actual state to the file's desired state. No I/O.
 
 use super::layout::{
     self, DISPATCH, GROUP, NAMES, NAMESPACE_POLICIES, QUOTA, SCHEMA, TENANT, TOPIC_POLICIES, full_name,
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use wire::pulsar::schema::Type;
 
-/// The API closes a subscription when its last role is revoked: this one stands on the list until then.
+/// The API closes a subscription to all roles when its last role is revoked, so this role is granted and then revoked.
 const PLACEHOLDER_ROLE: &str = "meridian-apply-nobody";
 
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub(super) struct Plan {
     pub(super) groups: BTreeSet<String>,
     clusters: Value,
     namespace: String,
-    /// Limits that would stand in the way of the namespace's own topics and schemas.
+    /// Limits that are set last, because they would block creating the namespace's own topics and schemas.
     deferred: Vec<Step>,
 }
 
@@ -62,13 +62,13 @@ fn overlaid(below: &Value, above: &Value) -> Value {
     keys.map(|(key, value)| (key, value.clone())).collect()
 }
 
-/// Null is removed, anything else is set.
+/// DELETE for null; otherwise sets the value.
 fn setting(method: &'static str, path: String, to: &Value) -> Vec<Request> {
     vec![if to.is_null() { Request::new("DELETE", path, None) } else { Request::new(method, path, Some(to.clone())) }]
 }
 
 impl Plan {
-    /// A step, unless it is so already.
+    /// Adds a step unless the value is already as desired.
     fn change(&mut self, description: String, from: Value, to: Value, requests: Vec<Request>) -> Option<&mut Step> {
         if from == to {
             return None;
@@ -83,7 +83,7 @@ impl Plan {
         }
     }
 
-    /// A name as a part of a path.
+    /// Encodes a name as a path segment.
     fn path_segment(&mut self, kind: &str, name: &str) -> String {
         argument(kind, name).map_err(|error| self.errors.push(error)).unwrap_or_default()
     }
@@ -114,7 +114,7 @@ impl Plan {
         }
         let requests = setting(if actual.is_null() { "PUT" } else { "POST" }, path, &body);
         if let Some(step) = self.change(what, from, to, requests) {
-            // A cluster is given up only when no namespace uses it any more.
+            // A cluster can be removed only once no namespace uses it.
             step.is_dependent = !actual.is_null() && step.from["allowedClusters"] != step.to["allowedClusters"];
         }
     }
@@ -137,7 +137,7 @@ impl Plan {
         }
         self.policies(&object, &NAMESPACE_POLICIES, &wanted["policies"], &policies);
         self.properties(&object, "property/", wanted, actual);
-        // Lists first: nobody may consume for a moment where a list is to keep them out.
+        // Role lists go first, so that no role can briefly consume from a subscription that a list excludes it from.
         for (subscription, roles) in entries(&wanted["subscriptionPermissions"]) {
             self.subscription_roles(&object, subscription, roles, &actual["subscriptionPermissions"][subscription]);
         }
@@ -208,7 +208,7 @@ impl Plan {
                 self.policy(object, key, &scope, wanted, actual);
                 continue;
             }
-            // Each entry is a policy of its own; null for the whole is null for each.
+            // Each entry is a separate policy; null for the whole map removes every entry.
             for (name, _) in entries(if wanted.is_null() { actual } else { wanted }) {
                 let (what, path) = (format!("{} {} {name}", object.name, key.name), &object.path);
                 if key.name == "backlogQuota" {
@@ -272,7 +272,7 @@ impl Plan {
         }
     }
 
-    /// `removal` is the path that removes one, up to its key.
+    /// `removal` is the path that deletes a property, without the key.
     fn properties(&mut self, object: &Object, removal: &str, wanted: &Value, actual: &Value) {
         for (key, to) in entries(&wanted["properties"]) {
             let request = match to {
@@ -300,7 +300,7 @@ impl Plan {
         }
     }
 
-    /// In a file an empty list admits nobody and null everybody; for the API an empty list is no list.
+    /// In a file, an empty list allows no role and null allows all; the API treats an empty list as no restriction.
     fn subscription_roles(&mut self, object: &Object, name: &str, wanted: &Value, actual: &Value) {
         let (path, part, to) = (&object.path, self.path_segment("sub", name), NAMES.normalize(wanted));
         let list = |roles: Value| Request::new("POST", format!("{path}/permissions/subscription/{part}"), Some(roles));
@@ -315,7 +315,7 @@ impl Plan {
     }
 }
 
-/// A server shows a limit of 0 or less as −1: all mean none.
+/// The server reports a limit of 0 or less as −1; all of these mean unlimited.
 fn quota(given: &Value) -> Value {
     let mut quota = QUOTA.normalize(given);
     for limit in quota
@@ -329,7 +329,7 @@ fn quota(given: &Value) -> Value {
     quota
 }
 
-/// Whether a server takes the two for one version.
+/// Whether the server treats the two as the same schema version.
 pub(crate) fn is_same_schema(one: &Value, other: &Value) -> bool {
     let (Ok(one), Ok(other)) = (layout::schema(one), layout::schema(other)) else { return false };
     let parsed = |text: &[u8]| serde_json::from_slice::<Value>(text).ok();

@@ -1,4 +1,4 @@
-//! `export` and `apply` for other commands: values in the form of the file, and nothing printed.
+//! `export` and `apply` as functions for other commands: values in manifest form, nothing printed.
 
 pub(crate) use super::plan::is_same_schema;
 
@@ -8,23 +8,23 @@ use crate::admin::api::Api;
 use crate::exit::Failure;
 use serde_json::Value;
 
-/// What faults of the wanted settings are said to be in.
+/// The source name used in validation errors.
 const SOURCE: &str = "the backup";
 
-/// The resource groups and tenants of two scopes (`survey`).
+/// Reads the resource groups and tenants in the two scopes (see `fetch`).
 pub(crate) async fn read(api: &Api, groups: &Value, tenants: &Value) -> Result<Value, Failure> {
     Ok(layout::FILE.normalize(&fetch::region(api, groups, tenants).await?))
 }
 
-/// What would have to change for the region to be as wanted, a line each.
+/// The changes needed to reach the desired state, one per line.
 pub(crate) async fn differences(api: &Api, wanted: &Value) -> Result<Vec<String>, Failure> {
     Ok(plan_steps(api, SOURCE, wanted).await?.iter().map(Step::to_string).collect())
 }
 
-/// Makes these changes.
+/// Applies those changes.
 ///
 /// # Errors
-/// The first one that is refused; 69 where its outcome is unknown.
+/// The first rejected change; exit code 69 if its outcome is unknown.
 pub(crate) async fn apply(api: &Api, wanted: &Value) -> Result<(), Failure> {
     let mut steps = plan_steps(api, SOURCE, wanted).await?;
     steps::execute(&mut steps, &async |request| send(api, request).await).await;

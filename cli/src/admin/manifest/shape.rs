@@ -1,5 +1,5 @@
-//! Reads a file by the shape that it must have, so that `007` stays a text where a text belongs and every fault has its line.
-//! What a file and a server say comes to one form, in which equal means equal.
+//! Schema-driven manifest parser: `007` stays a string where a string is expected, and every error has a line number. Values from
+//! files and from servers are normalized to one form, so that they can be compared.
 
 use crate::admin::api::entries;
 use crate::admin::field::{self, Kind};
@@ -19,20 +19,20 @@ pub(super) enum Shape {
     Text,
     Flag,
     Word(&'static str),
-    /// From, to. A number alone is in the API's unit; `3d` and `10G` are converted to it.
+    /// Minimum and maximum. A bare number is in the API's unit; `3d` and `10G` are converted to it.
     Number(Kind, i64, i64),
     /// A number that may have a fraction.
     Fraction,
     /// Any JSON value: the server stores it as it was sent.
     Any,
     List(&'static Shape),
-    /// A list in which order and repetition mean nothing.
+    /// A list whose order and duplicates are ignored.
     Set(&'static Shape),
-    /// Keys that the user chooses, and the rule for them.
+    /// A map with user-chosen keys, and their validation.
     Named(fn(&str) -> Validation, &'static Shape),
-    /// Keys of ours, in groups.
+    /// A record with fixed keys, in groups.
     Record(&'static [&'static [Key]]),
-    /// A record with the keys of a stored type, and some more.
+    /// A record with the keys of a stored type, plus extra keys.
     Derived(fn() -> &'static [Key], &'static [Key]),
     Checked(fn(&Value) -> Validation, &'static Shape),
 }
@@ -44,18 +44,18 @@ pub(super) struct Key {
     pub(super) absence: Absence,
 }
 
-/// What it means that a file does not have a key. Values are JSON.
+/// The meaning of a key that is absent from the file. Values are JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Absence {
     Stays,
-    /// It stays; and a server shows this where nothing is set.
+    /// Left unchanged; the server reports this value when it is unset.
     Blank(&'static str),
     Means(&'static str),
     Fault,
 }
 
 impl Key {
-    /// Whether a value is as good as none.
+    /// Whether a value is equivalent to unset.
     pub(super) fn is_blank(&self, value: &Value) -> bool {
         match (self.absence, value) {
             (Absence::Fault | Absence::Means(_), _) => false,
@@ -78,7 +78,7 @@ impl Shape {
         groups.into_iter().flatten()
     }
 
-    /// The one way to write a value: known keys in their order, defaults filled in, names and sets sorted, nothing blank.
+    /// The canonical form: known keys in order, defaults filled in, maps and sets sorted, blank values omitted.
     pub(super) fn normalize(&self, value: &Value) -> Value {
         let items =
             |inner: &Self| value.as_array().into_iter().flatten().map(|item| inner.normalize(item)).collect::<Vec<_>>();
@@ -129,7 +129,7 @@ impl Shape {
     }
 }
 
-/// The value of a file, or all that is wrong with it.
+/// Parses a file, or returns all its errors.
 pub(super) fn read(shape: &'static Shape, text: &str) -> Result<Value, Vec<String>> {
     let errors = RefCell::default();
     let value = yaml::read(text, Reader { shape, key: "the file", line: 1, errors: &errors });

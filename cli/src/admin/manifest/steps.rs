@@ -1,4 +1,4 @@
-//! The changes of a plan, and how they are made: namespaces side by side, each in its order, until one is refused.
+//! Plan execution: namespaces concurrently, the steps of each in order, until one is rejected.
 
 use crate::admin::api::REQUESTS_MAX;
 use crate::admin::request::Request;
@@ -12,13 +12,13 @@ use std::fmt;
 /// One change.
 #[derive(Debug, Default)]
 pub(super) struct Step {
-    /// Empty for what comes before all namespaces.
+    /// Empty for steps that precede all namespaces.
     pub(super) namespace: String,
     pub(super) description: String,
     pub(super) from: Value,
     pub(super) to: Value,
     pub(super) requests: Vec<Request>,
-    /// The server holds it against another value, which a later step may change: retention against backlog quotas, for instance.
+    /// The server validates it against a value that a later step may change, e.g. retention against backlog quotas.
     pub(super) is_dependent: bool,
     pub(super) outcome: Outcome,
 }
@@ -29,7 +29,7 @@ pub(super) enum Outcome {
     NotApplied,
     Applied,
     Rejected(String),
-    /// It was sent, and no verdict came.
+    /// Sent, but the result is unknown.
     Unknown(String),
 }
 
@@ -95,7 +95,7 @@ impl Step {
     }
 }
 
-/// Leaves in each step what became of it. What is under way when one fails is waited for.
+/// Records the outcome in each step. After a failure, waits for the steps in flight.
 pub(super) async fn execute(steps: &mut [Step], send: &impl AsyncFn(&Request) -> Outcome) {
     let stopped = Cell::new(false);
     let (first, rest) = steps.split_at_mut(steps.partition_point(|step| step.namespace.is_empty()));

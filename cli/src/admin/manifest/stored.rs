@@ -19,7 +19,7 @@ const U32_MAX: i64 = u32::MAX as i64;
 /// The JSON keys of a struct, in their order.
 fn fields_of<T: DeserializeOwned>() -> &'static [&'static str] {
     let mut fields = FieldNames(&[]);
-    // It fails by design, once it has seen the names.
+    // Fails by design after recording the field names.
     drop(T::deserialize(&mut fields));
     fields.0
 }
@@ -50,7 +50,7 @@ impl<'de> Deserializer<'de> for &mut FieldNames {
     }
 }
 
-/// The shape of a tenant's field, found by the sample value that it stores unchanged. The unit of a number is in the field's name.
+/// Infers the shape of a tenant field from the sample value that survives a round trip. The field name gives the unit.
 fn shape_of(field: &str) -> Option<&'static Shape> {
     let stores = |sample: Value| {
         let record = serde_json::from_value::<TenantInfo>(json!({ field: sample }));
@@ -72,7 +72,7 @@ fn shape_of(field: &str) -> Option<&'static Shape> {
     })
 }
 
-/// One for each field of the record that clients see.
+/// One key per client-visible field of the record.
 pub(super) fn tenant_keys() -> &'static [Key] {
     static KEYS: LazyLock<Vec<Key>> = LazyLock::new(|| {
         let key = |name: &'static str| {

@@ -1,4 +1,4 @@
-//! Files, the steps that they make, and what becomes of steps.
+//! Tests of manifest parsing, planning and execution.
 
 use super::layout::FILE;
 use super::plan::{Plan, plan};

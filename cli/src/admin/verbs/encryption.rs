@@ -1,4 +1,4 @@
-//! Verbs about encryption at rest.
+//! Verbs for encryption at rest.
 
 use super::Verb;
 use crate::admin::field::Kind::Text;

@@ -1,4 +1,4 @@
-//! Flags and words that several tables share.
+//! Flags and choices shared by several tables.
 
 use crate::admin::field::Kind::{Choices, Is, List, Text};
 use crate::admin::field::{Field, Kind, body, local, path, query};

@@ -1,4 +1,4 @@
-//! Verbs about namespaces: their life, bundles, permissions and properties.
+//! Namespace verbs: lifecycle, bundles, permissions and properties.
 
 use super::flags::{ACTIONS, BUNDLE, FORCE, ON, ROLE, SUB, SYSTEM, YES};
 use super::{Action, Verb, policies};

@@ -1,4 +1,4 @@
-//! The policies of namespaces and topics. One row makes `set-…`, `get-…` and `remove-…` at each level that has the policy.
+//! Namespace and topic policies. One row generates `set-…`, `get-…` and `remove-…` at each level that has the policy.
 
 use super::flags::{
     APPLIED, CLUSTERS, DELETE_MODES, DISABLE, ENABLE, ON, QUOTA_POLICIES, STRATEGIES, SUB, SUBSCRIPTION_TYPES,
@@ -10,9 +10,9 @@ use crate::admin::field::Kind::{
 use crate::admin::field::{Field, Target, body, key, path, query};
 
 struct Policy {
-    /// Spellings behind `get-`, separated by `|`.
+    /// Spellings after `get-`, separated by `|`.
     names: &'static str,
-    /// How it is set.
+    /// The HTTP method that sets it.
     method: &'static str,
     word: &'static str,
     fields: &'static [Field],
@@ -249,7 +249,7 @@ pub(super) fn of_namespaces() -> Vec<Verb> {
     OF_BOTH.iter().chain(OF_NAMESPACES).flat_map(verbs).collect()
 }
 
-/// `global` is the flag that says for which regions.
+/// `global` is the flag that selects the local or the global policy.
 pub(super) fn of_topics(global: Field) -> Vec<Verb> {
     let verbs = |policy: &Policy| {
         policy.verbs("{topic}", "the namespace").map(|mut verb| {

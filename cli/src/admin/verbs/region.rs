@@ -1,4 +1,4 @@
-//! Verbs about the region as a whole: clusters, nodes, tenants, placement, tokens, files.
+//! Region-level verbs: clusters, nodes, tenants, placement, tokens, manifest files.
 
 use super::flags::{BUNDLE, FORCE, ON, YES};
 use super::{Action, Verb};

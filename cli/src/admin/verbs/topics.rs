@@ -1,4 +1,4 @@
-//! Verbs about topics, their subscriptions, messages and schemas.
+//! Verbs for topics, subscriptions, messages and schemas.
 
 use super::flags::{ACTIONS, APPLIED, BUNDLE, DISABLE, ENABLE, FORCE, GLOBAL, ON, ROLE, SUB, SYSTEM};
 use super::{Action, Verb, policies};

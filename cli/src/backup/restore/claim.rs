@@ -1,7 +1,7 @@
-//! What of a region a restore may shape, and the settings of each of its stages. Asks nobody.
+//! Ownership of tenants and namespaces during a restore, and the settings for each stage. No I/O.
 //!
-//! **What**  A tenant or namespace is the restore's *own* when it is absent, blank, or marked by an earlier run of the same
-//! restore. In any other the restore is a *guest*: it adds topics there and holds only these still.
+//! The restore *owns* a tenant or namespace that is absent, blank, or marked by an earlier run of the same restore. In any other
+//! it is a *guest*: it adds topics and sets temporary policies only on those.
 
 use super::image::GEO_POLICIES;
 use crate::admin::strings;
@@ -12,9 +12,9 @@ use base::{NamespaceName, TenantName, TopicName};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// The property of a namespace that says `STAGE own|guest FLAGS` while a restore is unfinished.
+/// The namespace property that holds `STAGE own|guest FLAGS` while a restore is unfinished.
 pub(super) const MARK: &str = "meridian.restore";
-/// Policies that decide how messages are stored, and so come before them.
+/// Policies that affect how messages are stored, and so are set before publishing.
 const STORAGE_POLICIES: [&str; 5] =
     ["persistence", "bookieAffinity", "antiAffinity", "deduplication", "deduplicationEnabled"];
 
@@ -27,7 +27,7 @@ pub(super) enum Stage {
 
 #[derive(Debug)]
 pub(super) struct Claim {
-    /// How far earlier runs have come.
+    /// The stage that earlier runs reached.
     pub(super) stage: Stage,
     flags: String,
     groups: BTreeSet<String>,
@@ -36,10 +36,10 @@ pub(super) struct Claim {
 }
 
 impl Claim {
-    /// `taken` are the topics of the region, `words` the flags of this restore.
+    /// `taken` is the region's topics, `flags` the flags of this restore.
     ///
     /// # Errors
-    /// What stands in its way.
+    /// The conflicts that prevent it.
     pub(super) fn of(
         wanted: &Contents,
         found: &Settings,
@@ -74,7 +74,7 @@ impl Claim {
             conflicts.extend(there.map(|name| format!("{name} exists")));
         }
         let is_own_tenant = |(name, record): &(&TenantName, &Keys)| {
-            // Restores of older versions begin with the weight, too.
+            // Restores by older versions also set the weight first.
             let is_started = |found: &Keys| {
                 let is_early = |key: &str| ["shareWeight", "publishBurstSeconds"].contains(&key);
                 found
@@ -104,7 +104,7 @@ impl Claim {
         self.tenants.contains(tenant)
     }
 
-    /// What the backup says of things that are not the restore's own.
+    /// The backup's settings for objects that the restore does not own.
     pub(super) fn of_others(&self, wanted: &Settings) -> Settings {
         let mut others = Settings { topics: Default::default(), ..wanted.clone() };
         others.resource_groups.retain(|name, _| !self.groups.contains(name));
@@ -113,7 +113,7 @@ impl Claim {
         others
     }
 
-    /// The namespaces with their marks, and the tenants that they need. Nothing else: a namespace is blank until it is marked.
+    /// Only the marked namespaces and the tenants that they need: a namespace must stay blank until it is marked.
     pub(super) fn marked(&self, wanted: &Settings, stage: Stage) -> Settings {
         let mut marked = Settings::default();
         for (name, record) in
@@ -136,7 +136,7 @@ impl Claim {
         marked
     }
 
-    /// The topics, under policies that take every message and drop none.
+    /// The topics, with temporary policies that accept every message and drop none.
     pub(super) fn held(&self, wanted: &Settings) -> Settings {
         let storing = |policies: &Keys| only(policies, |key| STORAGE_POLICIES.contains(&key));
         let resource_groups = only(&wanted.resource_groups, |name| self.groups.contains(name));
@@ -155,7 +155,7 @@ impl Claim {
         held
     }
 
-    /// A topic's own policies come while its namespace is still held: else the namespace's would act on it for a moment.
+    /// Topic policies are set before the namespace's hold is released; otherwise its policies would briefly apply.
     pub(super) fn topics_first(&self, wanted: &Settings) -> Settings {
         let mut first = Settings { topics: wanted.topics.clone(), ..Settings::default() };
         first.topics.retain(|name, topic| self.namespaces.contains(name.namespace()) && has_policies(topic));
@@ -163,7 +163,7 @@ impl Claim {
         first
     }
 
-    /// The backup's settings, and the removal of what has held things still.
+    /// The backup's settings, and the removal of the temporary policies.
     pub(super) fn finished(&self, wanted: &Settings, existing: Existing) -> Settings {
         let mut finished = wanted.clone();
         if existing == Existing::Keep {
@@ -194,7 +194,7 @@ impl Claim {
     }
 }
 
-/// The namespaces of the region from which restored messages would go on to others.
+/// The region's namespaces that would replicate restored messages to other regions.
 pub(super) fn replicated(wanted: &Settings, found: &Settings) -> Vec<String> {
     let has_others =
         |namespace: &Namespace| namespace.policies.get("replication").is_some_and(|all| strings(all).count() > 1);
@@ -228,12 +228,12 @@ fn unlimited(record: &Keys) -> Keys {
     only(record, |key| key == "allowedClusters")
 }
 
-/// The restore's two producers take all room: nobody else publishes meanwhile.
+/// The restore's two producers fill the producer limit, so no other client can publish.
 fn hold_of_namespace() -> Keys {
     hold(json!({ "maxProducersPerTopic": 2, "maxConsumersPerTopic": 0 }))
 }
 
-/// `more` is what namespaces and topics have different names for.
+/// `more` holds the policies whose names differ between namespaces and topics.
 fn hold(more: Value) -> Keys {
     let no_quota = json!({ "limitSize": -1, "limitTime": -1, "policy": "producer_request_hold" });
     let mut hold = keys(json!({

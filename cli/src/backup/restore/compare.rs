@@ -1,4 +1,4 @@
-//! `meridian restore --verify`: holds a region against a backup, entry by entry and byte by byte. Changes nothing.
+//! `meridian restore --verify`: read-only, byte-by-byte comparison of a region with a backup.
 
 use super::Restorer;
 use super::claim::MARK;
@@ -19,16 +19,16 @@ use base::TopicName;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
-/// What was found of one log.
+/// The result for one log.
 #[derive(Debug, Default)]
 struct LogComparison {
     differences: Vec<String>,
     messages: u64,
-    /// Entries at its beginning that the region has let go of.
+    /// Leading entries that the region has trimmed.
     trimmed: u64,
 }
 
-/// Gives the number of messages that are the same.
+/// Returns the number of identical messages.
 ///
 /// # Errors
 /// The differences.
@@ -79,7 +79,7 @@ pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option
     Err(Failure::refused(format!("the region differs from the backup:\n{}{cause}", first_lines(&differences))))
 }
 
-/// Begins again when the log is trimmed under it.
+/// Starts over if the log is trimmed meanwhile.
 async fn log(
     restoring: &Restorer,
     topic: &TopicName,
@@ -146,8 +146,8 @@ async fn compare_log(
     Ok(comparison)
 }
 
-/// Reads all that a log has, which must be what `walk` gives, and gives where it stands; or how it differs. Of a log that was
-/// trimmed the beginning is looked for. `seen` gets each entry and the number of its messages.
+/// Reads a whole log, which must match `walk`, and returns the entries' positions or the first difference. For a trimmed log,
+/// first searches for its start. `seen` gets each entry and its message count.
 pub(super) async fn read_back(
     region: &Region,
     topic: &TopicName,

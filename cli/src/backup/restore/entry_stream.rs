@@ -1,4 +1,4 @@
-//! The entries of one log of a backup, in order and as they are to be in the region.
+//! Stream of the entries of one backed-up log, in order and in the form to be published.
 
 use super::ordinals::PositionMap;
 use super::schemas::Versions;
@@ -11,15 +11,15 @@ use bytes::Bytes;
 use wire::payload::{PayloadView, build_body};
 
 pub(super) struct EntryStream<'a> {
-    /// Where the entries that it has given stood in the log that was backed up.
+    /// The original positions of the entries returned so far.
     pub(super) positions: PositionMap,
-    /// In the last of them.
+    /// Message count of the last entry returned.
     pub(super) messages: u32,
     catalog: &'a Catalog,
     topic: &'a TopicName,
     versions: Option<&'a Versions>,
     segments: std::slice::Iter<'a, Segment>,
-    /// What is left of the piece at hand, and where that begins.
+    /// The remaining entries of the current segment; `next` is the position of the first.
     bodies: std::vec::IntoIter<Bytes>,
     next: Position,
     until_ms: Option<u64>,
@@ -47,7 +47,7 @@ impl<'a> EntryStream<'a> {
     }
 
     /// # Errors
-    /// A damaged piece, before any of its entries is given.
+    /// A damaged segment, before any of its entries is returned.
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
         loop {
             let Some(body) = self.bodies.next() else {
@@ -61,7 +61,7 @@ impl<'a> EntryStream<'a> {
             };
             let (position, summary) = (self.next, EntrySummary::of(&body));
             self.next = position.next();
-            // Pieces of two backups may overlap.
+            // Segments of two backups may overlap.
             if self.positions.is_before(position) && self.until_ms.is_none_or(|until_ms| summary.publish_ms <= until_ms)
             {
                 self.positions.push(position);

@@ -1,6 +1,6 @@
-//! Makes one log of the region what the backup has: entries, then subscriptions, compaction and its end.
+//! Restore of one log: entries, then subscriptions, compaction and termination.
 //!
-//! **What**  It begins by reading back what is there, so it can be run again at any point.
+//! It first reads back what the topic already has, so it can be rerun at any point.
 
 use super::Restorer;
 use super::compare::read_back;
@@ -21,10 +21,10 @@ use serde_json::json;
 use wire::commands;
 use wire::pulsar::{CommandAck, CommandSubscribe, MessageIdData, base_command::Command, command_ack::AckType};
 
-/// Ids and words of batches in one command: well below its limit of bytes.
+/// Maximum message ids plus ack-set words per command, well below the frame size limit.
 const ACK_WEIGHT_MAX: usize = 2_000;
 
-/// Gives the number of messages that it has published.
+/// Returns the number of messages published.
 pub(super) async fn log(
     restoring: &Restorer,
     topic: &TopicName,
@@ -38,7 +38,7 @@ pub(super) async fn log(
     }
     let is_terminated = found.is_some_and(|shape| shape.terminated);
     let mut walk = EntryStream::new(&restoring.catalog, topic, log, versions);
-    // It stays open to the end, and so keeps others out.
+    // Stays open until the end, which keeps other producers out.
     let mut writer = if is_terminated || log.pieces.is_empty() { None } else { Some(writer(region, topic).await?) };
     let (positions, sent) = entries(region, topic, &mut walk, writer.as_mut()).await?;
     let filled = snapshot(region, topic).await?;
@@ -78,7 +78,7 @@ async fn writer(region: &Region, topic: &TopicName) -> Result<Writer, Failure> {
     let deduplicates =
         region.api.find(&format!("{}/deduplicationEnabled?applied=true", path_of(&topic.partitioned()))).await?;
     let writer = Writer::open(region, topic, deduplicates == true).await?;
-    // What a run that was stopped has sent may still be on its way to the disk.
+    // Messages from an interrupted run may still be in flight to the disk.
     let stats = region.api.find(&format!("{}/internalStats", path_of(topic))).await?;
     if stats["pendingAddEntriesCount"].as_u64().is_some_and(|pending| pending > 0) {
         return Err(Failure::unreachable("messages of somebody else are being stored"));
@@ -86,7 +86,7 @@ async fn writer(region: &Region, topic: &TopicName) -> Result<Writer, Failure> {
     Ok(writer)
 }
 
-/// Where all entries stand in the region, and how many messages were lacking.
+/// Publishes the missing entries. Returns the positions of all entries and the number of messages published.
 async fn entries(
     region: &Region,
     topic: &TopicName,
@@ -116,7 +116,7 @@ async fn entries(
     Ok((std::mem::take(&mut writer.positions), sent))
 }
 
-/// Leaves the subscription at the first message.
+/// Creates or resets the subscription at the first message.
 async fn create(
     region: &Region,
     topic: &TopicName,
@@ -132,7 +132,7 @@ async fn create(
     Ok(())
 }
 
-/// By a consumer that asks for no message.
+/// Uses a consumer that sends no permits.
 async fn acknowledge(
     region: &Region,
     topic: &TopicName,
@@ -164,7 +164,7 @@ async fn acknowledge(
     if ids.is_empty() { Ok(()) } else { ack(&mut connection, AckType::Individual, ids).await }
 }
 
-/// Waits until it is durable.
+/// Waits until the acknowledgement is durable.
 async fn ack(connection: &mut Connection, kind: AckType, message_id: Vec<MessageIdData>) -> Result<(), Failure> {
     let request_id = connection.next_request();
     let ack = CommandAck {
@@ -182,7 +182,7 @@ async fn ack(connection: &mut Connection, kind: AckType, message_id: Vec<Message
     }
 }
 
-/// Waits for its end: it is the compaction that keeps the newest values from retention.
+/// Waits for completion: only compaction protects the newest values from retention.
 async fn compact(region: &Region, topic: &TopicName) -> Result<(), Failure> {
     let path = format!("{}/compaction", path_of(topic));
     region.change("PUT", &path, None).await?;

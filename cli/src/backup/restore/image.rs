@@ -1,4 +1,4 @@
-//! What a restore is to leave in a region: a part of a backup, under the names and with the regions that it gets there.
+//! Desired state of a restore: part of a backup, with its target names and regions.
 
 use super::claim::MARK;
 use crate::admin::strings;
@@ -19,7 +19,7 @@ pub(super) struct Image {
     /// Where the backup was made.
     pub(super) region: String,
     pub(super) replicates: bool,
-    /// Flags that give the same image at any later time.
+    /// Flags that select the same image at any later time.
     pub(super) flags: String,
     pub(super) notes: Vec<String>,
 }
@@ -30,7 +30,7 @@ impl Image {
         Self { contents, region, replicates: false, flags: format!("--backup {id}"), notes }
     }
 
-    /// Keeps these parts, and what they lie in.
+    /// Keeps only the selected parts and their parents.
     pub(super) fn narrow(&mut self, parts: &[Selector]) -> Result<(), Failure> {
         let Contents { settings, encrypted, schemas, logs } = &mut self.contents;
         let is_present = |part: &&Selector| match part {
@@ -58,7 +58,7 @@ impl Image {
         Ok(())
     }
 
-    /// Gives the only tenant another name.
+    /// Renames the only tenant.
     pub(super) fn rename(&mut self, tenant: &TenantName) -> Result<(), Failure> {
         let Contents { settings, encrypted, schemas, logs } = &mut self.contents;
         if settings.tenants.len() != 1 {
@@ -77,10 +77,10 @@ impl Image {
         rekey(logs, topic)
     }
 
-    /// Makes it fit the region `own`, which knows these regions and has `found` already.
+    /// Adapts the image to region `own`, which knows the regions `known` and has the settings `found`.
     pub(super) fn adapt_to_region(&mut self, own: &str, known: &BTreeSet<&str>, found: &Settings) {
         let settings = &mut self.contents.settings;
-        // The region of the backup is this one now, unless it is another that this one knows.
+        // The backup's region maps to this one, unless it is a known peer.
         let here = |name: &str| if name == self.region && !known.contains(name) { own } else { name }.to_owned();
         for (name, record) in &mut settings.tenants {
             let had = found.tenants.get(name).and_then(|record| record.get("allowedClusters")).unwrap_or(&Value::Null);

@@ -1,4 +1,4 @@
-//! A tenant that was encrypted at rest does not come back in clear unasked.
+//! Encryption keys on restore: an encrypted tenant is never restored unencrypted unless the user asks for it.
 
 use super::claim::Claim;
 use crate::backup::region::{Region, encryption_of, with_retry};
@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 const OTHERWISE: &str = "or add --in-clear";
 
-/// Tenants that the restore may not shape have to have their keys already.
+/// Tenants that the restore does not own must already have keys.
 pub(super) async fn check(region: &Region, claim: &Claim, encrypted: &BTreeSet<TenantName>) -> Result<(), Failure> {
     for tenant in encrypted.iter().filter(|tenant| !claim.owns(tenant)) {
         if !region.is_encrypted(tenant).await? {
@@ -21,7 +21,7 @@ pub(super) async fn check(region: &Region, claim: &Claim, encrypted: &BTreeSet<T
     Ok(())
 }
 
-/// Gives new keys to the others, before their first message.
+/// Creates keys for the tenants that the restore owns, before their first message.
 pub(super) async fn create(region: &Region, claim: &Claim, encrypted: &BTreeSet<TenantName>) -> Result<(), Failure> {
     for tenant in encrypted.iter().filter(|tenant| claim.owns(tenant)) {
         with_retry(async || {

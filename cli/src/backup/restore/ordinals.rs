@@ -1,4 +1,4 @@
-//! Entries get other ids in a restore. What stays is their *ordinal*: how many are restored before them.
+//! Mapping between positions and *ordinals* (indexes among the restored entries); a restore changes only positions.
 
 use crate::backup::manifest::Acks;
 use base::Position;
@@ -9,15 +9,15 @@ use std::ops::Range;
 #[derive(Clone, Debug, Default)]
 pub(super) struct PositionMap {
     pub(super) ordinals: Range<u64>,
-    /// Where positions jump, with the ordinal there.
+    /// Each discontinuity in the positions, with its ordinal.
     jumps: Vec<(Position, u64)>,
     last: Option<Position>,
 }
 
-/// Acknowledgements by ordinals, in one form: equal ones are equal.
+/// Acknowledgements by ordinal, in a canonical form that can be compared.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct OrdinalAcks {
-    /// All before this one.
+    /// All lower ordinals are acknowledged.
     pub(super) below: u64,
     pub(super) ranges: Vec<Range<u64>>,
     pub(super) batches: BTreeMap<u64, Vec<i64>>,
@@ -28,7 +28,7 @@ impl PositionMap {
         Self { ordinals: ordinal..ordinal, ..Self::default() }
     }
 
-    /// Whether an entry lies behind all of the line.
+    /// Whether `position` comes after all entries of the map.
     pub(super) fn is_before(&self, position: Position) -> bool {
         self.last < Some(position)
     }
@@ -48,7 +48,7 @@ impl PositionMap {
             .then(|| Position::new(start.ledger, start.entry.0 + (ordinal - first).cast_signed()))
     }
 
-    /// What is acknowledged of the line's entries. What lies before `floor` counts as acknowledged.
+    /// Converts acknowledgements to ordinals. Entries before `floor` count as acknowledged.
     pub(super) fn marks(&self, acks: &Acks, floor: u64) -> OrdinalAcks {
         let within = |ledger, first: i64, last| {
             self.ordinal_after(Position::new(ledger, first.saturating_sub(1)))
@@ -75,7 +75,7 @@ impl PositionMap {
         marks
     }
 
-    /// The ordinal of the first entry behind a position.
+    /// The ordinal of the first entry after a position.
     fn ordinal_after(&self, position: Position) -> u64 {
         let passed = self.jumps.partition_point(|(start, _)| *start <= position);
         let end = self.jumps.get(passed).map_or(self.ordinals.end, |(_, first)| *first);
@@ -97,7 +97,7 @@ mod tests {
         Position::new(LedgerId(ledger), entry)
     }
 
-    /// Every set of acknowledged entries of a log, of which every set is restored.
+    /// Tries every subset of acknowledged entries with every subset of restored entries.
     #[test]
     fn acknowledgements_map_to_exactly_the_same_entries() {
         let log = [at(3, 0), at(3, 1), at(3, 2), at(5, 0), at(5, 1), at(9, 0)];

@@ -1,7 +1,7 @@
-//! What a region held at a moment between two backups. Asks nobody.
+//! Point-in-time restore: a region's state at a time between two backups. No I/O.
 //!
-//! **What**  The earlier backup with what the later ones have of the time up to the moment. Acknowledgements carry no time, so
-//! they are those of the earlier backup: a message may come again, and none is passed that was open at the moment.
+//! The earlier backup, plus the later backups' data up to that time. Acknowledgements have no timestamp, so they come from the
+//! earlier backup: a message may be redelivered, but none that was unacknowledged at that time is skipped.
 
 use super::image::Image;
 use crate::backup::manifest::{Acks, Contents, Log, Manifest, Schema, Segment, Subscription};
@@ -9,7 +9,7 @@ use crate::backup::time;
 use base::TopicName;
 use std::collections::BTreeSet;
 
-/// `later` stand oldest first. `None`: they hold no topic that is so old.
+/// `later` is sorted oldest first. `None` if the backups have no topic that old.
 pub(super) fn image(base: Option<Manifest>, later: Vec<Manifest>, at_ms: u64) -> Option<Image> {
     let moment = time::format_ms(at_ms);
     let Some(next) = later.first() else {
@@ -37,7 +37,7 @@ pub(super) fn image(base: Option<Manifest>, later: Vec<Manifest>, at_ms: u64) ->
     Some(image).filter(|image| has_base || !image.contents.logs.is_empty())
 }
 
-/// Its settings, but for the topics of which it is known when they were made.
+/// The manifest's settings, without the topics whose creation time is known.
 fn without_logs(manifest: &Manifest) -> Manifest {
     let mut bare = Manifest { notes: Vec::new(), ..manifest.clone() };
     for (name, _) in std::mem::take(&mut bare.contents.logs) {
@@ -53,7 +53,7 @@ fn add(own: &mut Contents, mut later: Contents, at_ms: u64) {
     let same: BTreeSet<_> =
         later.logs.iter().filter(|(name, log)| is_same(name, log)).map(|(name, _)| name.partitioned()).collect();
     let all: BTreeSet<_> = later.logs.keys().map(TopicName::partitioned).collect();
-    // What has no log in common with its namesake was made anew before the moment.
+    // A topic that shares no log with its later namesake was recreated before the target time.
     own.logs.retain(|name, _| same.contains(&name.partitioned()) || !all.contains(&name.partitioned()));
     for name in &all {
         adopt_settings(own, &later, name, same.contains(name));
@@ -84,7 +84,7 @@ fn add(own: &mut Contents, mut later: Contents, at_ms: u64) {
     }
 }
 
-/// A topic that goes on keeps its settings, and gets the partitions that it has grown.
+/// A topic that continues keeps its settings and gains any added partitions.
 fn adopt_settings(own: &mut Contents, later: &Contents, name: &TopicName, continues: bool) {
     let (settings, theirs) = (&mut own.settings, &later.settings);
     if !continues {

@@ -1,4 +1,4 @@
-//! The schemas of one topic in the region. It numbers them itself, so messages may have to name other versions than before.
+//! Schema restore for one topic. The region assigns new version numbers, so messages may need renumbering.
 
 use crate::admin::setup::is_same_schema;
 use crate::backup::manifest::Schema;
@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 /// From the backup's version to the region's.
 pub(super) type Versions = BTreeMap<u64, u64>;
 
-/// Those that the region has already.
+/// Maps the versions that the region already has.
 pub(super) async fn find(region: &Region, topic: &TopicName, wanted: &[Schema]) -> Result<Versions, Failure> {
     let mut known = region.schemas(topic).await?;
     if wanted.iter().any(|schema| !schema.in_force) {
-        // Deleted ones are not listed. They come first, and the deletion behind them is a version that is not found.
+        // Deleted versions are not listed. They come first, and the deletion marker after them reads as not found.
         let mut version = 0;
         while let Some(schema) = region.schema(topic, version).await? {
             known.push(schema);
@@ -28,7 +28,7 @@ pub(super) async fn find(region: &Region, topic: &TopicName, wanted: &[Schema]) 
     Ok(wanted.iter().filter_map(version_of).collect())
 }
 
-/// Registers what is lacking: first those that only old messages need, which are deleted again, then those in force.
+/// Registers missing versions: first those only old messages need, which are then deleted, then the active ones.
 pub(super) async fn register(region: &Region, topic: &TopicName, wanted: &[Schema]) -> Result<Versions, Failure> {
     let path = format!("{}/schema", schemas_of(topic));
     let post = async |schema: &Schema| {
@@ -53,7 +53,7 @@ pub(super) async fn register(region: &Region, topic: &TopicName, wanted: &[Schem
     if must_delete || (!retired.is_empty() && region.schemas(topic).await?.iter().any(is_retired)) {
         region.change("DELETE", &path, None).await?;
     }
-    // Those in force first, so that they keep their order; the others are the same as one of them.
+    // Active versions first, so that they keep their order; the others duplicate one of them.
     for schema in
         current.iter().filter(|schema| schema.in_force).chain(current.iter().filter(|schema| !schema.in_force))
     {

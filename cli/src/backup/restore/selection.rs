@@ -1,4 +1,4 @@
-//! Which backups of a place a restore is made of.
+//! Selection of the backups that a restore uses.
 
 use super::image::Image;
 use super::point_in_time;
@@ -16,7 +16,7 @@ struct Selection<'a> {
     tenant: Option<&'a TenantName>,
 }
 
-/// What the flags come to, under the names that it gets.
+/// The image that the flags select, under its target names.
 pub(super) async fn image(catalog: &Catalog, args: &RestoreArgs) -> Result<Image, Failure> {
     let of_parts =
         args.only.first().map(Selector::tenant).filter(|one| args.only.iter().all(|part| part.tenant() == *one));
@@ -50,13 +50,13 @@ pub(super) async fn image(catalog: &Catalog, args: &RestoreArgs) -> Result<Image
 }
 
 impl Selection<'_> {
-    /// A damaged backup is never passed over for an older one without a word.
+    /// A damaged backup is an error; it is never silently replaced by an older one.
     async fn read(&self, id: &BackupId) -> Result<Manifest, Failure> {
         let remedy = "name another backup with --backup: `meridian backup list` shows them";
         self.catalog.manifest(id).await?.map_err(|problem| Failure::refused(problem).hint(remedy))
     }
 
-    /// `None`: it is of something else.
+    /// `None` if the backup has another scope.
     async fn matching(&self, id: &BackupId, kind: Option<&TenantName>) -> Result<Option<Manifest>, Failure> {
         let fits = |manifest: &Manifest| match self.tenant {
             Some(tenant) => manifest.contents.settings.tenants.contains_key(tenant),
@@ -65,7 +65,7 @@ impl Selection<'_> {
         Ok(Some(self.read(id).await?).filter(fits))
     }
 
-    /// What all backups here are of, where no tenant is named.
+    /// The scope shared by all backups in the store, if no tenant is given.
     async fn scope(&self) -> Result<Option<TenantName>, Failure> {
         let mut kinds = Vec::new();
         for id in self.ids.iter().filter(|_| self.tenant.is_none()) {
@@ -81,7 +81,7 @@ impl Selection<'_> {
         Ok(kinds.pop().flatten())
     }
 
-    /// Of the newest backup that was cut by then, and of those after it up to the first that began later.
+    /// Combines the newest backup cut by that time with later ones, up to the first that began after it.
     async fn at(&self, moment_ms: Option<u64>) -> Result<Image, Failure> {
         let kind = self.scope().await?;
         let begun_by = |id: &BackupId| moment_ms.is_none_or(|ms| *id <= BackupId::new(ms, u32::MAX));

@@ -5,7 +5,7 @@ use crate::backup::args::Existing;
 use crate::backup::settings::{Keys, Settings, topic_of};
 use serde_json::Value;
 
-/// Policies of which each entry is set by itself.
+/// Policies whose entries are set individually.
 const BY_ENTRY: [&str; 2] = ["backlogQuota", "dispatchRateOfSubscription"];
 
 /// Sets to null in `wanted` what only `found` has, so that a plan lists its removal. With `existing`, tenants and namespaces may have
@@ -48,7 +48,7 @@ fn unset_within(wanted: &mut Keys, key: &str, found: &Value) {
     }
 }
 
-/// A restore chooses the regions by itself.
+/// Skips the geo-replication policies, which the restore chooses itself.
 fn unset_policies(wanted: &mut Keys, found: &Keys) {
     for (key, value) in found.iter().filter(|(key, _)| !GEO_POLICIES.contains(&key.as_str())) {
         if BY_ENTRY.contains(&key.as_str()) {

@@ -1,11 +1,11 @@
-//! Publishes entries as they are, and learns where they come to stand.
+//! Publisher of raw entries that records their new positions.
 //!
-//! **What**  With deduplication a topic has to know the numbers of the original producers again. It takes them from the
-//! messages of a producer that is called as Pulsar's replicators are, and drops those that it takes for duplicates. Such messages
-//! go through a second producer, which is known by numbers of its own.
+//! With deduplication, the topic must relearn the original producers' sequence ids. It takes them from messages sent by a
+//! producer named like a Pulsar replicator, but drops those it considers duplicates. Such messages go through a second producer,
+//! which has its own sequence ids.
 //!
 //! **Invariants**
-//! - I1  entries of only one of the two are under way at a time: the server may let one producer wait and not the other.
+//! - I1  only one of the two producers has entries in flight at a time: the server may throttle one and not the other.
 
 use super::ordinals::PositionMap;
 use crate::backup::region::{Region, classify_error};
@@ -22,14 +22,14 @@ use wire::pulsar::{CommandProducer, CommandSend, base_command::Command};
 
 const PLAIN: u64 = 1;
 const REPLICATOR: u64 = 2;
-/// Entries and bytes without a receipt.
+/// Limits on entries and bytes awaiting a receipt.
 const PENDING_MAX: usize = 4096;
 const PENDING_BYTES_MAX: usize = 8 << 20;
 const WRITE_BYTES: usize = 256 << 10;
 
 #[derive(Debug)]
 pub(super) struct Writer {
-    /// Where the topic's entries stand.
+    /// The positions of the topic's entries.
     pub(super) positions: PositionMap,
     connection: Connection,
     /// `None` without deduplication.
@@ -37,12 +37,12 @@ pub(super) struct Writer {
     producer: u64,
     sequence_id: u64,
     frames: BytesMut,
-    /// The size of each entry under way.
+    /// The size of each entry in flight.
     pending: VecDeque<usize>,
     pending_bytes: usize,
 }
 
-/// What deduplication knows of each producer's name: its highest number, and the last chunk of a message that is not whole.
+/// Mirrors the topic's deduplication state by producer name: highest sequence id, last chunk of an incomplete message.
 #[derive(Debug, Default)]
 struct DedupModel(BTreeMap<Bytes, ProducerState>);
 
@@ -53,7 +53,7 @@ struct ProducerState {
 }
 
 impl Writer {
-    /// The names are taken while it is open: a second restore of the topic is refused.
+    /// The producer names are fixed, so a concurrent restore of the topic is rejected.
     pub(super) async fn open(region: &Region, topic: &TopicName, deduplicates: bool) -> Result<Self, Failure> {
         let (mut connection, mut sequence_id) = (region.connect(topic).await?, 0);
         for (producer_id, name) in [(PLAIN, "meridian-restore"), (REPLICATOR, "pulsar.repl-meridian-restore")] {
@@ -64,7 +64,7 @@ impl Writer {
                 request_id,
                 producer_name: Some(name.to_owned()),
                 user_provided_producer_name: Some(true),
-                // Where encryption is required, each message is still looked at.
+                // If encryption is required, the server still checks each message.
                 encrypted: Some(true),
                 ..CommandProducer::default()
             };
@@ -89,7 +89,7 @@ impl Writer {
         })
     }
 
-    /// Takes note of an entry that the topic has, or gets next, and gives its producer.
+    /// Records an entry that the topic has or gets next, and returns the producer to send it with.
     pub(super) fn record(&mut self, body: &Bytes) -> u64 {
         let is_new =
             self.dedup.as_mut().is_some_and(|dedup| PayloadHints::scan(body).is_ok_and(|hints| dedup.push(&hints)));
@@ -160,9 +160,9 @@ fn producer_error(error: ClientError) -> Failure {
 }
 
 impl DedupModel {
-    /// Whether deduplication takes the entry for new, and so remembers it.
+    /// Whether deduplication treats the entry as new, and so records it.
     fn push(&mut self, hints: &PayloadHints) -> bool {
-        // Copies: a slice would keep its whole piece in memory.
+        // Copy: a slice would keep its whole segment in memory.
         let state = self.0.entry(Bytes::copy_from_slice(&hints.producer_name)).or_default();
         let highest = Some(hints.last_sequence_id());
         if highest <= state.highest {

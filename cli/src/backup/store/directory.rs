@@ -1,4 +1,4 @@
-//! A place in a file system. Only its owner can read what is made here: messages are in clear.
+//! Object store in a local directory. Files are readable only by their owner, since messages are stored unencrypted.
 
 use super::{Listing, ObjectInfo};
 use crate::backup::segment::ALIGNMENT;
@@ -20,7 +20,7 @@ const DIRECT_BYTES_MIN: usize = 256 << 10;
 #[derive(Debug)]
 pub(in crate::backup) struct Directory {
     pub(super) root: PathBuf,
-    /// A write goes on when nobody waits for it any more: a listing comes after it.
+    /// A write continues after its future is dropped; a listing waits for it.
     writes: Arc<RwLock<()>>,
     pub(super) is_full: Cell<bool>,
 }
@@ -61,10 +61,10 @@ impl Directory {
         self.run_blocking(key, "delete", move |path| {
             let existed = if_exists(fs::remove_file(path))?.is_some();
             if is_segment {
-                // It goes with the last one.
+                // Succeeds only after the last segment is deleted.
                 drop(fs::remove_dir(parent(path)));
             } else if existed {
-                // After a power cut no manifest is back whose pieces are gone.
+                // Fsync, so that a power failure cannot bring back a manifest whose segments are gone.
                 File::open(parent(path))?.sync_all()?;
             }
             Ok(())
@@ -113,7 +113,7 @@ fn create_dir(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Goes past the page cache where the file system can: that saves a copy, and what a server on this machine has there stays.
+/// Uses direct I/O where supported: it saves a copy and does not evict a local server's page cache.
 fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path)?;
     let mut written = 0;

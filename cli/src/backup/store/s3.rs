@@ -1,4 +1,4 @@
-//! A place in an S3 bucket: flags and variables become the settings of an [`object::Bucket`], and its errors become failures.
+//! Object store in an S3 bucket: configures an [`object::Bucket`] from flags and variables, and maps its errors.
 
 use super::{Listing, ObjectInfo, Unreadable};
 use crate::backup::args::S3Args;
@@ -15,7 +15,7 @@ pub(in crate::backup) struct S3 {
     /// `s3://bucket/prefix`.
     pub(super) name: String,
     pub(super) bucket: Bucket,
-    /// Empty, or with a slash at its end.
+    /// Empty, or ends with a slash.
     prefix: String,
     region: String,
 }

@@ -1,4 +1,4 @@
-//! The noisy tenant: each kind takes all that it gets, and has a quota of a small part of what the machine could give it.
+//! Noisy-tenant workloads. Each runs as fast as it can, with a quota far below the machine's capacity.
 
 use crate::bench::args::ConsumerLoad;
 use crate::bench::drain::Drain;
@@ -12,16 +12,16 @@ use tokio::task::JoinSet;
 
 pub(super) const TENANT: &str = "aggressor";
 const BYTES_PER_S: u64 = 20_000_000;
-/// What fan-out reads again and again, in MiB: less than a topic's cache.
+/// MiB that fan-out reads repeatedly: less than a topic's cache.
 const WARM_MIB: u64 = 8;
-/// Entries of which the ack storm acknowledges every second.
+/// Entry count of the ack storm, which acknowledges every second entry.
 const HOLED_ENTRIES: u32 = 50_000;
 pub(super) const STORED: &str = "stored";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Aggressor {
     PublishFlood,
-    /// The same without a quota: only shares stand in its way.
+    /// A publish flood without a quota, limited only by shares.
     UnlimitedFlood,
     /// Ten times its quota, over the victim's own connection.
     OneConnection,
@@ -32,7 +32,7 @@ pub(crate) enum Aggressor {
     LookupStorm,
     ConnectionStorm,
     TopicCreation,
-    /// What it has stored goes to another region, where the victim consumes.
+    /// Its backlog is replicated to another region, where the victim consumes.
     ReplicationBacklog,
 }
 
@@ -57,7 +57,7 @@ impl Aggressor {
         }
     }
 
-    /// Fields of its tenant's record.
+    /// The quota, as fields of the tenant record.
     pub(super) fn quota(self) -> Value {
         match self {
             Self::PublishFlood | Self::HugeMessages => {
@@ -74,7 +74,7 @@ impl Aggressor {
         }
     }
 
-    /// The quota of a flood where only topics can have one: each of its clients has its own.
+    /// The flood's quota for servers with only per-topic limits. Each client has its own topic.
     pub(super) fn rate_of_each_topic(self) -> Value {
         json!({ "publishThrottlingRateInMsg": -1, "publishThrottlingRateInByte": BYTES_PER_S / u64::from(self.clients().max(1)) })
     }
@@ -88,7 +88,7 @@ impl Aggressor {
         }
     }
 
-    /// What it reads, if it does.
+    /// The backlog that this aggressor needs, if any.
     fn backlog(self, cold_mib: u64) -> Result<Option<Load>, Failure> {
         let small = ConsumerLoad { message_size: 64, batch: 1, ..ConsumerLoad::DEFAULT };
         match self {
@@ -100,7 +100,7 @@ impl Aggressor {
         }
     }
 
-    /// Stores its backlog, under a subscription that keeps it.
+    /// Publishes the backlog, with a subscription that retains it.
     pub(super) async fn prepare(self, target: &Target, cold_mib: u64) -> Result<(), Failure> {
         let Some(load) = self.backlog(cold_mib)? else { return Ok(()) };
         let publisher = Publisher::open(target, &topic(STORED), load, 1).await?;
@@ -108,7 +108,7 @@ impl Aggressor {
         publisher.run(clock::now()).await.map(drop)
     }
 
-    /// Its clients, which go on until they are dropped.
+    /// Starts the clients, which run until they are dropped.
     pub(super) fn attack(self, target: &Target, run: &str, cold_mib: u64) -> JoinSet<Result<(), Failure>> {
         let client = |number| Box::pin(self.one_client(target.clone(), format!("{run}-{number}"), cold_mib));
         (0..self.clients()).map(client).collect()
@@ -137,7 +137,7 @@ impl Aggressor {
         }
     }
 
-    /// Asks again at once, whatever the answer.
+    /// Sends the next request immediately, whatever the response.
     async fn storm(self, target: &Target, name: &str) -> Result<(), ClientError> {
         let mut connection = Connection::open(&target.url, &target.caller).await?;
         for number in 1.. {

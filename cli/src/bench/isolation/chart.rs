@@ -1,9 +1,8 @@
-//! The run as an SVG: two bars for each aggressor, on a scale of powers of ten. It paints its own background, and turns dark
-//! where the reader prefers that.
+//! SVG chart of the results: two bars per aggressor on a logarithmic scale. It has its own background and supports dark mode.
 
-/// The victim's p99 from send to receipt, over that alone.
+/// The victim's p99 publish latency, relative to running alone.
 pub(super) struct Bars {
-    /// Goes into the markup as it is.
+    /// Inserted into the markup unescaped.
     pub(super) aggressor: &'static str,
     pub(super) limited: f64,
     pub(super) control: f64,
@@ -11,7 +10,7 @@ pub(super) struct Bars {
 
 const WIDTH: f64 = 720.0;
 const MARGIN: f64 = 20.0;
-/// Where the bars begin, which stands for `RATIO_MIN`.
+/// The x coordinate where bars start, which represents `RATIO_MIN`.
 const LEFT: f64 = 150.0;
 const RATIO_MIN: f64 = 0.5;
 const LONGEST: f64 = 500.0;

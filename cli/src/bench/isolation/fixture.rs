@@ -1,4 +1,4 @@
-//! Where a round takes place: a server, its two tenants, and what limits the aggressor there.
+//! Fixture of one round: a server, its two tenants, and the limits on the aggressor.
 
 use super::aggressor::{self, Aggressor};
 use super::victim;
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 const TENANTS: [&str; 2] = [victim::TENANT, aggressor::TENANT];
 
-/// What a server has against an aggressor.
+/// The kind of limits that the server supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Limits {
     /// Meridian's quotas and shares.
@@ -21,14 +21,14 @@ pub(super) enum Limits {
 
 pub(super) struct Fixture {
     pub(super) target: Target,
-    /// Where the victim consumes, if not there.
+    /// The victim's consumer region, if different.
     pub(super) remote: Option<Target>,
     admin: HttpClient,
     limits: Limits,
     regions: Value,
 }
 
-/// What exists already counts as made.
+/// Treats "already exists" as success.
 async fn call(admin: &HttpClient, method: &str, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
     let response = Box::pin(admin.send(method, &format!("/admin/v2/{path}"), body)).await?;
     if response.is_success() || (method, response.status) == ("PUT", 409) {
@@ -71,7 +71,7 @@ impl Fixture {
         self.replicate(victim::TENANT).await
     }
 
-    /// From now on the aggressor has its quota, and its backlog goes to the other region.
+    /// Applies the aggressor's quota and starts replicating its backlog.
     pub(super) async fn limit(&self, aggressor: Aggressor) -> Result<(), Failure> {
         match self.limits {
             Limits::OfTenant => self.set_quota(aggressor::TENANT, aggressor.quota()).await?,
@@ -80,7 +80,7 @@ impl Fixture {
         if self.remote.is_some() { self.replicate(aggressor::TENANT).await } else { Ok(()) }
     }
 
-    /// From now on nothing protects the victim.
+    /// Removes all protection of the victim.
     pub(super) async fn lift_limits(&self) -> Result<(), Failure> {
         if self.limits == Limits::OfTopics {
             return call(&self.admin, "DELETE", &rate_path(), None).await.map(drop);
@@ -89,7 +89,7 @@ impl Fixture {
         self.set_quota(aggressor::TENANT, json!({})).await
     }
 
-    /// Entries of the aggressor that the other region still lacks: with none, it was not at work all the time.
+    /// The aggressor's remaining replication backlog. Zero means that it was not active for the whole run.
     pub(super) async fn backlog_left(&self) -> Result<Value, Failure> {
         if self.remote.is_none() {
             return Ok(Value::Null);

@@ -15,12 +15,12 @@ use wire::frame::encode_send_start;
 use wire::pulsar::{CommandFlow, CommandSend, CommandSubscribe};
 
 pub(super) const TENANT: &str = "victim";
-/// Messages a second.
+/// Messages per second.
 pub(super) const RATE: u32 = 1_000;
-/// A companion on the same connection sends so many for each of them, with at most so many unanswered, as stock clients do.
+/// A companion on the same connection sends this many per victim message, with a bounded window like a stock client.
 const COMPANION_TIMES: u64 = 10;
 const COMPANION_WINDOW: u64 = 1_000;
-/// Its numbers begin here, which tells its receipts from the victim's.
+/// The companion's first sequence id, which distinguishes its receipts from the victim's.
 const COMPANION_FIRST: u64 = 1 << 40;
 
 /// Latencies from the send.
@@ -28,7 +28,7 @@ const COMPANION_FIRST: u64 = 1 << 40;
 pub(super) struct VictimStats {
     pub(super) receipt: Latencies,
     pub(super) delivery: Latencies,
-    /// Receipts that came before the leg was over.
+    /// Receipts that arrived before the run ended.
     pub(super) in_time: u64,
 }
 
@@ -38,7 +38,7 @@ impl VictimStats {
     }
 }
 
-/// One leg. `companion` is another tenant's topic, which is flooded over the victim's connection.
+/// One run. `companion` is another tenant's topic, which is flooded over the victim's connection.
 pub(super) async fn measure(
     fixture: &Fixture,
     run: &str,
@@ -48,7 +48,7 @@ pub(super) async fn measure(
     let topic = format!("persistent://{TENANT}/default/{run}");
     let stats = async {
         let mut victim = Victim::open(fixture, &topic, companion).await?;
-        // The first message of a topic pays for its ledger.
+        // Warm up: a topic's first message pays for creating its ledger.
         victim.run(Duration::from_secs(1) / RATE).await?;
         victim.run(duration).await
     };
@@ -62,7 +62,7 @@ struct Victim {
     remote: Option<Connection>,
     body: Bytes,
     sent: u64,
-    /// What the companion has sent, and of that what is answered.
+    /// The companion's sent and acknowledged message counts.
     companion: Option<(u64, u64)>,
 }
 
@@ -124,7 +124,7 @@ impl Victim {
         Ok(stats)
     }
 
-    /// The companion's messages, and behind them the victim's.
+    /// Sends the companion's messages, then the victim's.
     async fn send(&mut self) -> Result<(), ClientError> {
         let mut sends = Vec::new();
         if let Some((sent, answered)) = &mut self.companion {

@@ -1,4 +1,4 @@
-//! What holds messages back from a subscription that has consumers.
+//! Causes that hold messages back from a subscription with connected consumers.
 
 use super::Evidence;
 use crate::finding::Level::{Note, Problem, Warning};
@@ -7,12 +7,12 @@ use crate::template::rfc3339;
 use broker::stats::{ConsumerStats, SubscriptionStats};
 use parity::{format_duration, pluralize};
 
-/// Whoever did something within this time is slow, not stuck.
+/// A consumer that was active within this time is slow, not stuck.
 const RECENT_MS: u64 = 10_000;
-/// Hashes that Key_Shared consumers divide.
+/// Size of the Key_Shared hash range.
 const HASHES: u64 = 1 << 16;
 
-/// A subscription beside its case.
+/// A subscription with its evidence.
 struct Held<'a> {
     evidence: &'a Evidence<'a>,
     own: &'a SubscriptionStats,
@@ -78,7 +78,7 @@ impl Held<'_> {
         self.evidence.now_ms.saturating_sub(at_ms) < RECENT_MS
     }
 
-    /// The first permits come by themselves, and say nothing of the application.
+    /// The client library sends the first permits itself, so they say nothing about the application.
     fn is_progressing(&self, one: &ConsumerStats) -> bool {
         let sent_more_permits = one.last_consumed_flow_timestamp > one.first_consumed_flow_timestamp;
         self.is_recent(one.last_acked_timestamp)
@@ -93,7 +93,7 @@ impl Held<'_> {
         one.available_permits > 0 && !one.blocked_consumer_on_unacked_msgs && !self.has_full_connection(one)
     }
 
-    /// How grave it is that these take nothing: others take their share, unless keys are bound to them.
+    /// Severity of these consumers being stopped: others take their share, unless keys are bound to them.
     fn level(&self, stopped: &[&ConsumerStats], works: impl Fn(&ConsumerStats) -> bool) -> Level {
         let is_bound = self.own.key_shared_mode.is_some();
         let others_can = !is_bound && self.serving.iter().any(|one| self.can_take(one));
@@ -189,7 +189,7 @@ impl Held<'_> {
     fn rate(&self) -> Option<Finding> {
         let state = self.evidence.state.filter(|_| self.serving.iter().any(|one| self.can_take(one)))?;
         match state.rates.last() {
-            // The topic's rates may have held another subscription: then this one would have read on.
+            // The topic's limits may have throttled another subscription; this one would then have nothing unread.
             Some(rate) if state.dispatch.rate_used_up || state.dispatch.unread > 0 => {
                 let all = state.rates.iter().map(|rate| format!("{} of {}: {}", rate.limit, rate.owner, rate.value));
                 Some(

@@ -1,4 +1,4 @@
-//! One row for each cause: what the admin API says, and the verdict.
+//! Table tests: the admin API's data and the expected finding for each cause.
 
 use super::{ConsumePermissions, DispatchState, Evidence, find, of_error};
 use crate::finding::Finding;
@@ -17,7 +17,7 @@ fn merge(into: &mut Value, change: &Value) {
     }
 }
 
-/// A Shared subscription whose one consumer has room, while ten entries wait; and what `change` makes of that.
+/// Diagnoses a Shared subscription with one ready consumer and ten waiting entries, modified by `change`.
 fn diagnose(change: &Value) -> Vec<Finding> {
     let mut all = json!({
         "topic": { "publishers": [{}], "backlogQuotaLimitSize": -1, "subscriptions": {} },

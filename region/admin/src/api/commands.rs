@@ -1,9 +1,9 @@
-//! What a request asks of brokers: of this one, of the owners of the topics concerned, or of nobody because it is sent on.
+//! Execution of a request's broker commands: locally, on the topic owners, or by redirecting the client.
 //!
-//! **Invariants** (numbers of `api`)
-//! - I3  at most `COMMANDS_IN_FLIGHT` commands of a request are under way.
-//! - I5  the answers of others to one request have at most `GATHERED_BYTES_MAX` before they are put together.
-//! - I6  no request is sent on to another node after a part of it was asked of others.
+//! **Invariants** (numbered as in `api`)
+//! - I3  at most `COMMANDS_IN_FLIGHT` commands of a request are in flight.
+//! - I5  the peer responses for one request total at most `GATHERED_BYTES_MAX` before they are merged.
+//! - I6  a request is never redirected after part of it was forwarded.
 
 use super::{AdminApi, AdminEffect, COMMANDS_IN_FLIGHT, GATHERED_BYTES_MAX, State, TASK_TIME_MAX, Task};
 use crate::HttpId;
@@ -15,7 +15,7 @@ use broker::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind}
 use broker::io::AdminId;
 
 impl AdminApi {
-    /// A reply to a command of a request, from this broker or, with so many bytes, from another node.
+    /// Records a command's reply, from the local broker or from a peer. `bytes` is the size of a peer's response.
     pub(super) fn record_reply(
         &mut self,
         now: Now,
@@ -40,7 +40,7 @@ impl AdminApi {
         self.pump(&Context { now, broker }, number, fx);
     }
 
-    /// Commands about topics that other nodes may serve: their owners are looked for, then each goes its way.
+    /// Looks up the owners of the commands' topics, then redirects the client or routes each command.
     pub(super) fn route_commands(
         &mut self,
         context: &Context<'_>,
@@ -83,7 +83,7 @@ impl AdminApi {
         self.pump(context, number, fx);
     }
 
-    /// Sends the next commands of a task, or goes on when the last one is answered.
+    /// Sends a task's next commands, or resumes the task after the last reply.
     pub(super) fn pump(&mut self, context: &Context<'_>, number: u64, fx: &mut Effects<AdminEffect>) {
         let Some(task) = self.tasks.get_mut(&number) else { return };
         let State::Broker { queue, replies, open, .. } = &mut task.state else { return };
@@ -114,7 +114,7 @@ impl AdminApi {
     }
 }
 
-/// The answer in place of one that does not fit any more.
+/// The failure that replaces a reply beyond `GATHERED_BYTES_MAX`.
 fn too_large() -> AdminReply {
     let reason = format!(
         "the answers of all nodes together have more than {} MiB: ask for each topic by itself",

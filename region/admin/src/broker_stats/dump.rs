@@ -49,7 +49,7 @@ fn nested(batches: &[Vec<Loaded>]) -> impl Serialize {
     all
 }
 
-/// One topic at a time becomes a tree of JSON, with the names that Pulsar has for its counters here.
+/// Builds the JSON tree of one topic at a time, with Pulsar's counter names for this endpoint.
 impl Serialize for Loaded {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (mut shown, traffic) = (render::topic(&self.stats, StatsOptions::DEFAULT), &self.stats.traffic);

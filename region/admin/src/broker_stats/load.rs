@@ -1,4 +1,4 @@
-//! What a node serves and uses, as Pulsar's load report.
+//! Pulsar's load report: the node's traffic and resource usage.
 
 use crate::ProcessUsage;
 use crate::call::Call;
@@ -30,7 +30,7 @@ struct Load {
 #[derive(Default)]
 struct Loads {
     all: Load,
-    /// Those with loaded topics.
+    /// Only bundles with loaded topics.
     bundles: BTreeMap<BundleId, Load>,
 }
 
@@ -75,7 +75,7 @@ fn report(node: &MetricsSnapshot, now: Now, Loads { all, bundles }: &Loads, usag
         "numBundles": bundles.len(), "bundles": bundles.keys().collect::<Vec<_>>(), "lastStats": bundles,
         "lastUpdate": now.wall_ms, "startTimestamp": now.wall_ms.saturating_sub(now.mono.0 / 1_000_000),
         "brokerVersionString": options.server_version, "protocols": {}, "advertisedListeners": {},
-        // By this the Java client chooses the class that reads the rest.
+        // The Java client picks the deserializer class by this field.
         "loadReportType": "LocalBrokerData",
     });
     for (key, url) in [

@@ -1,6 +1,6 @@
-//! A stored entry as the messages that it holds: decompressed, and a batch taken apart. Not for the node's thread.
+//! Decoding of a stored entry into its messages: decompression and batch splitting. Runs off the node thread.
 //!
-//! **Not here**  What payloads mean under their schema (the console's pages).
+//! **Out of scope**  Decoding payloads by schema (the console's pages).
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use wire::payload::{BATCH_MESSAGES_MAX, BatchView, PayloadView};
 use wire::pulsar::{MessageMetadata, SingleMessageMetadata};
 
-/// Of a payload that is cut.
+/// Size of a truncated payload.
 const SHOWN_BYTES_MAX: usize = 64 << 10;
-/// About what a message takes in an answer beside its texts.
+/// Approximate JSON overhead per message.
 const OVERHEAD_BYTES: usize = 128;
 
 #[derive(Clone, Copy, Debug)]
@@ -30,30 +30,30 @@ pub(super) struct Entry {
     publish_time: u64,
     producer: String,
     schema_version: Option<u64>,
-    /// Why it cannot be opened.
+    /// Why the entry cannot be decoded.
     sealed: Option<String>,
-    /// None in a marker.
+    /// Empty for a marker.
     messages: Vec<Message>,
 }
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Message {
-    /// Its place in a batch.
+    /// Index within the batch.
     index: Option<usize>,
     key: Option<String>,
     properties: BTreeMap<String, String>,
     event_time: Option<u64>,
-    /// Of the whole payload.
+    /// Size of the untruncated payload.
     size: usize,
     /// Base64; `None` for a null value.
     payload: Option<String>,
-    /// It has an ordering key, or a key of bytes: publishing over HTTP cannot say so.
+    /// The message has an ordering key or a binary key, which publishing over HTTP cannot express.
     has_binary_key: bool,
 }
 
 impl Entry {
-    /// About what it takes in an answer.
+    /// Approximate size in the response.
     pub(super) fn bytes(&self) -> usize {
         let of_message = |message: &Message| {
             let properties: usize = message.properties.iter().map(|(key, value)| key.len() + value.len()).sum();

@@ -1,6 +1,6 @@
-//! How far other regions are behind, out of the snapshot; and the namespaces that live in several.
+//! Replication lag from the snapshot, and the list of replicated namespaces.
 //!
-//! **Not here**  Sums and words (`parity`).
+//! **Out of scope**  Aggregation and status texts (`parity`).
 
 use super::Scope;
 use super::scope::Search;
@@ -13,7 +13,7 @@ use parity::StatusBuilder;
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
 
-/// Lagging topics that are named for each region, and replicated namespaces.
+/// Limits on the lagging topics listed per region, and on the namespaces listed.
 const TOPICS: usize = 10;
 const NAMESPACES: usize = 50;
 

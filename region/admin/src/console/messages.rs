@@ -1,9 +1,9 @@
-//! A stretch of a topic's log, or of what a subscription has not acknowledged. Nothing is consumed.
+//! Message browsing: a page of a topic's log or of a subscription's backlog. Nothing is consumed.
 //!
 //! **Invariants**
-//! - I1  a request reads one entry at a time, and none more once it holds [`BYTES_MAX`].
+//! - I1  a request reads one entry at a time, and stops once it holds [`BYTES_MAX`].
 //!
-//! **Not here**  What an entry holds (`opened`).
+//! **Out of scope**  Decoding entries (`decode`).
 
 use super::decode::{self, Payloads};
 use super::scope::limit;
@@ -20,7 +20,7 @@ use std::collections::VecDeque;
 
 const ENTRIES: usize = 50;
 const ENTRIES_MAX: usize = 200;
-/// Of entries as they are stored, and again as they are shown.
+/// Applies to the stored entries, and separately to their decoded form.
 const BYTES_MAX: usize = 4 << 20;
 
 /// The entries after `after`, oldest first; else those before `before` or the end, newest first.
@@ -36,7 +36,7 @@ pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// The backlog but for its first `skip` entries, oldest first.
+/// The backlog after its first `skip` entries, oldest first.
 pub(crate) fn of_subscription(context: &Context<'_>, call: Call) -> Next {
     let (topic, name) = (call.topic()?, call.subscription()?);
     let skip = call.query_param("skip").map_or(Ok(0), str::parse::<u64>);
@@ -74,7 +74,7 @@ fn preceding(ledgers: &[LedgerLayout], before: Position, count: usize) -> Vec<Po
     positions.take(count).collect()
 }
 
-/// `plan` says how up to so many entries are asked for.
+/// `plan` returns the read operations for up to the given number of entries.
 fn read(
     context: &Context<'_>,
     call: &Call,
@@ -85,7 +85,7 @@ fn read(
     let payloads = if call.flag("whole") { Payloads::Whole } else { Payloads::Truncated };
     Step::command(command(topic.clone(), TopicOp::Log(LogOp::Shape)), move |_, reply| {
         let AdminReply::Shape(shape) = reply else { return Err(unexpected()) };
-        // The one beyond the limit is not read: it says that there are more.
+        // The extra entry is never read; it only signals that there are more.
         PageReader { topic, remaining: plan(&shape, limit + 1)?, limit, payloads, found: Vec::new() }.advance()
     })
 }

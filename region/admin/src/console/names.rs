@@ -1,7 +1,7 @@
-//! One page of the names of topics, loaded or not: by namespace, the persistent ones first, a partitioned topic once.
+//! Paged listing of topic names, loaded or not: by namespace, persistent first, a partitioned topic once.
 //!
-//! **What**  A page begins behind a name, so the last costs what the first does. A search walks on until the page is full, in
-//! portions between which others have their turn.
+//! A page starts after a given name, so every page costs the same. A search scans until the page is full and yields between
+//! batches.
 
 use super::Scope;
 use super::scope::{Search, limit};
@@ -14,11 +14,11 @@ use tenancy::Directory;
 
 const PAGE: usize = 50;
 const PAGE_MAX: usize = 1_000;
-/// Names that are read in one step, and before others have their turn.
+/// Names read per step, and per batch before yielding.
 const STEP_NAMES: usize = 100;
 const BATCH_NAMES: usize = 500;
 
-/// The next names are those of this namespace and domain that follow `after`.
+/// The listing continues in this namespace and domain, after `after`.
 struct ListCursor {
     namespace: NamespaceName,
     domain: Domain,
@@ -31,7 +31,7 @@ struct Walk {
     limit: usize,
     /// `None` at the end.
     cursor: Option<ListCursor>,
-    /// With their partitions; 0 for a topic without.
+    /// Topics with their partition count; 0 if non-partitioned.
     found: Vec<(TopicName, u32)>,
 }
 
@@ -57,7 +57,7 @@ impl ListCursor {
         Self { namespace: namespace.clone(), domain: Domain::Persistent, after: None }
     }
 
-    /// The next names of both kinds in one order, and the last of them if more may follow.
+    /// The next partitioned and non-partitioned names, merged in order, and the last one if more may follow.
     fn read(&self, directory: &Directory) -> (Vec<(TopicName, u32)>, Option<TopicName>) {
         let after = self.after.as_ref().map(TopicName::local);
         let mut names = directory.partitioned_of(&self.namespace, self.domain, after, STEP_NAMES);
@@ -74,7 +74,7 @@ impl Walk {
     fn advance(mut self, context: &Context<'_>) -> Next {
         let mut handled = 0;
         while handled < BATCH_NAMES {
-            // One more than a page says that there is another page.
+            // One extra name signals another page.
             let Some(cursor) = self.cursor.take().filter(|_| self.found.len() <= self.limit) else {
                 return self.respond();
             };
@@ -83,7 +83,7 @@ impl Walk {
         Ok(Step::Queue { then: Box::new(move |context, ()| self.advance(context)) })
     }
 
-    /// Answers how many names it has read.
+    /// Returns the number of names read.
     fn step(&mut self, cursor: ListCursor, directory: &Directory) -> usize {
         let (mut names, last) =
             if self.scope.covers(&cursor.namespace) { cursor.read(directory) } else { (Vec::new(), None) };

@@ -1,4 +1,4 @@
-//! What a request of the console is about, and what it looks for in there.
+//! Scope, search filter and row limit of a console request.
 
 use crate::call::Call;
 use crate::record::require_namespace;
@@ -7,7 +7,7 @@ use crate::step::Context;
 use crate::tenants;
 use base::{NamespaceName, TenantName};
 
-/// What the path names.
+/// The object that the path names.
 #[derive(Clone, Debug)]
 pub(super) enum Scope {
     Region,
@@ -17,7 +17,7 @@ pub(super) enum Scope {
 
 impl Scope {
     /// # Errors
-    /// 404 when there is no such thing.
+    /// 404 if the tenant or namespace does not exist.
     pub(super) fn of(context: &Context<'_>, call: &Call) -> Result<Self, ApiError> {
         if call.params.contains_key("namespace") {
             let namespace = call.namespace()?;
@@ -35,7 +35,7 @@ impl Scope {
     pub(super) fn covers(&self, namespace: &NamespaceName) -> bool {
         match self {
             Self::Region => true,
-            // That one is for super users, whoever administers its tenant.
+            // `pulsar/system` is for super users only, even if the tenant has admins.
             Self::Tenant(tenant) => {
                 namespace.tenant() == tenant && (tenant.as_str(), namespace.local()) != ("pulsar", "system")
             }
@@ -52,7 +52,7 @@ impl Scope {
     }
 }
 
-/// A piece of `tenant/namespace/topic`, in any letter case.
+/// A case-insensitive substring of `tenant/namespace/topic`.
 #[derive(Clone, Debug)]
 pub(super) struct Search(String);
 
@@ -68,7 +68,7 @@ impl Search {
     }
 }
 
-/// How many rows are wanted.
+/// The requested number of rows.
 ///
 /// # Errors
 /// 412 beyond `max`.

@@ -1,4 +1,4 @@
-//! Who looks and what they may look at; which nodes there are; how this one is.
+//! Console session endpoints: the caller's identity and permissions, the node list, and local health.
 
 use crate::Scheme;
 use crate::call::Call;
@@ -9,14 +9,14 @@ use auth::Action;
 use serde_json::{Value, json as object, to_vec};
 use tenancy::{Object, Operation, authorize};
 
-/// An operator sees all; anybody else is told the tenants and namespaces that are open to them.
+/// A super user sees everything; other callers get the tenants and namespaces that they may access.
 pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
     let (core, directory) = (context.broker.core(), context.directory());
     let caller = call.identity.as_ref().map(|identity| identity.caller());
     let may = |operation, object| authorize(directory, caller, &core.authorization, operation, object).is_ok();
     let (role, is_operator) = (caller.map_or("", |caller| caller.role()), may(Operation::ReadBroker, Object::Broker));
     let roles = || caller.into_iter().flat_map(|caller| caller.roles());
-    // The role is looked for first: `authorize` words each refusal.
+    // Check the role first, because `authorize` formats a message for each denial.
     let tenants = directory.tenants().filter(|(name, info)| {
         !is_operator
             && roles().any(|role| info.admin_roles.contains(role))
@@ -37,7 +37,7 @@ pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
     }))))
 }
 
-/// The nodes at the addresses that lookups name too: whoever came encrypted is told no other.
+/// The nodes with the addresses that lookups return. A TLS client gets only TLS addresses.
 pub(crate) fn nodes(context: &Context<'_>, call: Call) -> Next {
     let core = context.broker.core();
     let node = |id: u64, is_up: bool, http: &str, https: Option<&str>| {
@@ -58,7 +58,7 @@ pub(crate) fn nodes(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&object!({ "here": own.node.0, "nodes": nodes }))))
 }
 
-/// What this node uses, and what it knows of ledgers with too few copies.
+/// This node's resource usage and its view of under-replicated ledgers.
 pub(crate) fn health(context: &Context<'_>, _call: Call) -> Next {
     let stats = context.broker.stats(context.now);
     Report::reply(move |measure| {

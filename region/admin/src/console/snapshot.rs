@@ -1,13 +1,13 @@
-//! The numbers of all loaded topics as they were a moment ago, shared by all who look.
+//! A cached stats snapshot of all loaded topics, shared by all console requests.
 //!
-//! **What**  The request that finds the snapshot too old takes a new one, portion by portion with room for others in between. Who
-//! comes meanwhile queues behind it and finds it fresh. Nothing is taken while nobody looks.
+//! A request that finds the snapshot stale collects a new one, yielding between batches. Concurrent requests queue behind it and
+//! reuse the result. Nothing is collected without a request.
 //!
 //! **Invariants**
-//! - I1  a snapshot serves the longer the more topics it has: the node's thread spends a bounded share of its time on them,
-//!   however many pages are open.
-//! - I2  the node's thread only takes the numbers. They are sorted and added up for the first answer that needs them, and a snapshot
-//!   that was replaced is freed with an answer: answers are written on other threads.
+//! - I1  a snapshot's lifetime grows with its topic count, so the node thread spends a bounded share of its time
+//!   on snapshots, however many pages are open.
+//! - I2  the node thread only copies the stats. Sorting, summing and freeing a replaced snapshot happen while a
+//!   response is written, on another thread.
 
 use crate::step::{Context, Next, Step, Then};
 use crate::topics::unexpected;
@@ -21,22 +21,22 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tenancy::Directory;
 
-/// How long a snapshot serves for each of its topics, at least, and at most (I1).
+/// Snapshot lifetime: per topic, minimum and maximum (I1).
 const AGE_PER_TOPIC: Duration = Duration::from_micros(500);
 const AGE_MIN: Duration = Duration::from_millis(1_500);
 const AGE_MAX: Duration = Duration::from_secs(60);
-/// Tenants that are looked at before others have their turn.
+/// Tenants collected before yielding.
 const BATCH_TENANTS: usize = 50;
 
 type Groups = BTreeMap<NamespaceName, Group>;
-/// As they came.
+/// Batches in the order of collection.
 type Batches<T> = Vec<Vec<T>>;
 
 pub(crate) struct Snapshot {
-    /// When it was begun, Unix milliseconds.
+    /// When collection started, in Unix milliseconds.
     pub(super) taken_ms: u64,
     fresh_until: Mono,
-    /// Not for the node's thread (I2).
+    /// Must not be forced on the node thread (I2).
     pub(super) namespaces: LazyLock<Groups, Box<dyn FnOnce() -> Groups + Send>>,
     pub(super) tenants: BTreeMap<TenantName, Tenant>,
     pub(super) links: Batches<(TopicName, Vec<TopicLink>)>,
@@ -44,7 +44,7 @@ pub(crate) struct Snapshot {
 
 /// One topic or partition.
 struct Row {
-    /// Of a partition, that of its topic.
+    /// For a partition, the name of its partitioned topic.
     name: TopicName,
     sum: Sum,
     /// As in a [`Group`].
@@ -57,18 +57,18 @@ pub(super) struct Group {
     pub sum: Sum,
     /// Partitions are added up under their topic.
     pub topics: BTreeMap<TopicName, Sum>,
-    /// By remote region: messages a second from there, and to there.
+    /// By remote region: inbound and outbound messages per second.
     pub flows: BTreeMap<String, (f64, f64)>,
 }
 
 #[derive(Debug)]
 pub(super) struct Tenant {
-    /// Loaded or not, partitions one by one.
+    /// Loaded or not; each partition counts.
     pub topics: usize,
     pub throttling: broker::quotas::Throttling,
 }
 
-/// Of one topic or of many. Rates are per second, over about the last minute; counters begin when a topic is loaded.
+/// Stats of one or more topics. Rates are per second over about the last minute; counters start at topic load.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Sum {
@@ -86,9 +86,9 @@ pub(super) struct Sum {
     pub producers: u64,
     pub consumers: u64,
     pub subscriptions: u64,
-    /// Topics whose producers wait for their receipts.
+    /// Topics that are holding back publish receipts.
     pub held: u64,
-    /// The largest backlog of a subscription on one topic or partition, and whose it is.
+    /// The largest subscription backlog on one topic or partition, and that subscription.
     pub slowest: Option<(u64, SubscriptionName)>,
 }
 
@@ -138,7 +138,7 @@ impl Sum {
     }
 }
 
-/// A snapshot in the hands of one request.
+/// One request's reference to a snapshot.
 pub(super) struct SnapshotRef {
     snapshot: Arc<Snapshot>,
     _replaced: Option<Arc<Snapshot>>, // I2
@@ -150,7 +150,7 @@ impl SnapshotRef {
     }
 }
 
-/// Goes on with a snapshot that is fresh enough.
+/// Continues with a snapshot that is fresh enough.
 pub(super) fn with(
     context: &Context<'_>,
     then: impl FnOnce(&Context<'_>, SnapshotRef) -> Next + Send + 'static,
@@ -160,7 +160,7 @@ pub(super) fn with(
         .unless_fresh(Stage::Topics(None))
 }
 
-/// What is taken next, and behind what.
+/// What to collect next, and where to resume.
 #[derive(Clone, Copy)]
 enum Stage {
     Topics(Option<OwnerId>),
@@ -216,7 +216,7 @@ impl Collector {
         }
     }
 
-    /// Answers how many it has added.
+    /// Returns the number of tenants added.
     fn add_tenants(&mut self, context: &Context<'_>) -> usize {
         let (directory, tenants) = (context.directory(), &mut self.tenants);
         let (before, next) = (tenants.len(), directory.tenants_after(tenants.keys().next_back()));

@@ -1,4 +1,4 @@
-//! Sums, single topics and the largest ones, out of the snapshot. All of it is worked out beside the node's thread.
+//! Totals, per-topic stats and top topics from the snapshot, computed off the node thread.
 
 use super::Scope;
 use super::scope::{Search, limit};
@@ -11,12 +11,12 @@ use base::{NamespaceName, TenantName, TopicName};
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
 
-/// Topics that one request may name, or have ranked.
+/// Maximum topics that one request may name or rank.
 const TOPICS_MAX: usize = 200;
 
 type RankFn = fn(&Sum) -> f64;
 
-/// What the query asks for beside the sum.
+/// What the query requests besides the total.
 struct StatsQuery {
     scope: Scope,
     named: Vec<TopicName>,

@@ -1,16 +1,16 @@
-//! The families that have a line for each topic, subscription, consumer or remote region: name, meaning, and where the number is.
+//! Metric families per topic, subscription, consumer or remote region: name, help text and accessor.
 //!
 //! **Tests**  `tests.rs`.
 
 use super::number;
 use broker::stats::{Counters, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 
-/// One family; its lines differ in labels and values only.
+/// One metric family; its series differ only in labels and values.
 pub(super) struct Column<T> {
     pub name: &'static str,
     pub help: &'static str,
     pub value: fn(&T) -> f64,
-    /// The value of two together.
+    /// Aggregates two values.
     pub merge: fn(f64, f64) -> f64,
 }
 
@@ -70,7 +70,7 @@ pub(super) const TOPIC: &[Column<TopicMetrics>] = &[
     max("meridian_publishing_held", "1 while producers wait for other regions.", |own| f64::from(own.is_publishing_held)),
 ];
 
-/// Dashboards tell it from the backlog of links by `remote_cluster="local"`.
+/// Dashboards distinguish it from the replication backlog by `remote_cluster="local"`.
 #[rustfmt::skip]
 pub(super) const BACKLOG: &[Column<TopicMetrics>] = &[
     sum("pulsar_msg_backlog", "Unacknowledged entries, once for each subscription.", |own| number(own.backlog())),

@@ -1,4 +1,4 @@
-//! How long the broker's topics together took to make entries durable.
+//! The publish latency summary over all of the broker's topics.
 
 use super::number;
 use super::snapshot::MetricsSnapshot;
@@ -15,7 +15,7 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
         counts.iter_mut().zip(topic.entries.write_latency).for_each(|(sum, one)| *sum += one);
     }
     for quantile in QUANTILES {
-        // Dashboards ask for "1.0", not for "1".
+        // Dashboards query "1.0", not "1".
         let labels = cluster.and("quantile", &format!("{quantile:?}"));
         families.add_summary(NAME, HELP, "", &labels, quantile_ms(&counts, quantile));
     }
@@ -23,8 +23,7 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
     families.add_summary(NAME, HELP, "_count", cluster, number(snapshot.broker.publishes_total));
 }
 
-/// Interpolated within the class that holds it; of the overflow only its lower bound is known. NaN when nothing was
-/// counted, as Prometheus wants it.
+/// Interpolates within the bucket; the overflow bucket yields its lower bound. NaN without samples, as Prometheus expects.
 fn quantile_ms(counts: &[u64; 10], quantile: f64) -> f64 {
     let rank = number(counts.iter().sum()) * quantile;
     let (mut below, mut lower) = (0.0, 0.0);

@@ -1,4 +1,4 @@
-//! The families of a node as a whole.
+//! Node-level metric families.
 
 use super::columns::{Column, sum};
 use super::snapshot::{Members, MetricsSnapshot};
@@ -24,7 +24,7 @@ const BROKER: &[Column<BrokerStats>] = &[
     sum("meridian_consumers_sent_home_total", "Consumers sent to another region.", |own| number(own.primaries.redirected_consumers_total)),
 ];
 
-/// BookKeeper's names where it has the number. What lacks copies is told by the node that leads the metadata; it is 0 elsewhere.
+/// Uses BookKeeper's names where they exist. Only the metadata leader reports under-replication; other nodes report 0.
 #[rustfmt::skip]
 const AUDIT: &[Column<cluster::AuditStats>] = &[
     sum("auditor_NUM_UNDER_REPLICATED_LEDGERS", "Ledgers that lack copies.", |own| number(own.ledgers)),
@@ -60,7 +60,7 @@ const ALL_TOPICS: &[Column<TopicMetrics>] = &[
     sum("pulsar_broker_msg_backlog", "Unacknowledged entries, once for each subscription.", |own| number(own.backlog())),
 ];
 
-/// Dashboards disagree about the endings.
+/// Both suffixes are exported because dashboards differ.
 #[rustfmt::skip]
 const BALANCE: &[Column<BalanceCounts>] = &[
     sum("pulsar_lb_unload_bundle_total", "Bundles that the balancer of this node moved.", |own| number(own.moved.done)),
@@ -108,7 +108,7 @@ fn add_balance(families: &mut Families, node: &Labels, counts: &BalanceCounts) {
     }
 }
 
-/// What has no known limit has no line.
+/// A resource without a known limit has no series.
 fn add_usage(families: &mut Families, labels: &Labels, snapshot: &MetricsSnapshot, usage: &ProcessUsage) {
     for (name, help, used) in [
         ("pulsar_lb_cpu_usage", "Percent of the cores that the process may use.", usage.cpu),

@@ -1,13 +1,13 @@
-//! The page of metrics: which series there are, and their labels.
+//! The `/metrics` page: selection of series and labels.
 //!
-//! **What**  A namespace is shown topic by topic, or *folded*: the same families once, without `topic`. Over the limit of series
-//! those are folded that save the most, so that one team's many topics do not take the detail from the others.
+//! A namespace is reported per topic, or *folded*: aggregated, without the `topic` label. Above the series limit, the namespaces
+//! that save the most series are folded first, so one team's many topics do not cost others their detail.
 //!
 //! **Invariants**
 //! - M2  nothing is counted twice or left out: `sum by (namespace)` of a gauge is the same, folded or not.
-//! - M3  the counters of a folded namespace are its own, which keep what ended topics have counted.
+//! - M3  a folded namespace uses namespace-level counters, which keep the counts of closed topics.
 //!
-//! **Not here**  Which numbers there are (`columns`, `whole`), how they are written (`text`).
+//! **Out of scope**  The metric definitions (`columns`, `node`), the text format (`text`).
 
 use super::columns::{BACKLOG, CONSUMER, COUNTERS, DROPS, LAG, REPAIRS, REPLICATION, SUBSCRIPTION, TOPIC};
 use super::node;
@@ -21,13 +21,13 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// The numbers of a whole page.
+/// The values for one scrape.
 #[derive(Clone, Default)]
 pub struct MetricsPage {
     pub(super) census: Option<MetricsSnapshot>,
     /// Without the series of tenants, namespaces and topics.
     pub(super) node_only: bool,
-    /// The shell fills it in.
+    /// Filled in by the I/O layer.
     pub usage: ProcessUsage,
 }
 
@@ -38,7 +38,7 @@ impl fmt::Debug for MetricsPage {
 }
 
 impl MetricsPage {
-    /// The text, in order. The call takes some microseconds for each topic; each piece is quick.
+    /// The text in chunks. The call takes a few microseconds per topic; each chunk is cheap.
     pub fn into_chunks(self) -> impl Iterator<Item = String> + Send {
         let mut families = Families::default();
         if let Some(snapshot) = &self.census {
@@ -112,7 +112,7 @@ fn choose_folded<'a>(
     folded
 }
 
-/// At most: consumers of one name share a series.
+/// An upper bound: consumers with the same name share a series.
 fn series_of_topic(topic: &TopicMetrics) -> usize {
     let subs = topic.subscriptions.iter().map(|sub| SUBSCRIPTION.len() + sub.consumers.len() * CONSUMER.len());
     let links = topic.replication.len() * (REPLICATION.len() + LAG.len() + REPAIRS.len());
@@ -130,7 +130,7 @@ fn series_of_common(counters: &Counters) -> usize {
     TOPIC.len() + BACKLOG.len() + COUNTERS.len() + counters.drops.iter().filter(|count| **count > 0).count()
 }
 
-/// The topic that was looked at last knows the most (M3).
+/// The topic collected last has the newest namespace counters (M3).
 fn counters_of(topics: &[&TopicMetrics]) -> Counters {
     topics.last().map(|topic| topic.namespace_counters).unwrap_or_default()
 }
@@ -205,7 +205,7 @@ impl Tables {
         }
     }
 
-    /// What a topic and a folded namespace have alike.
+    /// Adds the families common to a topic and a folded namespace.
     fn add_common(&mut self, labels: &Labels, topics: &[&TopicMetrics], counters: &Counters) {
         self.topics.add(labels, topics.iter().copied());
         self.backlogs.add(&labels.and("remote_cluster", "local"), topics.iter().copied());

@@ -1,4 +1,4 @@
-//! The numbers of a node and of all its loaded topics, taken portion by portion with room for others in between.
+//! A snapshot of the metrics of a node and its loaded topics, collected in batches with a yield between them.
 
 use super::usage::TenantsUsage;
 use crate::ResourceUsage;
@@ -16,7 +16,7 @@ pub(crate) struct MetricsSnapshot {
     pub broker: BrokerStats,
     pub tenants: TenantsUsage,
     pub members: Members,
-    /// As they came: one list would be copied whenever it grows.
+    /// Kept in batches, because a single list would be copied whenever it grows.
     pub batches: Vec<Vec<TopicMetrics>>,
 }
 
@@ -37,7 +37,7 @@ impl Members {
 }
 
 impl MetricsSnapshot {
-    /// Without topics.
+    /// A snapshot without topics.
     pub(crate) fn of_node(context: &Context<'_>) -> Self {
         let options = context.broker.core().options.clone();
         Self {
@@ -53,7 +53,7 @@ impl MetricsSnapshot {
         self.batches.iter().flatten()
     }
 
-    /// The topics of each namespace, in the order in which they were looked at.
+    /// The topics of each namespace, in collection order.
     pub(crate) fn by_namespace(&self) -> BTreeMap<&NamespaceName, Vec<&TopicMetrics>> {
         let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
         self.topics().for_each(|topic| found.entry(topic.name.namespace()).or_default().push(topic));
@@ -67,7 +67,7 @@ impl MetricsSnapshot {
         address.rsplit_once(':').map_or(address, |(host, _)| host)
     }
 
-    /// Bytes of messages in memory, for which Pulsar has its direct memory.
+    /// Bytes of messages in memory; the equivalent of Pulsar's direct memory.
     pub(crate) fn message_memory(&self) -> ResourceUsage {
         let limit = self.options.cache_bytes_max as f64 + self.options.pending_bytes_max as f64;
         ResourceUsage { usage: (self.broker.cache_bytes + self.broker.pending_publish_bytes) as f64, limit }
@@ -81,7 +81,7 @@ pub(crate) fn take(
     gather(MetricsSnapshot::of_node(context), None, |_, snapshot, list| snapshot.batches.push(list), then)
 }
 
-/// Shows each portion that follows `after` to `add`, then goes on with what that has made of them.
+/// Passes each batch after `after` to `add`, then continues with the accumulated value.
 pub(crate) fn gather<T: Send + 'static>(
     mut gathered: T,
     after: Option<OwnerId>,

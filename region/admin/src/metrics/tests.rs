@@ -1,4 +1,4 @@
-//! The names of the dashboards, and the format.
+//! Tests of the metric names that dashboards use, and of the text format.
 
 use super::MetricsPage;
 use super::snapshot::MetricsSnapshot;
@@ -7,7 +7,7 @@ use broker::BrokerOptions;
 use broker::stats::{MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 use std::collections::BTreeSet;
 
-/// What Pulsar's dashboards read.
+/// The metrics that Pulsar's dashboards query.
 const CORE: &str = "topics_count subscriptions_count producers_count consumers_count rate_in rate_out throughput_in \
     throughput_out msg_backlog storage_size storage_backlog_size storage_backlog_quota_limit storage_write_rate \
     storage_read_rate storage_write_latency_le_0_5 storage_write_latency_le_1 storage_write_latency_le_5 \
@@ -54,7 +54,7 @@ fn page() -> String {
     chunks(vec![first, topic("orders/b")], MetricsOptions::default()).concat()
 }
 
-/// Of namespaces with two, five and three topics.
+/// A page for namespaces with two, five and three topics.
 fn limited(metrics: MetricsOptions) -> String {
     let of = |(namespace, count)| (0..count).map(move |index| topic(&format!("{namespace}/{index}")));
     chunks([("a", 2), ("b", 5), ("c", 3)].into_iter().flat_map(of).collect(), metrics).concat()
@@ -145,7 +145,7 @@ fn a_long_page_is_split_into_chunks_of_whole_lines() {
 #[test]
 fn documented_alert_metrics_exist() {
     const OPERATING: &str = include_str!("../../../../docs/operating.md");
-    /// These come from the server around the machines.
+    /// Exported by the server's I/O layer.
     const OF_THE_SERVER: [&str; 7] = [
         "meridian_slow_steps_total",
         "meridian_metadata_size_bytes",

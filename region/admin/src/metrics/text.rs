@@ -1,23 +1,23 @@
-//! Prometheus' text format: tables of numbers, and their lines piece by piece. With 10,000 topics the text has 80 MB, the numbers
-//! a tenth of it.
+//! The Prometheus text format, rendered in chunks from tables of values. With 10,000 topics the text is 80 MB and the values a
+//! tenth of that.
 //!
 //! **Invariants**
-//! - M1  the lines of a family stand together under its one HELP and TYPE, families in the order of their names.
+//! - M1  a family's lines are contiguous under a single HELP and TYPE; families are sorted by name.
 
 use super::columns::Column;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::Arc;
 
-/// A piece of text ends behind the line that makes it as long as this.
+/// A chunk ends after the line that reaches this size.
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// `key="value"` pairs as they are written.
+/// Formatted `key="value"` pairs.
 #[derive(Clone, Default)]
 pub(super) struct Labels(String);
 
 impl Labels {
-    /// These and one more.
+    /// Returns these labels plus one more.
     pub(super) fn and(&self, key: &str, text: &str) -> Self {
         let mut all = String::with_capacity(self.0.len() + key.len() + text.len() + 4);
         all.extend([self.0.as_str(), if self.0.is_empty() { "" } else { "," }, key, "=\""]);
@@ -34,7 +34,7 @@ impl Labels {
     }
 }
 
-/// What stands between the name of a family and a value, for each line, in one piece of memory.
+/// For each line, the text between the family name and the value, in one allocation.
 #[derive(Clone, Default)]
 struct Rows {
     text: String,
@@ -56,7 +56,7 @@ impl Rows {
 pub(super) struct Table<T: 'static> {
     columns: &'static [Column<T>],
     rows: Rows,
-    /// By column, as they are written.
+    /// Column-major, in output order.
     values: Vec<Vec<f64>>,
 }
 
@@ -65,7 +65,7 @@ impl<T> Table<T> {
         Self { columns, rows: Rows::default(), values: vec![Vec::new(); columns.len()] }
     }
 
-    /// One row for all of these together; none without any.
+    /// Adds one row that aggregates all `members`; no row if there are none.
     pub(super) fn add<'a>(&mut self, labels: &Labels, members: impl IntoIterator<Item = &'a T>) {
         let mut members = members.into_iter();
         let Some(first) = members.next() else { return };
@@ -90,9 +90,9 @@ struct Family {
 /// All families of a page; as an iterator, its text.
 #[derive(Default)]
 pub(super) struct Families {
-    /// The first is the one that is being written (M1).
+    /// The first family is the one being written (M1).
     by_name: BTreeMap<&'static str, Family>,
-    /// Its next line.
+    /// The next row of that family.
     row: usize,
 }
 
@@ -108,7 +108,7 @@ impl Families {
         }
     }
 
-    /// One line.
+    /// Adds one sample.
     pub(super) fn add(&mut self, name: &'static str, help: &'static str, labels: &Labels, value: f64) {
         self.family(name, kind_of(name), help).push("", labels, value);
     }
@@ -125,7 +125,7 @@ impl Families {
         self.family(name, "summary", help).push(suffix, labels, value);
     }
 
-    /// Each of these families has one line.
+    /// Adds one sample to each of these families.
     pub(super) fn add_row<T>(&mut self, columns: &[Column<T>], labels: &Labels, of: &T) {
         columns.iter().for_each(|column| self.add(column.name, column.help, labels, (column.value)(of)));
     }
@@ -184,7 +184,7 @@ impl Iterator for Families {
 }
 
 fn write_value(value: f64, text: &mut String) {
-    // Most are whole, and those are written several times as fast.
+    // Most values are integers, which format several times faster.
     let whole = value as i64;
     if whole as f64 == value {
         text.push_str(itoa::Buffer::new().format(whole));

@@ -1,4 +1,4 @@
-//! What tenants have used in the whole region. Every node shows the same, so that none takes it along when it goes.
+//! Region-wide usage metrics per tenant. Every node reports the same values, so they survive the loss of a node.
 
 use super::number;
 use super::text::{Families, Labels};
@@ -6,7 +6,7 @@ use base::TenantName;
 use broker::BrokerContext;
 use broker::accounting::Usage;
 
-/// Tenants that have series, the first by their names.
+/// Maximum tenants with series, in name order.
 const TENANTS_MAX: usize = 2_000;
 
 /// In the order of [`Usage::fields`].
@@ -25,7 +25,7 @@ const FAMILIES: [(&str, &str); 12] = [
     ("meridian_tenant_stored_bytes", "Bytes of one copy of the logs of the region."),
 ];
 
-/// The tenants that have used something.
+/// The tenants with recorded usage.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TenantsUsage {
     shown: Vec<(TenantName, Usage)>,

@@ -1,4 +1,4 @@
-//! What a namespace says about placement in this region: whom it keeps away from, and which bookies it prefers.
+//! A namespace's region-local anti-affinity group and bookie affinity.
 
 use super::{cluster_of, parse_name};
 use crate::access::Identity;
@@ -53,7 +53,7 @@ pub(crate) fn group(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(local(context, &call)?.anti_affinity_group.clone().map_or_else(unset, bare)))
 }
 
-/// Java's client sends the name bare, Go's as JSON.
+/// The Java client sends the name unquoted, the Go client as JSON.
 pub(crate) fn set_group(_context: &Context<'_>, call: Call) -> Next {
     let group = match call.json()? {
         Value::Null => String::new(),
@@ -73,7 +73,7 @@ pub(crate) fn remove_group(_context: &Context<'_>, call: Call) -> Next {
     change(&call, |local| local.anti_affinity_group = None)
 }
 
-/// The namespaces of a group. Their tenant is named by the query, which the door does not read: the right is asked for here.
+/// The namespaces of a group. The tenant is in the query, which `access` does not read, so this authorizes it.
 pub(crate) fn members(context: &Context<'_>, call: Call) -> Next {
     let named = call.query_param("tenant").or_else(|| call.query_param("property"));
     let tenant =

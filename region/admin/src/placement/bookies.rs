@@ -8,7 +8,7 @@ use crate::step::{Context, Next, Step};
 use serde_json::{Value, json as object};
 use tenancy::{BookieInfo, Racks, keys};
 
-/// Also those that are down.
+/// Includes bookies that are down.
 pub(crate) fn all(context: &Context<'_>, _call: Call) -> Next {
     let names = match context.broker.core().cluster.view() {
         Some(view) => view.nodes().map(|(_, record, _)| record.name().to_owned()).collect(),
@@ -31,7 +31,7 @@ pub(crate) fn rack(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// A bookie may be given its place before it joins.
+/// A bookie's rack may be set before it joins.
 pub(crate) fn set_rack(_context: &Context<'_>, call: Call) -> Next {
     let missing = || ApiError::bad_value("Bookie 'group' parameters is missing: add ?group=default");
     let (bookie, group) =
@@ -58,7 +58,7 @@ fn bookie_of(call: &Call) -> Result<String, ApiError> {
     parse_name("The address of a bookie", call.param("bookie"))
 }
 
-/// Takes a bookie out of its group, which ends with its last one.
+/// Removes a bookie from its group, and the group if that leaves it empty.
 fn take(racks: &mut Racks, bookie: &str) -> Option<BookieInfo> {
     let info = racks.values_mut().find_map(|bookies| {
         let name = bookies.keys().find(|name| name.eq_ignore_ascii_case(bookie))?.clone();

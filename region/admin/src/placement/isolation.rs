@@ -1,6 +1,6 @@
-//! Namespace isolation policies: which nodes are set aside for which namespaces.
+//! Namespace isolation policies: which nodes are reserved for which namespaces.
 //!
-//! **What**  Setting one is answered when the bundles that it concerns have moved, namespace by namespace.
+//! Setting a policy responds after the affected bundles have moved, one namespace at a time.
 
 use super::{change, cluster_of, parse_name, read, reply};
 use crate::call::Call;
@@ -14,11 +14,11 @@ use serde_json::{Value, json as object};
 use std::collections::BTreeMap;
 use tenancy::{IsolationPolicies, IsolationPolicy, UnloadScope, keys};
 
-/// Policies of one cluster: a namespace is held against each.
+/// Maximum policies per cluster: every namespace is matched against each.
 const POLICIES_MAX: usize = 128;
 const NAME: &str = "The name of an isolation policy";
 
-/// Answers from the policies of a cluster. As in Pulsar, one that never had any has no list either.
+/// Responds from a cluster's policies. As in Pulsar, a cluster that never had any gets 404.
 fn show(
     cluster: RegionName,
     response: impl FnOnce(&Context<'_>, IsolationPolicies) -> Result<HttpResponse, ApiError> + Send + 'static,
@@ -40,7 +40,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     show(cluster, move |_, policies| policies.get(&name).map(json).ok_or(none))
 }
 
-/// What the broker of the path is to the policies, or each that is up.
+/// The isolation role of the broker in the path, or of each live broker.
 pub(crate) fn of_brokers(context: &Context<'_>, call: Call) -> Next {
     show(cluster_of(context, &call)?, move |context, policies| {
         let isolation = context.broker.core().isolation.updated(policies);
@@ -82,7 +82,7 @@ pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
     change(keys::isolation_key(&cluster), edit, move |context, _| move_all(context, to_move(context, &name, scope)))
 }
 
-/// Parameters are texts, and may be sent as numbers.
+/// Parameters are strings, but may be sent as numbers.
 fn policy_of(call: &Call) -> Result<IsolationPolicy, ApiError> {
     let mut body: Value = call.required("NamespaceIsolationData")?;
     if let Some(Value::Object(parameters)) = body.pointer_mut("/auto_failover_policy/parameters") {
@@ -109,7 +109,7 @@ fn checked(name: &str, mut policy: IsolationPolicy) -> Result<IsolationPolicy, S
     Err(wrong.to_owned())
 }
 
-/// What moves because the policy of this name was set.
+/// The namespaces to move after the named policy was set.
 fn to_move(context: &Context<'_>, name: &str, scope: UnloadScope) -> BTreeMap<NamespaceName, Moves> {
     let core = context.broker.core();
     let Some(view) = core.cluster.view().filter(|_| scope != UnloadScope::None) else { return BTreeMap::new() };
@@ -142,7 +142,7 @@ pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     change(keys::isolation_key(&cluster_of(context, &call)?), edit, reply)
 }
 
-/// That a bundle of the namespace may be moved to this node by hand.
+/// Checks that a bundle of the namespace may be moved to this node manually.
 pub(crate) fn require_allowed(view: &View, namespace: &NamespaceName, node: NodeId) -> Result<(), ApiError> {
     if view.allowed(namespace).contains(&node) {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Resource quotas: what bundles are expected to need. That of a bundle is kept with its namespace, and ends with either.
+//! Resource quotas: the expected load of bundles. A bundle's quota is stored with its namespace and ends with either.
 
 use super::{change, read, reply};
 use crate::call::Call;

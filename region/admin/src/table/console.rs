@@ -1,4 +1,4 @@
-//! Rows of what the console's pages ask.
+//! Routes for the web console.
 
 use crate::console::{lags, messages, names, session, stats};
 use crate::routes::Route;

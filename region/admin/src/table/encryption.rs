@@ -1,4 +1,4 @@
-//! Rows of encryption at rest.
+//! Routes for encryption at rest.
 
 use crate::encryption;
 use crate::routes::Route;

@@ -1,4 +1,4 @@
-//! Rows of resource groups.
+//! Routes for resource groups.
 
 use crate::resource_groups;
 use crate::routes::Route;

@@ -1,4 +1,4 @@
-//! Rows of namespaces, and of the policies of namespaces and topics.
+//! Routes for namespaces, and for namespace and topic policies.
 
 use crate::routes::Route;
 use crate::{

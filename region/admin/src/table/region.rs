@@ -1,4 +1,4 @@
-//! Rows of the region: probes, clusters, tenants, brokers, other regions.
+//! Region-level routes: probes, clusters, tenants, brokers and geo-replication.
 
 use crate::placement::{affinity, bookies, domains, isolation, quotas};
 use crate::routes::Route;

@@ -1,4 +1,4 @@
-//! Rows of what the node that is asked tells of itself, and of what the tools for finding faults ask.
+//! Routes for node stats and diagnostics.
 
 use crate::routes::Route;
 use crate::{broker_stats, diagnostics, no_effect, top_topics};

@@ -1,4 +1,4 @@
-//! Rows of topics, their subscriptions and their schemas.
+//! Routes for topics, subscriptions and schemas.
 
 use crate::routes::Route;
 use crate::{

@@ -1,9 +1,9 @@
-//! Rows of what Pulsar has and Meridian does not.
+//! Routes of Pulsar features that Meridian does not implement.
 
 use crate::routes::Route;
 use crate::unsupported;
 
-/// Any proven role is told what is not here.
+/// Open to any authenticated role.
 pub(super) const UNSUPPORTED: &[Route] = rows! { "";
     Get "admin/v2/worker/*" any unsupported::functions;
     Put "admin/v2/worker/*" any unsupported::functions;

@@ -1,4 +1,4 @@
-//! What the audit log is told of requests, and what it never is.
+//! Tests of what the audit log records, and what it must never contain.
 
 use super::fixture::Fixture;
 use crate::{HttpRequest, Method};
@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 const CANARY: &str = "canary-7f3a9";
 
-/// What was told since the last look.
+/// The events since the last call.
 fn take_events(fixture: &mut Fixture) -> Vec<AuditEvent> {
     std::mem::take(&mut fixture.audited)
 }
@@ -118,6 +118,6 @@ fn client_input_is_never_audited() {
     assert!(events.len() > 15, "{}", events.len());
     for event in events {
         let line = event.line("", None);
-        assert!(!line.contains(CANARY), "{line}"); // deed D1
+        assert!(!line.contains(CANARY), "{line}"); // audit D1
     }
 }

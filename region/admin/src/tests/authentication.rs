@@ -1,4 +1,4 @@
-//! Who is let in: through a proxy, with a revoked token, with one whose issuer's keys are fetched first.
+//! Authentication tests: proxies, revoked tokens, and fetching an issuer's keys.
 
 use super::fixture::{Fixture, TestResponse};
 use crate::Method::{Get, Post, Put};
@@ -10,7 +10,7 @@ const ISSUER: &str = "https://id.example.com";
 /// The public half of `auth/tests/keys/ec-private.pem`.
 const KEYS: &str = r#"{"keys":[{"kty":"EC","crv":"P-256","alg":"ES256","use":"sig",
     "x":"D5BJ4jK9VeaR_kgUWq1YlqxjzKX5F8OR8Xxlw41mML8","y":"lJulCK_ezUTdSbDStwqko9zRxfWVCfwysM15vwR5-oo"}]}"#;
-/// A token of [`ISSUER`] for `super`, signed with that key, good for an hour from the bed's first moment.
+/// A token of [`ISSUER`] for `super`, signed with that key, valid for an hour from the fixture's start time.
 const TOKEN: [&str; 3] = [
     "eyJhbGciOiJFUzI1NiJ9",
     "eyJpc3MiOiJodHRwczovL2lkLmV4YW1wbGUuY29tIiwic3ViIjoic3VwZXIiLCJhdWQiOiJtZXJpZGlhbiIsImlhdCI6MTcwMDAwMDAwMCwiZXhwIjoxNzAwMDAzNjAwfQ",
@@ -45,7 +45,7 @@ fn revoking_the_callers_own_token_needs_force() {
     let id = fixture.send(request("", r#"{"subject":"super"}"#));
     let response = provide_keys(&mut fixture, id, IssuerKeys::parse(KEYS.as_bytes()));
     assert_eq!(response.status, 409, "{}", response.body);
-    // Issued before that moment, the token that asks stays good.
+    // The caller's token was issued after that time, so it stays valid.
     let id = fixture.send(request("", r#"{"subject":"super","issuedBefore":1600000000000}"#));
     assert_eq!(fixture.response_to(id).unwrap().status, 204);
     let id = fixture.send(request("force=true", r#"{"subject":"super"}"#));
@@ -54,7 +54,7 @@ fn revoking_the_callers_own_token_needs_force() {
     assert_eq!(fixture.response_to(id).unwrap().status, 401);
 }
 
-/// Status of a request that `role` makes for `original`.
+/// The status of a request that `role` makes on behalf of `original`.
 fn status(fixture: &mut Fixture, role: &str, original: Option<&str>, path: &str) -> u16 {
     fixture.set_role(Some(role));
     fixture.original = original.map(str::to_owned);
@@ -74,7 +74,7 @@ fn the_proxy_and_the_original_principal_must_both_be_authorized() {
         ("proxy", Some(" "), 401),
         ("proxy", Some("proxy"), 401),
         ("producer", Some("super"), 401),
-        // Pulsar's proxy repeats the role of whoever brought credentials of their own.
+        // Pulsar's proxy repeats the role of a client that sent its own credentials.
         ("producer", Some("producer"), 200),
     ] {
         assert_eq!(status(&mut fixture, role, original, stats), expected, "{role} for {original:?}");
@@ -82,7 +82,7 @@ fn the_proxy_and_the_original_principal_must_both_be_authorized() {
     assert_eq!(status(&mut fixture, "proxy", Some("super"), "/admin/v2/tenants"), 401, "the proxy is no super user");
 }
 
-/// Answers what the broker wants of the issuer.
+/// Completes the broker's key fetch and returns the request's response.
 fn provide_keys(fixture: &mut Fixture, id: HttpId, keys: Result<IssuerKeys, IssuerError>) -> TestResponse {
     assert_eq!(fixture.fetches, [ISSUER]);
     assert!(fixture.response_to(id).is_none(), "it waits");

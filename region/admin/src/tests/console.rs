@@ -1,4 +1,4 @@
-//! What the console asks: pages of names, one snapshot for all, and nothing of others.
+//! Tests of the console endpoints: paging, the shared snapshot and tenant isolation.
 
 use super::fixture::Fixture;
 use crate::Method::{Get, Put};
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 const CONSOLE: &str = "/admin/v2/meridian/console";
 
-/// An answer that may take turns.
+/// A GET that may yield several times before it responds.
 fn get(fixture: &mut Fixture, path: &str) -> Value {
     let id = fixture.start(Get, &format!("{CONSOLE}/{path}"), "");
     let response = (0..1_000).find_map(|_| {

@@ -1,4 +1,4 @@
-//! Requests about topics of several owners, made at any node.
+//! Tests of requests that span topics of several owners, sent to any node.
 
 use super::multi_node::{PeerBody, PeerMessage, TestCluster};
 use crate::Method::{Delete, Get, Post, Put};
@@ -15,7 +15,7 @@ fn partition(index: u32) -> String {
     format!("persistent://acme/orders/t-partition-{index}")
 }
 
-/// Three nodes that serve one, one and two of four bundles, and a topic of so many partitions on all of them.
+/// Three nodes that own one, one and two of four bundles, and a topic whose partitions spread over them.
 fn spread(partitions: u32, seed: u64) -> TestCluster {
     let mut cluster = TestCluster::of(3, seed);
     for (bundle, node) in [(0, 1), (1, 2), (2, 3), (3, 3)] {
@@ -109,7 +109,7 @@ fn a_failure_of_one_partition_names_it() {
         let response = cluster.exec(node, Post, &format!("{sub}/skip_all"), "");
         assert_eq!(response.status, 404);
         assert!(response.reason().contains(&partition(5)), "{}", response.reason());
-        // What is there only in part can be deleted, and created again.
+        // A subscription that exists on only some partitions can be created again, and deleted.
         cluster.ok(node, Put, &sub, "");
         cluster.ok(node, Post, &format!("{sub}/skip_all"), "");
         assert!(NODES.into_iter().any(|owner| cluster.exec(owner, Delete, &alone, "").status == 204));
@@ -167,7 +167,7 @@ fn an_owner_that_is_lost_unreachable_or_silent_is_named_with_the_remedy() {
     let (id, messages) = waits(&mut cluster);
     cluster.advance(OUTGOING_TIME_MAX);
     assert!(refused(&mut cluster, id).contains("gave no answer within 15 s"));
-    // Nobody waits for what comes later.
+    // Late responses are ignored.
     cluster.messages = messages;
     cluster.settle();
     cluster.ok(1, Get, &format!("{TP}/partitioned-stats"), "");
@@ -186,7 +186,7 @@ fn fan_out_to_a_thousand_partitions_has_bounded_concurrency() {
     assert!((2..=64).contains(&most), "{most} at once");
 }
 
-/// Bundles change hands while a request goes about, and nodes hear of it in any order.
+/// Bundles change owner during a request, and nodes learn of it in any order.
 #[test]
 fn moved_topics_are_retried_on_their_new_owner() {
     let mut whole = 0;

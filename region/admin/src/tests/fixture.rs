@@ -1,4 +1,4 @@
-//! A broker and an admin API on in-memory metadata and storage.
+//! Test fixture: a broker and an admin API on in-memory metadata and storage.
 
 use crate::{
     AdminApi, AdminEffect, AdminOptions, HttpBody, HttpId, HttpRequest, HttpResponse, Method, Requester, Scheme,
@@ -20,12 +20,12 @@ use wire::commands::BrokerUrls;
 
 const OWNER: OwnerId = OwnerId(8);
 
-/// In which order a commit's answer and its events reach the node.
+/// The order in which a commit's response and its events reach the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Order {
     ResponseFirst,
     EventsFirst,
-    /// Events stay away until [`Fixture::release_events`].
+    /// Events are held until [`Fixture::release_events`].
     EventsHeld,
 }
 
@@ -36,31 +36,31 @@ pub(crate) struct Fixture {
     pub now: Now,
     pub order: Order,
     pub responses: Vec<(HttpId, HttpResponse)>,
-    /// Answers the next transactions get instead of being applied.
+    /// Injected responses for the next transactions, which are then not applied.
     pub meta_faults: VecDeque<MetaResponse>,
-    /// What was committed here, for other nodes.
+    /// Events committed here, to be passed to other nodes.
     pub committed: Vec<MetaEvent>,
-    /// What is for other nodes.
+    /// Outgoing peer requests and responses.
     pub out: Vec<AdminEffect>,
     pub storage: Storage,
-    /// What the audit log was told.
+    /// Audit events.
     pub audited: Vec<AuditEvent>,
     /// Lines for the server log.
     pub logged: Vec<String>,
     held: Vec<MetaEvent>,
-    /// How the next requests come.
+    /// The scheme of subsequent requests.
     pub scheme: Scheme,
     http_ids: u64,
     role: Option<String>,
-    /// Issuers whose keys the broker wants.
+    /// Issuers whose keys the broker has requested.
     pub fetches: Vec<String>,
-    /// For whom a proxy asks.
+    /// The original principal of subsequent requests.
     pub original: Option<String>,
-    /// Whom the next requests ask.
+    /// The host of subsequent requests.
     pub host: Option<String>,
 }
 
-/// What was answered.
+/// A fully rendered response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TestResponse {
     pub status: u16,
@@ -91,12 +91,12 @@ fn options() -> BrokerOptions {
 }
 
 impl Fixture {
-    /// An empty region `east` with authentication by certificate; requests are made as `super` until told otherwise.
+    /// An empty region `east` with certificate authentication. Requests use the role `super` by default.
     pub(crate) fn empty() -> Self {
         Self::with(options())
     }
 
-    /// The same as node 1 of so many, all of them up and voting; node 1 leads.
+    /// Like `empty`, as node 1 of `count` live voters; node 1 leads.
     pub(crate) fn of_nodes(count: u64) -> Self {
         let mut fixture = Self::node(1, count);
         for write in Self::records(count) {
@@ -105,7 +105,7 @@ impl Fixture {
         fixture
     }
 
-    /// One node of so many that has not heard of any; node 1 leads.
+    /// One of `count` nodes, without any node records yet; node 1 leads.
     pub(crate) fn node(node: u64, count: u64) -> Self {
         let mut fixture = Self::with(BrokerOptions { node: NodeId(node), incarnation: 1, shared: true, ..options() });
         fixture.broker.set_members((1..=count).map(NodeId).collect(), Vec::new());
@@ -113,7 +113,7 @@ impl Fixture {
         fixture
     }
 
-    /// What the metadata says of so many nodes that are up.
+    /// The metadata records of `count` live nodes.
     pub(crate) fn records(count: u64) -> Vec<Write> {
         let mut writes = Vec::new();
         for node in (1..=count).map(NodeId) {
@@ -130,12 +130,12 @@ impl Fixture {
         writes
     }
 
-    /// Somebody else writes a record.
+    /// Writes a record as an external writer.
     pub(crate) fn put(&mut self, key: String, value: Bytes) {
         self.write(Write::Put { key, value });
     }
 
-    /// Somebody else deletes a record.
+    /// Deletes a record as an external writer.
     pub(crate) fn delete(&mut self, key: String) {
         self.write(Write::Delete { key });
     }
@@ -146,7 +146,7 @@ impl Fixture {
         self.apply_events(events);
     }
 
-    /// The metadata changed.
+    /// Delivers metadata events.
     pub(crate) fn apply_events(&mut self, events: Vec<MetaEvent>) {
         let mut fx = Effects::new();
         self.feed_events(events, &mut fx);
@@ -225,18 +225,18 @@ impl Fixture {
         Self::empty().seed()
     }
 
-    /// The same, where the server found its own name.
+    /// Like `seeded`, for a server that detected its own hostname.
     pub(crate) fn self_named() -> Self {
         Self::with_core(options(), |core| core.keep_client_address = true).seed()
     }
 
-    /// The same, with other settings.
+    /// Like `seeded`, with other settings.
     pub(crate) fn with_defaults(defaults: BrokerDefaults) -> Self {
         let directory = tenancy::Directory::new(RegionName::parse("east").unwrap(), defaults);
         Self::with_core(options(), |core| core.directory = directory).seed()
     }
 
-    /// Posts that all arrive before the metadata has answered any of them.
+    /// Sends POST requests that all arrive before the first metadata response.
     pub(crate) fn post_together(&mut self, posts: impl Iterator<Item = (String, String)>) -> Vec<u16> {
         let mut fx = Effects::new();
         for (path, body) in posts {
@@ -266,7 +266,7 @@ impl Fixture {
         fixture
     }
 
-    /// From now on `/metrics` asks who is reading.
+    /// Makes `/metrics` require authentication.
     pub(crate) fn authenticate_metrics(&mut self) {
         self.api = AdminApi::new(AdminOptions {
             owner: OWNER,
@@ -274,12 +274,12 @@ impl Fixture {
         });
     }
 
-    /// From now on requests come from this role; `None`: without credentials.
+    /// Sets the role of subsequent requests; `None` for no credentials.
     pub(crate) fn set_role(&mut self, role: Option<&str>) {
         self.role = role.map(str::to_owned);
     }
 
-    /// Makes a request and answers it when the machine does without being waited for.
+    /// Sends a request and returns its response, unless it has to wait.
     pub(crate) fn call(&mut self, method: Method, path: &str, body: &str) -> Option<TestResponse> {
         let id = self.start(method, path, body);
         self.response_to(id)
@@ -314,7 +314,7 @@ impl Fixture {
         id
     }
 
-    /// Something happens to the broker.
+    /// Gives the broker an input.
     pub(crate) fn feed_broker(&mut self, input: BrokerInput) {
         self.broker.handle(self.now, input);
         self.settle(Effects::new());
@@ -333,7 +333,7 @@ impl Fixture {
         Some(TestResponse { status: response.status, body, headers: response.headers })
     }
 
-    /// A request that must be answered at once.
+    /// Sends a request that must get an immediate response.
     pub(crate) fn exec(&mut self, method: Method, path: &str, body: &str) -> TestResponse {
         self.call(method, path, body).unwrap_or_else(|| panic!("{method:?} {path} was not answered"))
     }
@@ -356,7 +356,7 @@ impl Fixture {
         response.json()
     }
 
-    /// The status of a request, and its reason.
+    /// Sends a request that must fail; returns its status and reason.
     pub(crate) fn rejected(&mut self, method: Method, path: &str, body: &str) -> (u16, String) {
         let response = self.exec(method, path, body);
         assert!(response.status >= 400, "{method:?} {path} {body}: {} {}", response.status, response.body);
@@ -392,7 +392,7 @@ impl Fixture {
         self.api.poll(self.now, &self.broker, fx);
     }
 
-    /// Applies a request; answers what the asker hears now.
+    /// Applies a request; returns the response and the events to deliver after it.
     fn apply(&mut self, request: &MetaRequest, fx: &mut Effects<AdminEffect>) -> (MetaResponse, Vec<MetaEvent>) {
         let (response, events) = self.meta.apply(request);
         self.committed.extend(events.iter().cloned());
@@ -409,7 +409,7 @@ impl Fixture {
         }
     }
 
-    /// Executes effects of both machines until nothing is left to do.
+    /// Executes the effects of both state machines until none are left.
     fn settle(&mut self, mut fx: Effects<AdminEffect>) {
         loop {
             for effect in fx.take() {

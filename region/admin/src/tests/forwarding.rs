@@ -1,4 +1,4 @@
-//! Which way commands go, and how answers of several rounds are put together.
+//! Tests of command routing, and of merging the replies of several rounds.
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
@@ -68,7 +68,7 @@ fn a_failure_names_its_topic_once_and_only_among_several() {
     assert!(matches!(&one[0], AdminReply::Failed(failure) if failure.reason == "no answer"));
 }
 
-/// Whatever moves in whichever round, each command has its own last answer in the end.
+/// Whichever topics move in whichever round, each command ends with its own latest reply.
 #[test]
 fn i1_replies_of_all_rounds_keep_their_command_index() {
     for seed in 0..500 {

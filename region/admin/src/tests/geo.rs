@@ -1,4 +1,4 @@
-//! Other regions, watched from one: who is behind, and proofs of logs.
+//! Tests of geo-replication monitoring: lag and log digests.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
@@ -13,7 +13,7 @@ fn west() -> RegionName {
     RegionName::parse("west").unwrap()
 }
 
-/// `acme/orders` lives in `west` as well; `globex/events` does not.
+/// `acme/orders` is replicated to `west`; `globex/events` is not.
 fn fixture() -> Fixture {
     let mut bed = Fixture::seeded();
     let west = r#"{"serviceUrl":"http://west:8080","replicatorUrl":"quic://west:6660","regionNumber":2}"#;

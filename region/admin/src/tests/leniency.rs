@@ -1,4 +1,4 @@
-//! What clients really send: texts for numbers, no content type, empty bodies.
+//! Tests with what real clients send: quoted numbers, no content type, empty bodies.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Post, Put};

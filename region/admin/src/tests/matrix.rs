@@ -1,4 +1,4 @@
-//! Every row of the table × who asks, against what the row's operation allows; and that no row is forgotten.
+//! The authorization matrix: every route against every role, and consistency checks of the route table.
 
 use super::fixture::Fixture;
 use crate::Method;
@@ -9,7 +9,7 @@ use tenancy::Operation;
 
 const TOPIC: &str = "t";
 
-/// The path of a row, all names filled in inside of `acme/orders`.
+/// A route's path, with parameters filled in for `acme/orders`.
 pub(super) fn path_of(route: &Route) -> String {
     let parts = route.pattern.split('/').map(|word| match word {
         ":cluster" => "east",
@@ -28,7 +28,7 @@ pub(super) fn path_of(route: &Route) -> String {
     format!("/{}", parts.collect::<Vec<_>>().join("/"))
 }
 
-/// What a row needs in its body to know whom it is about.
+/// The body that a route needs to identify its target.
 pub(super) fn body_of(route: &Route) -> &'static str {
     match route.access {
         Access::On(_, Target::Batch) => r#"[{"topic":"acme/orders/t","role":"somebody","actions":["produce"]}]"#,
@@ -36,7 +36,7 @@ pub(super) fn body_of(route: &Route) -> &'static str {
     }
 }
 
-/// Who may do what, written down a second time and apart from `tenancy`.
+/// The expected permissions, specified independently of `tenancy`.
 fn may(role: &str, access: Access) -> bool {
     use Operation as O;
     let Access::On(operation, _) = access else { return true };

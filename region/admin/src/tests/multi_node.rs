@@ -1,5 +1,4 @@
-//! Several nodes of one region, each a [`Fixture`] with a broker of its own, on one metadata store and the same bookies; the
-//! test carries what they ask each other.
+//! Multi-node test fixture: one [`Fixture`] per node, sharing a metadata store and bookies. The test delivers peer messages.
 
 use super::fixture::{Fixture, TestResponse};
 use crate::{AdminEffect, HttpId, Method, Requester};
@@ -12,7 +11,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{BundleRange, keys};
 
-/// What one node sends another.
+/// A message between two nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct PeerMessage {
     pub from: NodeId,
@@ -30,16 +29,16 @@ pub(crate) struct TestCluster {
     meta: MetaState,
     storage: Storage,
     nodes: Vec<Fixture>,
-    /// Changes that a node has not been told yet.
+    /// Metadata events not yet delivered, by node.
     undelivered: BTreeMap<usize, Vec<MetaEvent>>,
     pub messages: Vec<PeerMessage>,
-    /// All that were sent.
+    /// Total peer messages sent.
     pub sent: u64,
     rng: Rng,
 }
 
 impl TestCluster {
-    /// So many nodes with the namespace `acme/orders` of four bundles; letters come in the order of the seed.
+    /// `count` nodes and the namespace `acme/orders` with four bundles. The seed determines the delivery order.
     pub(crate) fn of(count: u64, seed: u64) -> Self {
         let nodes = (1..=count).map(|node| Fixture::node(node, count)).collect();
         let mut cluster = Self {
@@ -66,13 +65,13 @@ impl TestCluster {
         cluster
     }
 
-    /// Bundle `at` of four is the node's, and every node knows.
+    /// Assigns bundle `at` (of four) to the node and notifies all nodes.
     pub(crate) fn assign(&mut self, at: u32, node: u64, epoch: u64) {
         self.set_owner(at, node, epoch);
         self.settle();
     }
 
-    /// Bundle `at` of four is the node's from now on.
+    /// Assigns bundle `at` (of four) without delivering the change to the other nodes yet.
     pub(crate) fn set_owner(&mut self, at: u32, node: u64, epoch: u64) {
         let namespace = NamespaceName::parse("acme/orders").unwrap();
         let lower = at * 0x4000_0000;
@@ -82,7 +81,7 @@ impl TestCluster {
         self.on(0, |fixture| fixture.write(Write::Put { key, value: record.encode() }));
     }
 
-    /// Lets one node act on the metadata and the bookies of all.
+    /// Runs `act` on one node with the shared metadata and bookies.
     fn on<R>(&mut self, index: usize, act: impl FnOnce(&mut Fixture) -> R) -> R {
         let fixture = &mut self.nodes[index];
         std::mem::swap(&mut fixture.meta, &mut self.meta);
@@ -110,7 +109,7 @@ impl TestCluster {
         result
     }
 
-    /// Tells a node what it has not been told.
+    /// Delivers a node's pending metadata events.
     fn deliver_events(&mut self, index: usize) {
         let events = self.undelivered.remove(&index).unwrap_or_default();
         self.on(index, |fixture| fixture.apply_events(events));
@@ -126,7 +125,7 @@ impl TestCluster {
         });
     }
 
-    /// One letter or the changes of one node, whichever the seed says; false when nothing is left.
+    /// Delivers one random message, or one node's events; false if nothing is left.
     pub(crate) fn step(&mut self) -> bool {
         let waiting: Vec<usize> = self.undelivered.keys().copied().collect();
         let choices = waiting.len() + self.messages.len();
@@ -169,12 +168,12 @@ impl TestCluster {
         response
     }
 
-    /// A node hears that another is lost.
+    /// Reports to `node` that `lost` went down.
     pub(crate) fn node_down(&mut self, node: u64, lost: u64) {
         self.on(Self::index(node), |fixture| fixture.node_down(NodeId(lost)));
     }
 
-    /// A question of a node could not be sent.
+    /// Reports to the sender that a request could not be sent.
     pub(crate) fn fail_send(&mut self, message: &PeerMessage) {
         let PeerBody::Request { id, .. } = message.body else { panic!("{message:?} is no question") };
         self.on(Self::index(message.from.0), |fixture| fixture.fail_send(message.to, id));

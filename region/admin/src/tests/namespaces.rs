@@ -1,4 +1,4 @@
-//! Namespaces and everything that is set on them.
+//! Tests of namespaces and their policies.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
@@ -58,7 +58,7 @@ fn every_write_raises_the_version_and_names_the_writer() {
     assert_eq!(record(&fixture)["writer"], json!("east"));
 }
 
-/// A value that each policy takes.
+/// A valid value for each policy.
 fn sample(path: &str, shape: Shape) -> Value {
     match (path, shape) {
         ("subscriptionAuthMode", _) => json!("Prefix"),

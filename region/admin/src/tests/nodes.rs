@@ -1,4 +1,4 @@
-//! The nodes of a region: shown, removed; and what concerns all of them.
+//! Tests of node status and removal, and of bundle operations across nodes.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Put};
@@ -85,7 +85,7 @@ fn a_node_with_the_last_reachable_replica_is_removed_only_by_force() {
     let mut fixture = Fixture::of_nodes(4);
     [3, 4].into_iter().for_each(|node| fixture.delete(keys::alive_key(NodeId(node))));
     let mut alone = Fixture::seeded();
-    // More ledgers than are asked for at once; the last one has no copy elsewhere.
+    // More than one page of ledgers; the last one has no other replica.
     for (ledger, bookies) in (1..=600).map(|ledger| (ledger, [1, 3, 4])).chain([(601, [3, 4, 0])]) {
         let replication = ReplicationConfig::new(3, 3, 2).unwrap();
         let metadata = LedgerMetadata::new(replication, bookies.map(NodeId).to_vec(), 0).unwrap();
@@ -130,7 +130,7 @@ fn a_namespace_is_unloaded_at_every_owner_and_its_owner_records_go_with_it() {
     assert_eq!(stored(&mut fixture, owner_key(0)), None);
 }
 
-/// Two nodes and the namespace `acme/orders` with two topics in its first bundle, which node 1 serves.
+/// Two nodes and the empty namespace `acme/orders`.
 fn with_bundles() -> Fixture {
     let mut fixture = Fixture::of_nodes(2);
     fixture.ok(Put, "/admin/v2/clusters/east", r#"{"serviceUrl":"http://127.0.0.1:8080","regionNumber":1}"#);

@@ -1,4 +1,4 @@
-//! Non-persistent topics: what can be asked of them, and what not.
+//! Tests of supported and rejected operations on non-persistent topics.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};

@@ -1,4 +1,4 @@
-//! What a node answers to the questions of others.
+//! Tests of how a node handles requests from its peers.
 
 use super::fixture::Fixture;
 use crate::peer_requests::{INCOMING_MAX, INCOMING_TIME_MAX, PeerRequest};
@@ -12,7 +12,7 @@ use tenancy::{BundleRange, keys, topic_hash};
 
 const TOPIC: &str = "persistent://acme/orders/t";
 
-/// Node 1 of two, which serves the topic or does not.
+/// Node 1 of two; node `owner` serves the topic.
 fn fixture(owner: u64) -> Fixture {
     let mut bed = Fixture::of_nodes(2);
     bed.ok(Put, "/admin/v2/clusters/east", r#"{"serviceUrl":"http://127.0.0.1:8080","regionNumber":1}"#);
@@ -38,7 +38,7 @@ fn send(fixture: &mut Fixture, id: u64, revision: u64, op: TopicOp) {
     fixture.peer_request(requester(id), &content.into());
 }
 
-/// The answers so far, with the askers' numbers.
+/// The responses so far, with their requesters.
 fn responses(fixture: &mut Fixture) -> Vec<(Requester, AdminReply)> {
     let response = |effect| match effect {
         AdminEffect::PeerResponse { to, content } => (to, serde_json::from_slice(&content).unwrap()),

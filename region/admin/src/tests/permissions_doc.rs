@@ -1,4 +1,4 @@
-//! `docs/permissions.md` says what the code does: its tables are compared with what the code makes of them.
+//! Checks the tables in `docs/permissions.md` against tables generated from the code.
 
 use super::fixture::Fixture;
 use crate::Method;
@@ -10,7 +10,7 @@ use tenancy::{Object, Operation, authorize};
 
 const PAGE: &str = include_str!("../../../../docs/permissions.md");
 
-/// What the columns stand for: a role of the furnished region, and its title.
+/// The columns: a role of the seeded region, and its title.
 const ROLES: [(&str, &str); 5] = [
     ("super", "super user"),
     ("boss", "admin of the tenant"),
@@ -19,7 +19,7 @@ const ROLES: [(&str, &str); 5] = [
     ("stranger", "any other role"),
 ];
 
-/// Who may do each operation, as `authorize` answers.
+/// The roles that `authorize` allows for each operation.
 fn operations() -> String {
     let fixture = Fixture::seeded();
     let core = fixture.broker.core();
@@ -51,7 +51,7 @@ fn operations() -> String {
     text
 }
 
-/// What each route asks for.
+/// The permission that each route requires.
 fn routes() -> String {
     let mut text = String::from("| request | needs |\n|---|---|\n");
     for route in all() {

@@ -1,4 +1,4 @@
-//! Isolation, failure domains, racks, affinities and resource quotas, from the request to where bundles and copies go.
+//! Tests of isolation, failure domains, racks, affinity and resource quotas, from request to actual placement.
 
 use super::fixture::Fixture;
 use super::multi_node::TestCluster;

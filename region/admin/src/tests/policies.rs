@@ -1,4 +1,4 @@
-//! Levels and scopes of policies, several editors, forced deletion, grants in batches.
+//! Tests of policy levels and scopes, concurrent edits, forced deletion and batched grants.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};

@@ -1,4 +1,4 @@
-//! Bad and unusual input, through each door that a policy has.
+//! Tests of invalid and unusual input on every route that sets a policy.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
@@ -169,7 +169,7 @@ fn misspelt_fields_and_numbers_below_minus_one_are_accepted_with_a_warning() {
     ] {
         assert_warned(&mut fixture, (method, path, body.to_owned()), text);
     }
-    // The ignored field is the cause of this refusal.
+    // The ignored field is the cause of this error.
     let refused =
         fixture.exec(Post, &format!("{NS}/retention"), r#"{"retentionTimeInMinutes":5,"retentionSizeInGB":1}"#);
     assert!(refused.status == 400 && refused.warnings()[0].contains("did you mean retentionSizeInMB?"), "{refused:?}");

@@ -1,4 +1,4 @@
-//! Homes of namespaces: who may have one where, and two operators at once.
+//! Tests of primary region changes: eligibility and concurrent operators.
 
 use super::fixture::Fixture;
 use crate::Method::{Get, Post, Put};
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 const PRIMARIES: &str = "/admin/v2/meridian/geo/homes";
 const PRIMARY: &str = "/admin/v2/meridian/geo/homes/acme/orders";
 
-/// `acme/orders` lives in `east`, here, and `west`; `north` is known, and `south` has no broker URL.
+/// `acme/orders` is in `east` (local), `west` and `south`, which has no broker URL. `north` is only registered.
 fn fixture() -> Fixture {
     let mut bed = Fixture::seeded();
     for (name, number, url) in

@@ -1,4 +1,4 @@
-//! A tenant's own limits and its suspension.
+//! Tests of tenant limits and suspension.
 
 use super::fixture::Fixture;
 use crate::Method::{Get, Post, Put};

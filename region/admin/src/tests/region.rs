@@ -74,7 +74,7 @@ fn clusters_are_created_read_changed_and_deleted() {
     assert_eq!(fixture.exec(Get, "/admin/v2/brokers/west", "").headers[0].1, "http://w:8080/admin/v2/brokers/west");
     assert_eq!(fixture.get("/admin/v2/clusters/west")["regionNumber"], json!(2));
     assert_eq!(fixture.rejected(Put, "/admin/v2/clusters/west", west).0, 409);
-    // What Pulsar's tools do not know stays.
+    // Fields that Pulsar's tools omit keep their values.
     assert_eq!(fixture.ok(Post, "/admin/v2/clusters/west", r#"{"serviceUrl":"w:8080"}"#).status, 204);
     fixture.ok(Post, "/admin/v2/clusters/west", r#"{"serviceUrl":"http://w2:8080"}"#);
     let data = fixture.get("/admin/v2/clusters/west");

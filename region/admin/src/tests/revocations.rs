@@ -1,4 +1,4 @@
-//! Revoked tokens: who may see and change the list, and what it holds.
+//! Tests of the token revocation list and its permissions.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Put};

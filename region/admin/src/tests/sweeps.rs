@@ -1,4 +1,4 @@
-//! Work on all topics of a namespace or of a bundle.
+//! Tests of operations on all topics of a namespace or bundle.
 
 use super::fixture::Fixture;
 use super::multi_node::TestCluster;

@@ -1,4 +1,4 @@
-//! Long listings, topics that are created on demand, and what is not offered.
+//! Tests of long listings, topic auto-creation and unsupported features.
 
 use super::fixture::Fixture;
 use super::multi_node::TestCluster;

@@ -181,7 +181,7 @@ fn terminate_returns_the_last_id() {
     assert_eq!(fixture.ok(Post, &format!("{TP}/terminate"), "").status, 200);
 }
 
-/// Also those that nobody has used yet; a second time changes nothing. As Apache Pulsar 4.2 does.
+/// Includes partitions not created yet, and is idempotent, as in Apache Pulsar 4.2.
 #[test]
 fn all_partitions_are_terminated_by_one_request() {
     let mut fixture = with_topic();

@@ -1,4 +1,4 @@
-//! What tenants have used.
+//! Tests of tenant usage reports.
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Put};

@@ -1,4 +1,4 @@
-//! How requests wait: for the directory, for conflicts, for answers that never come.
+//! Tests of waiting requests: visibility in the directory, conflicts and missing responses.
 
 use super::fixture::{Fixture, Order};
 use crate::Method::{Get, Post, Put};

@@ -1,10 +1,10 @@
-//! The numbers of many topics are gathered in portions, and others are answered in between.
+//! Tests that work on many topics runs in batches, with other requests served in between.
 
 use super::fixture::Fixture;
 use crate::Method;
 use std::time::Duration;
 
-/// Several portions.
+/// Enough for several batches.
 const TOPICS: usize = 700;
 
 fn with_topics() -> Fixture {
@@ -23,14 +23,14 @@ fn a_scrape_takes_many_short_steps_when_idle_and_few_when_busy() {
     assert!((25..35).contains(&calm) && (3..10).contains(&busy), "{calm} and {busy} turns");
 }
 
-/// It has every topic once.
+/// Also checks that the page has every topic once.
 fn steps_of_a_scrape(fixture: &mut Fixture, step_time: Duration) -> usize {
     let page = fixture.start(Method::Get, "/metrics", "");
     assert!(fixture.response_to(page).is_none());
     let mut steps = 1;
     let response = loop {
         assert_eq!(fixture.api.next_deadline(), Some(fixture.now.mono), "it goes on as soon as there is time");
-        fixture.ok(Method::Get, "/admin/v2/tenants", ""); // Nobody waits for the rest of the page.
+        fixture.ok(Method::Get, "/admin/v2/tenants", ""); // Other requests do not wait for the scrape.
         fixture.advance(step_time);
         steps += 1;
         if let Some(response) = fixture.response_to(page) {

@@ -1,13 +1,13 @@
-//! Stats as Pulsar's tools read them: no key without a value, and -1 for what was not asked for or is not there.
+//! Stats in Pulsar's JSON format: no null fields, and -1 for values that are absent or not requested.
 //!
-//! **Not here**  The form in which nodes tell each other stats, which older nodes read too (`broker::stats`).
+//! **Out of scope**  The node-to-node stats format, which older nodes also read (`broker::stats`).
 
 use crate::call::Call;
 use broker::stats::{BacklogAgeScope, InternalStats, TopicStats, iso_time};
 use ledger::{LedgerMetadata, LedgerState};
 use serde_json::{Value, json};
 
-/// What the query asks for. Backlogs are always precise.
+/// Options from the query. Backlogs are always precise.
 #[derive(Clone, Copy)]
 pub(crate) struct StatsOptions {
     pub dated: BacklogAgeScope,
@@ -18,7 +18,7 @@ pub(crate) struct StatsOptions {
 }
 
 impl StatsOptions {
-    /// Without a query.
+    /// The options for an empty query.
     pub(crate) const DEFAULT: Self = Self {
         dated: BacklogAgeScope::Slowest,
         per_partition: true,
@@ -75,7 +75,7 @@ pub(super) fn internal(stats: &InternalStats) -> Value {
     shown
 }
 
-/// In BookKeeper's notation; bookies are the numbers of their nodes.
+/// In BookKeeper's notation, with node ids as bookie ids.
 pub(super) fn ledger(record: &LedgerMetadata) -> String {
     let state = match record.state {
         LedgerState::Open => "OPEN".to_owned(),
@@ -96,7 +96,7 @@ pub(super) fn ledger(record: &LedgerMetadata) -> String {
     )
 }
 
-/// Of this object alone: further down are texts of users, which may be empty.
+/// Top level only: nested objects contain user strings, which may be empty.
 fn drop_empty_strings(value: &mut Value) {
     if let Value::Object(fields) = value {
         fields.retain(|_, field| field.as_str() != Some(""));

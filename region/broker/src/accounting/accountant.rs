@@ -1,11 +1,12 @@
-//! Adds what the topics of one node have counted to the totals, many of them in one transaction.
+//! Per-node writer of usage totals: commits the usage of many topics in one transaction.
 //!
 //! **Invariants**
-//! - I1  one transaction is under way at a time. One of unknown outcome is sent again as it was; each replaces the node's own key, so
-//!   finding there what it wrote proves that it committed, and finding anything else that it never will.
-//! - I2  unless somebody waits, a topic is written [`WRITE_DELAY`] after it changed, and there is a [`PAUSE`] between transactions.
+//! - I1  at most one transaction is in flight. One with an unknown outcome is resent unchanged. Each overwrites the node's own
+//!   key,
+//!   so finding its token there proves that it committed, and finding anything else proves that it never will.
+//! - I2  unless it is urgent, a topic is written [`WRITE_DELAY`] after it changed, with a [`PAUSE`] between transactions.
 //!
-//! **Not here**  What a topic claims (`mark`), asking the topics (`writing`).
+//! **Out of scope**  Computing a topic's update (`mark`), collecting updates from topics (`flush`).
 
 use super::Usage;
 use super::mark::{LogSummary, MarkUpdate, PendingUsage, UpdateOutcome};
@@ -19,21 +20,21 @@ use tenancy::keys;
 
 const WRITE_DELAY: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(100);
-/// Topics and namespaces of one transaction: each takes up to three of its conditions.
+/// Maximum topics and namespaces per transaction; each needs up to three conditions.
 const TXN_ITEMS_MAX: usize = 256;
-/// After a transaction that was refused, or whose outcome is unknown.
+/// Retry delay after a transaction was rejected or its outcome is unknown.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What has something to add.
+/// A topic or namespace with unwritten usage.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum DirtyItem {
     Topic(OwnerId),
-    /// By what no mark keeps.
+    /// Usage that no topic's mark covers.
     Namespace(Box<NamespaceName>),
 }
 
-/// A topic that is not loaded, and its last word.
+/// The final usage state of a topic that is no longer loaded.
 #[derive(Debug)]
 pub(crate) struct UnloadedTopic {
     pub name: TopicName,
@@ -44,33 +45,33 @@ pub(crate) struct UnloadedTopic {
 #[derive(Debug)]
 struct UsageTxn {
     request: MetaRequest,
-    /// What it puts under the node's key (I1).
+    /// Unique value written to the node's key (I1).
     token: Bytes,
     totals: Vec<(NamespaceName, Usage)>,
     updates: Vec<(OwnerId, MarkUpdate)>,
     unmarked: Vec<(NamespaceName, Usage)>,
-    /// When it is sent again.
+    /// Resend deadline.
     due: Mono,
 }
 
-/// Of one node.
+/// Writes one node's usage to the metadata store.
 #[derive(Debug)]
 pub(crate) struct Accountant {
-    /// Tells this process from former ones.
+    /// Distinguishes this process from earlier ones.
     incarnation: u64,
-    /// Of the last request.
+    /// Sequence number of the last request.
     seq: u64,
-    /// Of the node's key.
+    /// Version of the node's key.
     version: Option<u64>,
-    /// This node's records, where it knows better than the book.
+    /// This node's records, where they are newer than in the `UsageView`.
     own_records: BTreeMap<NamespaceName, Option<(u64, Usage)>>,
     unmarked: BTreeMap<NamespaceName, Usage>,
     pub(super) unloaded: BTreeMap<OwnerId, UnloadedTopic>,
     urgent: VecDeque<DirtyItem>,
     scheduled: VecDeque<(Mono, DirtyItem)>,
-    /// Nothing that is listed is written before this.
+    /// Scheduled items are not written before this time.
     paused_until: Mono,
-    /// Items of the next transaction: fewer after a conflict, so that busy topics do not fail each other for ever.
+    /// Item limit of the next transaction. Halved after a conflict, so that busy topics cannot keep failing each other.
     items_max: usize,
     in_flight: Option<UsageTxn>,
     is_stopping: bool,
@@ -97,7 +98,7 @@ impl Accountant {
         }
     }
 
-    // ---- what is to be written ----
+    // ---- scheduling ----
 
     pub(crate) fn schedule(&mut self, now: Mono, slot: OwnerId) {
         self.scheduled.push_back((now + WRITE_DELAY, DirtyItem::Topic(slot))); // I2
@@ -112,7 +113,7 @@ impl Accountant {
         self.schedule_now(slot);
     }
 
-    /// Takes what a crash would lose.
+    /// Adds usage that no mark covers, which a crash would lose.
     pub(crate) fn add(&mut self, now: Mono, namespace: &NamespaceName, usage: Usage) {
         if usage == Usage::default() {
             return;
@@ -126,7 +127,7 @@ impl Accountant {
         }
     }
 
-    /// The node stops: everything is written at once, and given up when the metadata does not take it.
+    /// Shutdown: writes everything immediately, and gives up if the metadata store does not accept it.
     pub(crate) fn stop(&mut self) {
         self.is_stopping = true;
         if let Some(txn) = &mut self.in_flight {
@@ -152,10 +153,10 @@ impl Accountant {
         if self.urgent.is_empty() { scheduled } else { Some(Mono(0)) }
     }
 
-    /// At the deadline: the transaction under way once more (I1), if there is one.
+    /// Resends the in-flight transaction, if any, at its deadline (I1).
     pub(super) fn resend(&mut self, now: Mono) -> Option<(u64, MetaRequest)> {
         self.in_flight.as_ref()?;
-        // What is left has its mark, from which the next owner counts.
+        // The next owner counts the remaining usage from the marks.
         self.has_given_up = self.is_stopping;
         self.send(now)
     }
@@ -167,7 +168,7 @@ impl Accountant {
         Some((self.seq, txn.request.clone()))
     }
 
-    /// At the deadline, with no transaction under way: what the next is made of.
+    /// Takes the items of the next transaction. Called at the deadline, with no transaction in flight.
     pub(super) fn take_items(&mut self) -> BTreeSet<DirtyItem> {
         let items = match self.urgent.is_empty() {
             true => self.scheduled.drain(..self.items_max.min(self.scheduled.len())).map(|(_, item)| item).collect(),
@@ -178,7 +179,7 @@ impl Accountant {
         items
     }
 
-    /// Makes a transaction, unless there is nothing to write.
+    /// Starts a transaction, unless there is nothing to write.
     pub(super) fn begin(
         &mut self,
         now: Now,
@@ -223,7 +224,7 @@ impl Accountant {
         self.send(now.mono)
     }
 
-    /// What became of the claims; nothing while that is unknown.
+    /// Returns the outcome of each mark update; empty while the outcome is unknown.
     pub(super) fn handle_meta(
         &mut self,
         now: Mono,
@@ -237,7 +238,7 @@ impl Accountant {
                 return self.finish(txn, found.version); // I1
             }
             MetaResponse::Conflict { index, actual } => self.handle_conflict(&txn, index as usize, actual),
-            // A full store refuses what it may have taken when it was first sent.
+            // A full store also rejects a resend whose first attempt may have committed.
             MetaResponse::Refused { .. }
             | MetaResponse::Unavailable { .. }
             | MetaResponse::Value(_)
@@ -263,7 +264,7 @@ impl Accountant {
         txn.updates.into_iter().map(|(slot, update)| (slot, update, UpdateOutcome::Written { version })).collect()
     }
 
-    /// Condition `index` did not hold. When it is a claim's: its place, and what it is told.
+    /// Condition `index` failed. If it belongs to a mark update, returns that update's index and outcome.
     fn handle_conflict(
         &mut self,
         txn: &UsageTxn,

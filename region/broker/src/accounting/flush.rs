@@ -1,4 +1,4 @@
-//! The way between topics, the accountant and the metadata.
+//! Routing of usage updates between topics, the accountant and the metadata store.
 
 use super::accountant::DirtyItem;
 use super::mark::{MarkUpdate, UpdateOutcome};
@@ -9,9 +9,9 @@ use base::{Mono, Now, OwnerId, RequestId, TopicName, earliest};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::BTreeSet;
 
-/// The numbers of requests say whose they are: with this bit a topic's, by its slot …
+/// Request id bit that marks a topic's request; the remaining bits are its slot.
 const TOPIC_REQUEST: u64 = 1 << 62;
-/// … with this one the sweep's, and else the accountant's.
+/// Request id bit that marks the sweep's request. Ids with neither bit belong to the accountant.
 pub(super) const SWEEP_REQUEST: u64 = 1 << 61;
 
 impl Outbox {
@@ -29,7 +29,7 @@ impl Broker {
         earliest(self.topics.accountant.next_deadline(), self.topics.sweep.next_deadline())
     }
 
-    /// Sends what is due. All topics have settled.
+    /// Sends the transactions that are due. Called after all topics have settled.
     pub(crate) fn flush_usage(&mut self, now: Now) {
         while self.topics.accountant.next_deadline().is_some_and(|due| due <= now.mono) {
             if let Some((seq, request)) = self.topics.accountant.resend(now.mono).or_else(|| self.collect_updates(now))
@@ -44,7 +44,7 @@ impl Broker {
         for item in self.topics.accountant.take_items() {
             match item {
                 DirtyItem::Topic(slot) => match self.update_of(slot) {
-                    // Two sweeps found one mark: in one transaction both removals would hold.
+                    // Two sweeps found the same mark; within one transaction both removals would succeed.
                     Some((name, update)) if update.log_version.is_none() && !removed.insert(name.clone()) => {
                         self.topics.accountant.unloaded.remove(&slot);
                     }
@@ -88,7 +88,7 @@ impl Broker {
         let keep = match outcome {
             UpdateOutcome::Retry => true,
             UpdateOutcome::Written { .. } | UpdateOutcome::MarkConflict(_) => update.log_version.is_some(),
-            // The claim may be from before the topic's last change of its log.
+            // The update may predate the topic's last change to its log.
             UpdateOutcome::Outdated => update.log_version != unloaded.summary.log_version,
         };
         if keep {

@@ -1,8 +1,8 @@
-//! How far a topic is in the totals, and what it adds to them when that moves.
+//! Usage marks: how much of a topic the totals include, and the usage that advancing a mark adds to them.
 //!
 //! **Invariants**
-//! - I1  a claim holds only while the log's record has the version that it was made with: once another owner has opened the log, the
-//!   mark that it reads is final.
+//! - I1  an update commits only while the log's record has the version that it was computed with: once another owner has opened
+//!   the log, the mark that it reads is final.
 
 use super::{Amount, Meter, Usage};
 use base::{LedgerId, Position};
@@ -10,46 +10,46 @@ use managed::ManagedRecord;
 use meta_api::Versioned;
 use serde::{Deserialize, Serialize};
 
-/// The record beside a topic's log.
+/// The accounting record stored next to a topic's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct UsageMark {
-    /// Entries up to this one have been counted as they came in.
+    /// Entries up to this position are counted as incoming traffic.
     pub position: Position,
-    /// The bytes of its ledger up to it, if that is not trimmed.
+    /// Bytes of that ledger up to `position`, unless it is trimmed.
     pub tail: u64,
     pub stored: Amount,
     #[serde(default, skip_serializing_if = "OutflowTotals::is_none")]
     pub passed: OutflowTotals,
-    /// A cursor ledger that is not written any more, and of which nothing is left to count.
+    /// A cursor ledger that is no longer written and is fully counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed: Option<LedgerId>,
 }
 
-/// What the cursors of a topic have passed.
+/// Traffic acknowledged by a topic's cursors.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct OutflowTotals {
-    /// Sums begin anew, under another number, after a version that does not count has written the cursors.
+    /// Changes, and the sums restart, after a version without accounting has written the cursors.
     pub series: u64,
     pub out: Amount,
     pub replicated: Amount,
 }
 
-/// A mark, and what has come in since.
+/// A usage mark and the traffic stored since.
 #[derive(Debug)]
 pub(crate) struct PendingUsage {
     pub mark: UsageMark,
-    /// `None`: the metadata has no mark yet.
+    /// `None`: the metadata store has no mark yet.
     pub version: Option<u64>,
-    /// The last entry that came in.
+    /// The last stored entry.
     pub position: Position,
     pub published: Amount,
     pub replicated: Amount,
 }
 
-/// What is durable of a log.
+/// The durable state of a log, as accounting needs it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct LogSummary {
-    /// `None`: the log is gone, and the mark is to go too.
+    /// `None`: the log is deleted, and the mark must be deleted too.
     pub log_version: Option<u64>,
     pub tail: u64,
     pub stored: Amount,
@@ -57,18 +57,18 @@ pub(crate) struct LogSummary {
     pub sealed: Option<LedgerId>,
 }
 
-/// A move of one mark.
+/// One update of a usage mark.
 #[derive(Debug)]
 pub(crate) struct MarkUpdate {
     pub mark: UsageMark,
-    /// What it adds to the totals.
+    /// The usage to add to the totals.
     pub usage: Usage,
     pub mark_version: Option<u64>,
     /// I1
     pub log_version: Option<u64>,
 }
 
-/// What became of a claim.
+/// The outcome of a [`MarkUpdate`].
 #[derive(Debug)]
 pub(crate) enum UpdateOutcome {
     Written {
@@ -76,9 +76,9 @@ pub(crate) enum UpdateOutcome {
     },
     /// The log's record has changed (I1).
     Outdated,
-    /// The metadata has another mark, which a former topic of that name has left.
+    /// The metadata store has a different mark, left by an earlier topic of the same name.
     MarkConflict(Option<Versioned>),
-    /// Nothing was written, for no reason of its own.
+    /// The transaction failed for a reason unrelated to this update.
     Retry,
 }
 
@@ -90,7 +90,7 @@ impl Default for UsageMark {
 }
 
 impl UsageMark {
-    /// A damaged one counts as the mark of a log that is counted up to its end: nothing may be counted twice.
+    /// A corrupt mark is treated as covering the whole log, because nothing may be counted twice.
     pub(crate) fn decode(record: &[u8], end: Position) -> Self {
         serde_json::from_slice(record).unwrap_or_else(|_| Self { position: end, ..Self::default() })
     }
@@ -122,10 +122,10 @@ impl Default for PendingUsage {
 }
 
 impl PendingUsage {
-    /// `None` when the mark says all there is to say.
+    /// `None` if the mark is up to date.
     pub(crate) fn next_update(&self, summary: &LogSummary) -> Option<MarkUpdate> {
         let old = self.mark;
-        // Cursors that were lost or put back take nothing back.
+        // Lost or restored cursors never reduce the totals.
         let is_behind = |new: &OutflowTotals| {
             new.series == old.passed.series
                 && (new.out.0 < old.passed.out.0 || new.replicated.0 < old.passed.replicated.0)
@@ -135,7 +135,7 @@ impl PendingUsage {
         let mark = UsageMark { position: self.position, tail, stored, passed, sealed };
         let has_changed = match self.version {
             None => self.position != Position::EARLIEST,
-            // A cursor ledger that is written again is another one than the mark names.
+            // If cursors are written again, they go to a different ledger than the one in the mark.
             Some(_) => summary.log_version.is_none() || UsageMark { sealed: mark.sealed.or(old.sealed), ..mark } != old,
         };
         if !has_changed {

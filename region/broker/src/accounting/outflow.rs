@@ -1,15 +1,15 @@
-//! What leaves a topic: sent to consumers and regions, and acknowledged by them.
+//! Outgoing traffic of a topic: entries sent to consumers and other regions, and acknowledged by them.
 //!
-//! **What**  An entry is counted when an acknowledgement passes it, and the sums go into the same record of the cursor ledger as that
-//! acknowledgement, as the log's note. Its size is remembered from when it was sent. An entry of unknown size, such as one that a
-//! former owner sent, is *owed*: the note names it until the topic has read it.
+//! An entry is counted when it is acknowledged. The sums are stored as the log's note, in the same cursor ledger record as the
+//! acknowledgement. Entry sizes are remembered at dispatch. An entry of unknown size, such as one that a previous owner sent, is
+//! *owed*: the record lists it until the topic has read it.
 //!
 //! **Invariants**
-//! - I1  an entry is counted when a cursor first has all of it acknowledged, and never by an acknowledgement that was refused.
-//! - I2  an entry is counted at most once for each region, however often its link goes back or begins anew.
-//! - I3  at most [`OWED_MAX`] ranges are owed; what would be more stays uncounted.
+//! - I1  an entry is counted when a cursor first has all of it acknowledged, and never for a rejected acknowledgement.
+//! - I2  an entry is counted at most once per region, however often its link rewinds or restarts.
+//! - I3  at most [`OWED_MAX`] ranges are owed; further ones stay uncounted.
 //!
-//! **Not here**  Reading what is owed (`topic::account`).
+//! **Out of scope**  Reading owed entries (`topic::account`).
 
 use super::mark::OutflowTotals;
 use super::{Amount, Meter, Usage};
@@ -24,46 +24,46 @@ use std::collections::BTreeMap;
 use wire::stored::StoredHead;
 
 const OWED_MAX: usize = 4_000;
-/// While more ranges than these are owed, so many are paid before that is written.
+/// While at least this many ranges are owed, the record is saved only once per this many counted ranges.
 const SAVE_EVERY: usize = 128;
-/// Sizes that are remembered for a cursor that is acknowledged in order, besides one per hole: beyond them one range is owed.
+/// Entry sizes remembered for a cursor with in-order acks, plus one per ack hole. Entries beyond that are owed as one range.
 const SIZES_IN_ORDER_MAX: usize = 50_000;
-/// The same where acknowledgements come in any order: as many as may lie with consumers.
+/// The limit for out-of-order acks: as many entries as consumers may hold unacknowledged.
 const SIZES_MAX: usize = 1_000_000;
 
-/// The first and the last of consecutive entries.
+/// An inclusive range of entries.
 pub(crate) type Span = (Position, Position);
 
-/// A log, and what its operations need.
+/// A log with the time and the effect list that its operations need.
 pub(crate) struct LogAccess<'a> {
     pub now: Now,
     pub ledger: &'a mut ManagedLedger,
     pub fx: &'a mut Effects<ManagedEffect>,
 }
 
-/// What is saved with the cursors.
+/// The outflow state that is saved with the cursors.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct OutflowRecord {
     pub passed: OutflowTotals,
-    /// Up to where each region is counted (I2).
+    /// The last counted position per region (I2).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     links: BTreeMap<RegionName, Position>,
-    /// With the region that got them, if no subscription did.
+    /// Owed ranges, each with the receiving region, or `None` for a subscription.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     owed: Vec<(Span, Option<RegionName>)>,
 }
 
-/// Of one topic.
+/// Counts one topic's outgoing traffic.
 #[derive(Debug, Default)]
 pub(crate) struct Outflow {
     pub record: OutflowRecord,
-    /// Of entries that were sent and are not acknowledged.
+    /// Sizes of sent, unacknowledged entries.
     sizes: BTreeMap<CursorId, BTreeMap<Position, Amount>>,
-    /// What no cursor keeps, since the accountant last took it.
+    /// Usage that is not stored with a cursor, since the accountant last took it.
     egress: Amount,
     reader_out: Amount,
-    /// Something is owed, here or in the durable note.
+    /// Entries may be owed, in memory or in the durable record.
     pub may_owe: bool,
 }
 
@@ -74,12 +74,12 @@ impl OutflowRecord {
         serde_json::from_str(ledger.durable_annotation()?).ok()
     }
 
-    /// The oldest entry that is owed.
+    /// The oldest owed entry.
     pub(crate) fn oldest_owed(&self) -> Option<Position> {
         self.owed.iter().map(|((first, _), _)| *first).min()
     }
 
-    /// What is to be read next.
+    /// The next owed range to read.
     pub(crate) fn next_owed(&self) -> Option<Span> {
         self.owed.first().map(|(span, _)| *span)
     }
@@ -104,7 +104,7 @@ impl OutflowRecord {
 impl Outflow {
     // ---- sending ----
 
-    /// `messages` of an entry go to a consumer.
+    /// Counts the delivery of `messages` messages of an entry to a consumer.
     pub(crate) fn count_delivery(
         &mut self,
         ledger: &ManagedLedger,
@@ -123,7 +123,7 @@ impl Outflow {
             SubType::Exclusive | SubType::Failover => SIZES_IN_ORDER_MAX + acks.holes(),
             SubType::Shared | SubType::KeyShared => SIZES_MAX,
         };
-        // Entries that a consumer has passed over make room: otherwise every later entry would have to be read a second time.
+        // Evict entries that a consumer has skipped; otherwise every later entry would have to be read a second time.
         if let Some(sizes) = self.sizes.get_mut(&cursor).filter(|sizes| sizes.len() >= max && acks.holes() > 0)
             && let Some(oldest) = sizes.first_entry().filter(|oldest| *oldest.key() < acks.last_acked())
         {
@@ -136,7 +136,7 @@ impl Outflow {
         self.egress += sent;
     }
 
-    /// A link has read these.
+    /// Remembers the sizes of entries that a link has read.
     pub(crate) fn record_link_read(&mut self, cursor: CursorId, entries: &[LinkEntry]) {
         for entry in entries {
             let size = if entry.forward == Forward::Yes { Amount::of_entry(&entry.data) } else { Amount::default() };
@@ -144,7 +144,7 @@ impl Outflow {
         }
     }
 
-    /// The subscription acknowledges this entry by itself.
+    /// Counts as zero an entry that the subscription acknowledges itself, without delivery.
     pub(crate) fn record_dropped(&mut self, cursor: CursorId, position: Position) {
         self.remember(cursor, position, Amount::default(), usize::MAX);
     }
@@ -156,7 +156,7 @@ impl Outflow {
         }
     }
 
-    /// Egress, and what went to readers, since the last call.
+    /// Takes the egress and the traffic to readers since the last call.
     pub(crate) fn take_unmarked(&mut self) -> Usage {
         let mut usage = Usage::default();
         (usage[Meter::Egress], usage[Meter::Out]) =
@@ -166,7 +166,7 @@ impl Outflow {
 
     // ---- acknowledging ----
 
-    /// [`ManagedLedger::ack_each`], of different entries.
+    /// [`ManagedLedger::ack_each`] with accounting. The entries must be distinct.
     pub(crate) fn ack_each(&mut self, log: LogAccess<'_>, id: CursorId, acks: &[(Position, Option<AckSet>)], ctx: u64) {
         let is_open = |position: &Position| durable(log.ledger, id).is_some_and(|cursor| !cursor.is_acked(*position));
         let spans: Vec<Span> = acks.iter().map(|(position, _)| *position).filter(is_open).map(|at| (at, at)).collect();
@@ -175,7 +175,7 @@ impl Outflow {
         self.count(log, id, None, spans);
     }
 
-    /// [`ManagedLedger::ack_up_to`].
+    /// [`ManagedLedger::ack_up_to`] with accounting.
     pub(crate) fn ack_up_to(
         &mut self,
         log: LogAccess<'_>,
@@ -190,7 +190,7 @@ impl Outflow {
         self.count(log, id, None, spans);
     }
 
-    /// The same for the cursor of a link: its region has everything up to `last`.
+    /// Cumulative ack on a link's cursor: its region has everything up to `last`.
     pub(crate) fn ack_link(&mut self, log: LogAccess<'_>, region: &RegionName, id: CursorId, last: Position, ctx: u64) {
         let passed = log.ledger.cursor(id).map(Cursor::mark_delete).max(self.record.links.get(region).copied()); // I2
         let span = (log.ledger.next_position(passed.unwrap_or(last)), last);
@@ -199,7 +199,7 @@ impl Outflow {
         self.count(log, id, Some(region), Some(span).filter(|(first, last)| first <= last).into_iter().collect());
     }
 
-    /// Counts those spans that the cursor has acknowledged by now (I1), and lets the record go.
+    /// Counts the spans that the cursor has acknowledged by now (I1), and releases the held cursor record.
     fn count(&mut self, log: LogAccess<'_>, id: CursorId, region: Option<&RegionName>, mut spans: Vec<Span>) {
         let ledger = &*log.ledger;
         spans.retain(|(_, last)| ledger.cursor(id).is_some_and(|cursor| cursor.is_acked(*last)));
@@ -226,7 +226,7 @@ impl Outflow {
         log.ledger.release_records(log.now, note, log.fx);
     }
 
-    /// What was owed first is read up to `through`; `entries` are those of it that the log still has.
+    /// Counts the first owed range up to `through`; `entries` are those of its entries that the log still has.
     pub(crate) fn count_owed(&mut self, log: LogAccess<'_>, entries: &[Entry], through: Position) {
         let Some(((_, last), region)) = self.record.owed.first().cloned() else { return };
         let is_sent = |entry: &&Entry| {
@@ -242,7 +242,7 @@ impl Outflow {
         } else {
             self.record.owed.remove(0);
         }
-        // The note is as long as what is owed: writing it each time would take the square of that.
+        // The record grows with the number of owed ranges, so writing it every time would be quadratic.
         let owed = self.record.owed.len();
         let note = (owed < SAVE_EVERY || owed.is_multiple_of(SAVE_EVERY)).then(|| self.encode_record(log.ledger));
         log.ledger.release_records(log.now, note, log.fx);
@@ -256,14 +256,14 @@ impl Outflow {
         serde_json::to_string(&self.record).unwrap_or_default()
     }
 
-    /// Forgets the sizes of what was skipped, has expired, or belongs to a cursor that is gone.
+    /// Drops the sizes of skipped and expired entries, and those of deleted cursors.
     pub(crate) fn prune(&mut self, ledger: &ManagedLedger) {
         self.sizes.retain(|id, sizes| {
             forget_acked(sizes, ledger.cursor(*id));
             !sizes.is_empty()
         });
         if self.sizes.is_empty() {
-            self.sizes.clear(); // An emptied tree keeps a node.
+            self.sizes.clear(); // An emptied `BTreeMap` keeps a node allocated.
         }
     }
 }
@@ -279,7 +279,7 @@ fn forget_acked(sizes: &mut BTreeMap<Position, Amount>, cursor: Option<&Cursor>)
     }
 }
 
-/// What is not acknowledged up to `last`; that entry stands by itself, since a part of it may remain.
+/// The unacknowledged spans up to `last`. That entry is a span of its own, since part of its batch may stay unacknowledged.
 fn unacked_up_to(cursor: &Cursor, last: Position, ledger: &ManagedLedger) -> Vec<Span> {
     if last <= cursor.mark_delete() || !ledger.contains(last) {
         return Vec::new();

@@ -1,6 +1,6 @@
-//! The quota on what a tenant stores in the region: at it, producers are closed and refused, and nothing else changes.
+//! Per-tenant storage quota in a region. At the limit, producers are closed and rejected; nothing else changes.
 //!
-//! **Tests**  `topic/tests/stored_quota.rs`.
+//! **Tests**  `topic/tests/storage_quota.rs`.
 
 use crate::broker::Broker;
 use crate::context::BrokerContext;
@@ -9,18 +9,18 @@ use managed::ManagedOptions;
 use meta_api::MetaEvent;
 use std::time::Duration;
 
-/// What a tenant at its quota has consumed must not wait minutes for the end of its ledger.
+/// Rolls consumed ledgers over early, so that a tenant at its quota does not wait minutes for the space.
 const CONSUMED_AGE_WHEN_FULL: Duration = Duration::from_secs(1);
 
 impl BrokerContext {
-    /// The tenant's limit, and what it stores in logs and schemas.
+    /// The tenant's limit, and the bytes that it stores in logs and schemas.
     pub(crate) fn storage_quota(&self, tenant: &TenantName) -> Option<(u64, u64)> {
         let most = self.directory.tenant(tenant)?.max_stored_bytes.filter(|most| *most > 0)?;
         Some((most, self.usage.of(tenant).map_or(0, |usage| usage.stored_bytes()) + self.usage.schema_bytes(tenant)))
     }
 
     /// # Errors
-    /// What a producer of a tenant at its limit is told.
+    /// The error text for producers, if the tenant has reached its limit.
     pub(crate) fn check_storage_quota(&self, tenant: &TenantName) -> Result<(), String> {
         let Some((most, used)) = self.storage_quota(tenant).filter(|(most, used)| used >= most) else { return Ok(()) };
         Err(format!(
@@ -38,7 +38,7 @@ impl Broker {
         }
     }
 
-    /// The tenant's limit or its use changed.
+    /// Called when the tenant's limit or usage changed.
     pub(crate) fn apply_storage_quota(&mut self, now: Now, tenant: &TenantName) {
         let is_full = self.core.check_storage_quota(tenant).is_err();
         let full = &mut self.core.usage.full_tenants;

@@ -1,12 +1,12 @@
-//! Finds topics that are not loaded although they hold messages, or more than their marks say, and loads them.
+//! Background sweep that loads unloaded topics which have a backlog or uncounted usage.
 //!
-//! **What**  After a start, and when owners have changed, a node reads the records of all logs with their marks. A topic that holds
-//! messages for subscriptions stays loaded, or no metric, alert or list would show its backlog. Any other is unloaded again once it is
-//! counted, and left alone if it was closed in order. A mark whose log is gone is removed, and what it says is stored with it.
+//! After startup and after ownership changes, a node scans all log records and their usage marks. A topic with a subscription
+//! backlog stays loaded; otherwise no metric, alert or listing would show the backlog. Other topics are unloaded once counted, or
+//! skipped if they were closed cleanly. A mark without a log is deleted, and its stored bytes are subtracted.
 //!
 //! **Invariants**
-//! - I1  at most [`COUNTING_MAX`] topics are being counted at a time, so that those of clients find storage free.
-//! - I2  a sweep that found something is followed by another, ever later; one that found nothing by none.
+//! - I1  at most [`COUNTING_MAX`] topics are counted at a time, to leave storage capacity for topics with clients.
+//! - I2  a sweep that found work is followed by another, with exponential backoff; one that found none is the last.
 
 use super::accountant::UnloadedTopic;
 use super::flush::SWEEP_REQUEST;
@@ -24,23 +24,23 @@ use std::time::Duration;
 use tenancy::keys::{self, Key};
 
 const START_DELAY: Duration = Duration::from_secs(2);
-/// So often the time to the next sweep is doubled (I2).
+/// Maximum doublings of the delay between sweeps (I2).
 const DOUBLINGS_MAX: u32 = 8;
-/// From one portion to the next.
+/// Pause between two steps of a sweep.
 const STEP_INTERVAL: Duration = Duration::from_millis(20);
-/// For an answer of the metadata, and for a topic.
+/// Timeout for a metadata response, and for counting one topic.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const PAGE_RECORDS: u32 = 512;
 const COUNTING_MAX: usize = 16;
 
-/// The sweep that is under way, and the next.
+/// The running sweep and the start of the next one.
 #[derive(Debug, Default)]
 pub(crate) struct Sweep {
     has_started: bool,
     next: Option<Mono>,
-    /// Sweeps in a row that found something.
+    /// Consecutive sweeps that found work.
     streak: u32,
-    /// Of the last request.
+    /// Sequence number of the last request.
     seq: u64,
     pass: Option<SweepPass>,
 }
@@ -53,7 +53,7 @@ struct SweepPass {
     is_scanned: bool,
     has_found: bool,
     to_load: Vec<TopicName>,
-    /// Topics that are being counted, and until when they are waited for.
+    /// Topics that are being counted, each with its timeout.
     counting: Vec<(OwnerId, Mono)>,
 }
 
@@ -62,7 +62,7 @@ impl Sweep {
         self.pass.as_ref().map(|pass| pass.due).or(self.next)
     }
 
-    /// The node hears of the metadata, perhaps for the first time.
+    /// Called on metadata updates; the first call schedules the first sweep.
     pub(crate) fn ensure_started(&mut self, now: Mono) {
         if !std::mem::replace(&mut self.has_started, true) {
             self.schedule(now);
@@ -82,8 +82,8 @@ impl Sweep {
 }
 
 impl BrokerContext {
-    /// Whether a log may have a backlog that is to be seen. One that never had a cursor has none, and loading it would trim what a
-    /// first subscriber could still find.
+    /// Whether a log may have a backlog that must stay visible. A log that never had a cursor has none, and loading it would trim
+    /// entries that a first subscriber could still read.
     pub(crate) fn keeps_loaded(&self, entries: u64, cursor_ledger: Option<LedgerId>) -> bool {
         self.options.load_backlogs && entries > 0 && cursor_ledger.is_some()
     }
@@ -128,7 +128,7 @@ impl Broker {
         pass.due = now.mono + START_DELAY;
         if let MetaResponse::Range { mut items, more } = response {
             if more && items.len() > 1 {
-                items.pop_if(|(key, _)| !key.ends_with(keys::USAGE_MARK)); // It comes again, with its mark.
+                items.pop_if(|(key, _)| !key.ends_with(keys::USAGE_MARK)); // The next page returns it together with its mark.
             }
             (pass.after, pass.is_scanned) = (items.last().map(|(key, _)| key.clone()), !more);
             pass.due = now.mono + STEP_INTERVAL;
@@ -162,7 +162,7 @@ impl Broker {
         }
     }
 
-    /// Without its key it would be taken over at every sweep, and never counted.
+    /// A topic whose encryption key is missing would be loaded by every sweep and never counted.
     fn is_locked(&self, name: &TopicName, log: &ManagedRecord) -> bool {
         let (keyring, tenant) = (&self.core.keyring, name.tenant());
         let oldest = log.ledgers.iter().find_map(|ledger| Some(ledger.key?.version));
@@ -177,7 +177,7 @@ impl Broker {
         self.topics.accountant.adopt_unloaded(slot, UnloadedTopic { name, pending, summary: LogSummary::default() });
     }
 
-    /// The slot of the topic when it is loaded by this. The leader finds an owner for one that has none.
+    /// Returns the topic's slot if this call loads it. On the leader, assigns an owner to a topic that has none.
     fn load_to_count(&mut self, now: Now, name: &TopicName) -> Option<OwnerId> {
         let policies = self.core.directory.effective(name).filter(|_| !self.topics.has(name))?;
         if self.core.owner_of(name) == Owner::Unowned {

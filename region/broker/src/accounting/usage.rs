@@ -1,6 +1,6 @@
-//! The counters of a tenant or a namespace.
+//! Usage counters of a tenant or namespace.
 //!
-//! **What**  Sums wrap around: what one node has stored another may trim, so only the sum over all nodes is never negative.
+//! Sums wrap: one node may trim what another stored, so only the sum over all nodes is guaranteed to be non-negative.
 
 use base::EntryData;
 use bytes::Bytes;
@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use std::ops::{AddAssign, Index, IndexMut, Sub};
 use wire::stored::StoredHead;
 
-/// Messages, and their bytes.
+/// A message count and a byte count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Amount(pub u64, pub u64);
 
-/// What is counted.
+/// A kind of usage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Meter {
     In,
@@ -21,7 +21,7 @@ pub enum Meter {
     ReplicatedIn,
     ReplicatedOut,
     Egress,
-    /// Entries instead of messages; the only one that also falls.
+    /// Counts entries instead of messages. The only meter that can decrease.
     Stored,
 }
 
@@ -34,7 +34,7 @@ impl Amount {
         Self(messages.into(), bytes as u64)
     }
 
-    /// A stored entry as its producer sent it.
+    /// The size of a stored entry as its producer sent it.
     pub(crate) fn of_entry(data: &EntryData) -> Self {
         Self::of(StoredHead::decode(&data.head).map_or(1, |head| head.messages), data.body.len())
     }
@@ -58,7 +58,7 @@ impl Meter {
     pub const ALL: [Self; 6] =
         [Self::In, Self::Out, Self::ReplicatedIn, Self::ReplicatedOut, Self::Egress, Self::Stored];
 
-    /// What its messages and its bytes are called, in records and in answers.
+    /// Field names of the message and byte counters, in records and API responses.
     pub fn names(self) -> [&'static str; 2] {
         match self {
             Self::In => ["msgIn", "bytesIn"],
@@ -72,7 +72,7 @@ impl Meter {
 }
 
 impl Usage {
-    /// Reads a record of the metadata.
+    /// Decodes a metadata record.
     pub fn decode(record: &[u8]) -> Option<Self> {
         let fields: BTreeMap<&str, i64> = serde_json::from_slice(record).ok()?;
         let field = |name| fields.get(name).map_or(0, |value| value.cast_unsigned());
@@ -85,12 +85,12 @@ impl Usage {
         serde_json::to_vec(&fields).unwrap_or_default().into()
     }
 
-    /// Every counter of a sum over all nodes, by its name.
+    /// All counters by name. Only valid for a sum over all nodes.
     pub fn fields(&self) -> impl Iterator<Item = (&'static str, u64)> + '_ {
         self.signed().map(|(name, value)| (name, u64::try_from(value).unwrap_or(0)))
     }
 
-    /// Of a sum over all nodes.
+    /// Only valid for a sum over all nodes.
     pub fn stored_bytes(&self) -> u64 {
         u64::try_from(self[Meter::Stored].1.cast_signed()).unwrap_or(0)
     }

@@ -1,4 +1,4 @@
-//! The totals of all tenants as this node has been told of them.
+//! This node's view of the usage totals of all tenants.
 
 use super::Usage;
 use base::{NamespaceName, NodeId, TenantName};
@@ -9,17 +9,17 @@ use tenancy::keys;
 /// A view of the records under `/usage/`.
 #[derive(Debug, Default)]
 pub struct UsageView {
-    /// With their versions.
+    /// Each record with its version.
     records: BTreeMap<(NamespaceName, NodeId), (u64, Usage)>,
     tenants: BTreeMap<TenantName, Usage>,
     /// The size of each tenant's schemas, which are not in the records.
     schema_bytes: BTreeMap<TenantName, u64>,
-    /// Tenants whose topics were told that they store as much as they may.
+    /// Tenants whose topics have been notified that the storage quota is reached.
     pub(super) full_tenants: BTreeSet<TenantName>,
 }
 
 impl UsageView {
-    /// Of the whole region; `None` for a tenant that has no record.
+    /// The tenant's usage in the whole region; `None` if it has no record.
     pub fn of(&self, tenant: &TenantName) -> Option<Usage> {
         self.tenants.get(tenant).copied()
     }
@@ -36,7 +36,7 @@ impl UsageView {
         }
     }
 
-    /// Takes in a change, and says whose it is.
+    /// Applies a metadata change and returns the affected tenant.
     pub(super) fn apply(&mut self, event: &MetaEvent) -> Option<TenantName> {
         let key = keys::read_usage_key(&event.key)?;
         let tenant = key.0.tenant().clone();

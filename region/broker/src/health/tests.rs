@@ -1,4 +1,4 @@
-//! The health check over bookies and metadata that answer, hang and fail.
+//! Tests of the health check with bookies and metadata that respond, hang and fail.
 
 use super::*;
 use crate::admin_command::AdminCommand;
@@ -9,7 +9,7 @@ fn results(replies: Vec<AdminReply>) -> Vec<String> {
     replies.into_iter().map(text).collect()
 }
 
-/// A check for which no earlier verdict holds.
+/// Runs a check after the cached result has expired.
 fn check(fixture: &mut TestBroker) -> Vec<String> {
     fixture.advance(RESULT_TTL);
     results(fixture.command(AdminCommand::CheckHealth))

@@ -1,7 +1,7 @@
-//! What a node with a master key writes unasked: which master keys it has, and where all tenants are encrypted, their keys.
+//! Background key maintenance: announces this node's master keys and, if all tenants are encrypted, creates their keys.
 //!
-//! **What**  Nobody waits for an answer: what is still missing in the view is asked for again. Several nodes may make a key for one
-//! tenant; the first transaction wins.
+//! Responses are ignored: a write is retried while the view does not show it. Several nodes may create a key for the same tenant;
+//! the first transaction wins.
 
 use super::{EncryptionScope, NodeKeys, TenantKey, json, unchanged};
 use crate::broker::{Broker, NO_REPLY};
@@ -15,18 +15,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::keys::{self, NODE_MASTER_KEYS};
 
-/// After so long without its effect in the view a transaction is sent again.
+/// A transaction is retried if the view does not show its effect after this time.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// Keys that are being made at once.
+/// Maximum number of keys being created at once.
 const CREATING_MAX: usize = 64;
 
-/// What is under way.
+/// Maintenance work in progress.
 #[derive(Debug, Default)]
 pub(super) struct KeyMaintenance {
     due: Option<Mono>,
-    /// When this node may say again which master keys it has.
+    /// Earliest time to announce this node's master keys again.
     announce_at: Mono,
-    /// When each may be asked for again, and the key that was offered.
+    /// The retry time and the proposed key of each tenant.
     creating: BTreeMap<TenantName, (Mono, KeyRecord)>,
 }
 
@@ -36,7 +36,7 @@ impl Broker {
         self.schedule_key_maintenance(now);
         let keyring = &mut self.core.keyring;
         let Some(tenant) = keyring.apply(event) else {
-            // The keys that were offered before the region had a master key have lost.
+            // Keys proposed before the region had a master key have lost their transaction; retry now.
             return keyring.maintenance.creating.values_mut().for_each(|(retry_at, _)| *retry_at = now.mono);
         };
         let (offered, key) = (keyring.maintenance.creating.remove(&tenant), keyring.tenants.get(&tenant));
@@ -53,7 +53,7 @@ impl Broker {
         self.refresh_topics(now, Scope::Tenant(tenant));
     }
 
-    /// Something changed that may leave work to do.
+    /// Schedules maintenance after a change that may require it.
     pub(crate) fn schedule_key_maintenance(&mut self, now: Now) {
         let keyring = &mut self.core.keyring;
         keyring.maintenance.due = keyring.local.as_ref().map(|_| now.mono);
@@ -70,7 +70,7 @@ impl Broker {
         }
     }
 
-    /// Answers whether the view lacks it.
+    /// Returns whether the view still lacks this node's announcement.
     fn announce_masters(&mut self, now: Now) -> bool {
         let (options, keyring) = (&self.core.options, &mut self.core.keyring);
         let stored = keyring.nodes.get(&options.node);
@@ -88,7 +88,7 @@ impl Broker {
         true
     }
 
-    /// Answers whether a tenant lacks its key.
+    /// Returns whether any tenant still lacks its key.
     fn create_keys(&mut self, now: Now) -> bool {
         let (keyring, directory) = (&mut self.core.keyring, &self.core.directory);
         if keyring.scope != EncryptionScope::All {
@@ -102,10 +102,10 @@ impl Broker {
             if offered.is_some_and(|(retry_at, _)| now.mono < *retry_at) {
                 continue;
             }
-            // Why it cannot be is told to whoever opens a topic.
+            // The error is reported to the clients that open a topic.
             let fresh = keyring.rotate((tenant, &KeyRecord::default()), self.core.cluster.view(), now.wall_ms);
             let Ok((fresh, master_unchanged, first)) = fresh else { break };
-            // The same key as before where that may be: an earlier sending may still win, and is then known as ours.
+            // Reuse the proposed key if possible: an earlier attempt may still commit, and is then recognized as ours.
             let record =
                 offered.map(|(_, old)| old.clone()).filter(|old| old.master() == fresh.master()).unwrap_or(fresh);
             let key = keys::tenant_keys_key(tenant);

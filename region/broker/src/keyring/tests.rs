@@ -1,4 +1,4 @@
-//! Whole brokers with keys that come, change and go.
+//! Tests of a whole broker with keys that are created, rotated and deleted.
 
 use super::{EncryptionScope, Keyring, KeyringError, json};
 use crate::BrokerContext;
@@ -23,7 +23,7 @@ fn acme() -> TenantName {
     TenantName::parse("acme").unwrap()
 }
 
-/// A broker, and the master key that its next start has; 0 is none.
+/// A broker, and the master key for its next start; 0 for none.
 fn setup(encrypted: EncryptionScope) -> (TestBroker, Rc<Cell<u8>>) {
     let master = Rc::new(Cell::new(1));
     let given = Rc::clone(&master);
@@ -166,7 +166,7 @@ fn i3_a_node_with_another_master_key_than_the_regions_makes_no_key() {
     assert_eq!(made.unwrap_err(), KeyringError::MissingMaster(id));
 }
 
-/// Its one message is counted, and then its key is deleted.
+/// A topic with one accounted message whose key is then deleted.
 fn locked() -> TestBroker {
     let (mut fixture, _) = setup(EncryptionScope::OnRequest);
     rotate(&mut fixture);

@@ -1,12 +1,12 @@
-//! Rates that topics have together beyond their namespace: those of this node, of resource groups and of tenants.
+//! Rate pools shared across namespaces: the rates of this node, of resource groups and of tenants.
 //!
-//! **What**  The rates of a group or a tenant hold for all nodes together. Its pool is kept while one of its topics is loaded here,
-//! with this node's share of them.
+//! A group's or tenant's rates apply to all nodes together. Its pool holds this node's share, and exists while one of its topics
+//! is loaded here.
 //!
 //! **Invariants**
-//! - I1  of the topics that wait for a pool's or the node's dispatch rate, the one that was served the longest ago wakes first.
+//! - I1  of the topics waiting for a pool's or the node's dispatch rate, the least recently served wakes first.
 //!
-//! **Not here**  How shares are found (`tenancy::SharedRate`), telling other nodes (`telling`).
+//! **Out of scope**  Computing shares (`tenancy::SharedRate`), reporting usage to other nodes (`reporting`).
 
 use super::throttle_history::LimitScope;
 use base::{FixedMap, Mono, OwnerId, TenantName};
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{Directory, EffectiveRates, Rate, RateLimiter, SharedRate, Thousandths};
 
-/// So many turns back topics are told apart, each by a nanosecond (I1).
+/// Topics served within this many turns are ordered by one nanosecond of delay per turn (I1).
 const TURNS: u64 = 100_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,26 +37,26 @@ struct Pool {
     publish: SharedRate,
     dispatch: SharedRate,
     topics: usize,
-    /// The others last heard that nothing is used here; they need not hear it again.
+    /// The last report was zero usage, so another zero need not be sent.
     is_idle: bool,
 }
 
-/// All such rates.
+/// All rate pools of a node.
 #[derive(Debug, Default)]
 pub(crate) struct Pools {
     node_publish: Option<RateLimiter>,
     node_dispatch: Option<RateLimiter>,
     pools: BTreeMap<PoolName, Pool>,
-    /// Of the topics that have any.
+    /// The pools of each topic that has any.
     pools_of: FixedMap<OwnerId, Box<[PoolName]>>,
-    /// Counts how often another topic than the one before was served.
+    /// Incremented whenever a different topic is served.
     turn: u64,
     last_turns: FixedMap<OwnerId, u64>,
     heartbeat_due: Mono,
 }
 
 impl Pools {
-    /// A topic has these rates from now on; those of its group and the node are the directory's.
+    /// Sets a topic's rates. The rates of its group and of the node come from the directory.
     pub(super) fn join(
         &mut self,
         now: Mono,
@@ -84,7 +84,7 @@ impl Pools {
             let both = [rates.tenant_publish, rates.tenant_dispatch];
             names.push(self.enter(now, PoolName::Tenant(tenant.clone()), both, rates.tenant_burst_s));
         }
-        self.leave(slot); // Afterwards: a pool keeps its debt when its only topic stays.
+        self.leave(slot); // Leave last, so that a pool keeps its debt when its only topic stays.
         if !names.is_empty() {
             self.pools_of.insert(slot, names.into());
         }
@@ -112,7 +112,7 @@ impl Pools {
         }
     }
 
-    /// Charges a publish; answers from when it may pass.
+    /// Charges a publish; returns when it may proceed.
     pub(super) fn reserve_publish(&mut self, now: Mono, slot: OwnerId, messages: u32, bytes: u64) -> Mono {
         let mut pass_at = self.node_publish.as_mut().map_or(now, |limiter| limiter.reserve(now, messages, bytes));
         for name in self.pools_of.get(&slot).into_iter().flatten() {
@@ -123,12 +123,12 @@ impl Pools {
         pass_at
     }
 
-    /// Until when the publish rate that is the most in debt is, and whose it is.
+    /// The end and scope of the longest wait among the topic's publish rates.
     pub(super) fn publish_wait(&self, now: Mono, slot: OwnerId) -> Option<(Mono, LimitScope)> {
         self.longest_wait(now, slot, self.node_publish.as_ref(), |pool| &pool.publish)
     }
 
-    /// The same of dispatch rates.
+    /// Like `publish_wait`, for dispatch rates.
     pub(super) fn dispatch_wait(&self, now: Mono, slot: OwnerId) -> Option<(Mono, LimitScope)> {
         self.longest_wait(now, slot, self.node_dispatch.as_ref(), |pool| &pool.dispatch)
     }
@@ -180,7 +180,7 @@ impl Pools {
         (!self.pools.is_empty()).then_some(self.heartbeat_due)
     }
 
-    /// What each pool has used of publishing and of dispatch, when it is time to tell.
+    /// Each pool's publish and dispatch usage, if a heartbeat is due.
     pub(super) fn take_usage(&mut self, now: Mono) -> Vec<(PoolName, [Thousandths; 2])> {
         if now < self.heartbeat_due {
             return Vec::new();
@@ -197,7 +197,7 @@ impl Pools {
         used
     }
 
-    /// The rates of publishing and of dispatch of a pool that is kept here.
+    /// The publish and dispatch rates of a pool that exists on this node.
     pub(super) fn rates(&mut self, name: &PoolName) -> Option<[&mut SharedRate; 2]> {
         self.pools.get_mut(name).map(|pool| [&mut pool.publish, &mut pool.dispatch])
     }

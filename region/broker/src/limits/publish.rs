@@ -1,32 +1,32 @@
-//! What a message pays before it is published: the rates of its producer, topic, namespace, tenant, resource group and node.
+//! Publish rate limiting: charges a message to its producer, topic, namespace, tenant, resource group and node.
 
 use super::Limits;
 use super::throttle_history::{LimitScope, ThrottleReason};
 use base::{Mono, Now, OwnerId, TopicName};
 use tenancy::{Rate, RateLimiter};
 
-/// Whether the rates were asked for a message already.
+/// Whether a message has already been charged to the rate limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Charge {
     Due,
     Taken { pass_at: Mono },
 }
 
-/// Why a message is not published yet. Its session keeps it and brings it again, charged.
+/// Why a message must wait. Its session queues it and retries without charging it again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Throttle {
     Quota(Mono),
-    /// The log, or a consumer of a topic without one, may have room then.
+    /// The log, or a consumer of a non-persistent topic, may have capacity at this time.
     Capacity(Mono),
-    /// Its tenant has its share under way (`shares`).
+    /// The tenant's share of the in-flight window is used up (`shares`).
     Share,
 }
 
-/// A message that wants to pass.
+/// A message to charge.
 pub(crate) struct PublishCharge<'a> {
     pub slot: OwnerId,
     pub topic: &'a TopicName,
-    /// What each producer may publish, and the limiter of this one.
+    /// The per-producer rate, and this producer's limiter.
     pub rate: Rate,
     pub own: &'a mut Option<Box<RateLimiter>>,
     pub messages: u32,
@@ -35,7 +35,7 @@ pub(crate) struct PublishCharge<'a> {
 
 impl Limits {
     /// # Errors
-    /// From when it may pass: sooner than it was told before, if a rate was raised since.
+    /// When the message may proceed; earlier than reported before if a rate was raised meanwhile.
     pub(crate) fn charge_publish(
         &mut self,
         now: Now,

@@ -1,12 +1,12 @@
-//! What nodes tell each other of quotas that they share: within a region, and for tenants that want it between regions.
+//! Usage reports for shared quotas: between the nodes of a region, and between regions for tenants that opt in.
 //!
-//! **What**  Each use has a name, `group|tenant/WHAT/NAME`. Between regions uses travel as a record under [`USAGE_KEY`], which is stored
-//! nowhere; a program that does not know that key ignores it.
+//! Each value is named `group|tenant/RESOURCE/NAME`. Between regions, reports travel as a record under [`USAGE_KEY`] that is
+//! never stored; versions that do not know the key ignore it.
 //!
 //! **Invariants**
-//! - I1  another region hears of a tenant, and counts for it, only where the tenant's record here shares its quotas with that region.
+//! - I1  a tenant's usage is exchanged with another region only if its record here shares its quotas with that region.
 //!
-//! **Tests**  `session/tests/quotas.rs`, `session/tests/far_quotas.rs`.
+//! **Tests**  `session/tests/quotas.rs`, `session/tests/remote_quotas.rs`.
 
 use super::pools::PoolName;
 use crate::broker::Broker;
@@ -18,7 +18,7 @@ use tenancy::{PeerId, Thousandths};
 use wire::cluster::{QUOTAS_MAX, RateUsage};
 use wire::region::RegionFrame;
 
-/// The record's version is the number of the node that tells.
+/// The record's version field carries the reporting node's id.
 pub const USAGE_KEY: &str = "quota-use";
 const RATES: [&str; 2] = ["publish", "dispatch"];
 
@@ -40,12 +40,12 @@ fn parse_name(text: &str) -> Option<(PoolName, &str)> {
 }
 
 impl Broker {
-    /// When this node next tells what it uses of quotas that all share.
+    /// When this node next reports its usage of shared quotas.
     pub fn usage_report_due(&self) -> Option<Mono> {
         earliest(self.limits.pools.next_heartbeat(), self.sessions.usage.remote.next_deadline())
     }
 
-    /// What to tell the other nodes; other regions are told by effects.
+    /// The report for the other nodes; reports for other regions are emitted as effects.
     pub fn take_usage_report(&mut self, now: Now) -> Vec<RateUsage> {
         let mut uses = Vec::new();
         for (name, both) in self.limits.pools.take_usage(now.mono) {
@@ -59,14 +59,14 @@ impl Broker {
         uses.into_iter().map(|(name, resource, used)| RateUsage { name: format_name(&name, resource), used }).collect()
     }
 
-    /// Another node of this region told.
+    /// Handles a report from another node of this region.
     pub fn handle_usage_report(&mut self, now: Now, from: NodeId, quotas: &[RateUsage]) {
         for RateUsage { name, used } in quotas {
             self.apply_usage(now, (None, from), name, *used);
         }
     }
 
-    /// A node of another region told.
+    /// Handles a report from a node of another region.
     pub(crate) fn handle_remote_usage(&mut self, now: Now, region: &RegionName, node: NodeId, record: &[u8]) {
         for (name, used) in serde_json::from_slice::<Vec<(String, Thousandths)>>(record).unwrap_or_default() {
             self.apply_usage(now, (Some(region.clone()), node), &name, used);

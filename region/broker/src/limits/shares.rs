@@ -1,16 +1,16 @@
-//! How much each tenant may have on its way to the disks while several publish at this node.
+//! Weighted fair shares of in-flight publish bytes while several tenants publish on this node.
 //!
-//! **What**  Disks and the lines between nodes take what comes first, so a message waits for all that is under way before it, and a
-//! tenant gets through in proportion to what it has under way. Both are bounded here by a window, which the tenants that have
-//! something under way divide by their weights. What they leave of it, one may take while no other waits.
+//! Disks and inter-node connections are FIFO, so a message waits for everything in flight before it, and a tenant's throughput is
+//! proportional to its in-flight bytes. A window bounds both; active tenants divide it by weight. One tenant may use the spare
+//! capacity while no other waits.
 //!
 //! **Invariants**
-//! - I1  a tenant with less than its share under way never waits, and so neither does one with nothing.
-//! - I2  `bytes` and `weights` are the sums of the accounts; an account has something under way, or somebody who waits.
-//! - I3  what a topic has had under way for [`STUCK_AFTER`] without progress keeps nobody waiting.
-//! - I4  producers of one tenant get their turns in the order in which they began to wait.
+//! - I1  a tenant with less than its share in flight never waits; in particular, one with nothing in flight.
+//! - I2  `bytes` and `weights` are the sums over the accounts; every account has bytes in flight or a waiting producer.
+//! - I3  bytes of a topic that makes no progress for [`STUCK_AFTER`] do not block other publishes.
+//! - I4  the waiting producers of a tenant are served in FIFO order.
 //!
-//! **Not here**  What those who wait have sent (`session::lanes`).
+//! **Out of scope**  The queued messages (`session::throttle_queue`).
 //!
 //! **Tests**  `session/tests/shares.rs`.
 
@@ -22,7 +22,7 @@ use std::time::Duration;
 
 const STUCK_AFTER: Duration = Duration::from_millis(250);
 
-/// A message that wants to be under way.
+/// A message's claim on its tenant's share.
 pub(crate) struct ShareClaim<'a> {
     pub tenant: &'a TenantName,
     pub weight: u32,
@@ -31,7 +31,7 @@ pub(crate) struct ShareClaim<'a> {
     pub bytes: u64,
 }
 
-/// What one topic has under way, and when that last became less.
+/// A topic's in-flight bytes, and when they last decreased.
 #[derive(Debug)]
 struct InFlight {
     bytes: u64,
@@ -46,26 +46,26 @@ struct Account {
     waiting: VecDeque<ProducerKey>,
 }
 
-/// The accounts of all tenants; none while one is alone.
+/// The accounts of all tenants; empty while only one tenant publishes.
 #[derive(Debug, Default)]
 pub(crate) struct Shares {
-    /// 0: nobody waits.
+    /// 0 disables the limit.
     window: u64,
     last: Option<(TenantName, Mono)>,
     shared_until: Mono,
     accounts: BTreeMap<TenantName, Account>,
     bytes: u64,
     weights: u64,
-    /// Tenants of which producers wait.
+    /// Tenants with waiting producers.
     waiting: BTreeSet<TenantName>,
     turn: Option<ProducerKey>,
-    /// Topics that make no progress, and what they have under way (I3).
+    /// Topics that make no progress, with their in-flight bytes (I3).
     stuck: FixedMap<OwnerId, u64>,
     check_at: Option<Mono>,
 }
 
 impl Shares {
-    /// Counts the message if it may go; otherwise its producer waits for a turn.
+    /// Counts the message if it may proceed; otherwise queues its producer.
     pub(crate) fn try_take(&mut self, now: Mono, window: u64, claim: &ShareClaim<'_>) -> bool {
         self.window = window;
         self.record_publisher(now, claim.tenant);
@@ -90,7 +90,7 @@ impl Shares {
         may_go
     }
 
-    /// A topic has settled with so much under way.
+    /// Updates a topic's in-flight bytes after it has settled.
     pub(crate) fn observe(&mut self, now: Mono, tenant: &TenantName, slot: OwnerId, bytes: u64) {
         if let Some(before) = self.stuck.get_mut(&slot) {
             if bytes < std::mem::replace(before, bytes) || bytes == 0 {
@@ -112,7 +112,7 @@ impl Shares {
         }
     }
 
-    /// A producer that may go on until its tenant has no more room, or [`Shares::end_turn`].
+    /// The next waiting producer. It may publish until its tenant's share is used up, or until [`Shares::end_turn`].
     pub(crate) fn begin_turn(&mut self, now: Mono) -> Option<(TenantName, ProducerKey)> {
         let tenant = self.waiting.iter().find(|tenant| self.has_room(now, tenant))?.clone();
         let account = self.accounts.get_mut(&tenant)?;

@@ -1,7 +1,7 @@
-//! How often a consumer may subscribe.
+//! The per-consumer subscribe rate limit.
 //!
-//! **What**  A consumer is known by topic, host, name and number, as in Pulsar: it stays the same over new connections. Its period
-//! begins with its first subscribe. Refused ones do not count.
+//! As in Pulsar, a consumer is identified by topic, host, name and id, which survive reconnects. Its period starts with its first
+//! subscribe. Rejected attempts do not count.
 
 use crate::event::{BrokerError, ErrorCode};
 use crate::subscription::ConsumerSpec;
@@ -11,12 +11,12 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 use tenancy::Rate;
 
-/// Consumers that are remembered; beyond that, those whose periods end first are forgotten.
+/// Maximum number of tracked consumers; those whose periods end first are evicted.
 const CONSUMERS_MAX: usize = 100_000;
-/// Periods that are over and are forgotten with one subscribe.
+/// Expired periods removed per subscribe.
 const EXPIRED_AT_ONCE: usize = 8;
 
-/// The consumers that subscribed lately, by hashes: their names may be long.
+/// Recent subscribers, keyed by hash because their names may be long.
 #[derive(Debug, Default)]
 pub(crate) struct SubscribeLimiter {
     /// When the period ends, and the subscribes in it.
@@ -28,7 +28,7 @@ impl SubscribeLimiter {
     /// Counts a subscribe.
     ///
     /// # Errors
-    /// It is one too many.
+    /// The rate is exceeded.
     pub(crate) fn try_take(
         &mut self,
         now: Mono,

@@ -1,9 +1,9 @@
-//! Which limits have made each tenant wait lately, for whoever asks why it is slow.
+//! Recent throttle events per tenant, for `explain throttle`.
 //!
 //! **Invariants**
-//! - I1  a tenant has at most [`THROTTLE_EVENTS_MAX`] of them; the one that ended the longest ago makes room.
+//! - I1  a tenant has at most [`THROTTLE_EVENTS_MAX`] events; the one that ended first is evicted.
 //!
-//! **Not here**  Their values and remedies, in words (`quotas`).
+//! **Out of scope**  The limits' values and the remedy texts (`quotas`).
 
 use base::{Mono, Now, TenantName, TopicName};
 use std::collections::BTreeMap;
@@ -11,11 +11,11 @@ use std::time::Duration;
 use tenancy::LimitLevel;
 
 pub(crate) const THROTTLE_EVENTS_MAX: usize = 16;
-/// A limit that has let everything pass for so long bites anew.
+/// Throttling after a gap of this length starts a new event.
 pub(crate) const EVENT_ENDS_AFTER: Duration = Duration::from_secs(5);
 const RETENTION: Duration = Duration::from_secs(300);
 
-/// Whose rate it is.
+/// The level at which a limit applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum LimitScope {
     Node,
@@ -37,7 +37,7 @@ impl From<LimitLevel> for LimitScope {
     }
 }
 
-/// A limit.
+/// The limit that throttled a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ThrottleReason {
     Publish(LimitScope),
@@ -59,11 +59,11 @@ impl ThrottleReason {
     }
 }
 
-/// One limit, from when it began to bite.
+/// A period during which one limit was throttling.
 #[derive(Debug)]
 pub(crate) struct ThrottleEvent {
     pub reason: ThrottleReason,
-    /// The first that it met.
+    /// The first topic affected.
     pub topic: TopicName,
     pub since_ms: u64,
     /// The end of the last wait.
@@ -83,12 +83,12 @@ impl ThrottleEvent {
     }
 }
 
-/// Those of all tenants.
+/// The throttle events of all tenants.
 #[derive(Debug, Default)]
 pub(crate) struct ThrottleHistory(BTreeMap<TenantName, Vec<ThrottleEvent>>);
 
 impl ThrottleHistory {
-    /// Somebody of this topic waits until then, or is refused.
+    /// Records that a client of this topic was delayed until `until`, or rejected.
     pub(crate) fn record(&mut self, now: Now, topic: &TopicName, reason: ThrottleReason, until: Mono) {
         let (events, wait) = (self.0.entry(topic.tenant().clone()).or_default(), until.since(now.mono));
         events.retain(|event| !event.matches(reason, topic) || now.mono < event.until + EVENT_ENDS_AFTER);

@@ -1,4 +1,4 @@
-//! Clients that come back while their old connections still hold their places.
+//! Tests of clients that reconnect while their old connections still hold producers and consumers.
 
 use crate::admin_command::{Force, StartAt, TopicOp};
 use crate::fixture::{TestBroker, options};
@@ -14,7 +14,7 @@ use wire::pulsar::{
     KeySharedMode, MessageMetadata, ProducerAccessMode, Schema, ServerError, schema,
 };
 
-/// Just before the old connection is given up, and the rest.
+/// The time until just before the old connection is declared dead, and the remainder.
 const NEARLY: Duration = Duration::from_millis(4_999);
 const REST: Duration = Duration::from_millis(1);
 
@@ -36,7 +36,7 @@ fn with_access(access: ProducerAccessMode) -> CommandProducer {
     CommandProducer { producer_access_mode: Some(access as i32), ..CommandProducer::default() }
 }
 
-/// The kinds of answers, errors by their code.
+/// The kinds of the responses; errors by their code.
 fn kinds(commands: &[Command]) -> Vec<String> {
     let kind = |command: &Command| match command {
         Command::Success(_) => "success".to_owned(),

@@ -1,17 +1,17 @@
-//! Since when nobody uses a subscription or a topic, and when their policies end them.
+//! Inactivity tracking for subscription expiry and inactive topic deletion.
 //!
-//! **What**  Kept only for loaded topics that have such a policy, and looked at whenever they settle.
+//! Only loaded topics with such a policy are tracked; their state is updated whenever they settle.
 //!
-//! **States**  A replicated topic: used → unused → its links rest (other regions have all of it) → alone (theirs rest too) → deleted.
-//! Any use leads back to the first.
+//! **States**  A replicated topic: used → unused → links suspended (other regions have all entries) → unlinked (their links are
+//! suspended too) → deleted. Any use returns it to the first state.
 //!
 //! **Invariants**
-//! - I1  nothing ends early: only time that this process has seen pass counts, by the monotonic clock.
-//! - I2  what ends is judged again in the input that ends it, by the policies of that instant.
-//! - I3  a topic stays while another region lacks some of it, has a link to it, or cannot be reached; a region that has
-//!   refused the topic does not count.
+//! - I1  nothing is deleted early: only time observed by this process counts, by the monotonic clock.
+//! - I2  each deletion is rechecked against the current policies in the step that performs it.
+//! - I3  a topic is kept while another region lacks some of its entries, has a link to it, or is unreachable; a region that has
+//!   declined the topic does not count.
 //!
-//! **Not here**  Deleting a topic (`inactive`), topics without a log (`fleeting`).
+//! **Out of scope**  Deleting a topic (`inactive`), non-persistent topics (`non_persistent`).
 
 use crate::admin_command::TopicOp;
 use crate::broker::Broker;
@@ -26,34 +26,34 @@ use base::{FixedMap, Mono, Now, OwnerId, Position, SubscriptionName, earliest};
 use std::time::Duration;
 use tenancy::InactiveTopicDeleteMode;
 
-/// How long a topic is unused before it is deleted, where its policy names no time.
+/// Inactive time before a topic is deleted, if its policy sets none.
 const INACTIVE_DEFAULT: Duration = Duration::from_secs(60);
-/// How long other regions have no link to a topic before that counts as their not using it: theirs may be moving or loading.
+/// How long other regions must have no link to a topic before it counts as unused there; their replica may be moving or loading.
 const UNLINKED_MIN: Duration = Duration::from_secs(120);
-/// Subscriptions and topics that end in one portion, and the time from one portion to the next.
+/// Subscriptions and topics deleted per step, and the pause between steps.
 const DELETIONS_PER_STEP: usize = 16;
 const STEP_INTERVAL: Duration = Duration::from_millis(20);
 
-/// What is unused of one topic.
+/// The inactivity state of one topic.
 #[derive(Debug, Default)]
 struct Inactivity {
     /// Since when each subscription that may expire has had no consumer; `None` until the topic is seen with that policy.
     subscriptions: Option<Timers<SubId>>,
     /// Subscriptions that were used since the topic last settled.
     used: Vec<SubscriptionName>,
-    /// Since when the topic is, and its last entry then.
+    /// Since when the topic is unused, and its last entry at that time.
     topic: Option<(Mono, Position)>,
     unlinked_since: Option<Mono>,
 }
 
-/// The next thing that happens to a topic unless somebody comes.
+/// The next action on a topic that stays unused.
 #[derive(Clone, Copy, Debug)]
 enum IdleAction {
     SuspendLinks,
     Delete,
 }
 
-/// Those of all topics.
+/// Tracks the inactivity of all topics.
 #[derive(Debug, Default)]
 pub(crate) struct IdleTracker {
     by_slot: FixedMap<OwnerId, Inactivity>,
@@ -66,7 +66,7 @@ impl IdleTracker {
         self.timers.next().map(|due| due.max(self.paused_until))
     }
 
-    /// A topic has settled; true when its links were woken, and it must settle again.
+    /// Called after a topic has settled; true if its links were resumed and it must settle again.
     pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
         let changed = topic.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
         if !topic.has_inactivity_policy() {
@@ -91,7 +91,7 @@ impl IdleTracker {
                 ..
             } => Some(name),
             TopicCall::Produce(_) | TopicCall::Admin { op: TopicOp::Drain | TopicOp::Heard, .. } => None,
-            // Who only looks, as a dashboard does, keeps nothing alive.
+            // Read-only requests, such as a dashboard's, do not count as use.
             _ => return,
         };
         unused.topic = None;
@@ -137,7 +137,7 @@ impl Inactivity {
         }
     }
 
-    /// When the topic has been unused for as long as its policy and its retention say.
+    /// When the topic will have been unused for as long as its policy and its retention require.
     fn inactive_at(&self, topic: &Topic) -> Option<Mono> {
         let (since, _) = self.topic?;
         let policies = &topic.settings.policies;
@@ -216,14 +216,14 @@ impl Broker {
         }
     }
 
-    /// Ends one thing of a topic whose time has come.
+    /// Performs one due action on a topic: expires a subscription, suspends its links or deletes it.
     fn expire_one(&mut self, now: Now, slot: OwnerId) -> Option<()> {
         let name = self.with_topic(slot, now, |topic, _| topic.name.clone())?;
         self.refresh_early(now, &name); // I2
         let topic = self.topics.by_slot.get(&slot).filter(|topic| topic.has_inactivity_policy())?;
         let unused = self.topics.idle.by_slot.get_mut(&slot)?;
         if self.core.directory.namespace(name.namespace()).is_none() {
-            *unused = Inactivity::default(); // Its record cannot be read: nobody knows what it says.
+            *unused = Inactivity::default(); // The namespace's record is unreadable, so its policies are unknown.
         }
         unused.observe(topic, &topic.subs.index.changed, now.mono, &self.core);
         let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now.mono);

@@ -1,13 +1,13 @@
-//! Deleting a topic that nobody uses.
+//! Deletion of an inactive topic.
 //!
-//! **What**  Its log goes, then its record, policies and schemas in one transaction. Unlike an operator's deletion it leaves no mark:
-//! a region that uses the topic again brings it back.
+//! The log is deleted first, then the record, policies and schemas in one transaction. Unlike an explicit deletion it leaves no
+//! tombstone, so a region that uses the topic again recreates it.
 //!
 //! **Invariants**
-//! - I1  a client that comes meanwhile is told to try again, until this node's directory shows the topic gone and it can be created anew.
-//! - I2  a partitioned topic goes only in a transaction that finds none of its partitions.
+//! - I1  clients are told to retry until this node's directory shows the topic deleted and it can be recreated.
+//! - I2  a partitioned topic is deleted only in a transaction that finds none of its partitions.
 //!
-//! **Not here**  When (`idle`).
+//! **Out of scope**  When to delete (`idle`).
 
 use crate::broker::{Broker, NO_REPLY};
 use crate::io::BrokerEffect;
@@ -16,7 +16,7 @@ use base::{Now, RequestId, TopicName};
 use meta_api::{Compare, MetaRequest, Write};
 use tenancy::keys;
 
-/// Versions of a schema, and partitions, that one transaction has room for; where there are more, they stay.
+/// Maximum schema versions or partitions per transaction; if there are more, their records are kept.
 const TXN_KEYS_MAX: u32 = 1_000;
 
 impl Topic {
@@ -31,7 +31,8 @@ impl Topic {
 }
 
 impl Broker {
-    /// Deletes what only this topic has. Partitions and regions share policies and schemas, and both domains of a name its schemas.
+    /// Deletes of the keys that only this topic uses. Partitions and regions share policies and schemas; the persistent and
+    /// non-persistent topics of a name share schemas.
     pub(super) fn owned_key_deletions(&self, name: &TopicName) -> Vec<Write> {
         if name.partition().is_some() || self.core.is_replicated(name) {
             return Vec::new();
@@ -43,7 +44,7 @@ impl Broker {
         schemas.chain([keys::topic_policies_key(name)]).map(|key| Write::Delete { key }).collect()
     }
 
-    /// The directory shows that a topic is gone.
+    /// Called when the directory shows that a topic is deleted.
     pub(crate) fn handle_topic_gone(&mut self, now: Now, name: &TopicName) {
         let is_inactive = |slot: &_| self.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.inactive.is_some());
         let Some(slot) = self.topics.slot_of(name).filter(is_inactive) else { return };

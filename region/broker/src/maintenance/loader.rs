@@ -1,11 +1,11 @@
-//! Loads the topics that have work to do without a client: after a restart, an unload, or a new policy.
+//! Background loading of topics that have work to do without a client: after a restart, an unload or a policy change.
 //!
-//! **What**  A round goes through the region's topics and loads those of this node whose messages, subscriptions or they themselves
-//! end with time, or that other regions wait for. The leader finds owners for such topics where they have none.
+//! A round scans the region's topics and loads this node's topics that have time-based policies or are geo-replicated. The leader
+//! assigns owners to such topics if they have none.
 //!
 //! **Invariants**
-//! - I1  at most [`OPENING_MAX`] topics are loaded at a time, so that those of clients find storage free.
-//! - I2  rounds end when no namespace asks for them and no topic has policies of its own.
+//! - I1  at most [`OPENING_MAX`] topics are opened at a time, to leave storage capacity for topics with clients.
+//! - I2  rounds stop when no namespace needs them and no topic has topic-level policies.
 
 use crate::broker::Broker;
 use crate::context::BrokerContext;
@@ -17,19 +17,19 @@ use cluster::Owner;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, EffectivePolicies};
 
-/// From a change to its round.
+/// Delay from a change to the round that it triggers.
 const START_DELAY: Duration = Duration::from_secs(2);
-/// From one round to the next.
+/// Interval between rounds.
 const ROUND_INTERVAL: Duration = Duration::from_secs(60);
-/// From one portion to the next.
+/// Pause between two steps of a round.
 const STEP_INTERVAL: Duration = Duration::from_millis(20);
-/// How long the next portion waits for topics that are still opening.
+/// How long the next step waits for topics that are still opening.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) const OPENING_MAX: usize = 16;
-/// Namespaces and topics that one portion looks at.
+/// Namespaces and topics scanned per step.
 const SCANNED_MAX: usize = 512;
 
-/// The round that is under way, and the next.
+/// The running round and the start of the next one.
 #[derive(Debug, Default)]
 pub(crate) struct BackgroundLoader {
     next: Option<Mono>,
@@ -41,9 +41,9 @@ struct LoadRound {
     due: Mono,
     /// The last namespace that is done.
     done: Option<NamespaceName>,
-    /// The last topic that was looked at.
+    /// The last scanned topic.
     seen: Option<TopicName>,
-    /// Topics that are opening, and until when they are waited for.
+    /// Topics that are opening, each with its timeout.
     opening: Vec<(OwnerId, Mono)>,
 }
 
@@ -85,7 +85,7 @@ impl BackgroundLoader {
         }
     }
 
-    /// Nodes or owners changed: this node may have other topics now.
+    /// Called when nodes or owners changed: this node may own other topics now.
     pub(crate) fn handle_owners_changed(&mut self, now: Mono) {
         if self.next.is_some() {
             self.begin_by(now + START_DELAY);
@@ -133,7 +133,7 @@ impl Broker {
         self.rounds.round = Some(LoadRound { due: now.mono + STEP_INTERVAL, ..round });
     }
 
-    /// The slot of the topic when it is loaded by this.
+    /// Returns the topic's slot if this call loads it.
     fn load_if_needed(&mut self, now: Now, name: &TopicName) -> Option<OwnerId> {
         if self.topics.has(name) || !has_work(&self.core.directory.effective(name)?, &self.core) {
             return None;

@@ -1,8 +1,8 @@
-//! Changed policies on their way to the loaded topics, in portions.
+//! Incremental application of changed policies to loaded topics.
 //!
 //! **Invariants**
-//! - I1  a portion tells at most [`REFRESHED_MAX`] topics; then other inputs have their turn.
-//! - I2  a topic that is asked for something before its turn is told first.
+//! - I1  a step refreshes at most [`REFRESHED_MAX`] topics, then yields to other inputs.
+//! - I2  a topic that gets a request before its turn is refreshed first.
 
 use crate::broker::Broker;
 use base::{Mono, NamespaceName, Now, OwnerId, TenantName, TopicName};
@@ -10,18 +10,18 @@ use std::collections::VecDeque;
 use std::ops::Bound;
 
 pub(super) const REFRESHED_MAX: usize = 128;
-/// Names that a portion compares.
+/// Topic names scanned per step.
 const SCANNED_MAX: usize = 8_192;
-/// Changes that wait; more than these become one of the whole region.
+/// Maximum queued changes; more are collapsed into one for the whole region.
 const WAITING_MAX: usize = 256;
 
-/// Whose policies changed.
+/// The scope of a policy change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
     Region,
     Tenant(TenantName),
     Namespace(NamespaceName),
-    /// With its partitions.
+    /// Includes its partitions.
     Topic(TopicName),
 }
 
@@ -36,11 +36,11 @@ impl Scope {
     }
 }
 
-/// The changes that some topics have not heard of.
+/// Policy changes not yet applied to all topics.
 #[derive(Debug, Default)]
 pub(crate) struct PolicyRefresh {
     waiting: VecDeque<Scope>,
-    /// How far the first has come.
+    /// The last topic scanned for the first change.
     after: Option<TopicName>,
     due: Option<Mono>,
 }
@@ -52,11 +52,11 @@ impl PolicyRefresh {
 }
 
 impl Broker {
-    /// Policies changed. Where few topics are loaded, they follow before this returns.
+    /// Queues a policy change. If few topics are loaded, they are refreshed before this returns.
     pub(crate) fn refresh_topics(&mut self, now: Now, scope: Scope) {
         self.rounds.handle_policy_change(now.mono, &scope, &self.core);
         let waiting = &mut self.refresh.waiting;
-        // The first may be past some topics already.
+        // The first change may already have passed some topics.
         if waiting.iter().skip(1).any(|other| *other == scope || *other == Scope::Region) {
             return;
         }
@@ -88,7 +88,7 @@ impl Broker {
         slots.into_iter().for_each(|slot| self.refresh_topic(now, slot));
     }
 
-    /// Tells a topic now if its turn may still be to come (I2).
+    /// Refreshes a topic now if a queued change may still apply to it (I2).
     pub(crate) fn refresh_early(&mut self, now: Now, name: &TopicName) {
         if self.refresh.waiting.iter().any(|scope| scope.covers(name))
             && let Some(slot) = self.topics.slot_of(name)

@@ -1,4 +1,4 @@
-//! Policies, through a whole broker.
+//! Policy tests through a whole broker.
 
 mod compaction;
 mod effects;

@@ -1,4 +1,4 @@
-//! What operators ask of a non-persistent topic.
+//! Admin operations on a non-persistent topic.
 
 use crate::admin_command::{AdminReply, FailureKind, Force, TopicDrain, TopicOp};
 use crate::io::AdminId;
@@ -76,7 +76,7 @@ impl NonPersistentTopic {
         self.delete_record(env);
     }
 
-    /// Whoever is connected looks the topic up again; without anybody it ends.
+    /// Disconnects all clients, which repeat the lookup. A topic without clients is deleted.
     pub(crate) fn unload(&mut self, env: &mut TopicEnv<'_>) {
         if self.is_used() {
             self.disconnect_all(env);
@@ -85,7 +85,7 @@ impl NonPersistentTopic {
         }
     }
 
-    /// A subscription consists of its consumers: nothing is lost by it when they are sent away, and they may come back.
+    /// Only disconnects the consumers: the subscription has no other state, and they may resubscribe.
     fn admin_unsubscribe(&mut self, id: AdminId, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
         match self.delete_subscription(name, env) {
             true => reply(env.out, id, AdminReply::Done),
@@ -105,7 +105,7 @@ impl NonPersistentTopic {
         })
     }
 
-    /// Everything that tools show of it. What has to do with storage is 0.
+    /// Topic stats. Storage fields are 0.
     pub(crate) fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
         let now = env.now;
         let mut stats = TopicStats { dropped: Some(self.drops.stats(now.mono)), ..TopicStats::default() };

@@ -1,22 +1,22 @@
-//! How long publishers wait for consumers whose connections are full.
+//! Bounded backpressure on publishers while a consumer's connection is full.
 //!
-//! **What**  A burst comes faster than any socket takes it. Without a pause most of it would be lost to a consumer that is quick enough
-//! for all the rest. So its publisher is not read for a moment; but a consumer that is slow for good slows nobody down.
+//! A burst arrives faster than any socket drains, so without a pause even a fast consumer would lose most of it. The broker
+//! therefore stops reading from the publisher briefly. The budget keeps a permanently slow consumer from slowing publishers down.
 //!
 //! **Invariants**
-//! - I6  publishers of a topic wait [`BUDGET_MAX`] in a row at most, and over any longer time a [`REFILL_DIVISOR`]th of it.
+//! - I6  a topic's publishers wait at most [`BUDGET_MAX`] at a stretch, and 1/[`REFILL_DIVISOR`] of the time in the long run.
 
 use base::Mono;
 use std::time::Duration;
 
-/// The most that was saved up.
+/// The largest budget that can accumulate.
 const BUDGET_MAX: Duration = Duration::from_millis(200);
-/// Of the time that passes, this part is added.
+/// The budget refills by the elapsed time divided by this.
 const REFILL_DIVISOR: u32 = 20;
-/// One pause: many sockets take a megabyte in it.
+/// Length of one pause; many sockets drain a megabyte in this time.
 const PAUSE: Duration = Duration::from_millis(2);
 
-/// What is left of a topic's patience.
+/// The remaining time for which a topic's publishers may be paused.
 #[derive(Debug)]
 pub(super) struct WaitBudget {
     left: Duration,
@@ -28,7 +28,7 @@ impl WaitBudget {
         Self { left: BUDGET_MAX, since: now }
     }
 
-    /// Until when a publisher waits now; `None` when it has waited enough.
+    /// Returns the end of the next pause; `None` if the budget is used up.
     pub(super) fn take(&mut self, now: Mono) -> Option<Mono> {
         self.left = (self.left + now.since(self.since) / REFILL_DIVISOR).min(BUDGET_MAX); // I6
         self.since = now;

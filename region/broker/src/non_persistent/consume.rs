@@ -1,4 +1,4 @@
-//! Consumers of a non-persistent topic. A subscription is there while it has consumers.
+//! Consumers of a non-persistent topic. A subscription exists only while it has consumers.
 
 use crate::event::{BrokerError, ClientEvent, ErrorCode};
 use crate::non_persistent::{NonPersistentTopic, produce};
@@ -11,7 +11,7 @@ use crate::topic::takeover::{Conflict, ConnSet};
 use base::SubscriptionName;
 
 impl NonPersistentTopic {
-    /// A client wants to consume.
+    /// Handles a subscribe request.
     pub(super) fn handle_subscribe(&mut self, spec: SubscribeSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
         let key = spec.consumer.key;
         if !env.out.is_open(key.conn) {
@@ -78,7 +78,7 @@ impl NonPersistentTopic {
         self.subs.get_mut(name).map_or(Ok(()), |sub| sub.handle_flow(key, permits, env.now))
     }
 
-    /// A consumer closed, or its connection is gone, perhaps while it still waited to be added.
+    /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
     pub(crate) fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
         self.forget_waiting(ClientHandle::Consumer(key));
         let partition = self.partition();
@@ -91,7 +91,7 @@ impl NonPersistentTopic {
         self.takeovers.record_departure();
     }
 
-    /// A client ends its subscription, which it may while it is the only one there.
+    /// Handles an unsubscribe request. Without `force`, the consumer must be the only one.
     pub(crate) fn unsubscribe(
         &mut self,
         name: &SubscriptionName,
@@ -117,7 +117,7 @@ impl NonPersistentTopic {
         env.out.emit(key.conn, ClientEvent::Success { request_id });
     }
 
-    /// Ends a subscription with its consumers; false when there is none of this name.
+    /// Deletes a subscription and closes its consumers; false if it does not exist.
     pub(super) fn delete_subscription(&mut self, name: &SubscriptionName, env: &mut TopicEnv<'_>) -> bool {
         let Some(mut sub) = self.subs.remove(name) else { return false };
         self.meters.retain_sent(&sub.traffic(env.now.mono));
@@ -126,7 +126,7 @@ impl NonPersistentTopic {
         true
     }
 
-    /// Closes a consumer whose role has lost its right; false while it has not joined its subscription.
+    /// Closes a consumer whose role lost its permission; false if it has not joined its subscription yet.
     pub(crate) fn revoke_consumer(
         &mut self,
         name: &SubscriptionName,

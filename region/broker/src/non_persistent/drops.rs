@@ -1,7 +1,7 @@
-//! What subscriptions of non-persistent topics miss, and why.
+//! Counters of messages dropped on non-persistent topics, by reason.
 //!
-//! **What**  A message counts once for each subscription that missed it: for the subscription, for its publisher and for the topic.
-//! A message to a topic without subscriptions counts once.
+//! A message counts once per subscription that missed it: for the subscription, the publisher and the topic. A message to a topic
+//! without subscriptions counts once.
 
 use crate::stats::RateMeter;
 use base::Mono;
@@ -11,15 +11,15 @@ use std::collections::BTreeMap;
 /// Why a message was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DropReason {
-    /// Nobody subscribes to the topic.
+    /// The topic has no subscription.
     NoSubscription,
     /// No consumer of the subscription serves the message's key.
     NoConsumer,
-    /// The consumers that could have it want no more for now.
+    /// The eligible consumers have no permits.
     NoPermits,
-    /// The connection of the consumer that could have it is full: it reads too slowly.
+    /// The eligible consumer reads too slowly, and its connection's buffer is full.
     ConnectionFull,
-    /// Another region cannot be reached, or the way there has no room.
+    /// A remote region is unreachable, or the link to it is congested.
     Region,
 }
 
@@ -27,7 +27,7 @@ impl DropReason {
     pub const ALL: [Self; 5] =
         [Self::NoSubscription, Self::NoConsumer, Self::NoPermits, Self::ConnectionFull, Self::Region];
 
-    /// As stats and metrics call it.
+    /// The label in stats and metrics.
     pub fn name(self) -> &'static str {
         match self {
             Self::NoSubscription => "noSubscription",
@@ -39,24 +39,24 @@ impl DropReason {
     }
 }
 
-/// Counts of dropped messages, as tools read them: a part of the stats of a topic, a subscription or a publisher.
+/// Dropped message counts in the stats of a topic, subscription or publisher.
 ///
-/// `msgDropRate` has no default, so that the stats of a topic with a log, which lack it, are read as having none of this.
+/// `msgDropRate` has no default, so that the stats of a persistent topic, which lack it, deserialise without this part.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DropStats {
     /// Messages per second; Pulsar's key.
     pub msg_drop_rate: f64,
-    /// Messages since the topic was loaded; ours, like the next.
+    /// Messages since the topic was loaded. A Meridian extension, like the next field.
     #[serde(default)]
     pub msg_drop_counter: u64,
-    /// The same by [`DropReason::name`]; reasons that never occurred are left out.
+    /// The count by [`DropReason::name`]; reasons that never occurred are omitted.
     #[serde(default)]
     pub msg_drop_reasons: BTreeMap<String, u64>,
 }
 
 impl DropStats {
-    /// Adds those of another partition.
+    /// Adds the counts of another partition.
     pub(crate) fn add(&mut self, other: &Self) {
         self.msg_drop_rate += other.msg_drop_rate;
         self.msg_drop_counter += other.msg_drop_counter;
@@ -65,7 +65,7 @@ impl DropStats {
         }
     }
 
-    /// The same where either may have none.
+    /// Like `add`, where either side may be absent.
     pub(crate) fn add_optional(sum: &mut Option<Self>, other: Option<&Self>) {
         if let Some(other) = other {
             sum.get_or_insert_default().add(other);
@@ -73,7 +73,7 @@ impl DropStats {
     }
 }
 
-/// Counts what is dropped.
+/// Counts dropped messages.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DropCounters {
     rate: RateMeter,

@@ -1,11 +1,11 @@
-//! Messages of a non-persistent topic between regions.
+//! Geo-replication of non-persistent topics.
 //!
-//! **What**  [`Fleeting::forward`] is called once for each message that was published here. It goes once to each region of the topic
-//! that is reached now; what finds no way, or no room on it, is missed there, and counted here.
+//! [`NonPersistentTopic::forward`] sends each locally published message once to every reachable region of the topic. A message
+//! for an unreachable region or a congested link is dropped and counted here.
 //!
 //! **Invariants**
-//! - L1  what came from another region is not forwarded: loops cannot form.
-//! - L2  messages of one topic keep their order on the way: they share a group.
+//! - L1  messages from another region are not forwarded, so loops cannot form.
+//! - L2  messages of one topic stay in order, because they share an ordering group.
 
 use crate::accounting::{Amount, Meter};
 use crate::broker::Broker;
@@ -22,15 +22,15 @@ use tenancy::topic_hash;
 use wire::payload::PayloadHints;
 use wire::region::RegionFrame;
 
-/// Groups of all these topics together: connections remember each that they have seen.
+/// Ordering groups shared by all non-persistent topics. Bounded, because connections keep state per group.
 const GROUPS: u64 = 256;
-/// Far above the numbers of links, which are groups too.
+/// Far above link numbers, which are also used as groups.
 const FIRST_GROUP: u64 = u64::MAX - GROUPS + 1;
 
-/// What a topic knows of other regions.
+/// Drop counters of a topic's remote regions.
 #[derive(Debug, Default)]
 pub(crate) struct RemoteDrops {
-    /// What did not go there.
+    /// Messages that were not sent to the region.
     by_region: BTreeMap<RegionName, DropCounters>,
 }
 
@@ -46,7 +46,7 @@ fn group_of(topic: &TopicName) -> u64 {
 }
 
 impl NonPersistentTopic {
-    /// A message was published here and offered to the subscriptions of this region.
+    /// Forwards a locally published message after it was offered to the local subscriptions.
     pub(super) fn forward(&mut self, body: &Bytes, hints: &PayloadHints, env: &mut TopicEnv<'_>) {
         if self.settings.remote_regions.is_empty() {
             return;
@@ -76,13 +76,13 @@ impl NonPersistentTopic {
         }
     }
 
-    /// What [`Fleeting::forward`] sent found no room on its way.
+    /// Counts messages from [`NonPersistentTopic::forward`] that a congested link dropped.
     fn handle_missed(&mut self, region: &RegionName, messages: u32, env: &TopicEnv<'_>) {
         self.links.record_drop(region, env.now.mono, messages);
         self.drops.record(env.now.mono, DropReason::Region, messages);
     }
 
-    /// By region.
+    /// Replication stats by region.
     pub(super) fn replication(&self, env: &TopicEnv<'_>) -> BTreeMap<String, ReplicatorStats> {
         let now = env.now.mono;
         let of = |region: &RegionName| {
@@ -96,8 +96,7 @@ impl NonPersistentTopic {
 }
 
 impl Broker {
-    /// A region sends what was published there, or could not be sent what was published here. Where nobody uses the topic there is
-    /// nothing to be done.
+    /// Handles a message from another region, or a report that messages to it were dropped. Ignored if the topic is not loaded.
     pub(crate) fn handle_non_persistent_frame(&mut self, now: Now, from: &RegionName, frame: RegionFrame) {
         let (RegionFrame::NonPersistent { topic, .. } | RegionFrame::Dropped { topic, .. }) = &frame else { return };
         let Some(slot) = self.topics.slot_of(topic) else { return };

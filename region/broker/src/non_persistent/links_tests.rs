@@ -1,4 +1,4 @@
-//! Non-persistent topics of regions that know each other.
+//! Tests of geo-replicated non-persistent topics.
 
 use crate::admin_command::{AdminCommand, AdminReply, TopicOp};
 use crate::fixture::clients::named;
@@ -21,7 +21,7 @@ fn event(broker: &mut TestBroker, event: RegionEvent) {
     broker.handle(BrokerInput::Region(event));
 }
 
-/// A producer by connection 1, a consumer by connection 2, and two other regions, of which west is up.
+/// A producer on connection 1, a consumer on connection 2, and two other regions, of which west is up.
 fn fixture() -> TestBroker {
     let regions = ["east", "north", "west"].map(region);
     let mut broker = TestBroker::new(options(), |policies| policies.replication_clusters = BTreeSet::from(regions));
@@ -36,7 +36,7 @@ fn fixture() -> TestBroker {
     broker
 }
 
-/// Regions and bodies of what was sent.
+/// Target region and body of each sent message.
 fn sent(broker: &mut TestBroker) -> Vec<(String, Bytes)> {
     let body = |(to, frame): (RegionName, RegionFrame)| match frame {
         RegionFrame::NonPersistent { topic, messages: 1, body } if topic.to_string() == TOPIC => (to.to_string(), body),
@@ -51,7 +51,7 @@ fn stats(broker: &mut TestBroker) -> TopicStats {
     (**stats).clone()
 }
 
-/// Messages that a region missed, and those that all missed.
+/// Messages dropped for one region, and for all regions together.
 fn missed(stats: &TopicStats, region: &str) -> (u64, Option<u64>) {
     let link = stats.replication[region].dropped.as_ref().unwrap();
     (link.msg_drop_counter, stats.dropped.as_ref().unwrap().msg_drop_reasons.get("region").copied())

@@ -1,4 +1,4 @@
-//! Letting producers of a non-persistent topic in and out: as for a topic with a log, but epochs are not stored.
+//! Producer admission on a non-persistent topic. As on a persistent topic, except that epochs are not stored.
 
 use crate::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady, Redirected};
 use crate::io::ConnId;
@@ -12,7 +12,7 @@ use crate::topic::producers::{Admission, ProducerKey, ProducerSpec};
 use crate::topic::takeover::ConnSet;
 use base::TopicName;
 
-/// Ends a producer from the broker's side; its client looks the topic up again.
+/// Closes a producer from the broker's side; its client repeats the lookup.
 pub(super) fn close(key: ProducerKey, env: &mut TopicEnv<'_>) {
     env.out.emit(key.conn, ClientEvent::ProducerClosed { producer_id: key.producer_id });
     env.out.notify(TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id });
@@ -23,7 +23,7 @@ fn reject(spec: &ProducerSpec, error: BrokerError, env: &mut TopicEnv<'_>) {
     env.out.notify(TopicEvent::ProducerGone { conn: spec.key.conn, producer_id: spec.key.producer_id });
 }
 
-/// Clients log an error that answers nothing; that their producer or consumer is closed has no room for a reason.
+/// Sends the reason as an unsolicited error, which clients log. The close commands have no field for it.
 pub(super) fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
     if let Some(reason) = reason {
         env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
@@ -31,7 +31,7 @@ pub(super) fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut T
 }
 
 impl NonPersistentTopic {
-    /// A client wants to produce.
+    /// Handles a request to create a producer.
     pub(super) fn handle_produce(&mut self, spec: ProducerSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
         if !env.out.is_open(spec.key.conn) || redirect_if_remote(&self.name, LastSequenceId::Known(None), &spec, env) {
             return;
@@ -43,7 +43,7 @@ impl NonPersistentTopic {
         match self.producers.check(&spec) {
             Err(busy) => self.takeovers.add(self.slot, TopicCall::Produce(Box::new(spec)), busy, probed, env.out),
             Ok(Admission::Queued) => {
-                // It is the next when those before it are dead.
+                // Probe the producers ahead of it: if their connections are dead, it is next.
                 self.takeovers.probe_holders(self.slot, &self.producers.holders_to_probe(), env.out);
                 let queued = ClientEvent::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
                 env.out.emit(spec.key.conn, queued);
@@ -100,7 +100,7 @@ impl NonPersistentTopic {
         env.out.emit(spec.key.conn, ClientEvent::ProducerReady(Box::new(ready)));
     }
 
-    /// Welcomes a producer of this topic again; false when it is another topic's, or not admitted yet.
+    /// Resends the success response to a producer; false if it belongs to another topic or is not admitted yet.
     pub(crate) fn repeat_producer(
         &mut self,
         key: ProducerKey,
@@ -114,7 +114,7 @@ impl NonPersistentTopic {
         true
     }
 
-    /// A producer closed or its connection is gone; the next waiter may come in.
+    /// Removes a producer that closed or lost its connection, and admits the next waiting one.
     pub(crate) fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
         self.producers.remove(key);
         self.producer_drops.remove(&key);
@@ -129,7 +129,7 @@ impl NonPersistentTopic {
         }
     }
 
-    /// Closes a producer whose role has lost its right; false while the topic is not ready to.
+    /// Closes a producer whose role lost its permission; false if the topic is not ready.
     pub(crate) fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
         if !self.is_ready() {
             return false;
@@ -137,7 +137,7 @@ impl NonPersistentTopic {
         let waiting = self.takeovers.producers().chain(self.producers.queued()).find(|spec| spec.key == key).cloned();
         self.remove_producer(key, env);
         match waiting {
-            // Its client waits for the answer to that request.
+            // The client still waits for the response to its create request.
             Some(spec) => {
                 let reason = reason.unwrap_or("the right to produce was taken back");
                 reject(&spec, (ErrorCode::Unauthorized, reason.to_owned()), env);
@@ -150,7 +150,7 @@ impl NonPersistentTopic {
         true
     }
 
-    /// Producers of a namespace that is served in another region are sent there. Consumers stay: what is published there comes here.
+    /// Redirects producers if another region is primary. Consumers stay, since messages published there are replicated here.
     pub(crate) fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
         let core = env.core;
         let to = match core.producer_routing(self.name.namespace()) {

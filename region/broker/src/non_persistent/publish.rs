@@ -1,10 +1,10 @@
-//! From a message that a client sent to whoever can take it now, and to its receipt.
+//! Publish path of a non-persistent topic: dispatch to ready consumers, then the receipt.
 //!
 //! **Invariants**
-//! - I2  nothing of a message is kept once it was offered to all subscriptions: memory is that of the connections' windows.
-//! - I3  messages of one producer reach a consumer in their order: each is offered before the next is looked at.
-//! - I4  a message has its receipt when it was offered to every subscription, whoever got it. The receipt names ledger 0 and entry 0,
-//!   as Pulsar's does: clients take −1 for a message that the broker did not look at.
+//! - I2  a message is not kept after it was offered to all subscriptions, so the connections' windows bound the memory.
+//! - I3  a producer's messages reach a consumer in order: each is offered before the next is handled.
+//! - I4  the receipt is sent once the message was offered to every subscription, delivered or not. It carries ledger 0 and
+//!   entry 0, as in Pulsar: clients take −1 to mean that the broker ignored the message.
 
 use crate::accounting::{Amount, Meter};
 use crate::event::{BrokerError, ClientEvent, ErrorCode};
@@ -20,14 +20,14 @@ use bytes::Bytes;
 use managed::Entry;
 use wire::payload::PayloadHints;
 
-/// Where every message of these topics stands.
+/// The position reported for every non-persistent message.
 const NO_POSITION: Position = Position { ledger: LedgerId(0), entry: EntryId(0) };
 
 impl NonPersistentTopic {
-    /// A client sent a message. The session knows that the producer id belongs to this topic.
+    /// Handles a published message. The session has checked that the producer id belongs to this topic.
     ///
     /// # Errors
-    /// What it has to wait for.
+    /// The condition that the message must wait for.
     pub(crate) fn handle_publish(
         &mut self,
         key: ProducerKey,
@@ -73,7 +73,7 @@ impl NonPersistentTopic {
         Ok(())
     }
 
-    /// Until when a message waits: for the next step, or because a consumer that could have it has a full connection.
+    /// Until when a message must wait: for the next step's work budget, or because an eligible consumer's connection is full.
     fn backpressure_until(&mut self, hints: &PayloadHints, env: &TopicEnv<'_>) -> Option<Mono> {
         if env.out.work.is_spent() {
             return Some(env.now.mono);
@@ -91,7 +91,7 @@ impl NonPersistentTopic {
         Ok(hints)
     }
 
-    /// A message that was published in another region: for the subscriptions of this one alone.
+    /// Offers a message from another region to the local subscriptions only.
     pub(crate) fn receive_from_region(&mut self, from: &RegionName, body: &Bytes, env: &mut TopicEnv<'_>) {
         let Ok(hints) = PayloadHints::scan(body) else { return };
         if self.is_ready() {
@@ -110,7 +110,7 @@ impl NonPersistentTopic {
         origin: Option<&RegionName>,
         env: &mut TopicEnv<'_>,
     ) {
-        // Nobody asks for the checksum of what is not stored.
+        // The checksum is unused for entries that are not stored.
         let data = EntryData::with_checksum(Bytes::new(), body.clone(), 0);
         let entry = Entry { position: NO_POSITION, data };
         let message = NonPersistentMessage { entry: &entry, hints, origin, partition: self.partition() };

@@ -1,9 +1,9 @@
-//! The name of a non-persistent topic in the metadata, which is all that is stored of it.
+//! The metadata record of a non-persistent topic, which is its only stored state.
 //!
-//! **What**  Every node lists the topic and finds that it exists, and whoever takes its bundle over deletes it when nobody uses it.
+//! It lets every node list and find the topic. The next owner of the topic's bundle deletes it if the topic is unused.
 //!
 //! **Invariants**
-//! - I5  a node changes the name only while the topic's bundle is its own.
+//! - I5  a node changes the record only while it owns the topic's bundle.
 
 use crate::admin_command::{AdminReply, FailureKind};
 use crate::event::ErrorCode;
@@ -16,12 +16,12 @@ use base::{OwnerId, RequestId};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use tenancy::keys;
 
-/// Conditions of the transaction that writes a name, by their places in it.
+/// Indexes of the conditions in the transaction that creates the record.
 const NAMESPACE_EXISTS: u32 = 0;
 const NAME_ABSENT: u32 = 1;
 
 impl NonPersistentTopic {
-    /// Looks for the name, or writes it where the topic may be created.
+    /// Reads the record, or creates it if the topic may be created.
     pub(super) fn open_record(&mut self, env: &mut TopicEnv<'_>) {
         let Phase::Opening(create) = &self.phase else { return };
         let key = keys::topic_key(&self.name);
@@ -41,13 +41,13 @@ impl NonPersistentTopic {
         self.send_meta(request, env);
     }
 
-    /// Deletes the name, and with it the topic.
+    /// Deletes the record, and with it the topic.
     pub(super) fn delete_record(&mut self, env: &mut TopicEnv<'_>) {
         self.phase = Phase::Deleting;
         let compare = env.core.guard_of(&self.name).into_iter().collect(); // I5
         let mut writes = vec![Write::Delete { key: keys::topic_key(&self.name) }];
         if !self.deleting.is_empty() {
-            // A topic that nobody used for a while comes back as it was.
+            // Only an explicit deletion removes the policies; an idle topic keeps them for its return.
             writes.push(Write::Delete { key: keys::topic_policies_key(&self.name) });
         }
         self.send_meta(MetaRequest::Txn { compare, writes }, env);
@@ -59,7 +59,7 @@ impl NonPersistentTopic {
         env.out.effect(BrokerEffect::Meta { id, request });
     }
 
-    /// The metadata answered.
+    /// Handles a metadata response.
     pub(crate) fn handle_record(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
         if id.seq != self.seq {
             return;
@@ -100,7 +100,7 @@ impl NonPersistentTopic {
     fn become_ready(&mut self, env: &mut TopicEnv<'_>) {
         self.phase = Phase::Ready;
         for call in std::mem::take(&mut self.waiters) {
-            // Not `serve`: one of them may delete the topic.
+            // Not `serve`: an earlier call may delete the topic.
             self.handle_call(call, env);
         }
         env.out.notify(crate::outbox::TopicEvent::TopicChanged { slot: self.slot });

@@ -1,4 +1,4 @@
-//! The way to non-persistent topics: from sessions, other regions and the parts of the broker.
+//! Routing to non-persistent topics from sessions, other regions and the rest of the broker.
 
 use crate::broker::Broker;
 use crate::event::{ClientEvent, ErrorCode};
@@ -27,7 +27,7 @@ impl Topics {
 }
 
 impl Broker {
-    /// Runs `act` on a non-persistent topic and marks it for settling; `None` when the slot is none of such a one.
+    /// Runs `act` on a non-persistent topic and marks it for settling; `None` if the slot holds no such topic.
     pub(crate) fn with_non_persistent<R>(
         &mut self,
         slot: OwnerId,
@@ -38,7 +38,7 @@ impl Broker {
         topics.with_non_persistent(slot, &mut env, act)
     }
 
-    /// Runs `act` on the loaded non-persistent topics whose names it concerns.
+    /// Runs `act` on every loaded non-persistent topic whose name matches `concerns`.
     pub(crate) fn with_non_persistent_topics(
         &mut self,
         now: Now,
@@ -51,8 +51,8 @@ impl Broker {
         }
     }
 
-    /// A node that serves its region alone loads the topics whose names an earlier life left, so that they end when nobody uses
-    /// them. Among several nodes whoever has the bundle does.
+    /// On a single-node region, loads the topics left by an earlier process, so that unused ones are deleted. With several nodes,
+    /// the bundle's owner does that.
     pub(crate) fn load_non_persistent(&mut self, now: Now) {
         if !matches!(self.core.cluster, Ownership::Sole) {
             return;
@@ -68,7 +68,7 @@ impl Broker {
         }
     }
 
-    // ---- what consumers say ----
+    // ---- consumer requests ----
 
     fn is_non_persistent(&self, conn: ConnId, consumer_id: u64) -> bool {
         let session = self.sessions.get(&conn);
@@ -87,7 +87,7 @@ impl Broker {
         self.with_non_persistent(slot, now, |topic, env| act(topic, &name, ConsumerKey { conn, consumer_id }, env))
     }
 
-    /// Handles what is asked of a consumer of a non-persistent topic; gives everything else back.
+    /// Handles a request for a consumer of a non-persistent topic; returns any other request unhandled.
     pub(crate) fn route_non_persistent(
         &mut self,
         now: Now,
@@ -95,7 +95,7 @@ impl Broker {
         request: ClientRequest,
     ) -> Option<ClientRequest> {
         if self.topics.non_persistent.is_empty() {
-            return Some(request); // Most nodes have none, and this is asked for every command.
+            return Some(request); // Fast path: this runs for every command, and most nodes have no such topic.
         }
         let consumer_id = match &request {
             ClientRequest::Flow { consumer_id, .. } | ClientRequest::CloseConsumer { consumer_id, .. } => *consumer_id,
@@ -117,13 +117,13 @@ impl Broker {
                     self.reject_connection(conn, ErrorCode::NotAllowed, &error.to_string());
                 }
             }
-            // Whoever got a message has it, and nothing comes again.
+            // Delivery is at most once, so acks and redelivery requests have no effect.
             ClientRequest::Ack(AckRequest { request_id: Some(request_id), .. }) => {
                 self.out.emit(conn, ClientEvent::Acked { consumer_id, request_id, outcome: Ok(()) });
             }
             ClientRequest::Ack(_) | ClientRequest::Redeliver(_) => (),
             ClientRequest::Seek(request) => match self.authorize_consumer(conn, consumer_id, Operation::Seek) {
-                // There is one place only: as in Pulsar the consumer goes on with what comes next.
+                // There is no position to seek to. As in Pulsar, the consumer continues with the next message.
                 Ok(()) => self.out.emit(conn, ClientEvent::Success { request_id: request.request_id }),
                 Err(rejection) => self.out.reject(conn, request.request_id, rejection),
             },
@@ -147,7 +147,7 @@ impl Broker {
         None
     }
 
-    /// Whether a consumer of a non-persistent topic has joined; `None` when it is none of such a topic.
+    /// Whether a consumer has joined its subscription; `None` if its topic is not non-persistent.
     pub(crate) fn has_non_persistent_consumer(&mut self, now: Now, conn: ConnId, consumer_id: u64) -> Option<bool> {
         self.with_non_persistent_consumer(now, conn, consumer_id, |topic, name, key, _| topic.has_consumer(name, key))
     }
@@ -163,7 +163,7 @@ impl Broker {
         })?
     }
 
-    /// Why a consumer is not told which message is the last; `None` when its topic has a log.
+    /// The error text for a last-message-id request on a non-persistent topic; `None` for a persistent one.
     pub(crate) fn last_message_error(&self, conn: ConnId, consumer_id: u64) -> Option<String> {
         let topic = &self.sessions.get(&conn)?.consumers.get(&consumer_id)?.topic;
         let text = format!("topic {topic} is non-persistent: it keeps no messages, and none is the last");

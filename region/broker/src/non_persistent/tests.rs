@@ -1,4 +1,4 @@
-//! Non-persistent topics, by whole brokers with clients.
+//! Tests of non-persistent topics, with whole brokers and clients.
 
 use crate::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
 use crate::fixture::clients::named;
@@ -29,7 +29,7 @@ fn consumer(request_id: u64, subscription: &str, kind: SubType) -> CommandSubscr
     CommandSubscribe { topic, subscription, request_id, sub_type, ..CommandSubscribe::default() }
 }
 
-/// A broker without storage: nothing here may need it. Connection 1 produces, the others are there.
+/// A broker with stalled storage, which these tests must not need. Connection 1 has a producer; the others are only connected.
 fn fixture(connections: u64, set: impl FnOnce(&mut Policies)) -> TestBroker {
     let mut broker = TestBroker::new(options(), set);
     broker.hold_storage = true;
@@ -39,7 +39,7 @@ fn fixture(connections: u64, set: impl FnOnce(&mut Policies)) -> TestBroker {
     broker
 }
 
-/// Connections consume with 100 permits each.
+/// Subscribes each connection with 100 permits.
 fn consume(broker: &mut TestBroker, subscription: &str, kind: SubType, conns: &[u64]) {
     for conn in conns {
         broker.subscribe(*conn, consumer(2, subscription, kind));

@@ -1,17 +1,17 @@
-//! Effects in their order; receipts that follow each other to one connection are one effect.
+//! An ordered effect queue that coalesces consecutive receipts for one connection into one effect.
 //!
 //! **Invariants**
-//! - I1  no effect overtakes a receipt that was given before it.
+//! - I1  no effect overtakes an earlier receipt.
 
 use crate::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use bytes::{Bytes, BytesMut};
 use wire::pulsar::CommandSendReceipt;
 
-/// See the module.
+/// Pending effects, followed by the receipts being coalesced.
 #[derive(Debug, Default)]
 pub(super) struct EffectQueue {
     effects: Vec<BrokerEffect>,
-    /// Whose `receipts` come behind all `effects`.
+    /// The connection of `receipts`, which follow all `effects`.
     conn: Option<ConnId>,
     receipts: BytesMut,
 }
@@ -22,7 +22,7 @@ impl EffectQueue {
         self.effects.push(effect);
     }
 
-    /// Answers how many bytes it takes.
+    /// Returns the encoded size in bytes.
     pub(super) fn push_receipt(&mut self, conn: ConnId, receipt: &CommandSendReceipt) -> u64 {
         if self.conn != Some(conn) {
             self.flush_receipts();

@@ -1,7 +1,7 @@
-//! Between bundles and the rest of the broker: what they may use, and what they want done.
+//! The interface between bundles and the rest of the broker: their environment and their actions.
 //!
-//! **What**  Bundles decide without topics and sessions at hand. What these are to do comes back as [`OwnershipAction`]s, which the broker
-//! carries out in their order as soon as the bundles have decided.
+//! Bundles decide without access to topics and sessions. They return [`OwnershipAction`]s, which the broker executes in order
+//! right after the decision.
 
 use crate::broker::Broker;
 use crate::context::BrokerContext;
@@ -16,22 +16,22 @@ use base::{Domain, Now, OwnerId, TopicName};
 use cluster::BundleId;
 use std::collections::BTreeMap;
 
-/// Something for topics or sessions to do.
+/// An action for topics or sessions.
 #[derive(Debug)]
 pub(crate) enum OwnershipAction {
-    /// The bundle's topics close in order.
+    /// Close the bundle's topics gracefully.
     Close(BundleId),
-    /// They end at once: others serve them now. What is pending cannot be stored any more, and nobody waits for it.
+    /// Drop its topics at once, because another node owns them. Pending writes cannot be stored and are not awaited.
     Abort(BundleId),
-    /// The topic is loaded, unless it is.
+    /// Load the topic if it is not loaded.
     Load(TopicName),
-    /// Topics look at which nodes may have new ledgers.
+    /// Update the topics' set of bookies for new ledgers.
     RefreshBookies,
-    /// A client's command that was held is decided, by what is known now.
+    /// Decide a held client request from the current view.
     Decide { conn: ConnId, command: HeldRequest, check: OwnershipCheck },
 }
 
-/// What bundles may use while they handle one input.
+/// The environment of bundles while they handle one input.
 pub(crate) struct BundleEnv<'a> {
     pub now: Now,
     pub core: &'a mut BrokerContext,
@@ -52,7 +52,7 @@ impl BundleEnv<'_> {
     }
 }
 
-/// Only its own namespace is looked through: a node that stops asks this of every bundle after every input.
+/// Scans only the bundle's namespace: a stopping node calls this for every bundle after every input.
 fn slots_in<'a>(bundle: &'a BundleId, loaded: &'a BTreeMap<TopicName, OwnerId>) -> impl Iterator<Item = OwnerId> + 'a {
     let of_domain = move |domain| {
         let from = loaded.range(TopicName::min_in(domain, bundle.0.clone())..);
@@ -63,7 +63,7 @@ fn slots_in<'a>(bundle: &'a BundleId, loaded: &'a BTreeMap<TopicName, OwnerId>) 
 }
 
 impl Broker {
-    /// Lets bundles decide, and does what they want.
+    /// Runs `act` on the bundles, then executes their actions.
     pub(crate) fn with_bundles<R>(&mut self, now: Now, act: impl FnOnce(&mut Bundles, &mut BundleEnv<'_>) -> R) -> R {
         let (core, out, loaded) = (&mut self.core, &mut self.out, &self.topics.by_name);
         let mut env = BundleEnv { now, core, out, loaded, actions: Vec::new() };
@@ -74,7 +74,7 @@ impl Broker {
         done
     }
 
-    /// Those without a log are closed.
+    /// Applies `end` to the bundle's persistent topics and closes its non-persistent ones.
     fn end_topics_of(&mut self, now: Now, bundle: &BundleId, mut end: impl FnMut(&mut Topic, &mut TopicEnv<'_>)) {
         for slot in slots_in(bundle, &self.topics.by_name).collect::<Vec<_>>() {
             self.with_topic(slot, now, &mut end);
@@ -119,7 +119,7 @@ mod tests {
     use cluster::{AliveRecord, OwnerRecord};
     use tenancy::{Authorization, BrokerDefaults, keys};
 
-    /// What bundles want after a record changed, with no topic loaded and no broker around them.
+    /// The actions after a record change, without a broker and with no topic loaded.
     fn actions_after(
         bundles: &mut Bundles,
         core: &mut BrokerContext,

@@ -1,17 +1,15 @@
-//! A client was sent here for a topic that is not ours as far as we know, or wants a partition that its topic does not have: it may
-//! know more than we do.
+//! Ownership checks: re-reading the metadata before rejecting a client that may have a newer view than this node.
 //!
-//! **What**  A lookup answers with the new owner as soon as the owner record is committed, and the client may arrive before the change does;
-//! so may one that was told of new partitions. A refusal costs it a pause and another lookup (`session::speech`), or is the last
-//! word. So the command is held while the records are read from the metadata itself, and then decided once.
+//! A lookup returns a new owner as soon as its record is committed, so the client may arrive before the change does. The same
+//! holds for new partitions. A rejection would cost the client a backoff and another lookup (`session::encoder`), or be final. So
+//! the request is held while the records are read from the metadata store, and is then decided once.
 //!
-//! **States**  held: the partitions are asked, if they matter → the same for the owner's record, and our own life → decided.
+//! **States**  held: read the partition count, if relevant → read the owner record and this node's liveness record → decided.
 //!
 //! **Invariants**
-//! - I4  a held command is decided exactly once, or dropped when its connection or its handle closes; at most
-//!   [`HELD_MAX`] are held.
+//! - I4  a held request is decided exactly once, or dropped when its connection or handle closes; at most [`HELD_MAX`] are held.
 //!
-//! **Not here**  Who owns what (`cluster`).
+//! **Out of scope**  The ownership view (`cluster`).
 
 use crate::broker::OWNERSHIP_CHECKS;
 use crate::context::BrokerContext;
@@ -27,26 +25,26 @@ use cluster::{Owner, Ownership};
 use meta_api::{MetaRequest, MetaResponse};
 use tenancy::keys;
 
-/// Commands held at the same time; more are decided by what is known.
+/// Maximum number of held requests; further ones are decided from the local view.
 pub(crate) const HELD_MAX: usize = 10_000;
 
-/// A client's command that waits for the proof.
+/// A client request that waits for an ownership check.
 #[derive(Debug)]
 pub(crate) enum HeldRequest {
     Produce(Box<CreateProducer>),
     Subscribe(Box<SubscribeRequest>),
 }
 
-/// Whether what is known of a topic was compared with the metadata.
+/// Whether the local view of a topic was checked against the metadata store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OwnershipCheck {
     NotDone,
     Done,
-    /// The metadata did not answer.
+    /// The metadata store did not respond.
     Failed,
 }
 
-/// A held command and what is still to be read for it, the next at the end.
+/// A held request and the keys still to read, last first.
 #[derive(Debug)]
 pub(crate) struct PendingCheck {
     conn: ConnId,
@@ -60,7 +58,7 @@ pub(super) fn pending_checks() -> PendingMeta<PendingCheck> {
 }
 
 impl PendingCheck {
-    /// The producer or consumer that the command asks for.
+    /// The producer or consumer that the request creates.
     pub(crate) fn handle(&self) -> ClientHandle {
         let conn = self.conn;
         match &self.command {
@@ -74,7 +72,7 @@ impl PendingCheck {
     }
 }
 
-/// The records that speak against serving a topic here, as far as they are known; the first to be read at the end.
+/// Keys of the records whose local view would reject the topic; they are read last first.
 fn keys_to_check(core: &BrokerContext, topic: &TopicName) -> Vec<String> {
     let mut to_check = Vec::new();
     if let (Some(bundle), Ownership::Shared(view)) = (core.bundle_of(topic), &core.cluster)
@@ -89,15 +87,15 @@ fn keys_to_check(core: &BrokerContext, topic: &TopicName) -> Vec<String> {
 }
 
 impl Bundles {
-    /// Whether the metadata must be asked before a topic's client is refused.
+    /// Whether the metadata store must be read before rejecting a topic's client.
     pub(crate) fn needs_check(&self, core: &BrokerContext, topic: &TopicName, check: OwnershipCheck) -> bool {
         if core.cluster.view().is_some_and(|view| view.is_isolated()) {
-            return false; // The metadata would not answer.
+            return false; // The metadata store is unreachable.
         }
         check == OwnershipCheck::NotDone && !keys_to_check(core, topic).is_empty() && !self.checks.is_full() // I4
     }
 
-    /// Holds a command until the records that speak against it were read.
+    /// Holds a request until the records that would reject it have been read.
     pub(crate) fn begin_check(
         &mut self,
         conn: ConnId,
@@ -109,7 +107,7 @@ impl Bundles {
         self.check_next(PendingCheck { conn, command, keys, check: OwnershipCheck::Done }, env);
     }
 
-    /// Reads the next record, or has the command decided when none is left to be read.
+    /// Reads the next record, or has the request decided when none is left.
     fn check_next(&mut self, pending: PendingCheck, env: &mut BundleEnv<'_>) {
         let finished = match pending.keys.last().cloned() {
             Some(key) => self.checks.send(MetaRequest::Get { key }, pending, env.out).err(),
@@ -120,7 +118,7 @@ impl Bundles {
         }
     }
 
-    /// One of the records was read.
+    /// Handles the read of one record.
     pub(crate) fn handle_check_response(&mut self, id: RequestId, response: &MetaResponse, env: &mut BundleEnv<'_>) {
         let Some(mut pending) = self.checks.take(id) else { return };
         let Some(key) = pending.keys.pop() else { return };
@@ -137,7 +135,7 @@ impl Bundles {
         self.check_next(pending, env);
     }
 
-    /// Producers and consumers that ended: their held commands are dropped (I4).
+    /// Drops the held requests of closed producers and consumers (I4).
     pub(crate) fn drop_held(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
         self.checks.retain(|pending| !has_ended(pending.handle()));
     }

@@ -1,15 +1,15 @@
-//! What this node serves, for the balance of its region, and bundles that have become too large for one node.
+//! Load reports for the region's balancer, and automatic splitting of overloaded bundles.
 //!
-//! **What**  At each beat the topics are counted by their bundles. A bundle of ours that stays beyond a limit is divided between
-//! its topics, and its parts are served apart (`ownership::split`). A node alone in its region divides nothing by itself: there
-//! is nobody to serve the parts.
+//! At each heartbeat, topic load is summed by bundle. An owned bundle that stays over a limit is split by topic count, and its
+//! parts go to different nodes (`ownership::split`). A sole node never splits automatically: no other node could take the parts.
 //!
 //! **Invariants**
-//! - I1  at most one division of this node's own accord begins in a beat, and of a bundle that was too large for [`SAMPLES`] in a row.
-//! - I2  none begins while the disk is full: where the metadata log has no room either, this node would not hear of its own division, and
+//! - I1  at most one automatic split starts per heartbeat, and only for a bundle over a limit for [`SAMPLES`] consecutive
+//!   samples.
+//! - I2  none starts while the disk is full: if the metadata log is full too, this node would not see its own split, and would
 //!   open no new topic of the bundle until there is space.
 //!
-//! **Not here**  Which bundle moves where (`cluster::Balancer`).
+//! **Out of scope**  Which bundle moves where (`cluster::Balancer`).
 
 use crate::admin_command::SplitStrategy;
 use crate::broker::Broker;
@@ -22,12 +22,12 @@ use cluster::{BundleId, NodeLoad, REPORTED_BUNDLES_MAX};
 use std::collections::BTreeMap;
 use tenancy::{Balancing, BundleRange};
 
-/// Beats in a row for which a bundle is too large before it is divided.
+/// Consecutive samples over a limit after which a bundle is split.
 const SAMPLES: u32 = 3;
 const KIB: f64 = 1024.0;
 const MIB: f64 = 1024.0 * 1024.0;
 
-/// What one bundle carries.
+/// The load of one bundle.
 #[derive(Clone, Copy, Debug, Default)]
 struct BundleLoad {
     topics: u64,
@@ -47,22 +47,22 @@ impl BundleLoad {
     }
 }
 
-/// What is remembered from beat to beat.
+/// State kept between load samples.
 #[derive(Debug, Default)]
 pub(super) struct OverloadTracker {
-    /// Bundles that are too large, and for how many beats in a row.
+    /// Bundles over a limit, with the number of consecutive samples.
     over: BTreeMap<BundleId, u32>,
 }
 
 impl Broker {
-    /// Another node, or this one, said what it serves.
+    /// Stores a node's load report, possibly this node's own.
     pub fn set_load(&mut self, node: NodeId, load: NodeLoad) {
         if let cluster::Ownership::Shared(view) = &mut self.core.cluster {
             view.set_load(node, load);
         }
     }
 
-    /// What this node serves now. A bundle that has been too large for some beats begins to be divided.
+    /// Samples this node's load, and starts to split a bundle that has stayed over a limit.
     pub fn sample_load(&mut self, now: Now) -> NodeLoad {
         let loads = self.topics.bundle_loads(&self.core, now);
         self.with_bundles(now, |bundles, env| bundles.split_largest(&loads, env));
@@ -76,7 +76,7 @@ impl Broker {
         NodeLoad { units, read_only: false, bundles }
     }
 
-    /// The bundle of a namespace with the most traffic, as far as its owners have said; `None` without any traffic.
+    /// The namespace's busiest bundle according to the owners' reports; `None` if there is no traffic.
     pub fn hottest_bundle(&self, now: Now, namespace: &NamespaceName) -> Option<BundleRange> {
         let own = self.topics.bundle_loads(&self.core, now).into_iter().map(|(bundle, loads)| (loads.units(), bundle));
         let view = self.core.cluster.view();
@@ -91,7 +91,7 @@ impl Broker {
 }
 
 impl Topics {
-    /// What each bundle with loaded topics carries.
+    /// The load of each bundle with loaded topics.
     fn bundle_loads(&self, core: &BrokerContext, now: Now) -> BTreeMap<BundleId, BundleLoad> {
         let mut loads: BTreeMap<BundleId, BundleLoad> = BTreeMap::new();
         for topic in self.by_slot.values() {
@@ -115,7 +115,7 @@ impl Topics {
 }
 
 impl Bundles {
-    /// Divides the largest of the bundles that have been too large for some beats.
+    /// Splits the largest bundle that has stayed over a limit.
     fn split_largest(&mut self, loads: &BTreeMap<BundleId, BundleLoad>, env: &mut BundleEnv<'_>) {
         let (over, limits) = (&mut self.watch.over, &env.core.directory.defaults().balancing);
         let shared = env.core.cluster.view().is_some_and(|view| !view.is_isolated());

@@ -1,16 +1,14 @@
-//! Who serves a bundle: answered at once, or when somebody does.
+//! Bundle lookups: answered at once, or as soon as the bundle has an owner.
 //!
-//! **What**  A bundle that nobody serves is assigned by whoever is asked for it. A bundle whose owner is known and does not answer
-//! any more is about to be taken over: its lookups wait for that, because a client that is sent to a dead node comes back
-//! after a pause that doubles each time, and finds the new owner seconds after it was there.
+//! The node that receives a lookup for an unowned bundle assigns it. If the owner is disconnected, lookups wait for the takeover:
+//! a client sent to a dead node retries with exponential backoff and would find the new owner seconds late.
 //!
 //! **Invariants**
-//! - I2  one assignment of a bundle is under way at a time; everybody who asks meanwhile waits for it, bounded by
-//!   [`WAITING_MAX`].
+//! - I2  a bundle has at most one assignment in flight; later lookups wait for it, up to [`WAITING_MAX`].
 //! - I5  a lookup waits for a takeover at most [`TAKEOVER_MAX`], and is answered once.
-//! - I6  a bundle without an owner record is assigned only while its namespace's record has the version seen: it was not divided.
+//! - I6  a bundle without an owner record is assigned only if its namespace record is unchanged, so it has not been split.
 //!
-//! **Not here**  Deciding that a node is dead (`cluster::Controller`).
+//! **Out of scope**  Declaring a node dead (`cluster::Controller`).
 
 use crate::admin_command::{AdminReply, FailureKind};
 use crate::context::BrokerContext;
@@ -25,20 +23,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::keys;
 
-/// Lookups that may wait.
+/// Maximum number of waiting lookups.
 const WAITING_MAX: usize = 10_000;
-/// Assignments at once that no client waits for.
+/// Maximum number of concurrent assignments that no client waits for.
 const BACKGROUND_ASSIGNMENTS_MAX: usize = 4;
 
 /// How long a lookup waits for the takeover of a bundle whose owner is not connected.
 pub(crate) const TAKEOVER_MAX: Duration = Duration::from_secs(5);
 
-/// Which condition of an assignment is that of the namespace's record.
+/// Index of the namespace record's compare in an assignment transaction.
 const NAMESPACE_CONDITION: u32 = 2;
 
 const ISOLATED: &str = "this node has lost the majority of its region; try another node, or again";
 
-/// Who asks for the owner of a topic's bundle.
+/// A lookup for the owner of a topic's bundle.
 #[derive(Clone, Debug)]
 struct PendingLookup {
     reply_to: ReplyTo,
@@ -51,22 +49,22 @@ enum ReplyTo {
     Admin(AdminId),
 }
 
-/// Lookups that wait.
+/// Waiting lookups.
 #[derive(Debug, Default)]
 pub(super) struct Lookups {
-    /// Assignments under way (I2).
+    /// Assignments in flight (I2).
     assigning: BTreeMap<BundleId, Vec<PendingLookup>>,
-    /// Where they go, so that the next goes elsewhere.
+    /// Their target nodes, so that the next assignment prefers another node.
     targets: BTreeMap<BundleId, NodeId>,
-    /// Lookups of bundles whose owner is not connected, and until when they wait (I5).
+    /// Lookups for bundles whose owner is disconnected, with their deadlines (I5).
     awaiting_takeover: BTreeMap<BundleId, Vec<(Mono, PendingLookup)>>,
-    /// When the first of them has waited long enough.
+    /// The earliest of those deadlines.
     due: Option<Mono>,
-    /// How many lookups wait in all.
+    /// Total number of waiting lookups.
     waiting: usize,
-    /// Nodes whose connection with this one ended.
+    /// Nodes whose connection to this node was lost.
     lost: BTreeSet<NodeId>,
-    /// Changes that belong together are being taken over, and these bundles are looked at again after the last of them.
+    /// While a batch of changes is applied: the bundles whose lookups are retried afterwards.
     batch: Option<BTreeSet<BundleId>>,
 }
 
@@ -79,7 +77,7 @@ impl Lookups {
 }
 
 impl Bundles {
-    /// Answers a lookup: at once, or when the bundle was assigned.
+    /// Answers a lookup, at once or after the bundle is assigned.
     pub(crate) fn look_up(&mut self, conn: ConnId, request_id: u64, topic: &TopicName, env: &mut BundleEnv<'_>) {
         let Some(bundle) = env.core.bundle_of(topic).filter(|_| env.core.cluster.view().is_some()) else {
             let owner = LookupResult { keep_address: env.core.keep_client_address, ..env.core.local_lookup_result() };
@@ -89,7 +87,7 @@ impl Bundles {
         self.find(lookup, bundle, env.now.mono + TAKEOVER_MAX, env);
     }
 
-    /// An operator's request needs to know who serves a topic.
+    /// Looks up a topic's owner for an admin command.
     pub(crate) fn find_owner(&mut self, id: AdminId, topic: &TopicName, env: &mut BundleEnv<'_>) {
         match env.core.bundle_of(topic).filter(|_| env.core.cluster.view().is_some()) {
             Some(bundle) => {
@@ -124,7 +122,7 @@ impl Bundles {
         }
     }
 
-    /// A connection with another node exists, or has ended.
+    /// Records that a connection to another node was established or lost.
     pub(crate) fn set_peer(&mut self, node: NodeId, connected: bool, env: &mut BundleEnv<'_>) {
         if connected {
             self.lookups.lost.remove(&node);
@@ -134,7 +132,7 @@ impl Bundles {
         }
     }
 
-    /// Something changed that the waiting lookups of a bundle may wait for.
+    /// Retries a bundle's waiting lookups after a change.
     pub(super) fn retry_lookups(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
         if let Some(batch) = &mut self.lookups.batch {
             batch.insert(bundle.clone());
@@ -148,12 +146,12 @@ impl Bundles {
         }
     }
 
-    /// Changes follow that belong together: nobody is answered by the first half of them.
+    /// Starts a batch of related changes; no lookup is answered from a partly applied batch.
     pub(crate) fn begin_batch(&mut self) {
         self.lookups.batch = Some(BTreeSet::new());
     }
 
-    /// All of them are taken over; those of a namespace concern every lookup of its topics.
+    /// Ends the batch and retries the affected lookups, including all those of the changed namespaces.
     pub(crate) fn end_batch(&mut self, namespaces: &BTreeSet<NamespaceName>, env: &mut BundleEnv<'_>) {
         let mut bundles = self.lookups.batch.take().unwrap_or_default();
         let waiters = self.lookups.awaiting_takeover.keys();
@@ -169,12 +167,12 @@ impl Bundles {
         }
     }
 
-    /// When a lookup has waited long enough, or a stop goes on.
+    /// The next lookup timeout or step of a stop.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         earliest(self.lookups.due, self.stopping.as_ref().and_then(|stopping| stopping.due))
     }
 
-    /// Answers the lookups that have waited long enough with what is known.
+    /// Answers timed-out lookups from the current view.
     pub(crate) fn on_deadline(&mut self, env: &mut BundleEnv<'_>) {
         self.continue_stop(env);
         if self.lookups.due.is_some_and(|due| due <= env.now.mono) {
@@ -186,12 +184,12 @@ impl Bundles {
         }
     }
 
-    /// Whether nobody should ask for more owners who can wait: each choice looks at all bundles of the region.
+    /// Whether background work should delay further assignments; each one scans all bundles of the region.
     pub(crate) fn is_assigning_many(&self) -> bool {
         self.lookups.assigning.len() >= BACKGROUND_ASSIGNMENTS_MAX
     }
 
-    /// Finds an owner for a bundle that has none, unless that is under way; false when no node can take it.
+    /// Assigns an unowned bundle unless that is in flight; returns false if no node can take it.
     pub(crate) fn assign(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) -> bool {
         if self.lookups.assigning.contains_key(bundle) {
             return true;
@@ -204,7 +202,7 @@ impl Bundles {
         if let (MetaRequest::Txn { compare, .. }, Some(version)) = (&mut request, namespace)
             && matches!(compare.first(), Some(Compare::Absent { .. }))
         {
-            // I6: the absent record may be that of a bundle which was divided.
+            // I6: the owner record may be absent because the bundle was split.
             compare.push(Compare::Version { key: keys::namespace_key(&bundle.0), version });
         }
         let pending = BundleRequest::Assign { bundle: bundle.clone(), namespace, request: request.clone() };
@@ -216,7 +214,7 @@ impl Bundles {
         true
     }
 
-    /// The compare-and-put of an owner record was answered; `namespace`: the version of its namespace's record at that time.
+    /// Handles an assignment's response. `namespace`: the version of the namespace record at request time.
     pub(super) fn handle_assigned(
         &mut self,
         bundle: &BundleId,
@@ -236,7 +234,7 @@ impl Bundles {
             let bundle = current_bundle(&lookup, bundle, env.core);
             match &error {
                 Some(error) => self.respond_lookup(lookup.reply_to, &bundle, error, env),
-                // The change of the namespace is on its way here.
+                // The namespace change has not reached this node yet.
                 None if changed && !shown => self.lookups.wait(bundle, until, lookup),
                 None if !changed && env.core.cluster.owner(&bundle) == Owner::Unowned => {
                     self.respond_lookup(lookup.reply_to, &bundle, "its owner changes; try again", env);
@@ -274,7 +272,7 @@ impl Bundles {
     }
 }
 
-/// Why no node can be given a bundle.
+/// Why a bundle cannot be assigned to any node.
 fn no_owner_reason(bundle: &BundleId, core: &BrokerContext) -> &'static str {
     match core.cluster.view() {
         Some(view) if view.is_isolated() => ISOLATED,
@@ -285,7 +283,7 @@ fn no_owner_reason(bundle: &BundleId, core: &BrokerContext) -> &'static str {
     }
 }
 
-/// The bundle of a topic that was in this one when it was asked for: it may have been divided since.
+/// The topic's current bundle; the original one may have been split since the lookup.
 fn current_bundle(lookup: &PendingLookup, then: &BundleId, core: &BrokerContext) -> BundleId {
     core.bundle_of(&lookup.topic).unwrap_or_else(|| then.clone())
 }

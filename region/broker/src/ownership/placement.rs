@@ -1,6 +1,6 @@
-//! What operators say about placement, on its way from the metadata to the picture of the region and to the topics' logs.
+//! Applies operators' placement rules from the metadata to the region's view and to the topics' logs.
 //!
-//! **Not here**  What it means (`cluster`).
+//! **Out of scope**  The rules' semantics (`cluster`).
 
 use crate::broker::Broker;
 use crate::context::BrokerContext;
@@ -12,14 +12,14 @@ use serde::de::DeserializeOwned;
 use tenancy::{LocalPolicies, keys};
 
 impl BrokerContext {
-    /// Where the bookies stand, and which of them a namespace prefers.
+    /// The bookies' zones, including the namespace's bookie preferences.
     pub(crate) fn zones_of(&self, namespace: &NamespaceName) -> Zones {
         self.cluster.view().and_then(|view| view.zones_of(namespace)).unwrap_or_else(|| self.zones.clone())
     }
 }
 
 impl Broker {
-    /// The record of a namespace changed, or is gone.
+    /// Applies a changed or deleted namespace record.
     pub(crate) fn place_namespace(&mut self, now: Now, namespace: &NamespaceName) {
         let Ownership::Shared(view) = &mut self.core.cluster else { return };
         let nothing = LocalPolicies::default();
@@ -30,10 +30,10 @@ impl Broker {
     }
 }
 
-/// A record under [`keys::PLACEMENT`] changed. Those of other clusters mean nothing here.
+/// Applies a changed record under [`keys::PLACEMENT`]. Records of other clusters are ignored.
 ///
 /// # Errors
-/// It cannot be read; what it said before still holds.
+/// The record cannot be parsed; its previous value stays in effect.
 pub(super) fn apply(key: &str, value: Option<&[u8]>, env: &mut BundleEnv<'_>) -> serde_json::Result<()> {
     let core = &mut *env.core;
     let rule = match key {

@@ -1,11 +1,11 @@
-//! Giving bundles away: to the node that is to have them, or to whoever is asked next.
+//! Releasing bundles: to a designated node, or for the next lookup to assign.
 //!
-//! **What**  The bundle's topics close first. Then its owner record says who has it, or that nobody has.
+//! The bundle's topics close first. Then its owner record is transferred or cleared.
 //!
 //! **Invariants**
-//! - I3  a bundle is given up only when none of its topics is loaded.
+//! - I3  a bundle is released only when none of its topics is loaded.
 //!
-//! **Not here**  Why a bundle leaves (`cluster::Balancer`, operators); a bundle that is divided when its topics are closed
+//! **Out of scope**  Deciding to release a bundle (`cluster::Balancer`, operators); splitting a bundle once its topics are closed
 //! (`split`).
 
 use crate::io::BrokerEffect;
@@ -14,7 +14,7 @@ use cluster::{BundleId, Owner, Ownership};
 use meta_api::{MetaRequest, MetaResponse};
 
 impl Bundles {
-    /// An operator unloads a bundle. The sole node closes its topics and opens them again on use.
+    /// Unloads a bundle on an operator's request. A sole node closes its topics and reopens them on use.
     pub(crate) fn unload(&mut self, bundle: BundleId, env: &mut BundleEnv<'_>) {
         match env.core.cluster {
             Ownership::Sole => env.push(OwnershipAction::Close(bundle)),
@@ -23,18 +23,18 @@ impl Bundles {
         }
     }
 
-    /// Closes a bundle's topics, and then gives it up.
+    /// Closes a bundle's topics; it is released once they are closed.
     pub(super) fn begin_release(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
         env.push(OwnershipAction::Close(bundle.clone()));
         self.releasing.entry(bundle.clone()).or_insert(false);
     }
 
-    /// Whether a bundle still leaves.
+    /// Whether any bundle is still being released.
     pub(crate) fn is_releasing(&self) -> bool {
         !self.releasing.is_empty()
     }
 
-    /// Gives up the bundles whose last topic has closed.
+    /// Releases the bundles whose last topic has closed.
     pub(crate) fn release(&mut self, env: &mut BundleEnv<'_>) {
         let unrequested = self.releasing.iter().filter(|(_, requested)| !**requested);
         let ready: Vec<BundleId> =
@@ -68,7 +68,7 @@ impl Bundles {
         self.releasing.insert(bundle, requested);
     }
 
-    /// The owner record of a bundle that we give up was answered.
+    /// Handles the response to the release of an owner record.
     pub(super) fn handle_released(
         &mut self,
         bundle: BundleId,
@@ -78,7 +78,7 @@ impl Bundles {
     ) {
         let error = self.apply_written(request, response, env);
         if let Some(error) = error {
-            // Still ours; whoever asks for it finds that nothing changed.
+            // Still owned by this node; lookups see no change.
             let text = format!("bundle {}/{} could not be given up: {error}", bundle.0, bundle.1);
             env.out.effect(BrokerEffect::Alarm { text });
         }
@@ -86,7 +86,7 @@ impl Bundles {
         match env.core.cluster.owner(&bundle) {
             // Unloaded and kept: no other node takes bundles.
             Owner::Local { moving_to: None, .. } => load_replicated(&bundle, env),
-            // The node that was to have it does not count as alive any more: whoever is asked next assigns it.
+            // The target node is no longer alive: release the bundle for the next lookup to assign.
             Owner::Local { moving_to: Some(_), .. } => {
                 let Some(request) = env.core.cluster.view().and_then(|view| view.release(&bundle)) else { return };
                 self.request_release(bundle, request, env);
@@ -95,7 +95,7 @@ impl Bundles {
         }
     }
 
-    /// The node ends: nobody assigns to it any more, and its bundles leave.
+    /// Drains the node for shutdown: it gets no new bundles and releases those it has.
     pub(crate) fn drain(&mut self, env: &mut BundleEnv<'_>) {
         self.draining = true;
         self.announce_draining(env);

@@ -1,18 +1,17 @@
-//! Dividing a bundle: of one range of topics become several, which may be served apart.
+//! Bundle splitting: one hash range becomes several, which different nodes may own.
 //!
-//! **What**  The bundle's topics close; then one transaction changes the namespace's record and the owner records together, and
-//! clients look up again. So at every revision a topic has one bundle and one owner, and what a topic that was opened before
-//! still wants to write finds its owner record gone (ADR 0009 §6). The only node of a region has no such records: there only
-//! the namespace's record changes, and topics stay open.
+//! The bundle's topics close; then one transaction changes the namespace record and the owner records, and clients repeat their
+//! lookups. So at every revision a topic has one bundle and one owner, and writes of a topic opened earlier fail because its
+//! owner record is gone (ADR 0009 §6). A sole node has no owner records: only the namespace record changes, and topics stay open.
 //!
-//! **States**  topics close → the namespace's record is read → the transaction is asked for → divided, or read again when the
-//! namespace's record changed in between.
+//! **States**  topics close → read the namespace record → send the transaction → split, or read again if the namespace record
+//! changed meanwhile.
 //!
 //! **Invariants**
-//! - I7  a bundle is divided only while none of its topics is loaded, unless this node is the only one.
-//! - I8  a division that an operator asked for is answered exactly once.
+//! - I7  a bundle is split only while none of its topics is loaded, unless this node is the only one.
+//! - I8  an operator's split request is answered exactly once.
 //!
-//! **Not here**  Where it is divided best (`tenancy::BundleRange`), who gets the parts (`cluster::View`).
+//! **Out of scope**  Choosing the split point (`tenancy::BundleRange`), assigning the parts (`cluster::View`).
 
 use crate::admin_command::{AdminReply, FailureKind, SplitStrategy};
 use crate::context::BrokerContext;
@@ -24,10 +23,10 @@ use cluster::{BundleId, Owner, OwnerChange};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use tenancy::{PolicyRecord, keys, topic_hash};
 
-/// How often a division is tried because the namespace's record changed meanwhile.
+/// Maximum attempts of a split that conflicts with changes of the namespace record.
 const TRIES_MAX: u32 = 8;
 
-/// A division under way.
+/// A split in progress.
 #[derive(Debug)]
 pub(super) struct Split {
     admin_id: Option<AdminId>,
@@ -39,7 +38,7 @@ pub(super) struct Split {
 type Failure = (FailureKind, String);
 
 impl Bundles {
-    /// Divides a bundle; `admin_id` hears how it went, or the log when nobody asked.
+    /// Splits a bundle. The result goes to `admin_id`; a failed automatic split raises an alarm.
     pub(crate) fn split(
         &mut self,
         admin_id: Option<AdminId>,
@@ -56,7 +55,7 @@ impl Bundles {
         match env.core.cluster.view() {
             Some(_) if env.core.cluster.owner(bundle) != Owner::Unowned => return self.begin_release(bundle, env),
             None if unload => env.push(OwnershipAction::Close(bundle.clone())),
-            // I7: nobody serves it, or nobody else is there to be mistaken for its owner.
+            // I7: the bundle has no owner, or this is the only node.
             None | Some(_) => (),
         }
         if !self.read_for_split(bundle, env) {
@@ -64,7 +63,7 @@ impl Bundles {
         }
     }
 
-    /// Where the bundle is divided, when it can be.
+    /// Validates a split and returns its boundaries.
     fn split_points(
         &self,
         bundle: &BundleId,
@@ -101,7 +100,7 @@ impl Bundles {
         }
     }
 
-    /// The bundle's topics are closed: what its namespace's record says now is what the transaction changes.
+    /// Reads the current namespace record for the transaction, once the bundle's topics are closed.
     pub(super) fn read_for_split(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) -> bool {
         let key = keys::namespace_key(&bundle.0);
         self.request_meta(MetaRequest::Get { key }, BundleRequest::SplitRead { bundle: bundle.clone() }, env)
@@ -126,7 +125,7 @@ impl Bundles {
         }
     }
 
-    /// The namespace's record comes first, so that whoever hears of the change knows the parts before their owners.
+    /// The namespace record is written first, so that watchers see the parts before their owners.
     fn split_request(&self, bundle: &BundleId, found: &Versioned, env: &BundleEnv<'_>) -> Result<MetaRequest, Failure> {
         let split = self.splitting.get(bundle).ok_or_else(moving)?;
         let rejected = |text: String| (FailureKind::Precondition, text);
@@ -135,7 +134,7 @@ impl Bundles {
         let divided =
             record.policies.bundles.split(bundle.1, &split.at).map_err(|error| rejected(error.to_string()))?;
         record.policies.bundles = divided;
-        // The version stays: other regions have bundles of their own.
+        // The version is unchanged: other regions have their own bundles.
         let value = serde_json::to_vec(&record)
             .map_err(|error| (FailureKind::Internal, format!("the namespace's record cannot be written: {error}")))?;
         let owners = match env.core.cluster.view() {
@@ -169,7 +168,7 @@ impl Bundles {
         }
     }
 
-    /// Answers whoever asked (I8). After a success lookups wait until the change arrives here; otherwise the bundle serves on.
+    /// Reports the result (I8). On success, lookups wait until the change arrives here; on failure, the bundle serves again.
     fn end_split(&mut self, bundle: &BundleId, result: Result<(), Failure>, env: &mut BundleEnv<'_>) {
         let Some(split) = self.splitting.remove(bundle) else { return };
         let failed = result.is_err();
@@ -186,7 +185,7 @@ impl Bundles {
         self.retry_lookups(bundle, env);
     }
 
-    /// The bundle was lost or is given away while its topics closed: it is not divided.
+    /// Aborts the split of a bundle that was lost or is being released.
     pub(super) fn abort_split(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
         if let Some(split) = self.splitting.remove(bundle) {
             report_split(split.admin_id, bundle, Err(moving()), env);

@@ -1,6 +1,6 @@
-//! An operator stops this node: its bundles leave at the pace that was asked for, then the process ends as after SIGTERM.
+//! Operator-requested stop: releases bundles at the requested rate, then exits as after SIGTERM.
 //!
-//! **Not here**  How a bundle leaves (`leaving`), how a process ends (`server`).
+//! **Out of scope**  Releasing a bundle (`release`), process shutdown (`server`).
 
 use crate::io::BrokerEffect;
 use crate::ownership::{BundleEnv, Bundles};
@@ -9,19 +9,19 @@ use cluster::BundleId;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-/// Time for the answer to reach whoever asked.
+/// Time for the reply to reach the operator.
 const REPLY_GRACE: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
 pub(super) struct Stopping {
-    /// When the next bundle leaves, or the process ends; `None` once it was told to.
+    /// When the next bundle is released or the process exits; `None` once the exit was requested.
     pub(super) due: Option<Mono>,
     interval: Duration,
     remaining: Vec<BundleId>,
 }
 
 impl Bundles {
-    /// Without a pace all bundles leave at once. Asking again sets the pace anew.
+    /// Without a rate, all bundles are released at once. A repeated request replaces the rate.
     pub(crate) fn stop(&mut self, bundles_per_s: Option<NonZeroU32>, env: &mut BundleEnv<'_>) {
         self.announce_draining(env);
         let (interval, remaining) = match bundles_per_s {
@@ -31,7 +31,7 @@ impl Bundles {
         self.stopping = Some(Stopping { due: Some(env.now.mono + REPLY_GRACE), interval, remaining });
     }
 
-    /// Whether the node ends, for whatever reason.
+    /// Whether the node is shutting down, for any reason.
     pub(crate) fn is_stopping(&self) -> bool {
         self.draining || self.stopping.is_some()
     }

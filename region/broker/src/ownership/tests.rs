@@ -1,4 +1,4 @@
-//! One broker of two nodes, told by a store in memory who is alive and who owns what.
+//! Ownership tests: one broker of a two-node region, with liveness and owner records in an in-memory store.
 
 mod late;
 mod lookups;
@@ -30,13 +30,13 @@ struct TwoNodeBroker {
     store: MetaState,
     replies: Vec<AdminReply>,
     responses: Vec<Command>,
-    /// Answers of the metadata wait here while it is slow.
+    /// Metadata responses are queued here while the store is slow.
     delayed: Option<Vec<BrokerInput>>,
     last_admin_id: u64,
 }
 
 impl TwoNodeBroker {
-    /// Node 1, alive when `alive`, and node 2, which is.
+    /// Node 1, which is alive if `alive`, and node 2, which always is.
     fn new(alive: bool) -> Self {
         let options = BrokerOptions {
             incarnation: 1,
@@ -90,7 +90,7 @@ impl TwoNodeBroker {
         std::mem::take(&mut self.replies)
     }
 
-    /// Answers what the broker asks of the metadata; bookies stay silent.
+    /// Executes the broker's metadata requests; bookies never respond.
     fn settle(&mut self) {
         loop {
             let effects = self.broker.take_effects();
@@ -127,7 +127,7 @@ impl TwoNodeBroker {
         self.handle(BrokerInput::Client(ClientInput::Frames { conn: CONN, frames: vec![frame] }));
     }
 
-    /// A client that has found its way here and subscribes, or makes a producer.
+    /// Connects a client.
     fn connect(&mut self) {
         let info = ConnInfo { peer: "127.0.0.1:9".to_owned(), tls_common_name: None, tls: false };
         self.handle(BrokerInput::Client(ClientInput::Opened { conn: CONN, info }));
@@ -149,13 +149,13 @@ impl TwoNodeBroker {
         self.broker.core().owner_of(&topic())
     }
 
-    /// Gives the topic's bundle to a node.
+    /// Assigns the topic's bundle to a node.
     fn assign_to(&mut self, node: u64) {
         let events = self.assign_unnotified(node);
         self.handle(BrokerInput::MetaEvents(events));
     }
 
-    /// Gives the topic's bundle to a node; the broker has not heard of it yet.
+    /// Assigns the topic's bundle to a node without notifying the broker.
     fn assign_unnotified(&mut self, node: u64) -> Vec<MetaEvent> {
         let bundle = self.broker.core().bundle_of(&topic()).unwrap();
         let view = self.broker.core().cluster.view().unwrap();
@@ -227,7 +227,7 @@ fn a_bundle_moving_to_a_dead_node_is_released() {
     fixture.admin(create());
     let bundle = fixture.broker.core().bundle_of(&topic()).unwrap();
     let move_txn = fixture.broker.core().cluster.view().unwrap().move_bundle(&bundle, NodeId(2)).unwrap();
-    // Node 2 goes down, and this one hears of the wish first.
+    // Node 2 goes down, but this node sees the move first.
     let writes = vec![Write::Delete { key: keys::alive_key(NodeId(2)) }];
     fixture.store.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
     let (_, events) = fixture.store.apply(&move_txn);
@@ -373,7 +373,7 @@ fn split(fixture: &mut TwoNodeBroker) -> Vec<AdminReply> {
     fixture.admin(AdminCommand::SplitBundle { namespace, bundle, strategy: SplitStrategy::Range, unload: false })
 }
 
-/// Answers what the metadata was asked, and what is asked because of that, until all is answered.
+/// Delivers delayed metadata responses, including follow-ups, until none are left.
 fn flush_meta(fixture: &mut TwoNodeBroker) {
     while let Some(later) = fixture.delayed.replace(Vec::new()).filter(|later| !later.is_empty()) {
         later.into_iter().for_each(|input| fixture.handle(input));

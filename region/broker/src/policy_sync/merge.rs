@@ -1,6 +1,6 @@
-//! What is stored of another region's record: the conflict rules, one function for each kind of record.
+//! Conflict resolution for records from other regions, one function per kind of record.
 //!
-//! **Not here**  Storing it, and again when something came between (`policy_sync`); merging field by field (`tenancy`).
+//! **Out of scope**  Storing and retrying (`policy_sync`); the field-by-field merge (`tenancy`).
 
 use crate::context::BrokerContext;
 use crate::primary;
@@ -19,12 +19,12 @@ pub(super) fn is_shared(namespace: &NamespaceName, with: &RegionName, core: &Bro
     record.is_some_and(|record| record.policies.replication_clusters.contains(with))
 }
 
-/// The same for a topic, which may live in other regions than its namespace.
+/// Whether the topic replicates with that region; its list may differ from its namespace's.
 pub(super) fn is_topic_shared(topic: &TopicName, with: &RegionName, core: &BrokerContext) -> bool {
     core.directory.effective(topic).is_some_and(|policies| policies.replication_clusters.contains(with))
 }
 
-/// Whether the record is about something that was deleted here and is not there again.
+/// Whether the record's subject was deleted here and not recreated.
 pub(super) fn is_deleted(key: &Key, core: &BrokerContext) -> bool {
     let directory = &core.directory;
     match key {
@@ -39,7 +39,7 @@ pub(super) fn is_deleted(key: &Key, core: &BrokerContext) -> bool {
     }
 }
 
-/// What holds here when region `from` has this record.
+/// Merges a record from region `from` with the local one.
 pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &BrokerContext) -> Merged {
     match key {
         Key::Tenant(name) => merge_tenant(from, name, value, core),
@@ -64,7 +64,7 @@ fn changed<T: Serialize + PartialEq>(ours: &T, merged: &T) -> Merged {
     if merged == ours { Ok(None) } else { serde_json::to_vec(merged).map(Some).map_err(text_of) }
 }
 
-/// A tenant is created in each region; one that does not let the other region in takes nothing from it.
+/// Tenants are created per region; one that does not allow the sending region ignores its records.
 fn merge_tenant(from: &RegionName, name: &TenantName, value: &[u8], core: &BrokerContext) -> Merged {
     match core.directory.tenant(name) {
         Some(ours) if ours.allowed_clusters.contains(from) => {
@@ -87,7 +87,7 @@ fn merge_namespace(from: &RegionName, namespace: &NamespaceName, value: &[u8], c
         return serde_json::to_vec(&theirs).map(Some).map_err(text_of);
     };
     let merged = ours.merged(&theirs).map_err(text_of)?;
-    // I1: nothing is taken from a region that was left out here meanwhile.
+    // I1: ignore a region that was removed from the list here meanwhile.
     if merged.policies.replication_clusters.contains(from) { changed(ours, &merged) } else { Ok(None) }
 }
 
@@ -99,7 +99,7 @@ fn merge_topic(topic: &TopicName, value: &[u8], core: &BrokerContext) -> Merged 
     }
 }
 
-/// Partitions are only ever added, so the larger number holds.
+/// Partitions are only ever added, so the larger count wins.
 fn merge_partitions(from: &RegionName, topic: &TopicName, value: &[u8], core: &BrokerContext) -> Merged {
     let theirs: PartitionedRecord = serde_json::from_slice(value).map_err(text_of)?;
     if core.directory.has_topic(topic) {

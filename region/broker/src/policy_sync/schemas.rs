@@ -1,10 +1,10 @@
-//! Schemas of topics that live in several regions.
+//! Schema replication between regions.
 //!
-//! **What**  A version that is registered here goes to the other regions at once, on the stream that no message delays, and all when
-//! regions meet. Numbers of versions name the region that gave them (`schema::SchemaRegistry`), so two regions never mean two
-//! schemas by one number, and a message's version is understood wherever the message is.
+//! A version registered here is sent at once, on the stream that messages cannot delay; all versions are sent when regions
+//! connect. Version numbers encode the registering region (`schema::SchemaRegistry`), so a number names the same schema in every
+//! region.
 //!
-//! **Not here**  Clients that ask for a version on its way (`schema_queries`).
+//! **Out of scope**  Clients that request a version still in transit (`schema_queries`).
 //!
 //! **Tests**  `tests/schemas.rs`.
 
@@ -42,7 +42,7 @@ fn regions_of(topic: &TopicName, core: &BrokerContext) -> Vec<RegionName> {
     regions.filter(|region| region != core.directory.cluster_name() && core.is_region_up(region)).collect()
 }
 
-/// A schema is in the metadata: others hear of it if it was registered here.
+/// Sends a newly stored schema to the other regions if it was registered here.
 pub(crate) fn send_registered(key: &str, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) {
     let Some(Key::Schema(topic, version)) = Key::parse(key) else { return };
     if let Some(stored) = known.registered(&topic, version).filter(|_| region_of(version) == Some(core.options.region))
@@ -70,7 +70,7 @@ struct Transfer {
 /// Sends existing schemas to other regions, a step's budget at a time.
 #[derive(Debug, Default)]
 pub(crate) struct SchemaTransfers {
-    /// At most one per scope. They take turns.
+    /// At most one per scope, served round robin.
     queue: VecDeque<Transfer>,
     due: Mono,
 }
@@ -135,7 +135,7 @@ impl Transfer {
 }
 
 impl Broker {
-    /// Another region has a record.
+    /// Handles a record from another region.
     pub(crate) fn receive_record(&mut self, from: &RegionName, key: String, value: Option<Bytes>) {
         if let Some(Key::Schema(topic, version)) = Key::parse(&key)
             && let Some(is_same) =

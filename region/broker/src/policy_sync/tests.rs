@@ -1,4 +1,4 @@
-//! Two regions that send each other records, each over its own metadata in memory. A test carries the frames.
+//! Tests with two regions, each on its own in-memory metadata. The test carries the frames between them.
 
 mod schemas;
 
@@ -37,12 +37,12 @@ struct Region {
     name: RegionName,
     broker: Broker,
     meta: MetaState,
-    /// Changes that the broker has not been told of.
+    /// Changes not yet delivered to the broker.
     events: VecDeque<MetaEvent>,
     /// Frames for the other region, in order.
     sent: VecDeque<RegionFrame>,
     alarms: Vec<String>,
-    /// Requests that the metadata answers later; `None`: it answers at once.
+    /// Delayed metadata requests; `None` if the store responds at once.
     slow: Option<VecDeque<(RequestId, MetaRequest)>>,
 }
 
@@ -77,14 +77,14 @@ impl Region {
         self.deliver_events();
     }
 
-    /// Tells the broker of every change.
+    /// Delivers all pending changes to the broker.
     fn deliver_events(&mut self) {
         while let Some(event) = self.events.pop_front() {
             self.handle(BrokerInput::MetaEvents(vec![event]));
         }
     }
 
-    /// Hands an input in and carries out what comes of it; changes wait for [`Self::deliver_events`].
+    /// Handles an input and executes its effects; changes wait for [`Self::deliver_events`].
     fn handle(&mut self, input: BrokerInput) {
         self.broker.handle(NOW, input);
         for effect in self.broker.take_effects() {
@@ -106,7 +106,7 @@ impl Region {
         self.handle(BrokerInput::Meta { id, response });
     }
 
-    /// Takes a frame of `from` in.
+    /// Receives a frame from region `from`.
     fn receive(&mut self, from: &str, frame: RegionFrame) {
         self.handle(BrokerInput::Region(RegionEvent::Frame { from: region(from), frame }));
         self.deliver_events();
@@ -125,7 +125,7 @@ impl Region {
     }
 }
 
-/// Carries frames until both regions are silent.
+/// Exchanges frames until neither region sends any.
 fn exchange(one: &mut Region, two: &mut Region) {
     for _ in 0..100 {
         let (from_one, from_two) = (std::mem::take(&mut one.sent), std::mem::take(&mut two.sent));
@@ -328,7 +328,7 @@ fn every_record_is_stored_however_many_come_before_the_metadata_answers() {
 #[test]
 fn a_primary_record_reaches_regions_that_its_writer_cannot_reach() {
     let (mut east, mut west) = synced_pair();
-    // Written by a third region, and told to west alone.
+    // Written by a third region, and sent only to west.
     let primary = PrimaryRecord {
         term: 1,
         home: Some(region("west")),

@@ -1,12 +1,12 @@
-//! Lookups of topics that are served in another region, or nowhere for a moment.
+//! Lookups of topics whose primary is another region, or is changing.
 //!
-//! **What**  A lookup does not say what for. Where all subscriptions are replicated everybody who asks belongs home and is sent
-//! there. Otherwise a client that can be sent later stays for now: its reader, or a subscription that this region has for itself,
-//! is served here, and what is not is sent home by name (`topics`). While a namespace moves, lookups wait for the end of it: a client
-//! that is refused comes back after a pause that doubles each time.
+//! A lookup does not state its purpose. If all subscriptions are replicated, every client is redirected to the primary region.
+//! Otherwise a client that supports topic migration stays for now: its readers and local subscriptions are served here, and its
+//! other producers and consumers are redirected individually (`topics`). During a switchover lookups are parked, because a
+//! rejected client would retry with exponential backoff.
 //!
 //! **Invariants**
-//! - I3  at most [`PARKED_MAX`] lookups wait, each at most [`PARKED_TIME_MAX`]; each is answered once.
+//! - I3  at most [`PARKED_MAX`] lookups wait, each at most [`PARKED_TIME_MAX`]; each gets exactly one response.
 
 use crate::broker::Broker;
 use crate::client_library::ClientLibrary;
@@ -18,14 +18,14 @@ use base::{Mono, NamespaceName, Now, RegionName, TopicName};
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// Lookups that may wait.
+/// Maximum number of parked lookups.
 const PARKED_MAX: usize = 100_000;
-/// A move takes 10 s at most, and the home needs a moment to take its namespace back.
+/// A switchover takes at most 10 s, and the old primary needs a moment more to roll it back.
 const PARKED_TIME_MAX: Duration = Duration::from_secs(12);
-/// The first version of Pulsar's protocol that can send a producer or consumer to another region.
+/// The first Pulsar protocol version that can redirect a producer or consumer to another region.
 pub(crate) const MIGRATION_VERSION: i32 = 20;
 
-/// A lookup that waits.
+/// A lookup that waits until the primary region is known.
 #[derive(Debug)]
 struct ParkedLookup {
     conn: ConnId,
@@ -34,7 +34,7 @@ struct ParkedLookup {
     until: Mono,
 }
 
-/// All of them, in the order in which they came.
+/// Parked lookups in arrival order.
 #[derive(Debug, Default)]
 pub(crate) struct ParkedLookups(VecDeque<ParkedLookup>);
 
@@ -48,13 +48,13 @@ impl ParkedLookups {
     }
 }
 
-/// Whether a producer or consumer of this client can be sent to another region.
+/// Whether this client's producers and consumers can be redirected to another region.
 fn supports_migration(session: &Session) -> bool {
     session.protocol_version >= MIGRATION_VERSION
 }
 
 impl Broker {
-    /// Answers a lookup of a topic that is not served here, or keeps it; false when it is to be answered as any other.
+    /// Responds to or parks the lookup of a topic that is not served here; false if it needs normal handling.
     pub(crate) fn redirect_lookup(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &TopicName) -> bool {
         let namespace = topic.namespace();
         match self.core.consumer_routing(namespace) {
@@ -83,8 +83,8 @@ impl Broker {
         }
     }
 
-    /// A lone server that found its name by itself has clients come back by the address that they used. The Go client takes for that
-    /// any one of the addresses that it was given, also that of another region: it is told the one that is registered.
+    /// A standalone server with an auto-detected hostname tells clients to reuse the address that they connected to. The Go
+    /// client then picks any address of its service URL, even another region's, so it gets the registered URL instead.
     fn respond_with_registered_url(&mut self, conn: ConnId, request_id: u64, namespace: &NamespaceName) -> bool {
         let is_go = self
             .sessions
@@ -110,7 +110,7 @@ impl Broker {
     ) -> Result<LookupResult, (ErrorCode, String)> {
         let urls = self.core.broker_urls(home, conn);
         let tls = self.sessions.get(&conn).is_some_and(|session| session.info.tls);
-        // A client that speaks TLS reads that URL alone, and the other way round.
+        // A TLS client reads only the TLS URL, and a plaintext client only the other one.
         let known = if tls { &urls.tls } else { &urls.plain };
         if known.is_none() {
             return Err((ErrorCode::NotReady, Routing::Remote(home).reason(namespace, false)));
@@ -128,7 +128,7 @@ impl Broker {
         })
     }
 
-    /// It is known again where a namespace is served: lookups that waited are answered.
+    /// Responds to the parked lookups of a namespace whose primary is known again.
     pub(crate) fn release_lookups(&mut self, now: Now, namespace: &NamespaceName) {
         let parked = std::mem::take(&mut self.primaries.parked.0);
         let (released, rest) = parked.into_iter().partition(|parked| parked.topic.namespace() == namespace);
@@ -144,7 +144,7 @@ impl Broker {
         }
     }
 
-    /// Answers the lookups that have waited long enough with what is known.
+    /// Rejects the lookups that have been parked for too long.
     pub(crate) fn expire_parked(&mut self, now: Now) {
         while self.primaries.parked.next_deadline().is_some_and(|due| due <= now.mono) {
             let Some(ParkedLookup { conn, request_id, topic, .. }) = self.primaries.parked.0.pop_front() else {

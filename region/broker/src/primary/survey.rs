@@ -1,13 +1,13 @@
-//! What stands between a topic and its leaving this region, and what this region has of others.
+//! Per-topic switchover status: work that must drain from this region, and entries received from other regions.
 //!
-//! **Not here**  Sums over topics and words (`admin`).
+//! **Out of scope**  Aggregation over topics and presentation (`admin`).
 
 use crate::admin_command::{OriginWatermark, TopicDrain};
 use crate::topic::{Topic, TopicEnv, divergence};
 use base::RegionName;
 
 impl Topic {
-    /// What clients and other regions have not finished with.
+    /// The outstanding work of clients and replication.
     pub(crate) fn drain_status(&self, env: &TopicEnv<'_>) -> TopicDrain {
         let replicated = self.subs.by_id.values().filter(|sub| sub.is_replicated());
         let behind = self.lags(env.now).into_iter().map(|link| (link.region, (link.lag.messages, link.lag.bytes)));
@@ -21,15 +21,14 @@ impl Topic {
         }
     }
 
-    /// Subscriptions of whose acknowledgements a region lacks some: the one that the namespace moves to, or else every one that is
-    /// connected.
+    /// Counts subscriptions with acks not yet replicated to the switchover target or, without one, to each connected region.
     fn unsynced_subscriptions(&self, env: &TopicEnv<'_>) -> u64 {
         let to = env.core.primary_record(self.name.namespace()).and_then(|record| record.to.as_ref());
         let matters = |region: &&RegionName| to.map_or_else(|| env.core.is_region_up(region), |to| to == *region);
         self.settings.remote_regions.iter().filter(matters).map(|region| self.unsynced_to(region)).sum()
     }
 
-    /// How far this copy of the topic has the entries of other regions.
+    /// How far this replica has received each other region's entries.
     pub(crate) fn origin_watermarks(&self, env: &TopicEnv<'_>) -> Vec<OriginWatermark> {
         let origins = self.log.origins.iter().filter_map(|origin| {
             let from = env.core.region_names.get(&origin.region)?.clone();

@@ -1,7 +1,8 @@
-//! Homes that change: who is told, and what happens when nobody ends a move.
+//! Changes of the primary region: notifying topics and clients, and rolling back an unfinished switchover.
 //!
 //! **Invariants**
-//! - I4  a move that nobody has settled in time ends at the old home: its gateway writes that, over exactly the record that it saw.
+//! - I4  a switchover that is not completed in time is rolled back by the old primary's gateway, with a compare-and-swap on the
+//!   record.
 
 use crate::admin_command::PrimaryStats;
 use crate::broker::{Broker, NO_REPLY};
@@ -15,22 +16,22 @@ use std::time::Duration;
 use tenancy::PrimaryPhase;
 use tenancy::keys::{self, Key};
 
-/// How long the write of a home that takes its namespace back is waited for.
+/// Retry interval of the write that rolls a switchover back.
 const ROLLBACK_RETRY: Duration = Duration::from_secs(1);
 
-/// What a broker keeps of homes beside the records.
+/// A broker's in-memory state about primary regions.
 #[derive(Debug, Default)]
 pub(crate) struct PrimaryState {
     pub(crate) parked: ParkedLookups,
-    /// Lookups that were answered with another region.
+    /// Lookups redirected to another region.
     pub(crate) redirected: u64,
-    /// Consumers that were sent to another region.
+    /// Consumers redirected to another region.
     pub(crate) redirected_consumers: u64,
-    /// Whether the broker does anything yet: before, it is shown what the metadata holds.
+    /// False while the broker is still loading the initial metadata.
     has_started: bool,
-    /// Until when doubts last.
+    /// When unconfirmed namespaces are served without confirmation.
     confirm_by: Option<Mono>,
-    /// Moves that begin here, and when they are over.
+    /// Switchovers away from this region, with their deadlines.
     switchovers: BTreeMap<NamespaceName, Mono>,
 }
 
@@ -41,7 +42,7 @@ impl PrimaryState {
 }
 
 impl Broker {
-    /// The first thing happens that is not a part of the metadata as it stands at the start.
+    /// Runs once, on the first input after the initial metadata is loaded.
     pub(crate) fn start_primary_tracking(&mut self, now: Now) {
         if std::mem::replace(&mut self.primaries.has_started, true) {
             return;
@@ -58,7 +59,7 @@ impl Broker {
         }
     }
 
-    /// The record of a namespace's home changed.
+    /// Called when a namespace's primary record changed.
     pub(crate) fn handle_primary_changed(&mut self, now: Now, namespace: &NamespaceName) {
         if !self.primaries.has_started {
             return; // Its namespace may not be known yet.
@@ -73,7 +74,7 @@ impl Broker {
         record.is_some_and(|record| record.home.as_ref() == Some(&self.core.options.region_name))
     }
 
-    /// Notes when a move that begins here is over.
+    /// Records the deadline of a switchover away from this region.
     fn track_switchover(&mut self, now: Now, namespace: &NamespaceName) {
         self.primaries.switchovers.remove(namespace);
         let record = self.core.primary_record(namespace).filter(|record| record.phase == PrimaryPhase::Leaving);
@@ -107,7 +108,7 @@ impl Broker {
         stats
     }
 
-    /// Another region shows the record that it has of a home. One that is newer than ours ends the doubt when it is stored.
+    /// Handles another region's primary record. One that is newer than ours confirms the namespace only once it is stored.
     pub(crate) fn handle_remote_primary(&mut self, now: Now, key: &str, value: Option<&[u8]>) {
         let Some(Key::Primary(namespace)) = Key::parse(key) else { return };
         let ours = self.core.directory.primary(&namespace);
@@ -117,7 +118,7 @@ impl Broker {
         }
     }
 
-    /// Topics, and clients that wait, do what the record says now.
+    /// Applies the current record to topics and parked lookups.
     fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
         self.with_topics(now, |name| name.namespace() == namespace, |topic, env| topic.apply_primary(env));
         self.with_non_persistent_topics(
@@ -149,7 +150,7 @@ impl Broker {
         self.expire_parked(now);
     }
 
-    /// I4.
+    /// Makes this region the primary again (I4).
     fn roll_back_switchover(&mut self, now: Now, namespace: &NamespaceName) {
         let key = keys::primary_key(namespace);
         let (Some(version), true) = (self.core.version_of(&key), self.core.is_gateway) else { return };

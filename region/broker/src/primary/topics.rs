@@ -1,15 +1,15 @@
-//! Producers and consumers of a topic whose namespace is served in another region.
+//! Redirection of a topic's producers and consumers to the namespace's primary region.
 //!
-//! **What**  They are sent there: a client of Pulsar's protocol is told where to look, then its producer or consumer is closed, after
-//! which it looks the topic up again. Whoever is sent away by a home that is being left goes in order: producers behind their last
-//! receipts, consumers when they have acknowledged all that they got, or when the time is nearly over.
+//! A Pulsar client is sent the new service URL, then its producer or consumer is closed, and it repeats the lookup. During a
+//! switchover the old primary drains first: producers are redirected after their last receipts, consumers once they have
+//! acknowledged everything that they received, or shortly before the deadline.
 //!
 //! **Invariants**
-//! - I5  while a home is being left nothing is delivered of its replicated subscriptions, and acknowledgements are taken.
-//! - I6  what was stored is answered before its producer is sent away: nobody sends it a second time.
-//! - I7  a newcomer is let in before it is sent away. A consumer of the official C++ client stands still for ever, and its connection
-//!   with it, when it is told to move while its command is not answered (`ClientConnection::handleTopicMigrated` of 4.2.0); the Go
-//!   client gives up when its first command is refused.
+//! - I5  during a switchover the old primary dispatches nothing on replicated subscriptions, but accepts acknowledgements.
+//! - I6  stored messages get their receipts before the producer is redirected, so that it does not resend them.
+//! - I7  a new client gets a success response before it is redirected. A consumer of the official C++ client hangs for ever, with
+//!   its connection, if redirected while its command is unanswered (`ClientConnection::handleTopicMigrated` of 4.2.0); the Go
+//!   client gives up if its first command is rejected.
 
 use crate::client_library::ClientLibrary;
 use crate::env::SubId;
@@ -26,7 +26,7 @@ use managed::Cursor;
 use std::time::Duration;
 use wire::commands::BrokerUrls;
 
-/// So long before the end of a move the last consumers are sent away.
+/// The remaining consumers are redirected this long before the switchover's deadline.
 const DRAIN_MARGIN: Duration = Duration::from_millis(500);
 
 /// The last sequence id of a producer's name in the primary region.
@@ -37,13 +37,13 @@ pub(crate) enum LastSequenceId {
     Unknown,
 }
 
-/// What a producer is told that goes on at once: what it brought stays as it is.
+/// The success response for a producer that is redirected at once; it echoes the request's values.
 fn ready_for_redirect(spec: &ProducerSpec, last_sequence_id: Option<u64>) -> ProducerReady {
     let ProducerSpec { request_id, schema_version, topic_epoch, .. } = *spec;
     ProducerReady { request_id, name: spec.name.clone(), last_sequence_id, schema_version, topic_epoch }
 }
 
-/// Where clients of a topic are told to look; nowhere, while that is not known.
+/// The URLs that a topic's clients are redirected to; empty while the region is unknown.
 pub(crate) fn redirect_urls(topic: &TopicName, region: Option<&RegionName>, env: &TopicEnv<'_>) -> BrokerUrls {
     region.map(|region| env.core.redirect_urls(region, topic.namespace())).unwrap_or_default()
 }
@@ -58,8 +58,8 @@ fn redirect_for(topic: &TopicName, routing: Routing<'_>, env: &TopicEnv<'_>) -> 
     Some((redirect, routing.reason(topic.namespace(), has_url)))
 }
 
-/// Sends a producer that is served elsewhere there; false when it is served here. It gets a success response only if its last
-/// sequence id is known: it would reuse ids otherwise, and its messages would be dropped as duplicates.
+/// Redirects a producer that another region serves; false if it is served here. It gets a success response only if its last
+/// sequence id is known: otherwise it would reuse ids, and its messages would be dropped as duplicates.
 pub(crate) fn redirect_if_remote(
     topic: &TopicName,
     last: LastSequenceId,
@@ -93,9 +93,9 @@ impl Topic {
         redirect_urls(&self.name, region, env)
     }
 
-    // ---- newcomers ----
+    // ---- new clients ----
 
-    /// Sends a producer that is served elsewhere there; false when it is served here.
+    /// Redirects a producer that another region serves; false if it is served here.
     pub(crate) fn redirect_new_producer(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) -> bool {
         // The Go client retries only after its first success, which raises its epoch and fixes its sequence ids. Each further
         // success resets its backoff, which errors would raise to a minute.
@@ -113,7 +113,7 @@ impl Topic {
         redirect_if_remote(&self.name, LastSequenceId::Unknown, spec, env)
     }
 
-    /// The same of a consumer.
+    /// Redirects a consumer that another region serves; false if it is served here.
     pub(crate) fn redirect_new_consumer(&mut self, spec: &SubscribeSpec, env: &mut TopicEnv<'_>) -> bool {
         let core = env.core;
         let routing = core.consumer_routing(self.name.namespace());
@@ -142,7 +142,7 @@ impl Topic {
         env.out.notify(TopicEvent::ConsumerRedirected { conn, consumer_id });
     }
 
-    /// Whether what a client subscribes to is replicated, and served at home alone.
+    /// Whether the requested subscription is replicated and served only in the primary region.
     fn needs_primary(&self, spec: &SubscribeSpec) -> bool {
         if spec.durability == Durability::NonDurable || !self.name.is_persistent() {
             return false;
@@ -165,7 +165,7 @@ impl Topic {
         cursor.is_some_and(|cursor| is_served_everywhere(cursor.properties()))
     }
 
-    /// A client that was let in says that every region serves its subscription: that is kept with it.
+    /// Stores in the cursor that an admitted consumer asked for its subscription to be served in every region.
     pub(crate) fn store_served_property(&mut self, id: SubId, spec: &SubscribeSpec, env: &mut TopicEnv<'_>) {
         let is_requested = is_served_everywhere(&spec.properties) || is_served_everywhere(&spec.consumer.metadata);
         if !is_requested || spec.durability == Durability::NonDurable || self.serves_everywhere(id) {
@@ -180,12 +180,12 @@ impl Topic {
         self.with_sub(id, env, |sub, sub_env| sub.set_paused(false, sub_env));
     }
 
-    // ---- those who are here ----
+    // ---- connected clients ----
 
-    /// Where the namespace is served changed, or what is replicated.
+    /// Called when the primary region or the set of replicated subscriptions changed.
     pub(crate) fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
         if !self.is_ready() {
-            return; // Nobody was let in, and whoever waits is looked at then.
+            return; // No client is attached yet; waiting ones are checked once the topic is ready.
         }
         let (core, namespace) = (env.core, self.name.namespace().clone());
         match core.producer_routing(&namespace) {
@@ -214,14 +214,14 @@ impl Topic {
         self.settle_drain(env);
     }
 
-    /// When those who have not acknowledged everything are sent away.
+    /// When consumers are redirected even if they have unacknowledged messages.
     fn drain_end(&self, env: &TopicEnv<'_>) -> Mono {
         let until_ms = env.core.primary_record(self.name.namespace()).and_then(|record| record.until_ms).unwrap_or(0);
         let left = Duration::from_millis(until_ms.saturating_sub(env.now.wall_ms));
         env.now.mono + left.saturating_sub(DRAIN_MARGIN)
     }
 
-    /// Producers go behind their last receipts (I6).
+    /// Redirects all producers, each after its last receipt (I6).
     fn redirect_producers(&mut self, to: Option<&RegionName>, env: &mut TopicEnv<'_>) {
         let redirect = self.urls_of(to, env);
         self.reject_unconfirmed("the namespace is served in another region: look the topic up again", env);
@@ -243,7 +243,7 @@ impl Topic {
         self.with_sub(id, env, |sub, sub_env| sub.redirect_all(&redirect, sub_env));
     }
 
-    /// Sends away the consumers that have acknowledged all that they got; everybody once the time is nearly over.
+    /// Redirects the consumers that have acknowledged everything they received, or all of them at the drain deadline.
     pub(crate) fn settle_drain(&mut self, env: &mut TopicEnv<'_>) {
         let Some(until) = self.drain_until else { return };
         let all = until <= env.now.mono;
@@ -256,12 +256,12 @@ impl Topic {
         }
     }
 
-    /// When [`Topic::settle_drain`] has something to do because of the time.
+    /// The next deadline of [`Topic::settle_drain`].
     pub(crate) fn drain_deadline(&self) -> Option<Mono> {
         self.drain_until.filter(|_| self.subs.connected().any(Subscription::is_paused))
     }
 
-    /// A connection whose consumer was sent away acknowledges what it got before.
+    /// Handles an ack from a connection whose consumer was already redirected.
     pub(crate) fn handle_late_ack(
         &mut self,
         name: &base::SubscriptionName,

@@ -26,7 +26,7 @@ struct Tenant<T> {
 #[derive(Debug)]
 pub(super) struct FairQueue<T> {
     tenants: BTreeMap<TenantName, Tenant<T>>,
-    /// The tenants with waiting requests, in the order of their turns.
+    /// The tenants with waiting requests, in round-robin order.
     round_robin: VecDeque<TenantName>,
 }
 

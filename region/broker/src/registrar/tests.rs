@@ -1,4 +1,4 @@
-//! A registrar alone, with answers of the metadata by hand.
+//! Tests of the registrar alone, with hand-written metadata responses.
 
 use super::*;
 use crate::fixture::options;
@@ -44,7 +44,7 @@ fn sent_request(out: &mut Outbox) -> RequestId {
     *id
 }
 
-/// The metadata says that this schema took the version before.
+/// The conflict response when this schema won the version.
 fn taken_by(schema: &Schema) -> MetaResponse {
     let value = schema::encode(schema, 0);
     MetaResponse::Conflict { index: 1, actual: Some(Versioned { value, version: 9 }) }

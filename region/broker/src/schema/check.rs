@@ -1,6 +1,6 @@
 //! Checks one schema against the versions of a topic, in slices.
 //!
-//! **What**  Three passes over the versions in force, newest first: for an identical text, for an equivalent definition, and for
+//! Three passes over the versions in force, newest first: for an identical text, for an equivalent definition, and for
 //! compatibility. A consumer's schema skips the second. Each stored version remembers its fingerprint, so the second pass parses it
 //! once per node.
 //!
@@ -42,17 +42,17 @@ enum Pass {
     Compatible { versions_left: usize, current: Option<Comparison> },
 }
 
-/// What a check rests on: the strategy, the number of versions, and the number and time of the newest.
+/// The inputs of a check: the strategy, the version count, and the number and time of the newest version.
 type Basis = (Strategy, usize, Option<(u64, u64)>);
 
 /// A check in progress.
 #[derive(Debug)]
 pub(crate) struct SchemaCheck {
-    /// Whether a consumer brings the schema.
+    /// Whether a consumer submitted the schema.
     is_consumer: bool,
     /// Whether it only has to read what the topic has.
     only_reads: bool,
-    /// Whether such a consumer brings a version in force. It is compared leniently, so that it keeps working with versions that
+    /// Whether such a consumer uses a version in force. It is compared leniently, so that it keeps working with versions that
     /// were registered without Java's tests of defaults and aliases.
     is_stored_reader: bool,
     /// The schema and its fingerprint, once they are needed.
@@ -89,7 +89,7 @@ impl SchemaCheck {
         self.parsed.as_ref()?.0.warning()
     }
 
-    /// Continues until there is a verdict or the budget is spent. Every call brings the same schema.
+    /// Continues until there is a verdict or the budget is spent. Every call must pass the same schema.
     pub(crate) fn advance(
         &mut self,
         schema: &Schema,

@@ -1,6 +1,6 @@
-//! The handshake, and what keeps a connection alive.
+//! The handshake and keep-alive.
 //!
-//! **States**  CONNECT → (keys of an issuer are fetched →) CONNECTED, or an error that names the rule and the end.
+//! **States**  CONNECT → (fetch the issuer's keys →) CONNECTED, or an error that names the rule, followed by a close.
 
 use crate::broker::Broker;
 use crate::event::{BrokerError, ClientEvent, ErrorCode};
@@ -20,20 +20,20 @@ use wire::pulsar::{CommandConnect, FeatureFlags};
 
 /// Newest protocol version that this broker speaks.
 const PROTOCOL_VERSION: i32 = 21;
-/// How often connections are looked at.
+/// Interval between connection checks.
 const HOUSEKEEPING: Duration = Duration::from_secs(1);
-/// Time for the handshake: a stranger holds a socket no longer.
+/// Handshake timeout; limits how long an unauthenticated client holds a socket.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 
-/// What credentials prove.
+/// The outcome of verifying credentials.
 #[expect(clippy::large_enum_variant, reason = "a return value that is never stored")]
 enum AuthOutcome {
     Authenticated(ConnIdentity),
-    /// Nothing yet: the keys of their issuer are not here.
+    /// Undecided until the issuer's keys are fetched.
     KeysWanted {
         issuer: String,
     },
-    /// Nothing: the client was told, and its connection ends.
+    /// The client was sent an error and its connection is closing.
     Rejected,
 }
 
@@ -53,7 +53,7 @@ impl Broker {
         }
     }
 
-    /// A Pulsar client says who it is; also when the keys that its token needs have come.
+    /// Handles a Pulsar client's CONNECT; called again when the keys for its token arrive.
     pub(crate) fn on_connect(&mut self, now: Now, conn: ConnId, connect: Box<CommandConnect>) {
         let credentials = decoder::credentials(&connect);
         let refresh = match connect.feature_flags.as_ref().is_some_and(|flags| flags.supports_auth_refresh()) {
@@ -70,7 +70,7 @@ impl Broker {
         }
     }
 
-    /// The same of a client of another protocol.
+    /// Like `on_connect`, for a non-Pulsar client.
     pub(crate) fn on_authenticate(&mut self, now: Now, conn: ConnId, credentials: Box<Credentials>) {
         match self.authenticate(now, conn, &credentials, RefreshSupport::Unsupported) {
             AuthOutcome::Authenticated(identity) => match self.check_admission(now, &identity) {
@@ -120,7 +120,7 @@ impl Broker {
         self.reject_connection(conn, code, text);
     }
 
-    /// Whether somebody whose credentials are proven may come in.
+    /// Checks whether an authenticated client may connect.
     fn check_admission(&self, now: Now, identity: &ConnIdentity) -> Result<(), BrokerError> {
         self.core.admit(identity.caller(), Interface::Binary, now.wall_ms).map_err(|error| {
             let code = match error {
@@ -133,7 +133,7 @@ impl Broker {
         })
     }
 
-    /// The same by what a CONNECT says besides. Who wants to be elsewhere hears that first: its role may be known there.
+    /// Also checks the other fields of CONNECT. A wrong target broker is reported first: the role may be valid there.
     fn check_connect(&self, now: Now, connect: &CommandConnect, identity: &ConnIdentity) -> Result<(), BrokerError> {
         let core = &self.core;
         let wanted = connect.proxy_to_broker_url.as_deref().filter(|url| !url.is_empty());
@@ -181,7 +181,7 @@ impl Broker {
             supports_topic_watcher_reconcile: Some(true),
             supports_get_partitioned_metadata_without_auto_creation: Some(true),
             supports_scalable_topics: Some(true),
-            // Not even a "no" goes out: no released client knows the field.
+            // Omitted when false: no released client knows the field.
             supports_key_ordered_negative_ack: self.core.options.ordered_negative_ack.then_some(true),
             ..FeatureFlags::default()
         };
@@ -190,7 +190,7 @@ impl Broker {
         self.out.command(conn, &connected);
     }
 
-    /// Keep-alive, handshakes that take too long, credentials that expire.
+    /// Checks keep-alives, handshake timeouts and credential expiry.
     pub(crate) fn check_sessions(&mut self, now: Now) {
         self.sessions.housekeeping = now.mono + HOUSEKEEPING;
         let conns: Vec<ConnId> = self.sessions.iter().map(|(conn, _)| *conn).collect();
@@ -233,7 +233,7 @@ impl Broker {
         let Some(session) = session else { return };
         match session.pong_deadline {
             Some(deadline) if deadline <= now.mono && self.ingress.is_paused(conn) => {
-                // Its answer may wait where we do not read.
+                // The pong may be waiting in the paused socket.
                 session.pong_deadline = Some(now.mono + keep_alive);
             }
             Some(deadline) if deadline <= now.mono => {
@@ -249,7 +249,7 @@ impl Broker {
     }
 }
 
-/// Whether an address that a client wants to be passed on to, `host:port` as a rule, is this node's own.
+/// Whether a client's proxy target, usually `host:port`, is this node's own address.
 fn is_own_address(wanted: &str, urls: &BrokerUrls) -> bool {
     let address = |url: &str| {
         let (_, address) = url.split_once("://").unwrap_or(("", url));
@@ -259,7 +259,7 @@ fn is_own_address(wanted: &str, urls: &BrokerUrls) -> bool {
     urls.plain.iter().chain(&urls.tls).any(|own| address(own) == address(wanted))
 }
 
-/// Clients try again only after the second.
+/// The error code for an authentication error; clients retry only after `NotReady`.
 pub(crate) fn auth_error_code(error: &AuthError) -> ErrorCode {
     match error.class() {
         ErrorClass::Reject | ErrorClass::Fatal => ErrorCode::Unauthenticated,
@@ -267,7 +267,7 @@ pub(crate) fn auth_error_code(error: &AuthError) -> ErrorCode {
     }
 }
 
-/// The reason of a refusal, with the remedy where the credentials that lack are not the client's own fault.
+/// The message for an authentication error, with a remedy if the client is not at fault for missing credentials.
 fn auth_error_message(error: &AuthError, credentials: &Credentials, certificate: Option<&str>) -> String {
     let named = !credentials.method.is_empty() && credentials.method != "none";
     let original = credentials.original_principal.as_deref().filter(|_| named);

@@ -1,4 +1,4 @@
-//! Consumers of a client: coming, everything they say, leaving.
+//! A session's consumers: subscribe, flow, acknowledgements, seek and close.
 
 use crate::admin_command::Force;
 use crate::broker::Broker;
@@ -29,7 +29,7 @@ impl Broker {
         self.out.take_redirect(conn, consumer_id);
         let Err((code, text)) = self.begin_subscribe(now, conn, request, check) else { return };
         if self.sessions.get(&conn).is_some_and(|session| session.consumers.contains_key(&consumer_id)) {
-            return self.out.reject(conn, request_id, (code, text)); // The other consumer goes on.
+            return self.out.reject(conn, request_id, (code, text)); // The existing consumer is unaffected.
         }
         let error = ClientEvent::ConsumerRejected { request_id, consumer_id, code, text };
         if is_final(code) { self.reject_paced(now, conn, error) } else { self.out.emit(conn, error) }
@@ -230,7 +230,7 @@ impl Broker {
         }
     }
 
-    /// Somebody without a consumer acknowledges.
+    /// Acknowledges messages without a consumer.
     pub(crate) fn ack_subscription(&mut self, now: Now, conn: ConnId, request: AckSubscriptionRequest) {
         let AckSubscriptionRequest { request_id, topic, subscription, ids } = request;
         let permitted = self.authorize_subscription(conn, &topic, &subscription, Operation::Consume);
@@ -251,7 +251,7 @@ impl Broker {
         });
     }
 
-    /// Where the server does not promise the order, only what is returned counts: its client has it no more.
+    /// If ordered negative acks are off, only `returned` is applied, because the client has dropped those entries.
     pub(crate) fn ordered_nack(&mut self, now: Now, conn: ConnId, mut request: OrderedNackRequest) {
         if !self.core.options.ordered_negative_ack {
             request.failed.clear();
@@ -266,7 +266,7 @@ impl Broker {
         self.end_consumer(conn, request_id, consumer_id);
     }
 
-    /// The consumer has left its topic, or never came there.
+    /// Finishes closing a consumer that has left its topic or never joined it.
     pub(crate) fn end_consumer(&mut self, conn: ConnId, request_id: u64, consumer_id: u64) {
         let key = ConsumerKey { conn, consumer_id };
         self.cancel_pending(|handle| handle == ClientHandle::Consumer(key));
@@ -284,7 +284,7 @@ impl Broker {
         });
     }
 
-    /// A consumer's right is asked anew for what changes its subscription.
+    /// Authorizes an operation that changes a consumer's subscription.
     pub(crate) fn authorize_consumer(
         &mut self,
         conn: ConnId,
@@ -311,7 +311,7 @@ impl Broker {
     }
 }
 
-/// Whether the newest values of a topic can be read so.
+/// Checks that `read_compacted` is allowed for this topic and subscription type.
 fn check_compacted(name: &TopicName, kind: SubType) -> Result<(), BrokerError> {
     let rule = match kind {
         _ if !name.is_persistent() => "on a non-persistent topic, which keeps nothing to compact",

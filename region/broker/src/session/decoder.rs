@@ -1,6 +1,6 @@
-//! Pulsar's commands as what they ask for.
+//! Decoding of Pulsar commands into client requests.
 //!
-//! **Not here**  What comes of it: `produce` and `consume`, which know no protocol.
+//! **Out of scope**  Handling them: `produce` and `consume`, which are protocol-independent.
 
 use crate::admin_command::{Force, StartAt};
 use crate::event::{ClientEvent, ErrorCode};
@@ -45,7 +45,7 @@ pub(crate) fn credentials(command: &CommandConnect) -> Credentials {
 }
 
 /// # Errors
-/// It wants an address that this broker has not got: the answer.
+/// The error response, if the client names a listener that this broker does not have.
 pub(crate) fn lookup(command: CommandLookupTopic) -> Result<ClientRequest, ClientEvent> {
     let request_id = command.request_id;
     let listener = command.advertised_listener_name.as_deref().unwrap_or_default();
@@ -79,7 +79,7 @@ pub(crate) fn produce(command: CommandProducer) -> CreateProducer {
         name: text_of(command.producer_name),
         metadata: map_of(command.metadata),
         schema: command.schema,
-        // The Go client always says which, and means none by an empty name.
+        // The Go client always sets the field; an empty name means none.
         initial_subscription: text_of(command.initial_subscription_name),
     }
 }
@@ -150,7 +150,7 @@ fn key_shared(command: &CommandSubscribe) -> Option<KeySharedSpec> {
 }
 
 /// # Errors
-/// It belongs to a transaction: the answer, if one is wanted.
+/// The acknowledgement is transactional. Contains the error response, if the client wants one.
 pub(crate) fn ack(command: CommandAck) -> Result<AckRequest, Option<ClientEvent>> {
     if command.txnid_least_bits.is_some() || command.txnid_most_bits.is_some() {
         let outcome = Err((ErrorCode::NotAllowed, "Transactions are not enabled.".to_owned()));
@@ -162,7 +162,7 @@ pub(crate) fn ack(command: CommandAck) -> Result<AckRequest, Option<ClientEvent>
     let acked = match (kind, ids.len()) {
         (AckType::Individual, _) => AckedIds::Individual(ids),
         (AckType::Cumulative, 1) => AckedIds::Cumulative(ids.remove(0)),
-        // "Everything up to" none or several names nothing: answered as a success that changes nothing, as in Pulsar.
+        // A cumulative ack of zero or several ids succeeds and changes nothing, as in Pulsar.
         (AckType::Cumulative, _) => AckedIds::Individual(Vec::new()),
     };
     Ok(AckRequest { consumer_id: command.consumer_id, request_id: command.request_id, acked })
@@ -189,7 +189,7 @@ pub(crate) fn ordered_nack(command: &CommandNegativeAck) -> OrderedNackRequest {
 }
 
 /// # Errors
-/// It names no place, or two: the answer.
+/// The error response, unless exactly one of message id and publish time is set.
 pub(crate) fn seek(command: CommandSeek) -> Result<SeekRequest, ClientEvent> {
     let request_id = command.request_id;
     let (to, ack_set) = match (command.message_id, command.message_publish_time) {

@@ -1,11 +1,11 @@
-//! Facts in Pulsar's words: where they become commands and frames.
+//! Encoding of client events as Pulsar commands and frames.
 //!
 //! **Invariants**
-//! - I1  an entry that was published here goes out as the producer's bytes; one from another region names it in
-//!   `replicated_from`, and differs in nothing else.
-//! - I2  a client is told only what its version of the protocol knows.
+//! - I1  an entry published here is sent as the producer's bytes; one from another region differs only in naming that region in
+//!   `replicated_from`.
+//! - I2  a client is sent only commands that its protocol version knows.
 //!
-//! **Not here**  What clients say (`asks`).
+//! **Out of scope**  Decoding client commands (`decoder`).
 
 use crate::admin_command::MessageIdView;
 use crate::event::{ClientEvent, Delivery, ErrorCode, ProducerReady, Redirected};
@@ -22,12 +22,12 @@ use wire::pulsar::{BaseCommand, ServerError};
 const ACTIVE_CHANGE_VERSION: i32 = 12;
 /// The first version that knows ReachedEndOfTopic.
 const END_OF_TOPIC_VERSION: i32 = 9;
-/// Room for the beginnings of this many MESSAGE frames is reserved at once, in bytes.
+/// Bytes reserved at once for the headers of MESSAGE frames.
 const FRAME_STARTS_BYTES: usize = 4096;
-/// The longest beginning of a MESSAGE frame without an ack set.
+/// The longest header of a MESSAGE frame without an ack set.
 const FRAME_START_BYTES_MAX: usize = 96;
 
-/// The protocol's code for a refusal.
+/// Maps an error code to Pulsar's.
 pub(crate) fn server_error(code: ErrorCode) -> ServerError {
     match code {
         ErrorCode::NotReady | ErrorCode::NodeUnavailable => ServerError::ServiceNotReady,
@@ -54,8 +54,8 @@ pub(crate) fn server_error(code: ErrorCode) -> ServerError {
     }
 }
 
-/// Whether a client of this version can be sent to these brokers. It takes the URL of its kind of connection, and some clients do not
-/// survive that it is missing.
+/// Whether a client of this version can be redirected to these brokers. It uses the URL for its kind of connection, and some
+/// clients crash if that is missing.
 pub(crate) fn can_redirect(version: i32, tls: bool, urls: &BrokerUrls) -> bool {
     version >= MIGRATION_VERSION && (if tls { &urls.tls } else { &urls.plain }).is_some()
 }
@@ -68,7 +68,7 @@ fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) ->
     commands::last_message_id(request_id, id, commands::message_id_in(acknowledged, partition))
 }
 
-/// Gives `send` the commands that tell a client of this version a fact; `tls`: its connection is encrypted.
+/// Passes to `send` the commands that encode an event for this protocol version. `tls`: the connection is encrypted.
 pub(crate) fn encode(event: ClientEvent, version: i32, tls: bool, mut send: impl FnMut(&BaseCommand)) {
     match event {
         ClientEvent::SendError { producer_id, sequence_id, code, text } => {
@@ -128,23 +128,23 @@ pub(crate) fn encode(event: ClientEvent, version: i32, tls: bool, mut send: impl
         }
         // Pulsar's clients list topics with commands of their own (`listing`).
         ClientEvent::Topics(_) => (),
-        // Entries go out by `message`, receipts in runs (`outbox`), and CONNECTED says more than a fact does.
+        // Entries are encoded by `message`, receipts in batches (`outbox`), and CONNECTED carries more than the event does.
         ClientEvent::Entry(_) | ClientEvent::SendReceipt { .. } | ClientEvent::Connected => (),
     }
 }
 
-/// The code for the answer to a lookup or a question for partitions. The official clients read the same code differently, by what
-/// they had asked:
+/// The error code for a lookup or partition metadata response. The official clients interpret a code differently depending on the
+/// request:
 ///
-/// | code | in the answer to a lookup or a question for partitions | in the answer to PRODUCER or SUBSCRIBE |
+/// | code | in a lookup or partition metadata response | in the response to PRODUCER or SUBSCRIBE |
 /// |---|---|---|
-/// | `ServiceNotReady` | Java, C++ and Go close the connection, with all its producers and consumers; Rust asks again | all look the topic up again after a pause |
-/// | `MetadataError` | all ask again after a pause | Java, C++ and Go try again, Rust gives up |
-/// | `TooManyRequests` | C++ closes the connection, Java after many of them | the application is told |
-/// | `ConsumerBusy`, `ProducerBusy` | – | the application is told; Rust tries again |
-/// | `ProducerFenced` | – | the application is told: this producer is over |
+/// | `ServiceNotReady` | Java, C++ and Go close the connection, with all its producers and consumers; Rust retries | all repeat the lookup after a backoff |
+/// | `MetadataError` | all retry after a backoff | Java, C++ and Go retry, Rust gives up |
+/// | `TooManyRequests` | C++ closes the connection, Java after many of them | reported to the application |
+/// | `ConsumerBusy`, `ProducerBusy` | – | reported to the application; Rust retries |
+/// | `ProducerFenced` | – | reported to the application; the producer is closed for good |
 ///
-/// So one topic's trouble is `MetadataError` in a lookup, as in Pulsar, and `ServiceNotReady` elsewhere.
+/// So a problem with one topic is `MetadataError` in a lookup, as in Pulsar, and `ServiceNotReady` elsewhere.
 fn lookup_error(code: ErrorCode) -> ServerError {
     match code {
         ErrorCode::NotReady => ServerError::MetadataError,
@@ -157,7 +157,7 @@ fn producer_ready(ready: &ProducerReady) -> BaseCommand {
     commands::producer_success(ready.request_id, &ready.name, last, ready.schema_version, ready.topic_epoch)
 }
 
-/// A MESSAGE frame: its beginning, written to `frames`, and the payload, which is not copied.
+/// A MESSAGE frame: its header, written to `frames`, and the payload, which is not copied.
 pub(crate) fn message(delivery: Delivery<'_>, frames: &mut BytesMut) -> Outgoing {
     let id = commands::message_id_in(delivery.id, u32::try_from(delivery.partition).ok());
     let Delivery { consumer_id, entry, redeliveries, permits, ack_set, epoch, origin, .. } = delivery;
@@ -166,7 +166,7 @@ pub(crate) fn message(delivery: Delivery<'_>, frames: &mut BytesMut) -> Outgoing
         frames.reserve(FRAME_STARTS_BYTES);
     }
     let body = &entry.data.body;
-    // I1. A body that cannot be taken apart goes out as it is: the client checks it itself.
+    // I1. A body that cannot be parsed is sent unchanged; the client validates it.
     let payload = match origin.and_then(|from| ReplicatedBody::new(body, from.as_str()).ok()) {
         Some(replicated) => {
             encode_message_start(&command, replicated.body_bytes(), frames);

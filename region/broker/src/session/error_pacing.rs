@@ -1,10 +1,10 @@
-//! Refusals that come late for a tenant that keeps asking.
+//! Pacing of error responses to a tenant that keeps retrying.
 //!
-//! **What**  A refusal costs the node as much as an answer, and a client in a loop asks again as soon as it has one. So beside other
-//! tenants, a tenant hears of its limits at most once in [`INTERVAL`], a second's worth at once.
+//! An error costs the node as much as a success, and a client in a loop retries as soon as it gets one. So on a shared node, a
+//! tenant gets at most one limit error per [`INTERVAL`], with a burst of one second's worth.
 //!
 //! **Invariants**
-//! - I1  no refusal waits longer than [`WAIT_MAX`], and at most [`WAITING_MAX`] wait.
+//! - I1  no error is delayed longer than [`WAIT_MAX`], and at most [`WAITING_MAX`] are delayed at once.
 //!
 //! **Tests**  `tests/storms.rs`.
 
@@ -22,7 +22,7 @@ const WAITING_MAX: usize = 10_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct DelayedErrors {
-    /// When each would have heard all of its refusals, one in [`INTERVAL`].
+    /// When each class would have received all its errors at one per [`INTERVAL`].
     drained_at: BTreeMap<SchedulingClass, Mono>,
     waiting: BTreeMap<(Mono, u64), (ConnId, ClientEvent)>,
     count: u64,
@@ -33,7 +33,7 @@ impl DelayedErrors {
         self.waiting.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// How long the next one of this payer waits.
+    /// The delay of this class's next error.
     fn take_wait(&mut self, now: Mono, class: SchedulingClass) -> Duration {
         if !self.drained_at.contains_key(&class) {
             self.drained_at.retain(|_, at| *at > now);
@@ -44,13 +44,13 @@ impl DelayedErrors {
     }
 }
 
-/// Whether asking again at once cannot help.
+/// Whether an immediate retry cannot succeed.
 pub(crate) fn is_final(code: ErrorCode) -> bool {
     matches!(code, ErrorCode::NotAllowed | ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy)
 }
 
 impl Broker {
-    /// Tells a client that it met a limit.
+    /// Sends a limit error, delayed if the tenant is getting too many.
     pub(crate) fn reject_paced(&mut self, now: Now, conn: ConnId, event: ClientEvent) {
         let (class, is_shared) = (self.share_of_connection(conn).class, self.is_shared(now.mono));
         let errors = &mut self.sessions.delayed_errors;

@@ -1,32 +1,32 @@
-//! Who a connection is: its own credentials or, behind a proxy, also those of the one for whom the proxy connects.
+//! A connection's identity: its own credentials and, behind a proxy, those of the original principal.
 //!
-//! **What**  The credentials of a client become a [`ConnIdentity`], by Pulsar's rules. It says whose rights
-//! count, and whose credentials are watched until they end.
+//! A client's credentials become a [`ConnIdentity`] by Pulsar's rules. It determines whose permissions apply, and whose
+//! credentials are checked for expiry.
 //!
 //! **Invariants**
-//! - I1  the credentials of a proxy are not watched while those of its client are: the proxy stands between many clients and
-//!   the broker, and only its client can answer a challenge.
+//! - I1  a proxy's credentials are not checked for expiry while its client's are: the proxy serves many clients, and only the
+//!   client can answer a challenge.
 //!
-//! **Not here**  Commands and answers (`connect`), whether the two roles belong together (`tenancy::admit`).
+//! **Out of scope**  Commands and responses (`connect`), whether the two roles may be combined (`tenancy::admit`).
 
 use crate::io::ConnInfo;
 use crate::request::Credentials;
 use ::auth::{AuditCaller, AuthError, AuthMethod, AuthSession, Authenticator, Principal, RefreshSupport};
 use tenancy::{Caller, ProxyRules};
 
-/// A proven connection.
+/// The identity of an authenticated connection.
 #[derive(Debug)]
 pub(crate) enum ConnIdentity {
     /// The client itself.
     Direct(AuthSession),
-    /// A proxy that only says for whom it connects.
+    /// A proxy that only names its original principal.
     Proxied { proxy: AuthSession, original: Principal },
-    /// A proxy that passed its client's credentials on, which were verified here.
+    /// A proxy that forwarded its client's credentials, which were verified here.
     ProxiedVerified { proxy: Principal, original: AuthSession },
 }
 
 impl ConnIdentity {
-    /// Verifies what a client brings. `refresh`: whether it can be asked for new credentials.
+    /// Verifies a client's credentials. `refresh`: whether it can be challenged for new ones.
     ///
     /// # Errors
     /// [`AuthError`] with the broken rule.
@@ -46,18 +46,18 @@ impl ConnIdentity {
             return Ok(Self::Direct(AuthSession::new(principal, refresh)));
         };
         if !proxies.authenticate_original {
-            // The client behind cannot be asked for new credentials when those of the proxy end.
+            // The original client cannot be challenged when the proxy's credentials expire.
             let proxy = AuthSession::new(principal, RefreshSupport::Unsupported);
             return Ok(Self::Proxied { proxy, original: Principal::new(original, AuthMethod::Anonymous) });
         }
         let method = credentials.original_method.as_deref().unwrap_or_default();
         let data = credentials.original_data.as_deref().unwrap_or_default();
-        // The certificate of this connection is the proxy's: it proves nothing of who is behind.
+        // The connection's certificate is the proxy's and says nothing about the original client.
         let original = authenticator.authenticate(method, data.as_bytes(), None, &info.peer, wall_ms)?;
         Ok(Self::ProxiedVerified { proxy: principal, original: AuthSession::new(original, refresh) })
     }
 
-    /// Whose rights count.
+    /// The principals whose permissions apply.
     pub(crate) fn caller(&self) -> Caller<'_> {
         match self {
             Self::Direct(auth) => Caller::from(auth.principal()),
@@ -68,7 +68,7 @@ impl ConnIdentity {
         }
     }
 
-    /// The credentials that end and may be renewed (I1).
+    /// The credentials that expire and may be renewed (I1).
     pub(crate) fn expiring_session(&mut self) -> &mut AuthSession {
         match self {
             Self::Direct(auth) | Self::Proxied { proxy: auth, .. } | Self::ProxiedVerified { original: auth, .. } => {
@@ -77,10 +77,10 @@ impl ConnIdentity {
         }
     }
 
-    /// Verifies a client's answer to a challenge and takes it over.
+    /// Verifies and adopts a client's response to a challenge.
     ///
     /// # Errors
-    /// [`AuthError`] with the broken rule, or because it is another role's.
+    /// [`AuthError`] with the broken rule, or if the credentials are another role's.
     pub(crate) fn renew(
         &mut self,
         authenticator: &Authenticator,
@@ -90,19 +90,19 @@ impl ConnIdentity {
     ) -> Result<(), AuthError> {
         let certificate = info.tls_common_name.as_deref().filter(|_| !matches!(self, Self::ProxiedVerified { .. }));
         let watched = self.expiring_session();
-        // The method is that of the login, whatever the answer names, as in Pulsar.
+        // Use the original authentication method, whatever the response names, as in Pulsar.
         let method = watched.principal().method.as_str();
         watched.refresh(authenticator.authenticate(method, data, certificate, &info.peer, wall_ms)?)
     }
 }
 
-/// What the audit log says of somebody with proven credentials, or of nobody.
+/// The audit log identity of an authenticated caller; empty for `None`.
 pub(crate) fn audit_caller(caller: Option<Caller<'_>>) -> AuditCaller {
     let original = caller.and_then(|caller| caller.original).map(|original| original.role.as_str());
     AuditCaller::of(caller.map(|caller| caller.principal)).on_behalf_of(original)
 }
 
-/// The same of somebody whose credentials were refused.
+/// The audit log identity claimed by rejected credentials.
 pub(crate) fn claimed_caller(credentials: &Credentials, certificate: Option<&str>) -> AuditCaller {
     let caller = AuditCaller::claiming(&credentials.method, &credentials.data, certificate);
     caller.on_behalf_of(credentials.original_principal.as_deref())

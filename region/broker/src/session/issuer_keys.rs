@@ -1,16 +1,15 @@
-//! Tokens whose issuer's keys are not here yet.
+//! Authentication that waits for a token issuer's signing keys.
 //!
-//! **What**  What a client sent is kept while the keys are fetched, and looked at again when an answer comes, good or bad. Requests
-//! of the admin API wait here as well.
+//! The client's command is kept while the keys are fetched, and retried when the fetch succeeds or fails. Admin API requests wait
+//! here as well.
 //!
 //! **Invariants**
-//! - I1  a connection keeps at most one command; it waits within the time of its handshake, or until the next look at its
-//!   credentials.
-//! - I2  an issuer is asked once at a time, however many wait for it.
-//! - I3  a command asks for keys at most [`FETCHES_MAX`] times: what they do not settle is refused.
-//! - I4  at most [`ADMINS_MAX`] admin requests wait: strangers must not take the places of everybody else.
+//! - I1  a connection holds at most one command, until its handshake times out or its next credential check.
+//! - I2  each issuer has at most one fetch in flight, however many requests wait for it.
+//! - I3  a command triggers at most [`FETCHES_MAX`] fetches and is then rejected.
+//! - I4  at most [`ADMINS_MAX`] admin requests wait, so unauthenticated ones cannot use up the admin API's capacity.
 //!
-//! **Not here**  Fetching (`server`), whether an issuer may be asked again so soon (`auth`).
+//! **Out of scope**  Fetching (`server`), rate limits on fetches (`auth`).
 
 use crate::admin_command::{AdminFailure, AdminReply, FailureKind};
 use crate::broker::Broker;
@@ -26,10 +25,10 @@ use wire::pulsar::{CommandAuthResponse, CommandConnect};
 
 /// A proxy's token and that of its client may come from two issuers.
 const FETCHES_MAX: u8 = 2;
-/// Admin requests that wait for keys at once.
+/// Maximum number of admin requests waiting for keys.
 const ADMINS_MAX: usize = 64;
 
-/// What is looked at again when keys have come.
+/// The command to retry when the keys arrive.
 pub(crate) enum PendingAuth {
     Connect(Box<CommandConnect>),
     Authenticate(Box<Credentials>),
@@ -37,7 +36,7 @@ pub(crate) enum PendingAuth {
 }
 
 impl fmt::Debug for PendingAuth {
-    /// Without the credentials.
+    /// Omits the credentials.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Connect(_) => "Connect",
@@ -50,20 +49,20 @@ impl fmt::Debug for PendingAuth {
 /// A command that waits for keys.
 #[derive(Debug)]
 pub(crate) struct KeyWait {
-    /// `None` while it is being looked at again.
+    /// `None` while it is being retried.
     command: Option<PendingAuth>,
     issuer: String,
     fetches: u8,
 }
 
 impl KeyWait {
-    /// What is said when the handshake ended before the keys came.
+    /// The error message if the handshake times out before the keys arrive.
     pub(crate) fn timeout_message(&self) -> String {
         format!("the keys of the issuer {} did not come in time: try again", self.issuer)
     }
 }
 
-/// Who waits for which issuer.
+/// The waiters of each issuer.
 #[derive(Debug, Default)]
 pub(crate) struct KeyWaiters {
     by_issuer: BTreeMap<String, Waiters>,
@@ -80,7 +79,7 @@ impl Broker {
         self.sessions.get(&conn).is_some_and(|session| session.pending_auth.is_some())
     }
 
-    /// Keeps a command until the keys of the issuer are here.
+    /// Holds a command until the issuer's keys arrive.
     pub(crate) fn fetch_keys(&mut self, conn: ConnId, issuer: String, command: PendingAuth) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         let fetches = session.pending_auth.take().map_or(0, |waiting| waiting.fetches);
@@ -93,7 +92,7 @@ impl Broker {
         self.waiters_of(issuer).conns.insert(conn);
     }
 
-    /// An admin request needs the keys of the issuer.
+    /// Fetches the issuer's keys for an admin request.
     pub(crate) fn fetch_keys_for_admin(&mut self, id: AdminId, issuer: String) {
         let waiting: usize = self.sessions.key_waiters.by_issuer.values().map(|waiters| waiters.admins.len()).sum();
         if waiting >= ADMINS_MAX {
@@ -111,7 +110,7 @@ impl Broker {
         self.sessions.key_waiters.by_issuer.entry(issuer).or_default()
     }
 
-    /// An issuer answered, or could not be asked: whoever waited is looked at again.
+    /// Handles the result of a fetch, successful or not, and retries the waiters.
     pub(crate) fn handle_keys(&mut self, now: Now, issuer: &str, fetched: FetchedKeys) {
         self.core.authenticator.set_keys(issuer, fetched, now.wall_ms);
         let Waiters { conns, admins } = self.sessions.key_waiters.by_issuer.remove(issuer).unwrap_or_default();

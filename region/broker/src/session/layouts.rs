@@ -1,12 +1,12 @@
-//! The open scalable-topic lookup sessions of a node, and when each needs attention.
+//! The open scalable-topic lookup sessions of a node, and their schedule.
 //!
-//! **What**  A session lives from the lookup until the client closes it or disconnects. It is idle, scheduled for a time, or blocked
-//! until its connection is writable. Tenants with scheduled sessions take turns.
+//! A session lives from the lookup until the client closes it or disconnects. It is idle, scheduled for a time, or blocked until
+//! its connection is writable. Tenants with scheduled sessions are served round robin.
 //!
 //! **Invariants**
 //! - I1  `by_topic`, `scheduled`, `blocked` and `budget` hold nothing of a closed session, and no map holds an empty collection.
 //!
-//! **Not here**  Authorization, layouts and commands (`scalable`).
+//! **Out of scope**  Authorization, layouts and commands (`scalable`).
 //!
 //! **Tests**  `tests/scalable.rs`.
 
@@ -30,7 +30,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// A connection and the session id that the client chose.
 pub(super) type SessionKey = (ConnId, u64);
 
-/// How far a session has come.
+/// The state of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LayoutStage {
     /// Not yet counted against the lookup rate.
@@ -53,7 +53,7 @@ struct LayoutSession {
     last_partitions: Option<u32>,
 }
 
-/// See the module.
+/// All lookup sessions of a node.
 #[derive(Debug)]
 pub(crate) struct LayoutSessions {
     by_conn: BTreeMap<ConnId, BTreeMap<u64, LayoutSession>>,
@@ -176,7 +176,7 @@ impl LayoutSessions {
         self.scheduled.values().filter_map(BTreeSet::first).map(|(due, _)| *due).min()
     }
 
-    /// A session whose time has come, of the next tenant in turn.
+    /// A due session of the next tenant in round-robin order.
     pub(super) fn pop_due(&mut self, now: Mono) -> Option<SessionKey> {
         let later = self.scheduled.iter().filter(|(tenant, _)| Some(*tenant) > self.last_served.as_ref());
         let (tenant, key) = later.chain(&self.scheduled).find_map(|(tenant, sessions)| {

@@ -1,4 +1,4 @@
-//! The topics of a namespace. They are gathered over as many steps as that takes (`listing_queue`).
+//! Listing the topics of a namespace, spread over as many steps as needed (`listing_queue`).
 
 use super::name_scan::NameScan;
 use super::pattern::{PatternError, TopicPattern};
@@ -16,14 +16,14 @@ use wire::commands::{self, Listing};
 use wire::pulsar::command_get_topics_of_namespace::Mode;
 use wire::pulsar::{BaseCommand, CommandGetTopicsOfNamespace, CommandWatchTopicList};
 
-/// What a name takes in a command besides its bytes.
+/// Encoding overhead of one name in a command.
 const NAME_START_BYTES: usize = 4;
-/// The names in the response to a [`ListTopicsRequest`]: more than a thousand of the longest.
+/// Size limit for the names in the response to a [`ListTopicsRequest`]; fits over a thousand of the longest.
 const MATCHED_BYTES_MAX: usize = 2 << 20;
 /// Work units for compiling a pattern.
 pub(super) const PATTERN_UNITS: u64 = 2048;
 
-/// A permitted request that waits or is under way.
+/// An authorized request that is queued or running.
 #[derive(Debug)]
 pub(crate) struct ListingJob {
     pub(super) conn: ConnId,
@@ -62,7 +62,7 @@ impl NameCollector {
                     format!("the topic pattern '{text}' is not a regular expression: {reason}"),
                 ));
             }
-            // The client chooses itself.
+            // The client filters the list itself.
             Some((_, Err(PatternError::Unsupported(_)))) | None => None,
         };
         Ok(Self::new(namespace, domains, pattern))
@@ -72,7 +72,7 @@ impl NameCollector {
         Self { scan: NameScan::new(namespace, domains), pattern, names: BTreeSet::new(), bytes: 0 }
     }
 
-    /// Gathers until the budget is spent; true when there is nothing left, or more than `bytes_max`.
+    /// Collects names until the budget is spent; returns true when done or over `bytes_max`.
     fn advance(&mut self, directory: &Directory, work: &mut WorkMeter, bytes_max: usize) -> bool {
         while !work.is_spent() {
             let wanted = |name: &str| self.pattern.as_ref().is_none_or(|pattern| pattern.matches(name));
@@ -186,7 +186,7 @@ impl Broker {
         }
     }
 
-    /// `None`: it goes on in a later step.
+    /// `None`: continues in a later step.
     fn list_topics(
         &mut self,
         namespace: &NamespaceName,
@@ -200,7 +200,7 @@ impl Broker {
                 found.insert(Box::new(NameCollector::start(namespace, command)?))
             }
         };
-        // A client that has a list already, which a watcher may have grown, can hear that it is unchanged even if it is too long to send.
+        // A client's list may have grown through a watcher; it can be confirmed as unchanged even if it is too long to send.
         let sendable = self.core.options.message_bytes_max;
         let bytes_max = sendable as usize * if command.topics_hash.is_some() { 2 } else { 1 };
         if !found.advance(&self.core.directory, &mut self.out.work, bytes_max) {

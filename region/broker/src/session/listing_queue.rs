@@ -1,18 +1,18 @@
-//! Requests that have to go through the topics of a namespace, which can take many steps.
+//! A fair queue for requests that scan a namespace's topics, which can take many steps.
 //!
-//! **What**  Each tenant's requests run one at a time, in order; tenants take turns.
+//! Each tenant's requests run one at a time, in order; tenants are served round robin.
 //!
 //! **Invariants**
-//! - I1  the requests of one tenant that wait take at most [`WAITING_BYTES_MAX`].
+//! - I1  the waiting requests of one tenant take at most [`WAITING_BYTES_MAX`].
 //!
-//! **Not here**  What the requests do (`listing`, `watch_topics`).
+//! **Out of scope**  What the requests do (`listing`, `watch_topics`).
 
 use crate::scheduling::SchedulingClass;
 use base::Mono;
 use std::collections::{BTreeMap, VecDeque};
 
 const WAITING_BYTES_MAX: usize = 16 << 20;
-/// What a request takes besides its texts.
+/// Memory overhead of a request besides its strings.
 const REQUEST_BYTES: usize = 512;
 
 #[derive(Debug)]
@@ -21,7 +21,7 @@ struct TenantJobs<J> {
     bytes: usize,
 }
 
-/// See the module.
+/// Jobs of type `J`, by scheduling class.
 #[derive(Debug)]
 pub(crate) struct ListingQueue<J> {
     by_class: BTreeMap<SchedulingClass, TenantJobs<J>>,
@@ -67,7 +67,7 @@ impl<J> ListingQueue<J> {
         Some(RunningJob { job, class, bytes })
     }
 
-    /// An unfinished job goes on at its tenant's next turn.
+    /// Requeues an unfinished job for its tenant's next turn.
     pub(super) fn put_back(&mut self, now: Mono, RunningJob { job, class, bytes }: RunningJob<J>) {
         self.of(now, class, bytes).push_front((job, bytes));
     }

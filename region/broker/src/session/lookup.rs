@@ -11,7 +11,7 @@ use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use tenancy::{Operation, PartitionedRecord, keys};
 
-/// Partitioned topics that may be in creation at the same time.
+/// Maximum number of partitioned topics being created at once.
 const CREATIONS_MAX: usize = 10_000;
 
 /// A client that waits for the automatic creation of a partitioned topic.
@@ -37,7 +37,7 @@ pub(crate) fn pending_creations() -> PendingMeta<Creation> {
 /// How many partitions a topic has.
 pub(super) enum Partitions {
     Known(u32),
-    /// It will have so many.
+    /// The topic is to be created with this many.
     ToCreate(TopicName, u32),
 }
 
@@ -102,7 +102,7 @@ impl Broker {
         let Some(creation) = creation.filter(|creation| may_create && creation.allow_auto_topic_creation) else {
             return Err((ErrorCode::TopicNotFound, String::new()));
         };
-        // What was deleted here comes back as it is in other regions.
+        // A topic deleted here is recreated with the partition count it has in other regions.
         if let Some(count) = directory.tombstones().topic(name).and_then(|deleted| deleted.partitions) {
             return Ok(Partitions::ToCreate(name.clone(), count));
         }
@@ -177,7 +177,7 @@ impl Broker {
     /// Whether a topic may be opened, and what to do when it does not exist.
     ///
     /// # Errors
-    /// `TopicNotFound`, or the limit that a new topic would pass.
+    /// `TopicNotFound`, or the limit that a new topic would exceed.
     pub(crate) fn creation_rule(
         &self,
         name: &TopicName,
@@ -198,7 +198,7 @@ impl Broker {
         let policies = directory.effective_of_namespace(name.namespace());
         let allowed = may_create && policies.as_ref().is_some_and(|p| p.auto_topic_creation.allow_auto_topic_creation);
         if exists {
-            // A topic without a log may be ending just now because nobody used it.
+            // An idle non-persistent topic may be closing right now.
             return Ok(if allowed { fresh } else { CreateTopic::Never });
         }
         if directory.partitions(name).is_some_and(|count| count > 0) {
@@ -215,7 +215,7 @@ impl Broker {
         Ok(fresh)
     }
 
-    /// A partition beyond the last one is no topic of its own. It may be new, and then its client asks again.
+    /// The error for a partition index beyond the count; retriable if the partition may have just been added.
     fn surplus_partition_error(&self, name: &TopicName, check: OwnershipCheck) -> BrokerError {
         let topic = name.partitioned();
         let count = self.core.directory.partitions(&topic).unwrap_or(0);

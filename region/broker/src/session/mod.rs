@@ -1,12 +1,12 @@
-//! One client connection: who it is, what it has, and what it asks for, whatever its protocol.
+//! A client session, for any protocol: its identity, its producers and consumers, and request dispatch.
 //!
-//! **States**  Handshaking → Active → Closing.  Before the handshake a client can only say who it is.
+//! **States**  Handshaking → Active → Closing.  Before the handshake a client can only authenticate.
 //!
 //! **Invariants**
-//! - I1  every ask that names an object is authorised against that object before anything else happens.
-//! - I2  producers and consumers of a session are exactly those that the topics know of, up to notes not yet delivered.
+//! - I1  every request that names an object is authorized against that object before anything else happens.
+//! - I2  a session's producers and consumers are exactly those that the topics know, apart from undelivered topic events.
 //!
-//! **Not here**  What topics do with asks (`topic`). Pulsar's protocol has `pulsar`, which reads its commands, `asks` and `speech`.
+//! **Out of scope**  What topics do with requests (`topic`). The Pulsar protocol is in `pulsar`, `decoder` and `encoder`.
 //!
 //! **Tests**  `tests/`: a broker with its metadata and storage, to which clients are connected.
 
@@ -60,7 +60,7 @@ use wire::pulsar::FeatureFlags;
 /// Producers and consumers that one connection may have.
 pub(crate) const HANDLES_MAX: usize = 10_000;
 
-/// Where a connection stands.
+/// The state of a connection.
 #[derive(Debug)]
 pub(crate) enum Phase {
     Handshaking { since: Mono },
@@ -85,7 +85,7 @@ pub(crate) struct ConsumerHandle {
     pub is_backup: bool,
 }
 
-/// A consumer that the connection had.
+/// A consumer that was redirected to another region.
 #[derive(Debug)]
 pub(crate) struct RedirectedConsumer {
     pub slot: OwnerId,
@@ -103,9 +103,9 @@ pub(crate) struct Session {
     pub features: FeatureFlags,
     pub producers: BTreeMap<u64, ProducerHandle>,
     pub consumers: BTreeMap<u64, ConsumerHandle>,
-    /// Producers closed from our side lately: what was already under way for them is dropped, not an error.
+    /// Producers recently closed by the broker; their in-flight messages are dropped without an error.
     pub closed_producers: BTreeMap<u64, Mono>,
-    /// Consumers that were sent to another region lately: they may acknowledge what they got.
+    /// Consumers recently redirected to another region; they may still acknowledge what they received.
     pub redirected: BTreeMap<u64, RedirectedConsumer>,
     /// Tenants that count this connection.
     pub tenants: BTreeSet<TenantName>,
@@ -114,12 +114,12 @@ pub(crate) struct Session {
     pub pong_deadline: Option<Mono>,
     pub next_auth_check: Mono,
     pub since_ms: u64,
-    /// Credentials that wait for keys.
+    /// Credentials waiting for their issuer's keys.
     pub pending_auth: Option<issuer_keys::KeyWait>,
 }
 
 impl Session {
-    /// Who has proven to be at the other end.
+    /// The authenticated caller, if any.
     pub(crate) fn caller(&self) -> Option<Caller<'_>> {
         match &self.phase {
             Phase::Active(identity) => Some(identity.caller()),
@@ -179,7 +179,7 @@ impl Broker {
         }
     }
 
-    /// Producers and consumers leave their topics, in several steps if they are many.
+    /// Removes producers and consumers from their topics, over several steps if they are many.
     pub(crate) fn close_handles(
         &mut self,
         now: Now,
@@ -211,13 +211,13 @@ impl Broker {
         }
     }
 
-    /// Producers and consumers that ended before they came to their topics: nothing is to come of them any more.
+    /// Cancels producers and consumers that closed before they reached their topics.
     pub(crate) fn cancel_pending(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
         self.schemas.cancel_pending(&has_ended);
         self.bundles.drop_held(has_ended);
     }
 
-    /// Says why and closes: an answer that nobody asked for, then the end.
+    /// Sends an unsolicited error and closes the connection.
     pub(crate) fn reject_connection(&mut self, conn: ConnId, code: ErrorCode, text: &str) {
         self.out.emit(conn, ClientEvent::ConnectionError { code, text: text.to_owned() });
         self.end_connection(conn, text);
@@ -235,7 +235,7 @@ impl Broker {
         }
     }
 
-    /// A client of another protocol wants something.
+    /// Handles a request from a non-Pulsar client.
     pub(crate) fn handle_api_request(&mut self, now: Now, conn: ConnId, request: ClientRequest) {
         self.record_alive(now, conn);
         self.record_activity(now.mono, conn);
@@ -258,7 +258,7 @@ impl Broker {
         }
     }
 
-    /// What any client that has logged in may want.
+    /// Dispatches a request from any authenticated client.
     pub(crate) fn handle_request(&mut self, now: Now, conn: ConnId, request: ClientRequest) {
         let Some(request) = self.queue_if_throttled(conn, request) else { return };
         let Some(request) = self.route_non_persistent(now, conn, request) else { return };
@@ -293,7 +293,7 @@ impl Broker {
         }
     }
 
-    /// A connection takes bytes again: its consumers' topics go on.
+    /// Resumes dispatch to a connection that became writable.
     pub(crate) fn wake_connection(&mut self, now: Now, conn: ConnId) {
         self.send_blocked_layouts(now, conn); // First, because dispatch may fill the window again.
         let Some(session) = self.sessions.get(&conn) else { return };

@@ -1,6 +1,6 @@
-//! Goes through the topic names of a namespace a batch at a time: partitions one by one, system topics left out.
+//! A batched scan of a namespace's topic names: partitions individually, without system topics.
 //!
-//! **What**  The directory may change between batches. A topic that exists throughout is found, a partition possibly twice.
+//! The directory may change between batches. A topic that exists throughout is found, a partition possibly twice.
 //!
 //! **Tests**  `tests/listing.rs`.
 
@@ -21,7 +21,7 @@ enum Source {
     Partitions(TopicName, Range<u32>),
 }
 
-/// See the module.
+/// The position of a scan.
 #[derive(Debug)]
 pub(super) struct NameScan {
     namespace: NamespaceName,

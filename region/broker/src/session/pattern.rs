@@ -1,10 +1,10 @@
-//! Patterns of topic names, as clients with regular expressions of their own write them.
+//! Topic name patterns, in the regular expression dialects of the clients.
 //!
-//! **What**  A pattern stands for the name without its domain and partition suffix, as a whole. It is compiled to a DFA, so matching
-//! costs one table lookup per byte, whatever the pattern. What a DFA cannot express (look-around, back references) or what costs too
-//! much to compile is left to the client, which has the pattern anyway. `\w`, `\d`, `\s` and `\b` are ASCII, as in Pulsar.
+//! A pattern matches the whole name without its domain and partition suffix. It is compiled to a DFA, so matching costs one table
+//! lookup per byte, whatever the pattern. What a DFA cannot express (look-around, back references) or what costs too much to
+//! compile is left to the client, which has the pattern anyway. `\w`, `\d`, `\s` and `\b` are ASCII, as in Pulsar.
 //!
-//! **Not here**  Which topics there are (`listing`), who hears of new ones (`watchers`).
+//! **Out of scope**  Listing topics (`listing`), notifying watchers (`watchers`).
 
 use base::Domain;
 use regex_automata::dfa::{Automaton, StartKind, dense};
@@ -27,16 +27,16 @@ const PARTITION: &str = "-partition-";
 #[derive(Debug)]
 pub(crate) struct TopicPattern {
     dfa: dense::DFA<Vec<u32>>,
-    /// Which topics a watcher means that says nothing else about it.
+    /// The domain that a watcher with this pattern watches.
     domain: Domain,
 }
 
-/// Why not.
+/// Why a pattern cannot be evaluated here.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum PatternError {
     /// Only its client can evaluate it.
     Unsupported(String),
-    /// Nobody can.
+    /// Not a valid regular expression.
     Invalid(String),
 }
 
@@ -68,15 +68,15 @@ impl TopicPattern {
         self.dfa.memory_usage()
     }
 
-    /// Whether it stands for this topic or partition, given by its full name.
+    /// Whether the pattern matches this topic or partition, given by its full name.
     pub(crate) fn matches(&self, name: &str) -> bool {
         let bare = name.split_once("://").map_or(name, |(_, rest)| rest);
         let input = Input::new(without_partition(bare)).anchored(Anchored::Yes);
         matches!(self.dfa.try_search_fwd(&input), Ok(Some(_)))
     }
 
-    /// Whether somebody who watches by it hears of this topic. Clients take every name that they hear for one that they asked for, and
-    /// cannot say of which domain; so it is that of the pattern, as in Pulsar persistent where it names none.
+    /// Whether a watcher with this pattern is notified of this topic. Clients accept every name they receive and cannot specify a
+    /// domain, so the pattern's domain applies; persistent by default, as in Pulsar.
     pub(crate) fn watches(&self, name: &str) -> bool {
         let domain = name.split_once("://").and_then(|(domain, _)| Domain::parse(domain));
         domain == Some(self.domain) && self.matches(name)
@@ -188,7 +188,7 @@ fn domain_of(text: &str) -> Domain {
     if start.ends_with("non-persistent") { Domain::NonPersistent } else { Domain::Persistent }
 }
 
-/// What stands before the domain (an anchor, a flag) stays.
+/// Strips the domain, but keeps anything before it (an anchor, a flag).
 fn without_domain(text: &str) -> String {
     let Some((start, rest)) = text.split_once("://") else { return text.to_owned() };
     let kept = start.strip_suffix("non-persistent").or_else(|| start.strip_suffix("persistent")).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Producers of a client: coming, publishing, leaving.
+//! A session's producers: create, publish and close.
 
 use crate::broker::Broker;
 use crate::event::{BrokerError, ClientEvent, ErrorCode};
@@ -98,7 +98,7 @@ impl Broker {
         Ok(())
     }
 
-    /// The same producer asked for again is told the same again, as in Pulsar.
+    /// A repeated request for the same producer gets the same response, as in Pulsar.
     fn repeat_producer(
         &mut self,
         now: Now,

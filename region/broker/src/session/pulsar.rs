@@ -1,8 +1,8 @@
-//! What Pulsar's commands mean: most are asks, the rest is answered here.
+//! Dispatch of Pulsar commands: most become client requests, the rest are answered here.
 //!
-//! **States**  Before the handshake only CONNECT, PING and PONG are taken; a second CONNECT ends the connection.
+//! **States**  Before the handshake only CONNECT, PING and PONG are accepted; a second CONNECT closes the connection.
 //!
-//! **Not here**  The asks themselves (`session`), the commands that say facts (`speech`).
+//! **Out of scope**  Handling requests (`session`), encoding events as commands (`encoder`).
 
 use crate::broker::Broker;
 use crate::event::{ClientEvent, ErrorCode};
@@ -46,7 +46,7 @@ impl Broker {
         }
     }
 
-    /// What a Pulsar client says once it has logged in.
+    /// Handles a command from an authenticated Pulsar client.
     fn handle_command(&mut self, now: Now, conn: ConnId, command: Command, payload: Option<Bytes>) {
         let request = match command {
             Command::Send(send) => ClientRequest::Publish(decoder::publish(&send, payload)),
@@ -114,7 +114,7 @@ impl Broker {
         }
     }
 
-    /// Commands of Pulsar that Meridian does not have (yet) get an honest answer where the protocol has room for one.
+    /// Rejects a Pulsar command that Meridian does not implement, with its request id if it has one.
     fn on_unsupported(&mut self, conn: ConnId, command: &Command) {
         const NO_TRANSACTIONS: &str = "Transactions are not enabled.";
         let (request_id, text) = match command {

@@ -1,4 +1,4 @@
-//! What Pulsar's clients ask of a consumer besides messages.
+//! Pulsar's consumer queries: last message id and consumer stats.
 
 use crate::broker::Broker;
 use crate::event::ErrorCode;

@@ -1,7 +1,7 @@
-//! Credentials that end while the connection lives, and new ones in their place.
+//! Expiry and renewal of a connection's credentials.
 //!
-//! **What**  Every `authenticationRefreshCheckSeconds` after the login the credentials are looked at. When they have ended, a client
-//! that can is asked for new ones, once; without an answer until the next look the connection ends, as in Pulsar.
+//! Credentials are checked every `authenticationRefreshCheckSeconds` after authentication. Once they expire, a client that
+//! supports refresh is challenged once; if it has not responded by the next check, the connection is closed, as in Pulsar.
 
 use crate::broker::Broker;
 use crate::event::ErrorCode;
@@ -17,11 +17,11 @@ use tenancy::Interface;
 use wire::commands;
 use wire::pulsar::CommandAuthResponse;
 
-/// What asks a client for new credentials. Java compares these bytes and takes any others for a step of a longer exchange.
+/// The challenge that requests new credentials. Java compares these bytes and treats any others as a step of a longer exchange.
 const REFRESH: &[u8] = b"PulsarAuthRefresh";
 
 impl Broker {
-    /// The regular look at a connection's credentials.
+    /// The periodic check of a connection's credentials.
     pub(crate) fn check_credentials(&mut self, now: Now, conn: ConnId) {
         let Some(Session { phase: Phase::Active(identity), protocol_version, .. }) = self.sessions.get_mut(&conn)
         else {
@@ -51,7 +51,7 @@ impl Broker {
         }
     }
 
-    /// A client answers a challenge; also when the keys that its token needs have come.
+    /// Handles a challenge response; called again when the keys for its token arrive.
     pub(crate) fn on_auth_response(&mut self, now: Now, conn: ConnId, response: CommandAuthResponse) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         let Phase::Active(identity) = &mut session.phase else { return };

@@ -1,14 +1,14 @@
-//! Rights and tokens that are taken back while connections use them.
+//! Revocation of permissions and tokens on open connections.
 //!
-//! **What**  A change of the metadata that can touch a connection makes it a suspect. Each suspect is looked at anew: a revoked
-//! token ends it, and producers and consumers whose role may no longer do what they do are closed. Their clients are told why;
-//! when they come back, the command itself is refused. Besides, every connection becomes a suspect when its credentials are looked at.
+//! A metadata change that may affect a connection queues it for a recheck. A revoked token closes the connection; producers and
+//! consumers that lost their permission are closed. Clients are sent the reason, and their retries are rejected. Every periodic
+//! credential check also queues a recheck.
 //!
 //! **Invariants**
-//! - I1  a suspect is looked at within [`STEPS`] × [`STEP`] of the change, however many there are.
-//! - I2  at most [`BATCH`] connections, or as many as I1 needs, are looked at at once.
+//! - I1  a connection is rechecked within [`STEPS`] × [`STEP`] of the change, however many are queued.
+//! - I2  at most [`BATCH`] connections, or as many as I1 needs, are rechecked at once.
 //!
-//! **Not here**  What a role may do and which tokens are revoked (`tenancy`), closing (`topic::expel`).
+//! **Out of scope**  Role permissions and the revocation list (`tenancy`), closing (`topic::revoke`).
 
 use crate::broker::{Broker, NO_REPLY};
 use crate::event::ErrorCode;
@@ -25,21 +25,21 @@ use std::time::Duration;
 use tenancy::keys::{self, Key};
 use tenancy::{Authorization, Denied, Interface, Object, Operation, SubscriptionAuthMode};
 
-/// Connections looked at at once.
+/// Connections rechecked per batch.
 const BATCH: usize = 256;
 /// The time between two batches.
 const STEP: Duration = Duration::from_millis(50);
-/// Batches that all suspects together may take: 2 s.
+/// Maximum number of batches for all queued connections: 2 s.
 const STEPS: usize = 40;
-/// Closed producers and consumers of one connection that are each explained; the others are closed like them.
+/// Closed producers and consumers per connection that get their own reason; the rest are closed without one.
 const REASONS_MAX: usize = 16;
 
-/// Connections that a change may have touched.
+/// Connections that a change may have affected.
 #[derive(Debug, Default)]
 pub(crate) struct RecheckQueue {
     waiting: BTreeSet<ConnId>,
     batch: usize,
-    /// The one looked at last: those behind it come next, so that none waits for ever.
+    /// The connection checked last; the scan continues after it, so that none starves.
     last: Option<ConnId>,
     due: Option<Mono>,
 }
@@ -67,22 +67,22 @@ impl RecheckQueue {
     }
 }
 
-/// What a batch of metadata changes may have taken back.
+/// What a batch of metadata changes may have revoked.
 #[derive(Debug, Default)]
 pub(crate) struct RevocationScope {
     pub tokens: bool,
     pub tenants: BTreeSet<TenantName>,
 }
 
-/// Everything in one record that gives rights.
+/// The parts of one record that grant permissions.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Permissions {
-    /// With whether their tenant is suspended.
+    /// The admin roles, and whether their tenant is suspended.
     admins: Option<(BTreeSet<String>, bool)>,
     grants: Option<(Grants, SubscriptionAuthMode)>,
 }
 
-/// A producer or consumer whose role may not have it any more.
+/// A producer or consumer whose role has lost the permission for it.
 struct DeniedHandle {
     slot: OwnerId,
     handle: HandleKey,
@@ -95,16 +95,16 @@ enum HandleKey {
     Consumer(ConsumerKey, SubscriptionName),
 }
 
-/// Whether a connection must be looked at again.
+/// Whether a connection must be checked again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Recheck {
     Done,
-    /// Something of it is still being opened.
+    /// One of its producers or consumers is still being opened.
     Again,
 }
 
 impl Broker {
-    /// What the record of this key gives now; nothing where nobody can lose it.
+    /// The permissions that this key's record grants now; empty if no client can lose them.
     pub(crate) fn permissions_at(&self, key: &str) -> Permissions {
         let has_grants = key.starts_with(keys::NAMESPACES) && self.core.authorization != Authorization::Off;
         if !(has_grants || key.starts_with(keys::TENANTS)) || self.sessions.is_empty() {
@@ -124,7 +124,7 @@ impl Broker {
         Permissions { admins, grants }
     }
 
-    /// Notes what a change took back, given the rights before it.
+    /// Records what a change revoked, given the permissions before it.
     pub(crate) fn record_revocation(&self, key: &str, before: &Permissions, scope: &mut RevocationScope) {
         scope.tokens |= key.starts_with(keys::REVOKED_TOKENS);
         if *before == Permissions::default() || *before == self.permissions_at(key) {
@@ -137,7 +137,7 @@ impl Broker {
         }
     }
 
-    /// Finds those whom the changes can touch.
+    /// Queues the connections that the changes may affect.
     pub(crate) fn recheck_affected(&mut self, now: Now, scope: &RevocationScope) {
         if !scope.tokens && scope.tenants.is_empty() {
             return;
@@ -155,12 +155,12 @@ impl Broker {
         self.run_rechecks(now);
     }
 
-    /// One connection is to be looked at with the next batch.
+    /// Queues one connection for the next batch.
     pub(crate) fn schedule_recheck(&mut self, now: Now, conn: ConnId) {
         self.sessions.rechecks.add(now, [conn]);
     }
 
-    /// The next batch, when it is due.
+    /// Runs the next batch if it is due.
     pub(crate) fn run_rechecks(&mut self, now: Now) {
         if self.sessions.rechecks.due.is_none_or(|due| due > now.mono) {
             return;
@@ -219,7 +219,7 @@ impl Broker {
         producers.chain(consumers).collect()
     }
 
-    /// Whether the producer or consumer could be closed already.
+    /// Closes the producer or consumer; returns false if that is not possible yet.
     fn expel(&mut self, now: Now, lost: &DeniedHandle, reason: Option<&str>) -> bool {
         if lost.slot == NO_REPLY {
             return false; // Its schema is being registered.

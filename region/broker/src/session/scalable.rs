@@ -1,14 +1,15 @@
 //! Pulsar 5's scalable-topic commands, for ordinary and partitioned topics.
 //!
-//! **What**  The v5 client opens a lookup session for every topic and expects a layout of segments. It gets a synthetic one, in which
-//! each segment names an existing topic or partition, and then uses those with the ordinary commands. Any node of any region can
+//! The v5 client opens a lookup session for every topic and expects a layout of segments. It gets a synthetic one, in which each
+//! segment names an existing topic or partition, and then uses those with the ordinary commands. Any node of any region can
 //! answer, because a layout depends only on the number of partitions. A new layout is pushed when that number changes.
 //!
 //! **Invariants**
 //! - I1  a layout is sent only to a connection that is writable and is authorized to look the topic up at that moment.
-//! - I2  a lookup over the tenant's rate is delayed, not refused: the client never repeats a failed lookup, even after a reconnect.
+//! - I2  a lookup over the tenant's rate is delayed, not refused: the client never repeats a failed lookup, even after a
+//!   reconnect.
 //!
-//! **Not here**  The table of sessions (`layouts`), the rules of automatic creation (`lookup`).
+//! **Out of scope**  The table of sessions (`layouts`), the rules of automatic creation (`lookup`).
 //!
 //! **Tests**  `tests/scalable.rs`.
 
@@ -29,7 +30,7 @@ use wire::pulsar::{
 
 /// The segments of a layout divide this many key hashes.
 const HASHES: u32 = 0x1_0000;
-/// Work units for one look at a session, and the bytes of a layout that cost one more.
+/// Work units for serving a session once, and the bytes of a layout that cost one more.
 const SESSION_UNITS: u64 = 4;
 const BYTES_PER_UNIT: usize = 64;
 

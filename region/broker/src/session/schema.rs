@@ -19,9 +19,9 @@ use wire::pulsar::{CommandGetOrCreateSchema, CommandGetSchema, Schema};
 const UNREAD_BYTES_MAX: u64 = 32 << 20;
 
 impl Broker {
-    /// Registers a schema unless it is known, then goes on with `then`.
+    /// Registers a schema unless it is known, then continues with `then`.
     pub(crate) fn with_schema(&mut self, now: Now, conn: ConnId, topic: &TopicName, schema: Schema, then: SchemaWait) {
-        // Whoever must register has the right to produce proven; a consumer without it reads with what is there.
+        // Producers are already authorized to register; a consumer without the permission reads with the existing schema.
         let permission = self.sessions.check_permission(conn, &self.core, Operation::PutSchema, Object::Topic(topic));
         let permission = permission.map_err(|denied| (ErrorCode::Unauthorized, denied.to_string()));
         self.register_schema(now, SchemaSubmission { topic: topic.clone(), schema, permission, then });
@@ -32,7 +32,7 @@ impl Broker {
         self.resume_after_schema(now, registered);
     }
 
-    /// Continues the checks that did not fit into one step, and answers overdue questions.
+    /// Continues the checks that did not fit into one step, and answers overdue queries.
     pub(crate) fn on_schemas_deadline(&mut self, now: Now) {
         for registered in self.schemas.on_deadline(now, &self.core, &mut self.out) {
             self.resume_after_schema(now, Some(registered));
@@ -40,7 +40,7 @@ impl Broker {
         self.finish_schema_queries(now, None);
     }
 
-    /// What waited for a schema goes on, if it need not wait for longer.
+    /// Continues the request that waited for a schema, if its registration has finished.
     pub(crate) fn resume_after_schema(&mut self, now: Now, registered: Option<Registered>) {
         let Some(Registered { topic, then, outcome, warning }) = registered else { return };
         let version = outcome.clone().and_then(|verdict| match verdict {
@@ -83,7 +83,7 @@ impl Broker {
         }
     }
 
-    /// Where schemas are enforced, nobody publishes without one to a topic that has one.
+    /// With schema validation enforced, rejects a producer without a schema on a topic that has one.
     pub(crate) fn require_schema(&self, topic: &TopicName, submitted: Option<&Schema>) -> Result<(), BrokerError> {
         let has_structure = self.schemas.registry.latest(topic).is_some_and(|stored| is_registrable(&stored.schema));
         if submitted.is_some_and(is_registrable) || !has_structure {
@@ -103,7 +103,7 @@ impl Broker {
         self.out.command(conn, &commands::schema_not_registered(request_id, server_error(*code), text));
     }
 
-    /// The topic of a producer or consumer that waited for its schema is known now.
+    /// Sets the topic slot of a producer or consumer that waited for its schema.
     fn fill_slot(&mut self, owner: Option<ClientHandle>, topic: &TopicName) {
         let Some(slot) = self.topics.by_name.get(topic).copied() else { return };
         match owner {
@@ -125,7 +125,7 @@ impl Broker {
 
     pub(crate) fn on_get_schema(&mut self, now: Now, conn: ConnId, command: CommandGetSchema) {
         let outcome = self.find_schema(conn, &command);
-        // Another region's schema may come behind the message that names it.
+        // Another region's schema may arrive after the message that uses it.
         let topic = || TopicName::parse(&command.topic).ok().filter(|topic| self.core.is_replicated(topic));
         let version = command.schema_version.as_ref().and_then(|bytes| version_of(bytes).ok());
         let awaited = if matches!(outcome, Err((ErrorCode::TopicNotFound, _))) { topic().zip(version) } else { None };

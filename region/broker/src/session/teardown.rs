@@ -1,7 +1,7 @@
-//! Producers and consumers of closed connections that have not left their topics yet.
+//! Incremental teardown of the producers and consumers of closed connections.
 //!
-//! **What**  A connection can have thousands. They leave a step's budget at a time; until then they get no messages, and a client
-//! that wants the place of one of them gets it at once (`liveness`).
+//! A connection can have thousands. They leave their topics one step's budget at a time. Until then they get no messages, and a
+//! conflicting new client replaces them at once (`liveness`).
 //!
 //! **Tests**  `topic/tests/scale.rs`.
 
@@ -42,7 +42,7 @@ impl Closed {
     }
 }
 
-/// See the module.
+/// Closed connections that still have producers or consumers on topics.
 #[derive(Debug, Default)]
 pub(crate) struct Teardown {
     /// The connection that closed last comes first, so that a small one never waits for a large one.

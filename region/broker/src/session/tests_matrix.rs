@@ -1,4 +1,4 @@
-//! Every command of the protocol × who sends it, against rights that are written down here a second time, apart from `tenancy`.
+//! The permission matrix: every Pulsar command × every kind of caller, with expectations written independently of `tenancy`.
 //!
 //! The region has the tenants `acme` (admin `boss`) and `globex` (admin `other-boss`), and the namespace `acme/orders`, where
 //! `producer` may produce, and `consumer` and `unlisted` may consume. Subscription `listed` is for `consumer` alone.
@@ -18,8 +18,8 @@ use wire::pulsar::{
 };
 
 const CONN: u64 = 1;
-/// Whoever sends commands. `nobody` has not logged in. With a stroke it is a proxy and the one for whom it asks: `proxy` is
-/// known as one and may consume itself, `impostor` is not.
+/// The callers. `nobody` is not authenticated. `a/b` is proxy `a` acting for `b`: `proxy` is a configured proxy role that may
+/// consume, `impostor` is not.
 const CALLERS: [&str; 10] = [
     "nobody",
     "other-boss",
@@ -32,20 +32,20 @@ const CALLERS: [&str; 10] = [
     "proxy/producer",
     "impostor/boss",
 ];
-/// The same in the words of the documentation.
+/// The callers' column titles in the documentation.
 const TITLES: &str = "not logged in | admin of another tenant | `produce` | `consume` | `consume`, not on the list | \
     admin of the tenant | super user | proxy with `consume` for that admin | the same for `produce` | unknown proxy";
 
-/// What a command is about.
+/// What a command acts on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Target {
-    /// Objects by their names: `cases` says who may.
+    /// Named objects: `cases` lists the permitted callers.
     Names,
-    /// Producers, consumers and watchers of the connection itself, which only they have who had the right.
+    /// The connection's own producers, consumers and watchers, which were authorized at creation.
     Handles,
     /// The connection itself.
     Connection,
-    /// Not answered to anybody: not built, or only brokers send it.
+    /// Served to no caller: unsupported, or sent only by brokers.
     Nothing,
 }
 
@@ -127,7 +127,7 @@ struct Case {
     command: BaseCommand,
     /// For the table of the documentation.
     about: &'static str,
-    /// The subscription that the sender is on before, from a time when it was allowed to.
+    /// A subscription that the caller joined earlier, while that was allowed.
     on: Option<&'static str>,
     may: &'static [&'static str],
 }
@@ -202,7 +202,7 @@ fn cases() -> Vec<Case> {
     ]
 }
 
-/// The region, with somebody connected who is on a subscription that was open to all at the time.
+/// The region with a connected caller, which joined subscription `on` while it was open to all.
 fn setup(caller: &str, on: Option<&str>) -> TestBroker {
     let mut fixture = TestBroker::with_proxies(false);
     let other = TenantInfo { admin_roles: BTreeSet::from(["other-boss".to_owned()]), ..TenantInfo::default() };
@@ -246,12 +246,12 @@ fn connect(fixture: &mut TestBroker, caller: &str) {
     }
 }
 
-/// Rights that the audit log was told to be missing.
+/// The number of denials in the audit log.
 fn audited_denials(fixture: &TestBroker) -> usize {
     fixture.audited.iter().filter(|event| event.kind == AuditKind::Right).count()
 }
 
-/// Whether a command was kept from what it names.
+/// Whether the command was rejected.
 fn is_rejected(fixture: &TestBroker, responses: &[Command]) -> bool {
     let codes = responses.iter().filter_map(|response| match response {
         Command::Error(error) => Some(error.error),
@@ -262,7 +262,7 @@ fn is_rejected(fixture: &TestBroker, responses: &[Command]) -> bool {
         Command::GetOrCreateSchemaResponse(response) => response.error_code,
         _ => None,
     });
-    // Whoever lost the right may have lost its consumer by now.
+    // A caller that lost the permission may have lost its consumer by now.
     let errors = [ServerError::AuthorizationError as i32, ServerError::MetadataError as i32];
     !fixture.closed.is_empty() || codes.into_iter().any(|code| errors.contains(&code))
 }

@@ -1,10 +1,10 @@
-//! Producers that have to wait: for a quota, for their tenant's turn, or for room.
+//! Producer throttling: waiting for a rate limit, for the tenant's fair share, or for capacity.
 //!
-//! **What**  The socket is read on, so that other producers and consumers of the connection do not wait with them, as long as what is
-//! held back stays within its bounds (`lanes`). A message is charged once, when it first comes to its turn.
+//! The socket is still read while the queued bytes stay within bounds (`throttle_queue`), so the connection's other producers and
+//! consumers are not delayed. A message is charged once, when it first reaches the head of its queue.
 //!
 //! **Invariants**
-//! - I1  what names one producer is handled in the order in which it came: its messages, its end, and a new one under its number.
+//! - I1  requests for one producer id are handled in arrival order: its messages, its close, and a new producer with that id.
 //!
 //! **Tests**  `tests/throttled.rs`, `tests/shares.rs`.
 
@@ -18,7 +18,7 @@ use crate::topic::producers::ProducerKey;
 use base::Now;
 
 impl Broker {
-    /// Keeps an ask when others of its producer wait already (I1).
+    /// Queues a request if its producer is throttled (I1); otherwise returns it.
     pub(crate) fn queue_if_throttled(&mut self, conn: ConnId, request: ClientRequest) -> Option<ClientRequest> {
         let producer_id = match &request {
             _ if self.sessions.throttled.is_empty() => return Some(request),
@@ -34,7 +34,7 @@ impl Broker {
         passing
     }
 
-    /// A message of a producer of which nothing waits.
+    /// Publishes for a producer with no queue, or starts a queue if the message must wait.
     pub(crate) fn publish_or_queue(&mut self, now: Now, conn: ConnId, request: PublishRequest) {
         let Err(wait) = self.publish(now, conn, &request, Charge::Due) else { return };
         let key = ProducerKey { conn, producer_id: request.producer_id };
@@ -46,7 +46,7 @@ impl Broker {
         self.update_read_pause(conn);
     }
 
-    /// Lets the lanes go on whose time has come.
+    /// Resumes the queues that are due.
     pub(crate) fn on_throttle_deadline(&mut self, now: Now) {
         for key in self.sessions.throttled.due(now.mono) {
             self.drain_queue(now, key);
@@ -54,7 +54,7 @@ impl Broker {
         self.limits.shares.on_deadline(now.mono);
     }
 
-    /// Lets the lanes go on whose tenants have room again; all topics are settled before and after.
+    /// Resumes the queues whose tenants have a free share again; all topics are settled before and after.
     pub(crate) fn resume_waiting_producers(&mut self, now: Now) {
         while let Some((tenant, key)) = self.limits.shares.begin_turn(now.mono) {
             self.drain_queue(now, key);
@@ -63,7 +63,7 @@ impl Broker {
         }
     }
 
-    /// The asks of a lane go on until one must wait again (I1).
+    /// Handles a queue's requests until one must wait again (I1).
     fn drain_queue(&mut self, now: Now, key: ProducerKey) {
         let Some(mut queue) = self.sessions.throttled.take(key) else { return };
         while self.sessions.get(&key.conn).is_some_and(|session| matches!(session.phase, Phase::Active(_))) {
@@ -75,7 +75,7 @@ impl Broker {
                     }
                 }
                 Some((request, _)) => {
-                    self.settle(now); // `runs` I1
+                    self.settle(now); // `batching` I1
                     self.handle_request(now, key.conn, request);
                     self.settle(now);
                 }

@@ -1,11 +1,11 @@
-//! What producers have sent and may not publish yet, a lane for each, and the memory that this takes.
+//! Per-producer queues of throttled publishes, and their memory accounting.
 //!
 //! **Invariants**
-//! - I1  a lane is never empty, and its first ask is a message that waits.
-//! - I2  the sums by connection, by tenant and of all are those of the lanes.
-//! - I3  a lane that finds one of the sums over its bound pauses its own connection, and no other, until it is looked at again.
+//! - I1  a queue is never empty, and its first request is a throttled message.
+//! - I2  the per-connection, per-tenant and total sums equal those of the queues.
+//! - I3  a queue that finds a sum over its bound pauses only its own connection, until the queue is next updated.
 //!
-//! **Not here**  Who waits for what (`limits`), going on (`held`).
+//! **Out of scope**  Deciding what waits (`limits`), resuming (`throttle`).
 
 use crate::io::ConnId;
 use crate::limits::{Charge, Throttle};
@@ -15,23 +15,23 @@ use base::{FixedMap, Mono, TenantName};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-/// Bytes held back of one connection, of one tenant and of all, from which on sockets are no longer read.
+/// Queued bytes per connection, per tenant and in total at which socket reads pause.
 pub(crate) const CONN_BYTES_MAX: u64 = 16 << 20;
 pub(crate) const TENANT_BYTES_MAX: u64 = 32 << 20;
 const TOTAL_BYTES_MAX: u64 = 256 << 20;
-/// What an ask takes beside its message or schema; that for a producer may have this much metadata.
+/// Overhead of a request besides its message or schema, and the metadata allowance of a producer request.
 const REQUEST_BYTES: usize = 256;
 const PRODUCER_BYTES: usize = 16 << 10;
-/// So soon who waits for a quota notices that it was raised.
+/// How often a throttled producer checks whether its quota was raised.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The asks of one producer, in their order.
+/// The queued requests of one producer, in order.
 #[derive(Debug)]
 pub(crate) struct ThrottledPublishQueue {
     tenant: TenantName,
     requests: VecDeque<ClientRequest>,
     bytes: u64,
-    /// Of the first ask.
+    /// The charge of the first request.
     charge: Charge,
 }
 
@@ -62,7 +62,7 @@ fn cost(request: &ClientRequest) -> u64 {
 struct Parked {
     queue: ThrottledPublishQueue,
     due: Option<Mono>,
-    /// What the socket holds is to wait where it is: reading on would only fill memory.
+    /// The log or a consumer is full, so reading more from the socket would only fill memory.
     lacks_capacity: bool,
     pauses: bool,
 }
@@ -73,7 +73,7 @@ struct ConnTotals {
     pausing: usize,
 }
 
-/// All lanes.
+/// The throttle queues of all producers.
 #[derive(Debug, Default)]
 pub(crate) struct ThrottleQueues {
     by_key: BTreeMap<ProducerKey, Parked>,
@@ -84,7 +84,7 @@ pub(crate) struct ThrottleQueues {
 }
 
 impl ThrottleQueues {
-    /// `first` has to wait, and the rest of the lane behind it (I1).
+    /// Parks a queue with `first`, which must wait, at its head (I1).
     pub(crate) fn park(
         &mut self,
         now: Mono,
@@ -104,7 +104,7 @@ impl ThrottleQueues {
         self.insert(key, Parked { queue, due, lacks_capacity: matches!(wait, Throttle::Capacity(_)), pauses: false });
     }
 
-    /// Puts an ask behind those of its producer; gives it back when none waits.
+    /// Appends a request to its producer's queue; returns it if there is no queue.
     pub(crate) fn push(&mut self, key: ProducerKey, request: ClientRequest) -> Option<ClientRequest> {
         let Some(mut parked) = self.remove(key) else { return Some(request) };
         parked.queue.bytes += cost(&request);
@@ -117,7 +117,7 @@ impl ThrottleQueues {
         self.remove(key).map(|parked| parked.queue)
     }
 
-    /// What a connection that ended had not published has no receipt: whoever sent it sends it again.
+    /// Drops a closed connection's queues. Their messages have no receipts, so the client resends them.
     pub(crate) fn close(&mut self, conn: ConnId) {
         let all = ProducerKey { conn, producer_id: 0 }..=ProducerKey { conn, producer_id: u64::MAX };
         for key in self.by_key.range(all).map(|(key, _)| *key).collect::<Vec<_>>() {
@@ -141,7 +141,7 @@ impl ThrottleQueues {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// The lanes whose time has come, in that order.
+    /// The queues that are due, earliest first.
     pub(crate) fn due(&self, now: Mono) -> Vec<ProducerKey> {
         self.due.iter().take_while(|(at, _)| *at <= now).map(|(_, key)| *key).collect()
     }

@@ -1,7 +1,7 @@
-//! The topics of a namespace as clients know them: full names in order, partitions one by one, and Pulsar's hash of them.
+//! A namespace's topic list as clients see it: sorted full names, partitions individually, and Pulsar's hash of them.
 //!
 //! **Invariants**
-//! - I1  a list never changes: whoever has heard one is told the difference to a later one.
+//! - I1  a list is immutable: a client that has one is sent the difference to a later one.
 
 use base::TopicName;
 use std::cmp::Ordering;
@@ -16,7 +16,7 @@ pub(crate) struct TopicList {
     hash: String,
 }
 
-/// What one list has and another has not.
+/// The names added and deleted between two lists.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Difference {
     pub new: Vec<Arc<str>>,
@@ -25,7 +25,7 @@ pub(crate) struct Difference {
 
 impl TopicList {
     pub(crate) fn new(mut names: Vec<Arc<str>>) -> Self {
-        names.sort(); // Linear for names that are in order already, but for a few.
+        names.sort(); // Linear for nearly sorted names.
         let hash = hash_of(names.iter().map(AsRef::as_ref));
         Self { names, hash }
     }
@@ -38,14 +38,14 @@ impl TopicList {
         &self.hash
     }
 
-    /// The same without some names and with others.
+    /// A copy of the list with names added and deleted.
     pub(crate) fn changed(&self, new: Vec<Arc<str>>, deleted: &BTreeSet<Arc<str>>) -> Self {
         let mut names = new;
         names.extend(self.names.iter().filter(|name| !deleted.contains(*name)).cloned());
         Self::new(names)
     }
 
-    /// What whoever knows `self` must hear to know `later` (I1).
+    /// The changes that turn `self` into `later` (I1).
     pub(crate) fn difference(&self, later: &Self) -> Difference {
         let mut difference = Difference::default();
         let (mut old, mut new) = (self.names.iter().peekable(), later.names.iter().peekable());

@@ -1,10 +1,10 @@
-//! Watching the topics of a namespace: what Pulsar's clients do to subscribe by a pattern.
+//! Topic list watchers, which Pulsar clients use for pattern subscriptions.
 //!
-//! **What**  A client names a pattern and hears which topics match, and from then on which come and go, wherever in the region they
-//! were made. It takes every name that it hears for one that matches, so a pattern that cannot be evaluated here is refused: the
-//! client lists the topics from time to time instead, and chooses itself.
+//! A client sends a pattern and receives the matching topics, then every creation and deletion anywhere in the region. It assumes
+//! that every name it receives matches, so a pattern that cannot be evaluated here is rejected; the client then polls the topic
+//! list and filters it itself.
 //!
-//! **Not here**  Who has heard what (`watchers`), listing without watching (`listing`).
+//! **Out of scope**  Watcher state (`watchers`), listing without watching (`listing`).
 
 use super::listing::{JobKind, ListingJob, PATTERN_UNITS, parse_namespace, require_sendable};
 use super::pattern::{PatternError, TopicPattern};
@@ -18,7 +18,7 @@ use tenancy::{Object, Operation};
 use wire::commands;
 use wire::pulsar::{BaseCommand, CommandWatchTopicList, CommandWatchTopicListClose};
 
-/// Names in one update: with the longest names it still is no larger than the largest message.
+/// Names per update; even with the longest names an update fits in the largest message.
 const UPDATE_NAMES_MAX: usize = 4_000;
 
 impl Broker {
@@ -35,7 +35,7 @@ impl Broker {
         }
     }
 
-    /// `None`: the names of the namespace are still being loaded, and it goes on in a later step.
+    /// `None`: the namespace's names are still being loaded, and it continues in a later step.
     pub(super) fn watch_topics(
         &mut self,
         conn: ConnId,
@@ -97,14 +97,14 @@ impl Broker {
         self.out.emit(conn, ClientEvent::Success { request_id: command.request_id });
     }
 
-    /// Tells watchers what is new, when that is due.
+    /// Sends updates to watchers when a round is due.
     pub(crate) fn notify_watchers(&mut self, now: Now) {
         let mut explained = BTreeSet::new();
         for (key, namespace) in self.sessions.watchers.begin_round(now, &self.core.directory, &mut self.out.work) {
             let operation = Operation::ListTopics;
             match self.check_permission(key.0, operation, Object::Namespace(&namespace)) {
                 Ok(()) if self.out.writable(key.0) => self.notify_watcher(key.0, key.1),
-                Ok(()) => (), // It hears the rest when its connection takes bytes again.
+                Ok(()) => (), // It catches up when its connection becomes writable.
                 Err(denied) => {
                     if self.sessions.watchers.deny(key) && explained.insert((key.0, namespace)) {
                         self.audit_denied(key.0, operation, &denied);

@@ -1,14 +1,14 @@
-//! Who wants to hear of which topics, and what each has heard.
+//! State of topic list watchers: their patterns, and the list that each was last sent.
 //!
-//! **What**  The names of a watched namespace are held once, and those that match a pattern once for all who watch by it. A watcher
-//! holds the list that it heard last; what it hears next is the difference to the current one. So it comes to the same whether
-//! topics changed one by one or by the thousand, and whether the client took nothing for a while or may not know for now.
+//! A watched namespace's names are stored once, and each pattern's matches once for all its watchers. A watcher holds the list it
+//! was last sent and next receives the difference to the current one. So it does not matter whether topics changed one by one or
+//! by the thousand, or whether the client was blocked or unauthorized for a while.
 //!
 //! **Invariants**
-//! - I1  nothing is kept of namespaces and patterns that nobody watches.
-//! - I2  lists change, and watchers hear of it, at most every [`ROUND_INTERVAL`].
+//! - I1  nothing is kept for namespaces and patterns without a watcher.
+//! - I2  lists change, and watchers are notified, at most once per [`ROUND_INTERVAL`].
 //!
-//! **Not here**  Who may watch, and frames (`watch_topics`).
+//! **Out of scope**  Authorization and frames (`watch_topics`).
 
 use super::name_scan::NameScan;
 use super::pattern::TopicPattern;
@@ -26,14 +26,14 @@ use tenancy::Directory;
 const WATCHERS_MAX: usize = 1_000;
 /// Distinct patterns, counted per namespace, that one tenant may watch on a node.
 const TENANT_PATTERNS_MAX: u64 = 1_000;
-/// Names of a namespace beyond which watching it does not start: all are held in memory.
+/// Maximum number of names in a watched namespace; all are held in memory.
 const NAMES_MAX: usize = 500_000;
 /// So many names are compared or hashed per work unit.
 const NAMES_PER_UNIT: usize = 8;
-/// Between two rounds of news: a change after a quiet time is told at once, those that follow it together.
+/// Interval between update rounds: a change after a quiet period is sent at once, later ones are batched.
 const ROUND_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A watcher: its connection, and the number that the client gave it.
+/// A watcher: its connection and its client-chosen id.
 pub(crate) type WatcherKey = (ConnId, u64);
 
 /// All watchers of this node.
@@ -60,21 +60,21 @@ impl Default for Watchers {
     }
 }
 
-/// A namespace that somebody watches.
+/// A namespace with watchers.
 #[derive(Debug, Default)]
 struct WatchedNamespace {
     names: BTreeSet<Arc<str>>,
     /// While `names` is being loaded.
     loading: Option<NameScan>,
-    /// Topics whose records changed since, and partitioned ones.
+    /// Topics, and partitioned topics, whose records changed since the last update.
     changed: BTreeSet<TopicName>,
     repartitioned: BTreeSet<TopicName>,
     selections: BTreeMap<Box<str>, Selection>,
-    /// Whom the next round looks at.
+    /// Which watchers the next round visits.
     visit: Visit,
 }
 
-/// Names that came and went.
+/// Added and deleted names.
 #[derive(Debug, Default)]
 struct Changes {
     new: Vec<Arc<str>>,
@@ -85,20 +85,20 @@ struct Changes {
 enum Visit {
     #[default]
     Skip,
-    /// Those who have not heard everything.
+    /// Watchers with an outdated list.
     Behind,
-    /// Rights may have changed.
+    /// Permissions may have changed.
     All,
 }
 
-/// The topics that match one pattern, and who watches by it.
+/// The topics that match one pattern, and its watchers.
 #[derive(Debug)]
 struct Selection {
     pattern: TopicPattern,
     list: Arc<TopicList>,
-    /// What has happened to the namespace since `list` was made, oldest first.
+    /// Changes to the namespace since `list` was built, oldest first.
     unapplied: Vec<Arc<Changes>>,
-    /// The difference asked for last, and from which list it leads to the current one.
+    /// The last computed difference to the current list, with the list it starts from.
     last_diff: Option<(Arc<TopicList>, Arc<Difference>)>,
     watchers: BTreeMap<WatcherKey, Watcher>,
 }
@@ -106,13 +106,13 @@ struct Selection {
 #[derive(Debug)]
 struct Watcher {
     sent: Arc<TopicList>,
-    /// It may not know for now, and has been told so.
+    /// It currently lacks the permission, and has been notified of that.
     denied: bool,
 }
 
 impl Watchers {
-    /// Loads the names of the namespace that a watcher is to watch, while the budget lasts; true when [`Self::watch`] has them all.
-    /// `Err` names the limit that stands in the way.
+    /// Loads the namespace's names while the budget lasts; returns true when [`Self::watch`] can be called. `Err` names the
+    /// exceeded limit.
     pub(crate) fn prepare(
         &mut self,
         key: WatcherKey,
@@ -145,14 +145,14 @@ impl Watchers {
         Ok(watched.loading.is_none())
     }
 
-    /// I1: no watcher came of what was prepared.
+    /// Drops a prepared namespace that has no watcher (I1).
     pub(crate) fn forget_if_unwatched(&mut self, namespace: &NamespaceName) {
         if self.namespaces.get(namespace).is_some_and(|watched| watched.selections.is_empty()) {
             self.namespaces.remove(namespace);
         }
     }
 
-    /// After [`Self::prepare`]: adds a watcher, or changes what it watches; answers what there is. `Err` names the limit that stands in the way.
+    /// After [`Self::prepare`]: adds or updates a watcher and returns the matching topics. `Err` names the exceeded limit.
     pub(crate) fn watch(
         &mut self,
         key: WatcherKey,
@@ -199,7 +199,7 @@ impl Watchers {
         self.forget_if_unwatched(&namespace);
     }
 
-    /// A connection is gone.
+    /// Closes all watchers of a connection.
     pub(crate) fn close_all_of(&mut self, conn: ConnId) {
         for key in self.keys_of(conn).collect::<Vec<_>>() {
             self.close(key);
@@ -210,9 +210,9 @@ impl Watchers {
         self.targets.range((conn, 0)..=(conn, u64::MAX)).map(|(key, _)| *key)
     }
 
-    // ---- what changes ----
+    // ---- changes ----
 
-    /// The record of a topic, or of a partition, came or went.
+    /// Records that a topic or partition was created or deleted.
     pub(crate) fn record_topic(&mut self, now: Now, topic: &TopicName) {
         if let Some(watched) = self.namespaces.get_mut(topic.namespace()) {
             watched.changed.insert(topic.clone());
@@ -220,7 +220,7 @@ impl Watchers {
         }
     }
 
-    /// A partitioned topic came or went, or has another number of partitions.
+    /// Records that a partitioned topic was created, deleted or given a new partition count.
     pub(crate) fn record_partitioned(&mut self, now: Now, topic: &TopicName) {
         if let Some(watched) = self.namespaces.get_mut(topic.namespace()) {
             watched.repartitioned.insert(topic.clone());
@@ -228,7 +228,7 @@ impl Watchers {
         }
     }
 
-    /// Somebody may have been given or have lost the right to know the topics of this tenant.
+    /// Records that the permission to list this tenant's topics may have changed.
     pub(crate) fn record_permission_change(&mut self, now: Now, tenant: &TenantName) {
         let own = self.namespaces.iter_mut().filter(|(namespace, _)| namespace.tenant() == tenant);
         let visited = own.map(|(_, watched)| watched.visit = Visit::All).count();
@@ -237,7 +237,7 @@ impl Watchers {
         }
     }
 
-    /// A connection takes bytes again.
+    /// Records that a connection became writable.
     pub(crate) fn record_writable(&mut self, now: Now, conn: ConnId) {
         let mut behind = false;
         for (key, (namespace, text)) in self.targets.range((conn, 0)..=(conn, u64::MAX)) {
@@ -256,13 +256,13 @@ impl Watchers {
         self.due.get_or_insert_with(|| self.quiet_until.max(now.mono));
     }
 
-    // ---- rounds of news ----
+    // ---- update rounds ----
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.due
     }
 
-    /// Brings the lists up to date when that is due (I2), and says who is to be looked at. What the budget leaves undone is due at once.
+    /// Updates the lists when due (I2) and returns the watchers to visit. Work beyond the budget is due again at once.
     pub(crate) fn begin_round(
         &mut self,
         now: Now,
@@ -290,7 +290,7 @@ impl Watchers {
         visited
     }
 
-    /// What a watcher has not heard yet, with the hash of the whole list: from now on it has.
+    /// The watcher's unsent changes and the hash of the whole list; marks them as sent.
     pub(crate) fn catch_up(&mut self, key: WatcherKey) -> Option<(Arc<Difference>, String)> {
         let selection = self.selection_of(key)?;
         let watcher = selection.watchers.get_mut(&key)?;
@@ -310,7 +310,7 @@ impl Watchers {
         (!diff.is_empty()).then(|| (diff, selection.list.hash().to_owned()))
     }
 
-    /// A watcher may not know for now; whether that is new.
+    /// Marks a watcher as unauthorized; returns true if it was not already.
     pub(crate) fn deny(&mut self, key: WatcherKey) -> bool {
         let watcher = self.selection_of(key).and_then(|selection| selection.watchers.get_mut(&key));
         watcher.is_some_and(|watcher| !std::mem::replace(&mut watcher.denied, true))
@@ -343,7 +343,7 @@ impl WatchedNamespace {
         true
     }
 
-    /// Takes over what the directory says of everything that changed.
+    /// Applies the directory's state of every changed topic.
     fn apply_directory(&mut self, directory: &Directory) {
         let mut changed = std::mem::take(&mut self.changed);
         for topic in std::mem::take(&mut self.repartitioned) {
@@ -384,7 +384,7 @@ impl Selection {
         }
     }
 
-    /// Whether its list is another one now.
+    /// Returns whether the list changed.
     fn apply_changes(&mut self) -> bool {
         std::mem::take(&mut self.unapplied).iter().filter(|changes| self.apply(changes)).count() > 0
     }
@@ -399,7 +399,7 @@ impl Selection {
         true
     }
 
-    /// Those who have not heard everything.
+    /// Watchers with an outdated list.
     fn behind(&self) -> impl Iterator<Item = WatcherKey> {
         self.watchers.keys().copied().filter(|key| self.is_behind(key))
     }

@@ -1,9 +1,9 @@
-//! The W3C Trace Context in the properties of messages. What is not one is passed over: a message is never refused for it.
+//! Parsing of the W3C Trace Context in message properties. An invalid context is ignored and never rejects the message.
 
 use super::SPANS_MAX;
 use wire::payload::{BatchLabels, Labels, PayloadHints};
 
-/// What the standard asks to be passed on at least.
+/// The minimum `tracestate` size that the standard requires to be propagated.
 const STATE_BYTES_MAX: usize = 512;
 
 /// The span in which a producer sent a message.
@@ -13,11 +13,11 @@ pub struct TraceContext {
     pub parent: u64,
     /// The property `tracestate`.
     pub state: String,
-    /// Of the message in its batch.
+    /// The message's index in its batch.
     pub index: Option<u32>,
 }
 
-/// Those of an entry's messages that are sampled. A batch that is compressed or encrypted is not opened.
+/// The contexts of an entry's sampled messages. Compressed or encrypted batches are not inspected.
 pub(super) fn of_entry(body: &[u8], hints: &PayloadHints) -> Vec<TraceContext> {
     let mut found = Vec::new();
     let is_open = hints.is_batch && hints.compression == 0 && !hints.has_encryption_keys;
@@ -32,7 +32,7 @@ pub(super) fn of_entry(body: &[u8], hints: &PayloadHints) -> Vec<TraceContext> {
 }
 
 fn of_message(labels: &Labels<'_>, index: Option<u32>) -> Option<TraceContext> {
-    // Whoever copies them from HTTP headers may have capitals.
+    // Names copied from HTTP headers may be capitalized.
     let property = |wanted: &str| {
         labels.properties.iter().rfind(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, value)| value.trim())
     };
@@ -41,7 +41,7 @@ fn of_message(labels: &Labels<'_>, index: Option<u32>) -> Option<TraceContext> {
     Some(TraceContext { trace, parent, state: state.to_owned(), index })
 }
 
-/// `version-trace-parent-flags`; later versions may have more behind that.
+/// Parses `version-trace-parent-flags`; later versions may append more fields.
 fn sampled(text: &str) -> Option<(u128, u64)> {
     let mut parts = text.split('-');
     let mut hex = |digits: usize| {

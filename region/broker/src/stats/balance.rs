@@ -1,13 +1,13 @@
-//! What this node has done to bundles since it started.
+//! Counters of this node's bundle operations since startup.
 
 use crate::Broker;
 use meta_api::MetaResponse;
 
-/// How often something was tried, by how it ended.
+/// Attempts of an operation, by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Outcomes {
     pub done: u64,
-    /// There was no need or no way any more.
+    /// No longer needed or no longer possible.
     pub skipped: u64,
     pub failed: u64,
 }
@@ -16,13 +16,13 @@ pub struct Outcomes {
 pub struct BalanceCounts {
     /// Bundles that were given an owner.
     pub assigned: Outcomes,
-    /// Bundles that the balancer took from one node to another.
+    /// Bundles that the balancer moved between nodes.
     pub moved: Outcomes,
     pub split: Outcomes,
 }
 
 impl Outcomes {
-    /// Counts the answer to the transaction that does it.
+    /// Counts the response to the operation's transaction.
     pub(crate) fn count(&mut self, response: &MetaResponse) {
         match response {
             MetaResponse::Committed { .. } => self.done += 1,
@@ -33,7 +33,7 @@ impl Outcomes {
 }
 
 impl Broker {
-    /// The metadata answered the balancer of this node.
+    /// Counts the response to a move by this node's balancer.
     pub fn count_move(&mut self, response: &MetaResponse) {
         self.bundles.counts.moved.count(response);
     }

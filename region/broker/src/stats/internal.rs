@@ -1,4 +1,4 @@
-//! What a topic's log and cursors look like from inside, for operators.
+//! Internal stats of a topic's log and cursors, for operators.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ pub struct InternalStats {
     pub state: String,
     pub ledgers: Vec<LedgerInternals>,
     pub cursors: BTreeMap<String, CursorInternals>,
-    /// Those of the topic.
+    /// The topic's properties.
     pub properties: BTreeMap<String, String>,
     pub schema_ledgers: Vec<LedgerInternals>,
     pub compacted_ledger: LedgerInternals,

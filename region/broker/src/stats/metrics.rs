@@ -1,4 +1,4 @@
-//! The bare numbers of a topic, for pages about all topics: cheap to take, as nothing in them describes a client.
+//! A topic's raw metrics, for pages about all topics. Cheap to collect, because they contain no client details.
 
 use super::{
     EntryStats, ReplicatorStats, RetryingStats, SubscriptionBacklog, SubscriptionTraffic, TopicStorage, TopicTraffic,
@@ -7,12 +7,12 @@ use crate::non_persistent::DropReason;
 use base::{SubscriptionName, TopicName};
 use managed::LedgerActivity;
 
-/// How much `/metrics` tells of single topics.
+/// The per-topic detail of `/metrics`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MetricsOptions {
-    /// Off: every namespace is shown as a whole.
+    /// If off, every namespace is aggregated.
     pub topic_level: bool,
-    /// Series of topics and namespaces beyond which the largest namespaces are shown as a whole; 0 for no limit.
+    /// Number of topic and namespace series beyond which the largest namespaces are aggregated; 0 for no limit.
     pub series_max: usize,
 }
 
@@ -38,7 +38,7 @@ pub struct TopicMetrics {
     pub replication: Vec<(String, ReplicatorStats)>,
     /// Since it was loaded.
     pub counters: Counters,
-    /// Of all topics that its namespace has had on this node, as far as they were looked at.
+    /// Totals of all topics that its namespace has had on this node, as of their last collection.
     pub namespace_counters: Counters,
 }
 
@@ -50,11 +50,11 @@ pub struct SubscriptionMetrics {
     pub backlog: SubscriptionBacklog,
     pub retrying: RetryingStats,
     pub drop_rate: f64,
-    /// The name of each, and the messages per second that it gets again.
+    /// Each consumer's name and redelivery rate, in messages per second.
     pub consumers: Vec<(String, f64)>,
 }
 
-/// The numbers that only grow.
+/// Monotonic counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     pub messages_in: u64,
@@ -113,7 +113,7 @@ impl SubscriptionMetrics {
 }
 
 impl Counters {
-    /// Adds what other counters have grown by.
+    /// Adds the increase from `before` to `now`.
     pub(crate) fn add_growth(&mut self, before: &Self, now: &Self) {
         self.messages_in += now.messages_in.saturating_sub(before.messages_in);
         self.bytes_in += now.bytes_in.saturating_sub(before.bytes_in);

@@ -1,4 +1,4 @@
-//! Rates over a sliding window, and points in time as text.
+//! Sliding-window rates, and timestamp formatting.
 
 use base::Mono;
 use chrono::{DateTime, SecondsFormat, Utc};
@@ -7,14 +7,14 @@ use std::time::Duration;
 /// The window of every rate.
 pub const RATE_WINDOW: Duration = Duration::from_secs(60);
 
-/// How much happened per second during about the last [`RATE_WINDOW`].
+/// A per-second rate over about the last [`RATE_WINDOW`].
 ///
-/// Two counters stand for the window: the part of the previous window that still overlaps counts proportionally. Until
-/// the first window is full the rate is that of the time since the first event, at least one second.
+/// Two counters approximate the window: the part of the previous window that still overlaps counts proportionally. Until the
+/// first window is full, the rate covers the time since the first event, at least one second.
 ///
 /// **Invariants**
 /// - I1  `current` holds what was recorded at or after `start`, `previous` what was recorded in the window before it.
-/// - I2  `previous` is 0 exactly during the first window after a silence.
+/// - I2  `previous` is 0 exactly during the first window after an idle period.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct RateMeter {
     start: Mono,
@@ -40,7 +40,7 @@ impl RateMeter {
         this.in_window(now) / seconds.as_secs_f64().max(1.0)
     }
 
-    /// How much happened during the window that ends at `now`.
+    /// The total of the window that ends at `now`.
     pub fn count(&self, now: Mono) -> u64 {
         self.rolled(now).in_window(now).round() as u64
     }
@@ -50,7 +50,7 @@ impl RateMeter {
         self.current as f64 + self.previous as f64 * overlap
     }
 
-    /// The same meter with its windows moved to where `now` is.
+    /// This meter with its windows advanced to `now`.
     fn rolled(self, now: Mono) -> Self {
         let elapsed = now.since(self.start);
         if elapsed < RATE_WINDOW && (self.current > 0 || self.previous > 0) {

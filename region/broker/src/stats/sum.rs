@@ -1,4 +1,4 @@
-//! Adding up the stats of the partitions of one topic.
+//! Aggregation of the stats of a topic's partitions.
 
 use super::{
     ConsumerStats, DrainingStats, PublisherStats, ReplicatorStats, SubscriptionBacklog, SubscriptionStats,
@@ -8,7 +8,7 @@ use crate::non_persistent::DropStats as Drops;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 impl TopicStats {
-    /// The partitions of one topic together.
+    /// The combined stats of a topic's partitions.
     pub fn sum<'a>(partitions: impl IntoIterator<Item = &'a Self>) -> Self {
         let mut sum = Self::default();
         partitions.into_iter().for_each(|stats| sum.add(stats));
@@ -46,7 +46,7 @@ impl TopicStats {
     }
 }
 
-/// A producer that has no name of its own gets another for each partition: it is known by its connection then.
+/// An unnamed producer gets a different generated name per partition, so it is matched by its address.
 fn add_publishers(sum: &mut Vec<PublisherStats>, more: &[PublisherStats]) {
     let names: BTreeSet<&str> = more.iter().map(|other| other.producer_name.as_str()).collect();
     let mut unmatched: BTreeMap<&str, VecDeque<usize>> = BTreeMap::new();

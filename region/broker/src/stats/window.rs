@@ -1,4 +1,4 @@
-//! Counts by class over a sliding window, for gauges that dashboards divide by 60.
+//! A sliding-window histogram, for gauges that dashboards divide by 60.
 
 use super::RATE_WINDOW;
 use base::Mono;
@@ -8,7 +8,7 @@ pub const LATENCY_BOUNDS_US: [u64; 9] = [500, 1_000, 5_000, 10_000, 20_000, 50_0
 /// Upper bounds of Pulsar's entry size gauges, in bytes; what is above them is overflow.
 pub const SIZE_BOUNDS: [u64; 8] = [128, 512, 1024, 2048, 4096, 16_384, 102_400, 1_048_576];
 
-/// How often each of `N` classes occurred during about the last [`RATE_WINDOW`].
+/// The counts of `N` buckets over about the last [`RATE_WINDOW`].
 ///
 /// As with [`RateMeter`](super::RateMeter), the part of the previous window that still overlaps counts proportionally.
 ///
@@ -28,7 +28,7 @@ impl<const N: usize> Default for WindowCounts<N> {
 }
 
 impl<const N: usize> WindowCounts<N> {
-    /// Counts one `value` in the first class whose bound holds it, else in the one after the last bound.
+    /// Counts `value` in the first bucket whose bound covers it, or in the overflow bucket.
     pub fn record(&mut self, now: Mono, value: u64, bounds: &[u64]) {
         let elapsed = now.since(self.start);
         if elapsed >= RATE_WINDOW * 2 {

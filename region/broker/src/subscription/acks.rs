@@ -1,8 +1,8 @@
-//! Acknowledgements of clients: checked, handed to the cursor, and what follows when they are durable.
+//! Client acknowledgements: validation, submission to the cursor, and the follow-up once they are durable.
 //!
 //! **Invariants**
 //! - I1  an entry leaves its consumer's pending entries only when its acknowledgement is durable.
-//! - I2  an id that names no entry of this topic acknowledges nothing and is answered with an error that names it.
+//! - I2  an id that matches no entry of this topic acknowledges nothing and gets an error that names it.
 
 use super::consumer::ConsumerKey;
 use super::cursor_ops::{AckReply, Op};
@@ -16,28 +16,28 @@ use base::{Mono, Position};
 use managed::{AckSet, CursorError, ManagedLedger};
 use wire::payload::BATCH_MESSAGES_MAX;
 
-/// Words of an ack set that the largest batch needs.
+/// Ack set words needed for the largest batch.
 const ACK_WORDS_MAX: usize = BATCH_MESSAGES_MAX.div_ceil(64) as usize;
 
-/// What a message id of an acknowledgement names.
+/// What an acknowledged message id resolves to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum AckTarget {
-    /// Nothing that could still be acknowledged.
+    /// At or before the mark-delete position, or trimmed.
     AlreadyAcked,
-    /// An entry, of which the set remains unacknowledged.
+    /// An entry, and the messages of it that remain unacknowledged.
     Entry(Position, Option<AckSet>),
 }
 
 impl Subscription {
-    /// A client acknowledges. When it wants to hear of it, it does once it is durable. Acknowledgements of unknown consumers
-    /// are dropped without an answer.
+    /// Handles a client's acknowledgement. A requested response is sent once it is durable. Acknowledgements from unknown
+    /// consumers are dropped without a response.
     pub fn handle_ack(&mut self, key: ConsumerKey, ack: AckRequest, env: &mut Env<'_>) {
         let Some(consumer) = self.consumers.get_mut(key) else { return };
         consumer.meters.last_acked_ms = env.now.wall_ms;
         self.apply_ack(key, ack, env);
     }
 
-    /// The same of a consumer that was here until a moment ago.
+    /// Handles an acknowledgement from a consumer that has just been removed.
     pub(crate) fn handle_late_ack(&mut self, conn: ConnId, ack: AckRequest, env: &mut Env<'_>) {
         self.apply_ack(ConsumerKey { conn, consumer_id: ack.consumer_id }, ack, env);
     }
@@ -67,7 +67,7 @@ impl Subscription {
         self.ops.respond_finished(env);
     }
 
-    /// Somebody without a consumer acknowledges single entries, and hears when that is durable.
+    /// Acknowledges individual entries for a client without a consumer, and responds once that is durable.
     pub fn handle_ack_for(&mut self, ids: &[AckedId], reply: MoveReply, env: &mut Env<'_>) {
         self.meters.traffic.last_acked_ms = env.now.wall_ms;
         match self.ack_each(ids, env).1 {
@@ -78,7 +78,7 @@ impl Subscription {
         self.ops.respond_finished(env);
     }
 
-    /// Acknowledges single entries, and says how many. Ids that name nothing fail the answer, not the other ids.
+    /// Acknowledges individual entries and returns their count. An invalid id fails the response, but not the other ids.
     fn ack_each(&mut self, ids: &[AckedId], env: &Env<'_>) -> (u64, Result<(), BrokerError>) {
         let mut outcome = Ok(());
         let mut entries = 0;
@@ -111,8 +111,7 @@ impl Subscription {
         self.ack_warnings.get_or_insert_default().take(now, ledger, self.cursor)
     }
 
-    /// Acknowledges everything up to the one id given. Shared and Key_Shared have no such acknowledgement: it changes
-    /// nothing and is answered with success, as in Pulsar.
+    /// Cumulative acknowledgement. On Shared and Key_Shared it changes nothing and succeeds, as in Pulsar.
     fn ack_up_to(&mut self, key: ConsumerKey, id: &AckedId, env: &Env<'_>) -> Result<(), BrokerError> {
         if !matches!(self.kind, Some(SubType::Exclusive | SubType::Failover)) {
             return Ok(());
@@ -146,7 +145,7 @@ impl Subscription {
         Ok(AckTarget::Entry(position, ack_set(id)?))
     }
 
-    /// Counts acknowledged entries where nobody keeps track of what was sent; others are counted when they are settled.
+    /// Counts acks for Exclusive and Failover, which track no pending entries. Other types count them in `settle`.
     fn credit_entries(&mut self, key: ConsumerKey, entries: u64, env: &Env<'_>) {
         if let (Dispatcher::Single(_), Some(consumer)) = (&self.dispatcher, self.consumers.get_mut(key)) {
             let messages = entries * consumer.meters.messages_per_entry();
@@ -155,7 +154,7 @@ impl Subscription {
         }
     }
 
-    /// The outcome of a cursor operation that this subscription began.
+    /// Handles the completion of a cursor operation that this subscription started.
     pub fn handle_cursor_done(&mut self, ctx: u64, result: Result<(), CursorError>, env: &mut Env<'_>) {
         let finished = self.ops.finish(ctx, result, env.now.mono);
         if let Some((op, Ok(()))) = &finished {
@@ -186,7 +185,7 @@ impl Subscription {
         self.dispatch(env);
     }
 
-    /// Frees what is acknowledged durably (I1).
+    /// Releases durably acknowledged entries (I1).
     fn settle(&mut self, acks: &[(Position, Option<AckSet>)], env: &Env<'_>) {
         let (Dispatcher::Shared(shared), mut members) = self.split() else { return };
         for (position, _) in acks {
@@ -199,7 +198,7 @@ impl Subscription {
         }
     }
 
-    /// Notes when the mark-delete moved, and forgets what it covers.
+    /// Records when the mark-delete position moved, and drops the redelivery counts that it covers.
     fn record_mark_delete(&mut self, env: &Env<'_>) {
         let now_at = mark_delete(env, self.cursor);
         if now_at != self.mark_delete_seen {
@@ -209,7 +208,7 @@ impl Subscription {
         }
     }
 
-    /// Tells consumers that a terminated topic has nothing left for them.
+    /// Notifies consumers once a terminated topic has no backlog left.
     pub(super) fn notify_end_of_topic(&mut self, env: &mut Env<'_>) {
         let Some(cursor) = cursor(env, self.cursor).filter(|_| self.terminated && !self.consumers.is_empty()) else {
             return;
@@ -223,7 +222,7 @@ impl Subscription {
     }
 }
 
-/// What remains of a batch; `None` for nothing.
+/// The unacknowledged rest of a batch; `None` if there is none.
 fn ack_set(id: &AckedId) -> Result<Option<AckSet>, BrokerError> {
     if id.ack_set.len() > ACK_WORDS_MAX {
         let text =

@@ -1,4 +1,4 @@
-//! Whether a consumer may join those that are connected, and what its subscription becomes with the first.
+//! Consumer admission: compatibility with the connected consumers, and dispatcher creation for the first one.
 
 use super::consumer::{ConsumerKey, ConsumerSpec, KeySharedMode, SubType};
 use super::route::Split;
@@ -12,7 +12,7 @@ use crate::request::RedeliverRequest;
 use std::collections::BTreeSet;
 
 impl Subscription {
-    /// Who has the place that a consumer was refused; nobody when it would be refused all the same.
+    /// The consumers that caused a rejection; empty if it would be rejected regardless of them.
     pub fn conflicting_consumers(&self, spec: &ConsumerSpec, error: &SubscribeError) -> BTreeSet<ConsumerKey> {
         match (error.code, &self.dispatcher, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
             (ErrorCode::ConsumerBusy, _, _) => self.consumers.one_per_connection().collect(),
@@ -51,7 +51,7 @@ impl Subscription {
         }
     }
 
-    /// I7: whether a consumer fits those that are connected.
+    /// I7: checks that a consumer is compatible with the connected ones.
     pub(super) fn check_joining(&self, spec: &ConsumerSpec) -> Result<(), SubscribeError> {
         let busy = |reason: String| Err(rejected(ErrorCode::ConsumerBusy, reason));
         if self.consumers.contains(spec.key) {

@@ -1,11 +1,11 @@
-//! Counts entries of a backlog as the subscription's filter would judge them. Nothing of the subscription changes.
+//! Backlog analysis: read-only counts of the entries that the subscription's filter would accept and reject.
 
 use super::filter::Filter;
 use crate::log_command::{BacklogAnalysis, EntryCounts};
 use managed::{Cursor, Entry};
 use wire::payload::PayloadHints;
 
-/// Counts from the first of `entries` on, for as long as a filter may work at once; `next` says how far that was.
+/// Counts `entries` until the filter's work budget is spent; `next` is the position to resume from.
 pub(crate) fn analyze(cursor: &Cursor, entries: &[Entry]) -> BacklogAnalysis {
     let (mut analysis, mut filter) = (BacklogAnalysis::default(), Filter::default());
     filter.configure(Some(cursor.properties()));

@@ -1,4 +1,4 @@
-//! How much the consumers of a Shared or Key_Shared subscription can take right now.
+//! Current receive capacity of the consumers of a Shared or Key_Shared subscription.
 
 use super::consumer::{ConsumerKey, Consumers};
 use super::deliver::DispatchCtx;
@@ -7,7 +7,7 @@ use super::pending::Pending;
 use super::round_robin::{Readiness, RoundRobin};
 use crate::env::Env;
 
-/// How much all consumers together can take.
+/// The combined capacity of all consumers.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ReadBudget {
     pub permits: i64,
@@ -43,7 +43,7 @@ impl<'a, 'e> Capacity<'a, 'e> {
         }
     }
 
-    /// As much as one read can use; `None` when no consumer can take anything.
+    /// The capacity, up to what one read can use; `None` if no consumer can take anything.
     pub(super) fn read_budget(&self, roster: &mut RoundRobin) -> Option<ReadBudget> {
         let mut budget = ReadBudget { permits: 0, bytes: 0 };
         for key in roster.available(|key| self.readiness(key)) {

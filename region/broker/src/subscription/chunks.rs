@@ -1,13 +1,13 @@
-//! Chunked messages on a Shared subscription: only one consumer can put one together.
+//! Routing of chunked messages on a Shared subscription: all chunks must reach the same consumer.
 //!
-//! **What**  Chunks have slots by the name of their message, as the messages of a key have on a Key_Shared subscription. Whoever
-//! holds chunks of a slot gets the next ones, in order; while nobody does, it is whoever's turn it is. So the rest of a message whose
-//! beginning is acknowledged, or never came, stops nobody.
+//! Chunks are hashed to slots by message UUID, like keys on Key_Shared. The consumer that holds chunks of a slot gets the next
+//! ones, in order; without a holder, round robin decides. So the rest of a message whose first chunks are acknowledged or missing
+//! blocks nothing.
 //!
 //! **Invariants**
-//! - I1  while a consumer holds chunks of a message, nobody else gets any of it.
+//! - I1  while a consumer holds chunks of a message, no other consumer gets any of it.
 //!
-//! **Not here**  Messages that are not chunked: they share one slot, [`UNCHUNKED`], that nobody holds.
+//! **Out of scope**  Unchunked messages: they share the slot [`UNCHUNKED`], which is never held.
 
 use super::consumer::ConsumerKey;
 use super::draining::SlotHolders;
@@ -19,12 +19,12 @@ use wire::payload::{PayloadHints, murmur3_32};
 #[cfg(test)]
 mod tests;
 
-/// The slot of entries that anybody may get.
+/// The slot of unchunked entries, which any consumer may get.
 pub(super) const UNCHUNKED: u16 = 0;
-/// Waiting chunked messages among which the oldest chunks are chosen for one read.
+/// Maximum waiting chunked messages considered for one read.
 const CANDIDATE_SLOTS_MAX: usize = 128;
 
-/// Who holds chunks.
+/// The consumers that hold chunks.
 #[derive(Debug, Default)]
 pub(super) struct Chunks {
     holders: SlotHolders,
@@ -38,7 +38,7 @@ pub(super) fn slot_of(hints: &PayloadHints) -> u16 {
 }
 
 impl Chunks {
-    /// Whether an entry may go out now, and to whom alone.
+    /// `None` if the entry must wait; otherwise the consumer that it is pinned to, if any.
     pub(super) fn allows(&self, slot: u16, source: Source, replay: &Replay) -> Option<Option<ConsumerKey>> {
         let is_next = match source {
             _ if slot == UNCHUNKED => true,
@@ -48,21 +48,21 @@ impl Chunks {
         is_next.then(|| self.holders.holder(slot))
     }
 
-    /// An entry went to a consumer.
+    /// Records that an entry was sent to a consumer.
     pub(super) fn take(&mut self, slot: u16, key: ConsumerKey) {
         if slot != UNCHUNKED {
             self.holders.take(slot, key); // I1
         }
     }
 
-    /// An entry no longer lies with its consumer.
+    /// Records that an entry is no longer pending with its consumer.
     pub(super) fn release(&mut self, slot: u16) {
         if slot != UNCHUNKED {
             self.holders.release(slot);
         }
     }
 
-    /// Up to `count` waiting entries that could go out now, ascending.
+    /// Up to `count` waiting entries that could be sent now, ascending.
     pub(super) fn candidates(
         &self,
         replay: &Replay,

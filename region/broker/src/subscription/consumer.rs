@@ -1,4 +1,4 @@
-//! One connected consumer: who it is, its permits, what it was sent.
+//! Connected consumers: identity, subscribe parameters, permits and counters.
 
 use super::meters::ConsumerMeters;
 use crate::event::{ClientEvent, ErrorCode};
@@ -10,13 +10,13 @@ use std::ops::Bound;
 /// How the consumers of a subscription share its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SubType {
-    /// There is one.
+    /// A single consumer.
     Exclusive,
-    /// Each message goes to one of them.
+    /// Each message goes to one of the consumers.
     Shared,
-    /// One gets everything; the others wait for its place.
+    /// One active consumer gets everything; the others are standbys.
     Failover,
-    /// Each key goes to one of them.
+    /// Each key goes to one of the consumers.
     KeyShared,
 }
 
@@ -32,32 +32,32 @@ impl SubType {
     }
 }
 
-/// Names a consumer: its connection and the id that the client chose on it.
+/// Identifies a consumer: its connection and the id that the client chose on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConsumerKey {
     pub conn: ConnId,
     pub consumer_id: u64,
 }
 
-/// Everything that a consumer brings when it subscribes.
+/// A consumer's subscribe parameters.
 #[derive(Clone, Debug)]
 pub struct ConsumerSpec {
     pub key: ConsumerKey,
     pub name: String,
-    /// Of the Subscribe command.
+    /// Request id of the Subscribe command.
     pub request_id: u64,
     pub sub_type: SubType,
     /// 0 is served first.
     pub priority_level: i32,
-    /// From the topic to its name on the ring by which Failover consumers are chosen (`elect`).
+    /// Distance from the topic to the consumer's name on the Failover hash ring (`elect`).
     pub distance: u32,
-    /// Only looked at for Key_Shared, where `None` means [`KeySharedSpec::default`].
+    /// Only used for Key_Shared, where `None` means [`KeySharedSpec::default`].
     pub key_shared: Option<KeySharedSpec>,
-    /// As the client gave it; echoed in its messages.
+    /// The client's consumer epoch, echoed in its messages.
     pub epoch: Option<u64>,
-    /// It wants the newest message of each key only, as far as the topic is compacted.
+    /// Read only the newest message per key, as far as the topic is compacted.
     pub read_compacted: bool,
-    /// It reads for a super user's backup: no limit of the tenant applies to it, and the tenant is not billed.
+    /// The consumer reads for a super user's backup: tenant limits and billing do not apply.
     pub is_backup: bool,
     pub metadata: BTreeMap<String, String>,
     /// `ip:port` of the peer.
@@ -68,21 +68,21 @@ pub struct ConsumerSpec {
 }
 
 impl ConsumerSpec {
-    /// What this one hears when it is not let in.
+    /// The event that rejects this consumer.
     pub fn rejection(&self, code: ErrorCode, text: &str) -> ClientEvent {
         let (request_id, consumer_id) = (self.request_id, self.key.consumer_id);
         ClientEvent::ConsumerRejected { request_id, consumer_id, code, text: text.to_owned() }
     }
 }
 
-/// How a Key_Shared consumer wants its keys.
+/// A Key_Shared consumer's policy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KeySharedSpec {
     pub mode: KeySharedMode,
     pub order: KeyOrder,
 }
 
-/// Who decides which hashes a consumer serves.
+/// How hash slots are assigned to consumers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum KeySharedMode {
     /// The broker splits the slots among the consumers.
@@ -95,32 +95,32 @@ pub enum KeySharedMode {
 /// Whether a key stays in order when its consumer changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum KeyOrder {
-    /// A key's next message waits until the former owner has acknowledged or lost the earlier ones.
+    /// A key's next message waits until the former owner has acknowledged or released the earlier ones.
     #[default]
     Strict,
     /// `allowOutOfOrderDelivery`.
     Relaxed,
 }
 
-/// Permits that one consumer may hold; more is an error of its client.
+/// Maximum permits per consumer; exceeding it is a client error.
 pub(super) const PERMITS_MAX: i64 = i32::MAX as i64;
 
 /// A connected consumer.
 #[derive(Debug)]
 pub(super) struct Consumer {
     pub spec: ConsumerSpec,
-    /// Messages it may be sent. Negative by less than one batch after a batch took more than was left.
+    /// Messages it may be sent. Can go negative by less than one batch.
     pub permits: i64,
     pub meters: ConsumerMeters,
-    /// Consumers of a subscription are numbered in the order in which they connect.
+    /// Sequence number in order of connection.
     pub joined: u64,
-    /// Where the subscription read when the consumer connected.
+    /// The subscription's read position when the consumer connected.
     pub read_from: Position,
 }
 
 #[cfg(test)]
 thread_local! {
-    /// Consumers that were looked at, for tests of cost.
+    /// Number of consumers visited, for complexity tests.
     pub(crate) static VISITS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
@@ -129,11 +129,11 @@ thread_local! {
 pub(super) struct Consumers {
     members: BTreeMap<ConsumerKey, Box<Consumer>>,
     joined: u64,
-    /// `None` stands for all. Boxed, because few topics end.
+    /// `None` means all consumers. Boxed, because few topics are terminated.
     unaware_of_end: Option<Box<UnawareOfEnd>>,
 }
 
-/// Consumers that have not been told of the end of the topic.
+/// Consumers not yet notified of the end of the topic.
 #[derive(Debug, Default)]
 struct UnawareOfEnd(BTreeSet<ConsumerKey>);
 

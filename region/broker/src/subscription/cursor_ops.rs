@@ -1,16 +1,16 @@
-//! Operations on the cursor that are under way, acknowledgements that wait for them, and who hears of the outcome.
+//! The pipeline of cursor operations: in-flight writes, queued acknowledgements and their waiters.
 //!
-//! **What**  At most [`ACK_OPS_MAX`] acknowledgement operations are under way; what comes meanwhile is merged into the next.
-//! Merging is sound because acknowledgements commute: an entry once acknowledged stays so, sets of a batch intersect.
+//! At most [`ACK_OPS_MAX`] acknowledgement operations are in flight; later acks are merged into the next one. Merging is sound
+//! because acks commute: an acknowledged entry stays acknowledged, and a batch's ack sets intersect.
 //!
 //! **Invariants**
-//! - I1  an answer is given only when its operation and every one begun before it are durable or have failed. So an
+//! - I1  a response is sent only when its operation and all earlier ones are durable or have failed. So an
 //!   acknowledgement that changes nothing waits for the one that already covers it.
-//! - I2  what waits and what is under way costs at most [`ACK_COST_MAX`].
-//! - I3  an operation that was refused because the log was busy is tried again, and its answer waits.
-//! - I4  resets and decrees reach the log in the order in which they were asked for, whatever it refused: none undoes a later one.
+//! - I2  queued and in-flight acknowledgements cost at most [`ACK_COST_MAX`].
+//! - I3  an operation rejected by a busy log is retried, and its response waits.
+//! - I4  resets, skips and expiries reach the log in request order, even if retried: none undoes a later one.
 //!
-//! **Not here**  What becomes of consumers when an operation is done (`acks`, `moves`).
+//! **Out of scope**  The effect of a completed operation on consumers (`acks`, `moves`).
 
 use super::deliver::{cursor, mark_delete};
 use super::moves::MoveReply;
@@ -24,28 +24,28 @@ use managed::{AckSet, CursorError, CursorId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Acknowledgement operations under way at once.
+/// Maximum acknowledgement operations in flight.
 pub(super) const ACK_OPS_MAX: usize = 8;
-/// Positions and words of ack sets that may wait or be under way.
+/// Maximum positions plus ack set words that are queued or in flight.
 pub(super) const ACK_COST_MAX: usize = 400_000;
-/// The same of one operation (and one position in any case), and the holes that one cumulative operation passes. All operations
-/// that may be under way can begin in one step.
+/// The same limit for one operation (at least one position), and the holes that one cumulative ack may pass. All [`ACK_OPS_MAX`]
+/// operations can start in one step.
 pub(super) const OP_COST_MAX: usize = 4_000;
-/// Resets and decrees that wait for a busy log; more are answered with the refusal.
+/// Maximum cursor moves waiting for a busy log; further ones fail.
 const DEFERRED_MAX: usize = 16;
-/// An operation that is done as soon as everything before it is.
+/// An operation that completes as soon as all earlier ones have.
 const NOOP: Op = Op::AckEach(Vec::new());
 /// How long to wait after the log was busy.
 const BUSY_WAIT: Duration = Duration::from_millis(100);
 
-/// Whose operations these are, and on which cursor.
+/// The subscription and cursor that an operation applies to.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OpTarget {
     pub sub: SubId,
     pub cursor: CursorId,
 }
 
-/// The client that wants to hear of its acknowledgement.
+/// The client request to respond to when an acknowledgement completes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct AckReply {
     pub conn: ConnId,
@@ -53,7 +53,7 @@ pub(super) struct AckReply {
     pub request_id: u64,
 }
 
-/// Who hears of an outcome.
+/// A requester waiting for an operation's outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Waiter {
     Ack(AckReply),
@@ -65,12 +65,12 @@ pub(super) enum Waiter {
 pub(super) enum Op {
     AckEach(Vec<(Position, Option<AckSet>)>),
     AckUpTo(Position, Option<AckSet>),
-    /// Everything up to a position is acknowledged by decree; `expired` entries of it because of their age.
+    /// A skip or expiry: acknowledges everything up to a position. `expired` of those entries count as expired.
     Advance {
         up_to: Position,
         expired: u64,
     },
-    /// The mark-delete is set; then the entry after it, named in `partial`, is acknowledged so far that its set remains.
+    /// Sets the mark-delete position. `partial` is the next entry, with the ack set to leave unacknowledged.
     Reset {
         to: Position,
         partial: Option<(Position, AckSet)>,
@@ -80,11 +80,11 @@ pub(super) enum Op {
         next: Position,
         left: Option<AckSet>,
     },
-    /// The end of a reset that other regions follow: what the cursor keeps of it.
+    /// The last step of a reset that other regions follow: stores its cursor properties.
     SetProperties(BTreeMap<String, String>),
-    /// Other regions acknowledged these …
+    /// Individual acknowledgements from other regions.
     Merge(Vec<(Position, Option<AckSet>)>),
-    /// … or everything up to this one.
+    /// A cumulative acknowledgement from other regions.
     MergeUpTo(Position),
 }
 
@@ -95,7 +95,7 @@ struct InFlight {
     outcome: Option<Result<(), CursorError>>,
 }
 
-/// Acknowledgements merged while others are under way.
+/// Acknowledgements merged while others are in flight.
 #[derive(Debug, Default)]
 struct QueuedAcks {
     each: BTreeMap<Position, Option<AckSet>>,
@@ -114,18 +114,18 @@ impl QueuedAcks {
     }
 }
 
-/// The book of all of them.
+/// All pending cursor operations of a subscription.
 #[derive(Debug, Default)]
 pub(super) struct CursorOps {
-    /// By context, which grows.
+    /// Keyed by context, which increases.
     in_flight: BTreeMap<u64, InFlight>,
     queued: QueuedAcks,
-    /// Resets and decrees that were refused because the log was busy, oldest first.
+    /// Cursor moves to retry because the log was busy, oldest first.
     deferred: Vec<(Op, Vec<Waiter>)>,
-    /// Of what waits and what is under way.
+    /// Total cost of queued and in-flight acknowledgements.
     cost: usize,
     retry_at: Option<Mono>,
-    /// Entries among those that wait which no consumer got: they are not counted.
+    /// Queued entries that no consumer received; they do not count as usage.
     dropped: Vec<Position>,
 }
 
@@ -144,13 +144,13 @@ impl Op {
     fn cost(&self) -> usize {
         match self {
             Self::AckEach(acks) => acks.iter().map(|(_, left)| cost(left.as_ref())).sum(),
-            // At most one merge is under way, and its size has a bound of its own.
+            // At most one merge is in flight, and it has its own size limit.
             _ => 0,
         }
     }
 }
 
-/// What remains of an entry when everything up to `last` is acknowledged, and that one so far that `left` remains.
+/// What remains of an entry after a cumulative ack up to `last` that leaves `left`; `None` if it is not covered.
 fn left_up_to(position: Position, last: Position, left: Option<&AckSet>) -> Option<Option<AckSet>> {
     (position <= last).then(|| left.filter(|_| position == last).cloned())
 }
@@ -162,7 +162,7 @@ fn intersect(one: Option<AckSet>, other: Option<AckSet>) -> Option<AckSet> {
 }
 
 impl CursorOps {
-    /// Acknowledges one entry, or so far that `left` remains, with the next operation.
+    /// Queues an individual acknowledgement; `left` is the unacknowledged rest of a batch.
     ///
     /// # Errors
     /// [`TooManyAcks`]: nothing changed.
@@ -174,14 +174,14 @@ impl CursorOps {
         Ok(())
     }
 
-    /// Acknowledges an entry that nobody is to get. Whoever drops entries pauses while there [is a crowd](Self::is_crowded), so that
-    /// the bound (I2) is passed by no more than one call drops.
+    /// Acknowledges an entry that will not be delivered. Callers pause while [`Self::is_congested`], so the bound (I2) is
+    /// exceeded by at most one call's drops.
     pub(super) fn drop_entry(&mut self, position: Position) {
         self.dropped.push(position);
         self.merge_each(position, None);
     }
 
-    /// Whether half of what may wait does.
+    /// Whether more than half of the ack budget is used.
     pub(super) fn is_congested(&self) -> bool {
         self.cost > ACK_COST_MAX / 2
     }
@@ -198,9 +198,9 @@ impl CursorOps {
         self.queued.each.insert(position, merged);
     }
 
-    /// What acknowledgements of this entry that are not answered yet will leave of it: `Some(None)` nothing, `None` when there
-    /// is none. Also of those under way: the cursor does not know one that its log refuses. Such a one is tried again while the topic is
-    /// open (I3), so an entry that is passed over because of it comes to rest.
+    /// What queued and in-flight acks will leave of this entry: `Some(None)` for nothing, `None` if no ack covers it. In-flight
+    /// acks count because the cursor is unaware of one that a busy log rejects. Those are retried while the topic is open (I3),
+    /// so an entry skipped on this basis is eventually acknowledged.
     pub(super) fn pending_ack(&self, position: Position) -> Option<Option<AckSet>> {
         let in_flight = self.in_flight.values().filter(|in_flight| in_flight.outcome.is_none());
         let in_flight = in_flight.filter_map(|in_flight| match &in_flight.op {
@@ -217,14 +217,14 @@ impl CursorOps {
         in_flight.chain(each).chain(up_to).reduce(intersect)
     }
 
-    /// Everything up to the position was acknowledged, and the entries one by one, by acknowledgements that wait to begin.
+    /// The entries that queued acks cover completely: a cumulative position, and individual positions.
     pub(super) fn queued(&self) -> (Option<Position>, impl Iterator<Item = Position> + '_) {
         let up_to = self.queued.up_to.as_ref();
         let up_to = up_to.map(|(last, left)| if left.is_none() { *last } else { last.previous() });
         (up_to, self.queued.each.iter().filter(|(_, left)| left.is_none()).map(|(position, _)| *position))
     }
 
-    /// Acknowledges everything up to `position`, of which `left` remains, with the next operation.
+    /// Queues a cumulative acknowledgement up to `position`, of which `left` remains.
     pub(super) fn add_up_to(&mut self, position: Position, left: Option<AckSet>) {
         let merged = match self.queued.up_to.take() {
             Some((before, set)) if before > position => (before, set),
@@ -234,17 +234,17 @@ impl CursorOps {
         self.queued.up_to = Some(merged);
     }
 
-    /// Who hears when everything added so far by [`Self::add_each`] is durable.
+    /// Registers a response for when everything added so far by [`Self::add_each`] is durable.
     pub(super) fn wait_each(&mut self, reply: Option<AckReply>) {
         self.queued.each_waiters.extend(reply.map(Waiter::Ack));
     }
 
-    /// The same for somebody without a consumer.
+    /// Like [`Self::wait_each`], for a client without a consumer.
     pub(super) fn wait_each_for(&mut self, reply: MoveReply) {
         self.queued.each_waiters.push(Waiter::Move(reply));
     }
 
-    /// Who hears when everything added so far by [`Self::add_up_to`] is durable.
+    /// Registers a response for when everything added so far by [`Self::add_up_to`] is durable.
     pub(super) fn wait_up_to(&mut self, reply: Option<AckReply>) {
         self.queued.up_to_waiters.extend(reply.map(Waiter::Ack));
     }
@@ -273,7 +273,7 @@ impl CursorOps {
         self.in_flight.insert(ctx, InFlight { op, waiters, outcome });
     }
 
-    /// Begins a reset or a decree, behind those that the log has refused (I4).
+    /// Starts a reset, skip or expiry, behind any deferred ones (I4).
     pub(super) fn start_move(&mut self, at: OpTarget, op: Op, reply: MoveReply, env: &mut Env<'_>) {
         let waiters = vec![Waiter::Move(reply)];
         if self.deferred.is_empty() {
@@ -286,7 +286,7 @@ impl CursorOps {
         }
     }
 
-    /// Begins what waits, as far as the bounds allow.
+    /// Starts queued operations, as far as the limits allow.
     pub(super) fn submit(&mut self, at: OpTarget, env: &mut Env<'_>) {
         if self.retry_at.is_some_and(|at| at > env.now.mono) {
             return;
@@ -303,7 +303,7 @@ impl CursorOps {
         }
     }
 
-    /// Begins the cumulative acknowledgement that waits, or its first part if it passes many holes.
+    /// Starts the queued cumulative acknowledgement, or its first part if it passes many holes.
     fn submit_up_to(&mut self, at: OpTarget, env: &mut Env<'_>) {
         let part = self.queued.up_to.as_ref().and_then(|(last, _)| {
             let cursor = cursor(env, at.cursor).filter(|cursor| cursor.holes() > OP_COST_MAX)?;
@@ -320,7 +320,7 @@ impl CursorOps {
         self.start(at, op.unwrap_or(NOOP), waiters, env);
     }
 
-    /// Begins one operation with the oldest that wait; who asked hears when the last of them is durable.
+    /// Starts one operation with the lowest queued positions. Waiters attach to the operation that empties the queue.
     fn submit_each(&mut self, at: OpTarget, env: &mut Env<'_>) {
         let mark_delete = mark_delete(env, at.cursor);
         let mut acks = Vec::new();
@@ -342,7 +342,7 @@ impl CursorOps {
         self.start(at, Op::AckEach(acks), waiters, env);
     }
 
-    /// The outcome of an operation. `None` when it is unknown or will be tried again.
+    /// Records an operation's outcome. Returns `None` if the operation is unknown or will be retried.
     pub(super) fn finish(
         &mut self,
         ctx: u64,
@@ -362,7 +362,7 @@ impl CursorOps {
         Some((op, result))
     }
 
-    /// I3: puts a refused operation back; its cost stays counted.
+    /// I3: requeues an operation that a busy log rejected; its cost stays counted.
     fn requeue(&mut self, op: Op, waiters: Vec<Waiter>, now: Mono) {
         self.retry_at = Some(now + BUSY_WAIT);
         self.cost -= op.cost();
@@ -379,7 +379,7 @@ impl CursorOps {
         }
     }
 
-    /// Gives every answer that may be given now (I1; I6 of the subscription).
+    /// Sends every response that is due (I1; I6 of the subscription).
     pub(super) fn respond_finished(&mut self, env: &mut Env<'_>) {
         while let Some(first) = self.in_flight.first_entry().filter(|first| first.get().outcome.is_some()) {
             let finished = first.remove();
@@ -393,12 +393,12 @@ impl CursorOps {
         }
     }
 
-    /// Takes the answers of an operation that goes on as another.
+    /// Takes the waiters of an operation that continues as another.
     pub(super) fn take_waiters(&mut self, ctx: u64) -> Vec<Waiter> {
         self.in_flight.get_mut(&ctx).map(|in_flight| std::mem::take(&mut in_flight.waiters)).unwrap_or_default()
     }
 
-    /// The cursor is about to be reset: acknowledgements that wait must not touch its new state.
+    /// Rejects queued acknowledgements before a reset, so that they cannot affect the cursor's new state.
     pub(super) fn reject_queued(&mut self, env: &mut Env<'_>) {
         let queued = std::mem::take(&mut self.queued);
         self.cost -= queued.each.values().map(|left| cost(left.as_ref())).sum::<usize>();
@@ -411,7 +411,7 @@ impl CursorOps {
         }
     }
 
-    /// The subscription is deleted: whoever still waits hears that.
+    /// Fails all waiters because the subscription is deleted.
     pub(super) fn reject_all(&mut self, name: &SubscriptionName, env: &mut Env<'_>) {
         let Self { in_flight, queued, deferred, .. } = std::mem::take(self);
         let in_flight = in_flight.into_values().flat_map(|in_flight| in_flight.waiters);
@@ -430,14 +430,14 @@ impl CursorOps {
         self.retry_at
     }
 
-    /// Gives back the node that an emptied tree keeps.
+    /// Frees the node that an emptied `BTreeMap` retains.
     pub(crate) fn shrink(&mut self) {
         if self.in_flight.is_empty() {
             self.in_flight.clear();
         }
     }
 
-    /// Whether nothing waits and nothing is under way.
+    /// Whether nothing is queued or in flight.
     pub(super) fn is_idle(&self) -> bool {
         let is_waiting = !self.queued.each_is_empty() || !self.queued.up_to_is_empty() || !self.deferred.is_empty();
         self.in_flight.is_empty() && !is_waiting
@@ -449,7 +449,7 @@ impl CursorOps {
 }
 
 impl AckReply {
-    /// Answers success or the failure with its words.
+    /// Sends the acknowledgement response.
     pub(super) fn send(self, failure: Option<BrokerError>, env: &mut Env<'_>) {
         let Self { conn, consumer_id, request_id } = self;
         env.out.emit(conn, ClientEvent::Acked { consumer_id, request_id, outcome: failure.map_or(Ok(()), Err) });

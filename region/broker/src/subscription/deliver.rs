@@ -1,12 +1,12 @@
-//! Sending one entry to one consumer: what dispatchers of all kinds share.
+//! Delivery of one entry to one consumer, shared by all dispatchers.
 //!
 //! **Invariants**
 //! - I1  nothing is sent to a consumer without permits or to a connection whose window is full.
-//! - I2  an entry costs as many permits as it has messages that are not acknowledged; so permits are negative by less
-//!   than one batch at the most. The client is told the same number, and gives as many back.
-//! - I3  what a client has acknowledged goes to nobody else, though storage does not have the acknowledgement yet: another
-//!   consumer would work on a message of a key whose next messages go out as soon as storage has it.
-//! - I4  what the subscription does not want is acknowledged before anybody is chosen for it.
+//! - I2  an entry costs one permit per unacknowledged message, so permits go negative by less than one batch.
+//!   The client is sent the same number and returns that many permits.
+//! - I3  an acknowledged entry is not redelivered even before the ack is durable. Otherwise another consumer
+//!   would process a message of a key whose next messages are released once the ack is durable.
+//! - I4  a filtered entry is acknowledged before a consumer is chosen for it.
 
 use super::SubscriptionOptions;
 use super::consumer::{ConsumerKey, Consumers, SubType};
@@ -22,13 +22,13 @@ use cursors::IdMapping;
 use managed::{AckSet, Cursor, CursorId, Entry};
 use wire::stored::StoredHead;
 
-/// What a dispatcher may use of the subscription that it belongs to.
+/// The parts of a subscription that its dispatcher borrows.
 #[derive(Debug)]
 pub(super) struct DispatchCtx<'a> {
     pub id: SubId,
     pub cursor: CursorId,
     pub options: SubscriptionOptions,
-    /// Nothing is sent, whatever a read under way brings: the cursor is being reset, or the subscription is served in another region.
+    /// Nothing is sent, even from a completed read: the cursor is being reset, or another region serves the subscription.
     pub paused: bool,
     /// Nothing is sent while the log ends beyond this position (`merge`).
     pub merged_up_to: Position,
@@ -40,7 +40,7 @@ pub(super) struct DispatchCtx<'a> {
     pub filter: &'a mut Filter,
 }
 
-/// What of an entry is not acknowledged, neither in the cursor nor by an acknowledgement that came and is not answered yet.
+/// The part of an entry that neither the cursor nor a pending acknowledgement covers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Remaining {
     All,
@@ -48,12 +48,12 @@ enum Remaining {
     Nothing,
 }
 
-/// What of an entry is to be sent.
+/// The part of an entry to send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Unacked {
-    /// Messages of it that are not acknowledged; at least 1.
+    /// Number of unacknowledged messages; at least 1.
     pub messages: u32,
-    /// Which ones, 64 to a word; empty for all.
+    /// Bit set of those messages, 64 per word; empty for all.
     pub left: Vec<i64>,
 }
 
@@ -67,7 +67,7 @@ pub(super) fn mark_delete(env: &Env<'_>, id: CursorId) -> Position {
     cursor(env, id).map_or(Position::EARLIEST, Cursor::mark_delete)
 }
 
-/// Where to read when `read_from` is next: behind the mark-delete and entries that are acknowledged already.
+/// Advances `read_from` past the mark-delete position and past entries that are already acknowledged.
 pub(super) fn skip_acked(read_from: Position, id: CursorId, env: &Env<'_>) -> Position {
     let Some(cursor) = cursor(env, id) else { return read_from };
     let read_from = read_from.max(cursor.mark_delete().next());
@@ -75,7 +75,7 @@ pub(super) fn skip_acked(read_from: Position, id: CursorId, env: &Env<'_>) -> Po
 }
 
 impl Unacked {
-    /// What the topic's compaction has left of it; `None` when it has hidden all.
+    /// The part that compaction has left; `None` if it hides the whole entry.
     pub(super) fn compacted(self, position: Position, env: &Env<'_>) -> Option<Self> {
         let Some(hidden) = env.compaction_cursor.and_then(|id| cursor(env, id)) else { return Some(self) };
         if hidden.is_acked(position) {
@@ -88,7 +88,7 @@ impl Unacked {
 }
 
 impl DispatchCtx<'_> {
-    /// Whether I1 lets anything go to this consumer.
+    /// Whether I1 allows sending to this consumer.
     pub(super) fn can_take(&self, env: &Env<'_>, key: ConsumerKey) -> bool {
         let takes = self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
         !self.paused && takes && env.out.writable(key.conn) && !self.awaits_merge(env)
@@ -104,14 +104,14 @@ impl DispatchCtx<'_> {
         super::holes::holds_back(env.ledger, self.cursor, position)
     }
 
-    /// Whether no more entries are to be looked at now: nothing is to happen to the cursor, the filter did its share of this call, or
-    /// storage has to catch up with what it keeps back.
+    /// Whether filtering must stop for now: dispatch is paused, the call's work budget is spent, or too many acks of filtered
+    /// entries await storage.
     pub(super) fn is_filter_busy(&self) -> bool {
         self.filter.is_on() && (self.paused || self.filter.is_exhausted() || self.ops.is_congested())
     }
 
-    /// What of `entry` is left to send; `None` when all of it is acknowledged (I3) or not wanted (I4), or it has a key that the only
-    /// consumer did not ask for.
+    /// The part of `entry` to send; `None` if it is fully acknowledged (I3), filtered out (I4), or outside the key ranges of an
+    /// Exclusive consumer.
     pub(super) fn unacked(&mut self, env: &Env<'_>, entry: &Entry) -> Option<Unacked> {
         let messages = messages_of(entry);
         let unacked = match self.left(env, entry.position) {
@@ -122,7 +122,7 @@ impl DispatchCtx<'_> {
         if self.filter.is_out_of_range(entry) {
             return None;
         }
-        // A client may acknowledge a batch with a set that leaves only messages which the batch never had.
+        // A client's ack set may leave only indexes that the batch does not have.
         let is_wanted = unacked.messages > 0 && self.filter.accepts(entry);
         if !is_wanted {
             self.ops.drop_entry(entry.position);
@@ -131,7 +131,7 @@ impl DispatchCtx<'_> {
         is_wanted.then_some(unacked)
     }
 
-    /// Whether all of the entry is acknowledged or will be by what has come.
+    /// Whether the entry is fully acknowledged, counting pending acknowledgements.
     pub(super) fn is_acked(&self, env: &Env<'_>, position: Position) -> bool {
         self.left(env, position) == Remaining::Nothing
     }
@@ -152,10 +152,10 @@ impl DispatchCtx<'_> {
         }
     }
 
-    /// A consumer returned an entry that it did not begin: it will be sent again, and its own count does not say so.
+    /// Counts the redelivery of an entry that a consumer returned unprocessed; its redelivery count does not increase.
     pub(super) fn record_returned(&mut self, now: Now, key: ConsumerKey, position: Position, messages: u64) {
         if self.redeliveries.count(position) > 0 {
-            return; // Sending it will count.
+            return; // `send` will count it.
         }
         self.meters.traffic.redelivered.record(now.mono, messages);
         if let Some(consumer) = self.consumers.get_mut(key) {
@@ -196,7 +196,7 @@ impl DispatchCtx<'_> {
     }
 }
 
-/// Messages of a batch of `messages` that are left.
+/// The number of messages in `left` that exist in a batch of `messages`.
 fn within(left: &AckSet, messages: u32) -> u32 {
     left.intersect(&AckSet::all_unacked(messages)).unacked()
 }

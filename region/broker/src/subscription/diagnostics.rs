@@ -1,4 +1,4 @@
-//! Where an entry is in a subscription, and what its dispatcher waits for. Nothing of the subscription changes.
+//! Read-only diagnostics: the delivery state of an entry, and what the dispatcher is waiting for.
 
 use super::consumer::{Consumer, ConsumerKey};
 use super::{Dispatcher, Subscription};
@@ -35,7 +35,7 @@ impl Subscription {
         }
     }
 
-    /// `index`: which message of a batch is meant.
+    /// `index` selects a message within a batch.
     pub(crate) fn entry_status(
         &self,
         position: Position,
@@ -59,7 +59,7 @@ impl Subscription {
         }
     }
 
-    /// Of an entry that the cursor does not have as acknowledged.
+    /// The stage of an entry that the cursor has not acknowledged.
     fn stage_of(&self, position: Position) -> (DeliveryStage, Option<ConsumerKey>) {
         if self.read_position().is_none_or(|next| position >= next) {
             return (DeliveryStage::Unread, None);
@@ -71,7 +71,7 @@ impl Subscription {
                     self.filter.has_key_ranges() || single.active().is_some_and(|key| self.reads_compacted(key));
                 (if chooses { DeliveryStage::Offered } else { DeliveryStage::Delivered }, single.active())
             }
-            // `shared` I1 leaves no other place.
+            // By `shared` I1, these are the only possible states.
             Dispatcher::Shared(shared) => match shared.pending.holder(position) {
                 Some(key) => (DeliveryStage::Delivered, Some(key)),
                 None if shared.replay.slot(position).is_some() => (DeliveryStage::Waiting, None),

@@ -1,6 +1,6 @@
-//! Consumers that the broker ends: they come back, or their subscription is served in another region from now on.
+//! Pausing, disconnecting and redirecting a subscription's consumers, for example on a switchover.
 //!
-//! **Not here**  When that is (`home::topics`).
+//! **Out of scope**  When that happens (`home::topics`).
 
 use super::consumer::{ConsumerKey, Consumers};
 use super::{Dispatcher, Subscription};
@@ -10,7 +10,7 @@ use crate::outbox::TopicEvent;
 use managed::ManagedLedger;
 
 impl Subscription {
-    /// Stops delivering, or goes on.
+    /// Pauses or resumes delivery.
     pub(crate) fn set_paused(&mut self, paused: bool, env: &mut Env<'_>) {
         if std::mem::replace(&mut self.paused, paused) && !paused {
             self.dispatch(env);
@@ -21,7 +21,7 @@ impl Subscription {
         self.paused
     }
 
-    /// Entries that lie with consumers.
+    /// Entries delivered and not yet acknowledged.
     pub(crate) fn unacked(&self, ledger: &ManagedLedger) -> u64 {
         let Some(cursor) = ledger.cursor(self.cursor) else { return 0 };
         match &self.dispatcher {
@@ -36,12 +36,12 @@ impl Subscription {
         }
     }
 
-    /// Whether consumers have acknowledged all that they got, durably.
+    /// Whether everything delivered is durably acknowledged.
     pub(crate) fn is_settled(&self, ledger: &ManagedLedger) -> bool {
         self.ops.is_idle() && self.unacked(ledger) == 0
     }
 
-    /// Ends every consumer from the broker's side; their clients come back.
+    /// Closes every consumer from the broker's side; the clients reconnect.
     pub fn disconnect_all(&mut self, env: &mut Env<'_>) {
         for ConsumerKey { conn, consumer_id } in self.consumers.keys() {
             env.out.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
@@ -51,7 +51,7 @@ impl Subscription {
         self.release_if_idle();
     }
 
-    /// Ends every consumer: its client looks the topic up again, by this way if there is one.
+    /// Closes every consumer and makes its client repeat the lookup, at `urls` if given.
     pub(crate) fn redirect_all(&mut self, urls: &BrokerUrls, env: &mut Env<'_>) {
         for key in self.consumers.keys() {
             let consumer_id = key.consumer_id;

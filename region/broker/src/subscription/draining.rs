@@ -1,7 +1,7 @@
-//! Key_Shared: who holds unacknowledged messages of which slot, so that a key never runs on two consumers at once.
+//! Key_Shared draining: which consumer holds unacknowledged messages of a slot, so a key never runs on two at once.
 //!
-//! **What**  When a slot changes its owner while messages of it lie with the former one, the slot is *draining*: nothing
-//! of it is sent until the former owner has acknowledged, returned or lost them.
+//! A slot that changes owner while the former owner holds messages of it is *draining*: nothing of it is sent until the former
+//! owner has acknowledged or returned them, or has disconnected.
 //!
 //! **Invariants**
 //! - I1  at most one consumer holds messages of a slot.
@@ -30,12 +30,12 @@ impl SlotHolders {
         self.held.get(&slot).is_none_or(|holder| holder.consumer == consumer)
     }
 
-    /// Who holds messages of `slot`.
+    /// The consumer that holds messages of `slot`.
     pub(super) fn holder(&self, slot: u16) -> Option<ConsumerKey> {
         self.held.get(&slot).map(|holder| holder.consumer)
     }
 
-    /// An entry of `slot` came and has to wait for its holder.
+    /// Counts an entry of `slot` that has to wait for the holder.
     pub(super) fn record_blocked(&mut self, slot: u16) {
         if let Some(holder) = self.held.get_mut(&slot) {
             holder.blocked = holder.blocked.saturating_add(1);
@@ -49,7 +49,7 @@ impl SlotHolders {
         holder.entries += 1;
     }
 
-    /// An entry of `slot` no longer lies with its consumer.
+    /// An entry of `slot` is no longer pending with its consumer.
     pub(super) fn release(&mut self, slot: u16) {
         let Some(holder) = self.held.get_mut(&slot) else { return };
         assert!(holder.entries > 0, "SlotHolders I2: slot {slot} is held by nobody");
@@ -59,12 +59,12 @@ impl SlotHolders {
         }
     }
 
-    /// Whether nobody holds entries of `slot`.
+    /// Whether no consumer holds entries of `slot`.
     pub(super) fn is_free(&self, slot: u16) -> bool {
         !self.held.contains_key(&slot)
     }
 
-    /// Every slot that is held, with its holder and how many entries had to wait for that one, ascending.
+    /// Every held slot in ascending order, with its holder and the number of entries blocked by it.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u16, ConsumerKey, u32)> + '_ {
         self.held.iter().map(|(slot, holder)| (*slot, holder.consumer, holder.blocked))
     }

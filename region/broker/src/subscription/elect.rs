@@ -1,24 +1,23 @@
-//! Which consumer of a Failover subscription is active.
+//! Election of the active consumer of a Failover subscription.
 //!
-//! **What**  One of those with the highest priority. For a partition it is the one that the partition's number points to in the
-//! order of names, so that partitions spread over the consumers. For a topic without partitions it is the one whose name stands
-//! next to the topic on a ring of hashes: many topics spread as well, and whoever comes or goes changes few of them. Both are
-//! Pulsar's rules, with the same hashes: a topic that comes from there keeps its consumer.
+//! Only the highest priority is eligible. For a partition, the partition index selects among the consumers in name order. For a
+//! non-partitioned topic, consistent hashing picks the name that follows the topic on a ring, so a join or leave moves few
+//! topics. Both rules and their hashes are Pulsar's, so a migrated topic keeps its active consumer.
 //!
 //! **Invariants**
-//! - I1  consumers of the same name are told apart by who came first, so that a newcomer takes the place of none of them.
+//! - I1  ties between consumers of the same name go to the oldest, so a newcomer displaces none of them.
 
 use super::consumer::{Consumer, ConsumerKey, Consumers};
 use base::{SmallMap, TopicName};
 use wire::payload::murmur3_32;
 
-/// Places of each name on the ring.
+/// Points per consumer name on the hash ring.
 const RING_POINTS: u32 = 100;
-/// The ring has places from 0 to this one.
+/// The largest point on the ring.
 const RING_END: u32 = u32::MAX >> 1;
-/// Bytes of a name that decide its places; each place hashes them again.
+/// Bytes of a name that are hashed, once for each point.
 const NAME_BYTES_HASHED: usize = 4096;
-/// Up to this many consumers, all hear of a new active one, as in Pulsar. Of more, only the two whose state changed do.
+/// Up to this many consumers, all are notified of a change, as in Pulsar. Above it, only the two affected are.
 const NOTIFY_ALL_MAX: usize = 100;
 
 /// Priority, distance (without partitions), name (with partitions), order of joining (I1).
@@ -37,7 +36,7 @@ impl Candidates {
         self.0.remove(&rank(consumer, partition));
     }
 
-    /// Who shall be active.
+    /// The consumer that should be active.
     pub(super) fn elect(&self, partition: i32) -> Option<ConsumerKey> {
         let highest = self.0.keys().next()?.0;
         let index = usize::try_from(partition).unwrap_or(0);
@@ -51,7 +50,7 @@ fn rank(Consumer { spec, joined, .. }: &Consumer, partition: i32) -> Rank {
     (spec.priority_level, distance, name.into(), *joined)
 }
 
-/// Adds to `unannounced` those who must hear that the active consumer changed between `changed`.
+/// Adds the consumers to notify to `unannounced`; `changed` is the former and the new active consumer.
 pub(super) fn record_change(
     unannounced: &mut Vec<ConsumerKey>,
     consumers: &Consumers,
@@ -70,7 +69,7 @@ fn ring_point(text: &[u8]) -> u32 {
     murmur3_32(text) & RING_END
 }
 
-/// The way from a topic to the next place of a consumer's name, going up and round.
+/// The clockwise distance on the ring from a topic to the next point of a consumer's name.
 pub(crate) fn distance(topic: &TopicName, name: &str) -> u32 {
     let from = ring_point(topic.to_string().as_bytes());
     let name = &name.as_bytes()[..name.len().min(NAME_BYTES_HASHED)];

@@ -1,16 +1,15 @@
-//! Messages that a subscription does not want: the entry filter that is built in.
+//! The built-in entry filter: JMS selectors and key hash ranges.
 //!
-//! **What**  A subscription whose property [`RULE_PROPERTY`] holds a rule gets only entries of which a message passes it. The others
-//! cost no permits and are acknowledged for the subscription as soon as they are read. Of a batch all messages go or none: clients
-//! count a batch's messages to know when to acknowledge it. What cannot be looked into (batches that are compressed or encrypted)
-//! goes, and so does everything when the rule cannot be read: nothing is lost by a mistake. An Exclusive consumer that names hashes of
-//! keys gets these alone, and the others stay for whoever comes after it.
+//! With a selector in [`RULE_PROPERTY`], a subscription gets only entries with a matching message. Other entries cost no permits
+//! and are acknowledged when read. A batch is delivered whole or not at all, because clients count its messages to acknowledge
+//! it. The filter fails open: compressed or encrypted batches are delivered, as is everything if the selector cannot be parsed.
+//! An Exclusive consumer with key hash ranges gets only those keys; the others stay in the backlog.
 //!
 //! **Invariants**
-//! - I1  one call of a subscription does about [`WORK_MAX`] of work, then lets others run.
-//! - I2  an entry that needs more than [`ENTRY_WORK_MAX`] is delivered without being looked at further.
+//! - I1  one call of a subscription does about [`WORK_MAX`] of work, then yields.
+//! - I2  an entry that needs more than [`ENTRY_WORK_MAX`] is delivered without further evaluation.
 //!
-//! **Not here**  Rules (`filter_parser`, `filter_rule`); where entries are looked at (`deliver`).
+//! **Out of scope**  Parsing and evaluation (`filter_parser`, `filter_rule`); where the filter is applied (`deliver`).
 
 use super::Subscription;
 use super::consumer::{ConsumerSpec, KeySharedMode, SubType};
@@ -26,40 +25,40 @@ use wire::payload::{BatchLabels, Labels, PayloadHints, key_hash, sticky_key_slot
 
 /// The filters that namespaces and topics may name in their `entryFilters`.
 pub const FILTERS: [&str; 1] = ["jms"];
-/// The property of a subscription that holds its rule.
+/// The subscription property that holds the selector.
 pub const RULE_PROPERTY: &str = "jms.selector";
 /// The property that turns the selector off when it is set to anything but `true`.
 const ENABLED_PROPERTY: &str = "jms.filtering";
 
-/// The work of one call. One unit is about a nanosecond.
+/// Work budget of one call. One unit is about a nanosecond.
 const WORK_MAX: u64 = 256 << 10;
 /// The work for one entry. The longest rule needs about a fifth of it per reading for the 64 KiB of properties that a message may have.
 const ENTRY_WORK_MAX: u64 = 24 << 20;
-/// What looking at one message costs besides its bytes.
+/// Fixed cost of inspecting one message.
 const MESSAGE_WORK: u64 = 64;
 
-/// A subscription's rule and what it counts.
+/// A subscription's filter and its counters.
 #[derive(Debug, Default)]
 pub(super) struct Filter {
     rule: Option<Box<ParsedRule>>,
-    /// The keys that the only consumer wants, where it does not want all.
+    /// The key hash ranges of the Exclusive consumer, if it specified any.
     slots: Option<Box<KeyRanges>>,
-    /// Messages.
+    /// Messages accepted by the selector.
     pub accepted: u64,
-    /// Messages.
+    /// Messages rejected by the selector.
     pub rejected: u64,
     work: u64,
     /// The work of the rule that the step's meter has not counted yet.
     unmetered: u64,
-    /// Entries were acknowledged since the subscription asked last.
+    /// Entries were dropped since the last `take_dropped`.
     has_dropped: bool,
 }
 
 #[derive(Debug)]
 struct ParsedRule {
-    /// As it stands in the properties.
+    /// The selector's source text.
     text: String,
-    /// `None`: it cannot be read.
+    /// `None` if it cannot be parsed.
     rule: Option<Rule>,
 }
 
@@ -69,10 +68,10 @@ pub fn active_selector(properties: &BTreeMap<String, String>) -> Option<&String>
     properties.get(RULE_PROPERTY).filter(|text| is_enabled && !text.trim().is_empty())
 }
 
-/// Whether the properties of a subscription hold a rule that can be followed, or none.
+/// Validates the selector in a subscription's properties, if there is one.
 ///
 /// # Errors
-/// Why not, in words for whoever wrote it.
+/// The parse error, as a message for the user.
 pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
     let Some(text) = active_selector(properties) else { return Ok(()) };
     let describe =
@@ -81,7 +80,7 @@ pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
 }
 
 impl Filter {
-    /// Takes the rule from a subscription's properties.
+    /// Loads the selector from a subscription's properties.
     pub(super) fn configure(&mut self, properties: Option<&BTreeMap<String, String>>) {
         let text = properties.and_then(active_selector);
         if self.rule.as_ref().map(|own| &own.text) != text {
@@ -98,10 +97,10 @@ impl Filter {
         self.slots.is_some()
     }
 
-    /// A consumer comes: an Exclusive one may name the hashes of the keys that it wants.
+    /// Adopts the key hash ranges of a joining Exclusive consumer, or clears them.
     ///
     /// # Errors
-    /// [`RangeError`] when these are no ranges; nothing changed.
+    /// [`RangeError`] if the ranges are invalid; nothing changed.
     pub(super) fn set_key_ranges(&mut self, spec: &ConsumerSpec) -> Result<(), RangeError> {
         let mode = spec.key_shared.as_ref().map(|key_shared| &key_shared.mode);
         let mut slots = None;
@@ -114,7 +113,7 @@ impl Filter {
         Ok(())
     }
 
-    /// Another call of the subscription begins.
+    /// Resets the work budget for a new call.
     pub(super) fn begin(&mut self) {
         self.work = 0;
     }
@@ -125,12 +124,12 @@ impl Filter {
         self.unmetered %= 1_000;
     }
 
-    /// Whether this call looked at enough (I1).
+    /// Whether this call's work budget is spent (I1).
     pub(super) fn is_exhausted(&self) -> bool {
         self.work >= WORK_MAX
     }
 
-    /// Whether the only consumer asked for other keys than that of an entry.
+    /// Whether the entry's key is outside the Exclusive consumer's hash ranges.
     pub(super) fn is_out_of_range(&mut self, entry: &Entry) -> bool {
         let Some(slots) = self.slots.as_deref() else { return false };
         self.work += MESSAGE_WORK;
@@ -138,13 +137,13 @@ impl Filter {
         hints.is_some_and(|hints| slots.owner(sticky_key_slot(key_hash(&hints))).is_none())
     }
 
-    /// Whether the subscription wants an entry.
+    /// Whether the selector accepts an entry.
     pub(super) fn accepts(&mut self, entry: &Entry) -> bool {
         if self.rule.is_none() {
             return true;
         }
         let body = &entry.data.body;
-        // An entry that cannot be taken apart is the client's to judge.
+        // An entry that cannot be parsed is left to the client.
         let Some(hints) = PayloadHints::scan(body).ok().filter(|hints| hints.marker_type.is_none()) else {
             return true;
         };
@@ -172,7 +171,7 @@ impl Filter {
         batch.any(|message| message.ok().is_none_or(|message| passes(&message, Some(&labels))))
     }
 
-    /// An entry was acknowledged instead of sent, with so many messages.
+    /// Counts an entry that was acknowledged instead of sent.
     pub(super) fn record_dropped(&mut self, messages: u32) {
         self.has_dropped = true;
         if self.rule.is_some() {
@@ -180,7 +179,7 @@ impl Filter {
         }
     }
 
-    /// Messages went out.
+    /// Counts delivered messages.
     pub(super) fn record_sent(&mut self, messages: u32) {
         if self.rule.is_some() {
             self.accepted += u64::from(messages);
@@ -193,12 +192,12 @@ impl Filter {
 }
 
 impl Subscription {
-    /// The cursor's properties may have changed: which entries are wanted follows them.
+    /// Reloads the selector after the cursor's properties may have changed.
     pub(crate) fn reload_filter(&mut self, env: &Env<'_>) {
         self.filter.configure(env.ledger.cursor(self.cursor).map(managed::Cursor::properties));
     }
 
-    /// Ends a call: its work is counted, and what was not wanted is acknowledged.
+    /// Ends a call: charges the filter's work and submits the acks of dropped entries.
     pub(super) fn acknowledge_dropped(&mut self, env: &mut Env<'_>) {
         self.filter.charge(&mut env.out.work);
         if self.filter.take_dropped() {

@@ -1,7 +1,8 @@
-//! Matches all LIKE patterns on one property in a single pass over its value.
+//! Single-pass matching of all LIKE patterns on one property.
 //!
-//! **What**  The Shift-And algorithm. Each pattern has a start bit and one bit per byte or `_`; a bit is set while the pattern matches
-//! the input up to there. `%` keeps the bit before it set. `_` takes the first byte of a character and stays set for the rest of it.
+//! Uses the Shift-And algorithm. Each pattern has a start bit and one bit per byte or `_`; a bit is set while the pattern matches
+//! the input up to there. `%` keeps the bit before it set. `_` takes the first byte of a character and stays set for the rest of
+//! it.
 //!
 //! **Invariants**
 //! - I1  each byte of the value costs one operation per 64 bytes of patterns, and nothing is scanned twice.

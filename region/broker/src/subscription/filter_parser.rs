@@ -9,9 +9,9 @@
 //! ```
 //!
 //! **Invariants**
-//! - I1  a rule is at most [`RULE_BYTES_MAX`] long and [`DEPTH_MAX`] deep, so reading it is bounded.
+//! - I1  a rule is at most [`RULE_BYTES_MAX`] long and [`DEPTH_MAX`] deep, so parsing is bounded.
 //!
-//! **Not here**  Tokens (`lexer`), what a rule means (`filter_rule`).
+//! **Out of scope**  Tokens (`lexer`), evaluation (`filter_rule`).
 
 mod lexer;
 
@@ -21,9 +21,9 @@ use super::filter_number::Operator;
 use super::filter_rule::{Compare, Node, Rule, Term, Test};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Bytes of one rule.
+/// Maximum length of a selector, in bytes.
 pub(super) const RULE_BYTES_MAX: usize = 4096;
-/// Parentheses and NOTs inside each other.
+/// Maximum nesting of parentheses and NOTs.
 pub(super) const DEPTH_MAX: usize = 32;
 
 const OPERATORS: [(&str, Operator); 5] = [
@@ -44,7 +44,7 @@ const COMPARISONS: [(&str, (Compare, bool)); 7] = [
     (">=", (Compare::GreaterOrEqual, false)),
 ];
 
-/// Why a text is no rule.
+/// A selector parse error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum RuleError {
     #[error("it has {bytes} bytes, and at most {RULE_BYTES_MAX} are read")]
@@ -57,7 +57,7 @@ fn error_at<T>(at: usize, what: impl Into<String>) -> Result<T, RuleError> {
     Err(RuleError::At { at, what: what.into() })
 }
 
-/// Reads a rule.
+/// Parses a selector.
 pub(crate) fn parse(text: &str) -> Result<Rule, RuleError> {
     if text.len() > RULE_BYTES_MAX {
         return Err(RuleError::TooLong { bytes: text.len() }); // I1

@@ -1,14 +1,14 @@
-//! Evaluates a selector for one message.
+//! Evaluation of a selector for one message.
 //!
-//! **What**  Conditions have SQL's three truth values: one on a missing property is unknown, and a message passes only when the
-//! whole selector is true. Pulsar properties are untyped text and JMS properties are typed, so some selectors can be read in two
-//! ways ([`Semantics`]). A rejected message is acknowledged, so a message passes if either reading that applies to it matches.
+//! Conditions use SQL's three-valued logic: one on a missing property is unknown, and a message passes only if the whole selector
+//! is true. Pulsar properties are untyped strings and JMS properties are typed, so some selectors have two interpretations
+//! ([`Semantics`]). A rejected message is acknowledged, so a message passes if either applicable one matches.
 //!
 //! **Invariants**
-//! - I1  for each reading, a value is parsed as a number once and scanned for patterns once, however many conditions name it. So
-//!   the work for one message is at most [`Rule::work`].
+//! - I1  per interpretation, a value is parsed as a number once and scanned for patterns once, however many
+//!   conditions use it. So the work for one message is at most [`Rule::work`].
 //!
-//! **Not here**  The syntax (`filter_parser`), the JMS headers (`jms`).
+//! **Out of scope**  The syntax (`filter_parser`), the JMS headers (`jms`).
 
 mod jms;
 
@@ -21,7 +21,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::payload::Labels;
 
-/// The name by which a rule asks for a message's key; no key is an empty one.
+/// The selector name for a message's key; a missing key reads as empty.
 const KEY_NAME: &str = "JMSXGroupID";
 /// A header that is not stored in the message. A selector that names it rejects only messages that have such a property.
 const DESTINATION_NAME: &str = "JMSDestination";
@@ -35,7 +35,7 @@ const TERM_WORK: usize = 32;
 /// Bytes of two properties that are compared for one unit of work.
 const COMPARED_BYTES_PER_UNIT: usize = 16;
 
-/// A whole rule.
+/// A parsed selector.
 #[derive(Clone, Debug)]
 pub(crate) struct Rule {
     root: Node,
@@ -90,7 +90,7 @@ pub(super) struct Term {
     pub parts: Vec<Term>,
 }
 
-/// What one value is asked.
+/// A predicate on one value.
 #[derive(Clone, Debug)]
 pub(super) enum Test {
     IsPresent,
@@ -189,7 +189,7 @@ impl<'a> Value<'a> {
 }
 
 impl Node {
-    /// The name that this node is, if it is nothing more.
+    /// The name index, if this node is a plain property reference.
     pub(super) fn property(&self) -> Option<usize> {
         match self {
             Self::Property(name) | Self::Hyphenated(name, _) => Some(*name),
@@ -219,7 +219,7 @@ impl Summary {
     }
 }
 
-/// One reading of a rule for one message. `None` is SQL's NULL, or unknown.
+/// The evaluation of a rule for one message under one `Semantics`. `None` is SQL's NULL, or unknown.
 struct Evaluation<'a> {
     reading: Semantics,
     fields: &'a [Option<Field<'a>>],
@@ -352,8 +352,7 @@ impl Rule {
         Self { root, names, patterns, headers, summary, bytes }
     }
 
-    /// Whether a message with these labels passes. A message of a batch has the labels of its `batch`, too, where it says nothing
-    /// itself.
+    /// Whether a message with these labels passes. A batched message inherits the labels of `batch` that it does not set itself.
     pub(crate) fn passes(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> bool {
         let message = Message { own: message, batch };
         let passes = |semantics| {
@@ -364,7 +363,7 @@ impl Rule {
         cannot_decide || passes(Semantics::Converted) || self.second_semantics(message).is_some_and(passes)
     }
 
-    /// The other reading that applies to a message, unless it cannot differ from the first.
+    /// The second interpretation that applies to a message, unless it cannot differ from the first.
     fn second_semantics(&self, message: Message<'_>) -> Option<Semantics> {
         if message.is_from_jms_producer() {
             return Some(Semantics::Typed);

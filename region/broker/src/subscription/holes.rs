@@ -1,7 +1,7 @@
-//! Bounds the holes in a subscription's acknowledgements, and reports what the bounds do.
+//! Limits on acknowledgement holes, and the warnings about them.
 //!
-//! **What**  At `cursor_ranges_max` holes, dispatch pauses for entries after the last acknowledged one. Consumers may still hold
-//! messages then, so acknowledgements are accepted up to [`REJECT_FACTOR`] times as many holes.
+//! At `cursor_ranges_max` holes, dispatch pauses for entries after the last acknowledged one. Consumers may still hold messages
+//! then, so acknowledgements are accepted up to [`REJECT_FACTOR`] times as many holes.
 //!
 //! **Invariants**
 //! - I1  entries before the last acknowledged one are always dispatched, so that the holes can be filled.
@@ -60,7 +60,7 @@ pub(super) fn admit(
     Err((ErrorCode::TooMany, reason))
 }
 
-/// What operators have been told about one subscription, and what they have yet to be told.
+/// Rate-limited warning state of one subscription.
 #[derive(Debug, Default)]
 pub(super) struct AckWarnings {
     /// Acknowledgements rejected since the topic was loaded.

@@ -1,14 +1,13 @@
-//! Which Key_Shared consumer serves which key: the 65,536 slots of the key hash, divided into ranges.
+//! Key_Shared hash range assignment: the 65,536 key hash slots, divided among consumers.
 //!
-//! **What**  In auto-split mode the broker divides all slots evenly (`shares`). In sticky mode every consumer names its own
-//! ranges.
+//! In auto-split mode the broker divides all slots evenly (`rebalance`). In sticky mode every consumer specifies its own ranges.
 //!
 //! **Invariants**
 //! - I1  no slot has two owners, and no two ranges of one auto-split consumer touch.
-//! - I2  auto-split: while anybody is there, every slot has an owner and every consumer at least one range.
-//! - I3  sticky: a consumer owns exactly the slots that it named.
+//! - I2  auto-split: while there are consumers, every slot has an owner and every consumer at least one range.
+//! - I3  sticky: a consumer owns exactly the slots that it specified.
 //!
-//! **Not here**  Whether a slot's messages may go to its owner yet (`draining`), who has permits (`shared`).
+//! **Out of scope**  Whether a slot's messages may go to its owner yet (`draining`), permits (`shared`).
 
 use super::consumer::ConsumerKey;
 use super::rebalance::Rebalance;
@@ -105,13 +104,13 @@ impl KeyRanges {
         Ok(())
     }
 
-    /// Whose ranges the named ones overlap; nobody's when one of them is malformed.
+    /// The owners of ranges that overlap `named`; empty if one of those is malformed.
     pub fn owners_within(&self, named: &[(i32, i32)]) -> BTreeSet<ConsumerKey> {
         let slots = |&(start, end): &(i32, i32)| Some((u16::try_from(start).ok()?, u16::try_from(end).ok()?));
         let Some(mut named) = named.iter().map(slots).collect::<Option<Vec<_>>>() else { return BTreeSet::new() };
         named.sort_unstable();
         let mut owners = BTreeSet::new();
-        // Every slot is looked at once, however often it is named.
+        // Visit each slot once, however often it is listed.
         let mut seen_up_to = None;
         for (start, end) in named {
             let start = seen_up_to.map_or(Some(start), |seen: u16| Some(start.max(seen.checked_add(1)?)));
@@ -122,12 +121,12 @@ impl KeyRanges {
         owners
     }
 
-    /// Takes every range of a sticky consumer that left; nobody inherits them (I3).
+    /// Removes the ranges of a sticky consumer that left; they stay unowned (I3).
     pub fn remove_sticky(&mut self, consumer: ConsumerKey) -> MovedRanges {
         moved(self.table.remove_owner(consumer))
     }
 
-    /// Who serves `slot`.
+    /// The owner of `slot`.
     pub fn owner(&self, slot: u16) -> Option<ConsumerKey> {
         self.table.at(slot.into()).map(|span| span.owner)
     }

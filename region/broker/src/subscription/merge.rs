@@ -1,13 +1,14 @@
-//! What other regions are to hear of this subscription's acknowledgements, and what they acknowledged.
+//! Replicated subscriptions: collecting local acknowledgements for other regions, and merging theirs.
 //!
 //! **Invariants**
-//! - I1  only what is durable is news, and only what was acknowledged here: nobody is told what others said.
-//! - I2  what another region acknowledged is taken over by operations of at most [`MERGE_ENTRIES_MAX`] entries, or one up to a
-//!   position; the next ones begin when these are done.
-//! - I3  while acknowledgements of other regions wait to be merged, nothing is dispatched from a log that has grown since the last
-//!   merge: they may name the new entries.
+//! - I1  only durable, local acknowledgements are reported; those of other regions are not forwarded.
+//! - I2  remote acknowledgements are merged in operations of at most [`MERGE_ENTRIES_MAX`] entries, or one cumulative
+//!   one; the next operations start when these are done.
+//! - I3  while acknowledgements of other regions wait to be merged, nothing is dispatched from a log that has grown since the
+//!   last
+//!   merge: they may cover the new entries.
 //!
-//! **Not here**  Names of entries, regions and links (`topic::replicated`).
+//! **Out of scope**  Origin positions, regions and links (`topic::replicated`).
 
 use super::Subscription;
 use super::cursor_ops::Op;
@@ -18,19 +19,19 @@ use cursors::AckedSet;
 use managed::{AckSet, ManagedLedger};
 use std::time::Duration;
 
-/// Entries of one operation.
+/// Maximum entries per merge operation.
 const MERGE_ENTRIES_MAX: usize = 20_000;
-/// How long to wait when the cursor took no more.
+/// Retry delay after the cursor rejected a merge.
 const RETRY_WAIT: Duration = Duration::from_secs(1);
 
-/// Of a subscription that is replicated.
+/// The state of a replicated subscription.
 #[derive(Debug)]
 pub(super) struct MergeState {
     new_acks: AckedSet,
-    /// Everything up to the first is known to other regions, or will be told to them; up to the second is news.
+    /// Cumulative positions: reported (or about to be) up to the first; new up to the second.
     up_to: (Position, Position),
     in_flight: u32,
-    /// The cursor refused these.
+    /// Remote acknowledgements that the cursor rejected.
     rejected: AckedSet,
     retry_at: Option<Mono>,
     /// Dispatch stops while the log ends beyond this position (I3).
@@ -60,7 +61,7 @@ pub(crate) fn between(after: Position, up_to: Position, ledger: &ManagedLedger) 
 }
 
 impl Subscription {
-    /// From now on other regions hear of acknowledgements, or not any more.
+    /// Enables or disables the replication of acknowledgements.
     pub(crate) fn set_replicated(&mut self, replicated: bool, ledger: &ManagedLedger) {
         if replicated == self.merging.is_some() {
             return;
@@ -82,7 +83,7 @@ impl Subscription {
         self.merging.is_some()
     }
 
-    /// Notes an operation that is durable (I1).
+    /// Records the acknowledgements of a durable operation (I1).
     pub(super) fn record_new_acks(&mut self, op: &Op) {
         let Some(merging) = &mut self.merging else { return };
         match op {
@@ -100,12 +101,12 @@ impl Subscription {
         }
     }
 
-    /// Whether [`Subscription::take_new_acks`] has something.
+    /// Whether [`Subscription::take_new_acks`] would return anything.
     pub(crate) fn has_new_acks(&self) -> bool {
         self.merging.as_ref().is_some_and(|merging| !merging.new_acks.is_empty() || merging.up_to.0 < merging.up_to.1)
     }
 
-    /// What was acknowledged here since the last call, by its places.
+    /// The local positions acknowledged here since the last call.
     pub(crate) fn take_new_acks(&mut self, ledger: &ManagedLedger) -> Option<AckedSet> {
         let is_idle = self.ops.is_idle();
         let merging = self.merging.as_mut().filter(|_| !self.resetting)?;
@@ -115,13 +116,13 @@ impl Subscription {
         }
         let mut news = std::mem::take(&mut merging.new_acks);
         news.merge(&between(sent, up_to, ledger));
-        // What single acknowledgements have filled was told one by one.
+        // Holes filled by individual acknowledgements were already reported individually.
         let at = ledger.cursor(self.cursor).filter(|_| is_idle).map_or(up_to, managed::Cursor::mark_delete);
         merging.up_to = (at.max(up_to), at.max(up_to));
         Some(news)
     }
 
-    /// Whether [`Subscription::merge`] is of use now.
+    /// Whether [`Subscription::merge`] can run now.
     pub(crate) fn can_merge(&self, now: Mono) -> bool {
         let merging = self.merging.as_ref().filter(|_| !self.resetting);
         merging.is_some_and(|merging| merging.in_flight == 0 && merging.retry_at.is_none_or(|at| at <= now))
@@ -145,12 +146,12 @@ impl Subscription {
         self.merging.as_ref().map_or(Position::LATEST, |merging| merging.merged_up_to)
     }
 
-    /// Whether all that other regions acknowledged and that was taken over is durable.
+    /// Whether all merged remote acknowledgements are durable.
     pub(crate) fn is_merged(&self) -> bool {
         self.merging.as_ref().is_none_or(|merging| merging.in_flight == 0 && merging.rejected.is_empty())
     }
 
-    /// Acknowledges what other regions did; answers what is to be tried after that. Nobody gets these entries any more.
+    /// Applies remote acknowledgements, which ends delivery of those entries. Returns the rest to merge later.
     pub(crate) fn merge(&mut self, mut positions: AckedSet, env: &mut Env<'_>) -> AckedSet {
         let (target, mark_delete) = (self.op_target(), mark_delete(env, self.cursor));
         let Some(merging) = &mut self.merging else { return AckedSet::default() };
@@ -174,7 +175,7 @@ impl Subscription {
             let unacked = entries.filter(|position| *position > up_to && !cursor.is_acked(*position));
             each.extend(unacked.take(room).map(|position| (position, None)));
             if each.len() == MERGE_ENTRIES_MAX {
-                later.insert(ledger, start, end); // I2: what of it is done by then is passed over.
+                later.insert(ledger, start, end); // I2: the next merge skips the part that is done by then.
             }
         }
         for (position, left) in positions.partial() {
@@ -193,7 +194,7 @@ impl Subscription {
         later
     }
 
-    /// One operation of [`Subscription::merge`] is done; what the cursor refused waits.
+    /// Records a finished [`Subscription::merge`] operation; a rejected one is kept for a retry.
     pub(super) fn record_merged(&mut self, rejected: Option<Op>, env: &Env<'_>) {
         let at = mark_delete(env, self.cursor);
         let Some(merging) = &mut self.merging else { return };
@@ -208,14 +209,14 @@ impl Subscription {
         merging.retry_at = Some(env.now.mono + RETRY_WAIT);
     }
 
-    /// The cursor was moved: what was acknowledged before is no news.
+    /// Discards unreported and rejected acknowledgements after a cursor reset.
     pub(super) fn clear_new_acks(&mut self, at: Position) {
         if let Some(merging) = &mut self.merging {
             (merging.new_acks, merging.rejected, merging.up_to) = (AckedSet::default(), AckedSet::default(), (at, at));
         }
     }
 
-    /// When what the cursor refused is to be tried again.
+    /// When to retry a rejected merge.
     pub(crate) fn merge_deadline(&self) -> Option<Mono> {
         self.merging.as_ref()?.retry_at
     }

@@ -1,9 +1,9 @@
-//! What a consumer and a subscription count.
+//! Traffic counters of consumers and subscriptions.
 
 use crate::stats::{RateMeter, SubscriptionTraffic};
 use base::{Mono, Now};
 
-/// Messages and bytes that went out, and what came back.
+/// Counters for sent, redelivered and acknowledged messages.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ConsumerMeters {
     pub messages: RateMeter,
@@ -25,7 +25,7 @@ pub(super) struct ConsumerMeters {
     pub first_flow_ms: u64,
 }
 
-/// One entry that goes out.
+/// One sent entry.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sent {
     pub messages: u32,
@@ -62,7 +62,7 @@ impl ConsumerMeters {
         self.last_flow_ms = now.wall_ms;
     }
 
-    /// As stats show it, when all consumers of a subscription count here.
+    /// These counters as subscription stats; they must cover all its consumers.
     pub(super) fn of_subscription(&self, now: Mono) -> SubscriptionTraffic {
         SubscriptionTraffic {
             msg_rate_out: self.messages.rate(now),
@@ -81,7 +81,7 @@ impl ConsumerMeters {
     }
 }
 
-/// The numbers of a subscription; they outlive its consumers.
+/// A subscription's counters, which outlive its consumers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SubscriptionMeters {
     pub traffic: ConsumerMeters,

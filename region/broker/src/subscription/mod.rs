@@ -1,26 +1,26 @@
-//! One subscription: everything between a cursor and its consumers.
+//! Subscriptions: dispatch and acknowledgement between a cursor and its consumers.
 //!
-//! **What**  Consumers come and go, give permits, acknowledge and give back; the subscription reads the topic's log and
-//! sends them what they may have. The cursor in the managed ledger is the only durable truth: what was sent, is waiting or
-//! was redelivered lives in memory and starts anew from the mark-delete.
+//! Consumers join, grant permits, acknowledge and request redelivery; the subscription reads the topic's log and dispatches to
+//! them. The cursor in the managed ledger is the only durable state. Pending, waiting and redelivered entries are tracked in
+//! memory and restart from the mark-delete position.
 //!
-//! **States**  Idle (nobody connected: no dispatcher, hardly any memory) ⇄ Serving;  either → Resetting (everybody was
-//! disconnected, the cursor moves) → back.
+//! **States**  Idle (no consumers, no dispatcher, minimal memory) ⇄ Serving;  either → Resetting (consumers disconnected, the
+//! cursor moves) → back.
 //!
 //! **Invariants**
-//! - I1  an entry is sent until a cursor operation that acknowledges it is durable: nothing is lost.
-//! - I2  Shared and Key_Shared: an entry lies with at most one consumer (`shared`, `pending`).
-//! - I3  Key_Shared: the entries of a key go out in log order and never to two consumers at once (`route`, `draining`), and
-//!   none behind one that a consumer failed on (`retrying`).
-//! - I4  Exclusive and Failover: entries go out in log order to one consumer (`single_active`).
+//! - I1  an entry stays deliverable until its acknowledgement is durable: nothing is lost.
+//! - I2  Shared and Key_Shared: an entry is pending with at most one consumer (`shared`, `pending`).
+//! - I3  Key_Shared: a key's entries are sent in log order, never to two consumers at once (`route`, `draining`), and
+//!   never past a negatively acknowledged one (`retrying`).
+//! - I4  Exclusive and Failover: entries are sent in log order to one consumer (`single_active`).
 //! - I5  nothing is sent without permits, to a full connection or beyond a dispatch limit (`deliver`, `pace`).
-//! - I6  acknowledgements are answered when they are durable, in order (`cursor_ops`).
-//! - I7  all consumers are of one type, and of one Key_Shared mode.
+//! - I6  acknowledgement responses are sent in order, once durable (`cursor_ops`).
+//! - I7  all consumers have the same type and Key_Shared mode.
 //!
-//! **Not here**  Creating and deleting cursors, start positions, permissions, the limits' values (`topic`); storage
+//! **Out of scope**  Creating and deleting cursors, start positions, permissions, the limits' values (`topic`); storage
 //! (`managed`).
 //!
-//! **Tests**  `tests_model.rs` and its neighbours: cases per type, and random runs against a reference model over a real managed ledger.
+//! **Tests**  `tests_*.rs`: cases per type, and random runs against a reference model over a real managed ledger.
 
 mod acks;
 mod admission;
@@ -127,18 +127,18 @@ pub enum Durability {
     NonDurable,
 }
 
-/// Limits of one subscription; 0 stands for no limit.
+/// Settings of one subscription; a limit of 0 means unlimited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SubscriptionOptions {
     /// Messages sent to one Shared or Key_Shared consumer and not acknowledged.
     pub unacked_max_per_consumer: u32,
-    /// The same for all consumers together.
+    /// The same limit for all consumers together.
     pub unacked_max_per_subscription: u32,
-    /// Whether messages for later wait for their time.
+    /// Whether delayed delivery is enabled.
     pub delayed_delivery: bool,
 }
 
-/// Why a consumer's command was refused.
+/// Why a consumer's command was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct SubscribeError {
@@ -146,7 +146,7 @@ pub struct SubscribeError {
     pub message: String,
 }
 
-/// A Flow that would give a consumer more permits than can be counted; its connection deserves to end.
+/// A Flow command that would overflow a consumer's permits; the connection should be closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "consumer {consumer_id} asks for {requested} more permits and has {held}; at most {permits_max} can be counted"
@@ -161,7 +161,7 @@ pub struct FlowError {
 /// How entries are given to consumers.
 #[derive(Debug)]
 enum Dispatcher {
-    /// Nobody is connected.
+    /// No consumers are connected.
     Idle,
     Single(Box<SingleActive>),
     Shared(Box<Shared>),
@@ -183,22 +183,22 @@ pub struct Subscription {
     ops: CursorOps,
     ack_warnings: Option<Box<holes::AckWarnings>>,
     filter: Filter,
-    /// What it may be sent, if that has a limit of its own.
+    /// The subscription's own dispatch rate limiter, if it has one.
     limiter: Option<Box<RateLimiter>>,
     resetting: bool,
-    /// Its consumers are served in another region, or nowhere for now.
+    /// Its consumers are served in another region, or temporarily in none.
     paused: bool,
     ids: LazyBox<IdMapping>,
     /// The generation of its ids is not stored yet.
     awaits_ids: bool,
-    /// Until then a volatile subscription waits for the consumers that its reset sent away.
+    /// Until then, a non-durable subscription waits for the consumers that its reset disconnected.
     awaits_until: Option<Mono>,
-    /// For the cursor's properties, once it stands where a reset moves it.
+    /// Cursor properties to store once the current reset has moved the cursor.
     reset_properties: Option<BTreeMap<String, String>>,
     terminated: bool,
     mark_delete_seen: Position,
     meters: LazyBox<SubscriptionMeters>,
-    /// `None`: it is not replicated.
+    /// `None` if the subscription is not replicated.
     merging: Option<Box<merge::MergeState>>,
 }
 
@@ -238,7 +238,7 @@ impl Subscription {
         }
     }
 
-    /// Takes a consumer. The caller pushes Success right after `Ok` and then calls [`Self::after_added`].
+    /// Adds a consumer. The caller sends Success right after `Ok` and then calls [`Self::after_added`].
     ///
     /// # Errors
     /// [`SubscribeError`]: nothing changed.
@@ -268,7 +268,7 @@ impl Subscription {
         Ok(())
     }
 
-    /// Pushes what follows the Success of a new consumer.
+    /// Sends the notifications and messages that follow a new consumer's Success.
     pub fn after_added(&mut self, env: &mut Env<'_>) {
         if let (Dispatcher::Single(single), members) = self.split() {
             single.announce(&members, env);
@@ -281,12 +281,12 @@ impl Subscription {
         self.consumers.contains(key)
     }
 
-    /// Whether a consumer wants the newest message of each key only.
+    /// Whether a consumer reads the compacted view.
     pub fn reads_compacted(&self, key: ConsumerKey) -> bool {
         self.consumers.get(key).is_some_and(|consumer| consumer.spec.read_compacted)
     }
 
-    /// The consumer closed or its connection is gone: what lay with it goes to others.
+    /// Removes a consumer that closed or disconnected; its pending entries go to the others.
     pub fn remove_consumer(&mut self, key: ConsumerKey, env: &mut Env<'_>) {
         let Some(consumer) = self.consumers.remove(key) else { return };
         match self.split() {
@@ -318,7 +318,7 @@ impl Subscription {
         Ok(())
     }
 
-    /// A consumer gives entries back. Without ids: all that it has not acknowledged; Exclusive and Failover always.
+    /// Redelivers the given entries. Without ids, and always for Exclusive and Failover, redelivers all unacknowledged ones.
     pub fn handle_redeliver(&mut self, key: ConsumerKey, request: RedeliverRequest, env: &mut Env<'_>) {
         if !self.consumers.contains(key) {
             return;
@@ -332,8 +332,7 @@ impl Subscription {
         self.acknowledge_dropped(env);
     }
 
-    /// A consumer failed on some entries and returns others. Exclusive and Failover have nothing of it: they give back everything
-    /// or nothing.
+    /// Handles negatively acknowledged and returned entries. Ignored for Exclusive and Failover, which can only rewind.
     pub fn handle_failed(&mut self, key: ConsumerKey, request: &OrderedNackRequest, env: &mut Env<'_>) {
         if let (Dispatcher::Shared(shared), mut members) = self.split()
             && members.consumers.contains(key)
@@ -342,7 +341,7 @@ impl Subscription {
         }
     }
 
-    /// The outcome of a read that this subscription asked for.
+    /// Handles the completion of a read that this subscription started.
     pub fn handle_read_done(&mut self, read: ReadId, result: Result<Vec<Entry>, ReadError>, env: &mut Env<'_>) {
         match self.split() {
             (Dispatcher::Idle, _) => {}
@@ -362,7 +361,7 @@ impl Subscription {
         self.acknowledge_dropped(env);
     }
 
-    /// When [`Self::on_deadline`] wants to be called.
+    /// When to call [`Self::on_deadline`].
     pub fn next_deadline(&self) -> Option<Mono> {
         let dispatch = match &self.dispatcher {
             _ if self.resetting || self.paused || self.awaits_ids => None,
@@ -381,18 +380,18 @@ impl Subscription {
         self.dispatch(env);
     }
 
-    /// The topic took no more messages before this subscription was there: its consumers will hear of it.
+    /// Marks a new subscription of an already terminated topic, so that its consumers are notified.
     pub fn mark_terminated(&mut self) {
         self.terminated = true;
     }
 
-    /// The topic takes no more messages: consumers hear of it once they have acknowledged everything.
+    /// Handles topic termination: consumers are notified once they have acknowledged everything.
     pub fn handle_terminated(&mut self, env: &mut Env<'_>) {
         self.terminated = true;
         self.notify_end_of_topic(env);
     }
 
-    /// The subscription is deleted; whoever waits for its cursor hears that.
+    /// Fails all pending cursor operations because the subscription is deleted.
     pub fn end(&mut self, env: &mut Env<'_>) {
         self.ops.reject_all(&self.name, env);
     }
@@ -422,7 +421,7 @@ impl Subscription {
         self.durability
     }
 
-    /// Gives back memory that only a busy subscription needs.
+    /// Frees memory that only a busy subscription needs.
     pub(crate) fn shrink(&mut self) {
         self.ops.shrink();
     }
@@ -436,17 +435,17 @@ impl Subscription {
         self.durability == Durability::NonDurable && self.consumers.iter().next().is_some_and(|one| one.spec.is_backup)
     }
 
-    /// Whether anybody is connected.
+    /// Whether any consumer is connected.
     pub fn is_active(&self) -> bool {
         !self.consumers.is_empty()
     }
 
-    /// The type that the last consumers gave it; `None` before the first.
+    /// The type of the most recent consumers; `None` before the first.
     pub fn kind(&self) -> Option<SubType> {
         self.kind
     }
 
-    /// Where the next read of the log starts; `None` while nobody is connected.
+    /// Where the next read of the log starts; `None` without consumers.
     pub fn read_position(&self) -> Option<Position> {
         match &self.dispatcher {
             Dispatcher::Idle => None,
@@ -455,7 +454,7 @@ impl Subscription {
         }
     }
 
-    /// Sends what may be sent.
+    /// Sends as many entries as possible.
     fn dispatch(&mut self, env: &mut Env<'_>) {
         match self.split() {
             (Dispatcher::Idle, _) => {}
@@ -465,7 +464,7 @@ impl Subscription {
         self.acknowledge_dropped(env);
     }
 
-    /// The dispatcher beside everything that it may use.
+    /// Splits the borrow into the dispatcher and its context.
     fn split(&mut self) -> (&mut Dispatcher, DispatchCtx<'_>) {
         self.filter.begin();
         let members = DispatchCtx {
@@ -488,7 +487,7 @@ impl Subscription {
         OpTarget { sub: self.id, cursor: self.cursor }
     }
 
-    /// Without consumers nothing but the counters stays in memory.
+    /// Drops the dispatcher if there are no consumers; only the counters stay in memory.
     fn release_if_idle(&mut self) {
         if self.consumers.is_empty() {
             self.dispatcher = Dispatcher::Idle;

@@ -1,9 +1,9 @@
-//! Moving the cursor by decree: seek and reset, skip, expiry.
+//! Explicit cursor moves: seek, reset, skip and expiry.
 //!
 //! **Invariants**
-//! - I1  a reset disconnects every consumer before the cursor moves; nothing is sent until it has moved, and Success goes
-//!   out before anything that is sent afterwards.
-//! - I2  at most one reset is under way.
+//! - I1  a reset disconnects every consumer before the cursor moves; nothing is sent until it has moved, and Success
+//!   precedes anything that is sent afterwards.
+//! - I2  at most one reset is in progress.
 
 use super::cursor_ops::Op;
 use super::deliver::mark_delete;
@@ -20,32 +20,32 @@ use managed::{AckSet, CursorError, ManagedLedger};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How long a volatile subscription waits for the consumers that its reset sent away. Clients come back within seconds.
+/// How long a non-durable subscription waits for consumers after a reset. Clients reconnect within seconds.
 const RECONNECT_MAX: Duration = Duration::from_secs(60);
 
 untouched!(IdMapping);
 
-/// Who waits for a cursor to be moved.
+/// The requester of a cursor move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MoveReply {
-    /// A client's command: answered with Success or Error.
+    /// A client command, which gets Success or Error.
     Client {
         conn: ConnId,
         request_id: u64,
     },
-    /// A client's command to end its consumer and the subscription. The consumer is gone in any case: when the rest fails, its
-    /// client has to hear that, too, or it would wait for messages for ever.
+    /// An Unsubscribe command. The consumer is removed in any case, so on failure the client must also be notified of that, or it
+    /// would wait for messages forever.
     Unsubscribe {
         key: ConsumerKey,
         request_id: u64,
     },
-    /// An operator's command: answered with [`BrokerEffect::Admin`].
+    /// An admin command, which gets [`BrokerEffect::Admin`].
     Admin(AdminId),
     Ignore,
 }
 
 impl MoveReply {
-    /// Answers success or the failure with its words.
+    /// Responds with success or the cursor error.
     pub(super) fn send(self, failure: Option<&CursorError>, env: &mut Env<'_>) {
         let kind = |failure: &CursorError| match failure.class() {
             ErrorClass::Retry { .. } => FailureKind::Unavailable,
@@ -55,7 +55,7 @@ impl MoveReply {
         self.respond(failure.map(|failure| (kind(failure), failure.to_string())), env);
     }
 
-    /// Answers a client that its command cannot be.
+    /// Rejects a client's command.
     pub(super) fn reject(self, error: BrokerError, env: &mut Env<'_>) {
         if let Self::Client { conn, request_id } = self {
             env.out.reject(conn, request_id, error);
@@ -82,7 +82,7 @@ impl MoveReply {
     }
 }
 
-/// Answers a consumer that ended its subscription, or tried to.
+/// Responds to an Unsubscribe command.
 pub(crate) fn respond_unsubscribe(key: ConsumerKey, request_id: u64, failure: Option<String>, out: &mut Outbox) {
     let ConsumerKey { conn, consumer_id } = key;
     match failure {
@@ -95,10 +95,10 @@ pub(crate) fn respond_unsubscribe(key: ConsumerKey, request_id: u64, failure: Op
 }
 
 impl Subscription {
-    /// Whether this consumer may delete the subscription: it is the only one, or insists.
+    /// Checks that this consumer may delete the subscription: it is the only one, or uses `force`.
     ///
     /// # Errors
-    /// [`SubscribeError`]: it may not.
+    /// [`SubscribeError`] otherwise.
     pub fn can_unsubscribe(&self, key: ConsumerKey, force: Force) -> Result<(), SubscribeError> {
         if !self.consumers.contains(key) {
             return Err(rejected(ErrorCode::Invalid, "Consumer not found".to_owned()));
@@ -114,9 +114,9 @@ impl Subscription {
         Ok(())
     }
 
-    /// Disconnects every consumer, moves the mark-delete to `to` in either direction, then answers. With `partial`, the
-    /// entry after `to` counts as acknowledged so far that `partial` remains. Consumers that connect meanwhile are served
-    /// once the cursor has moved.
+    /// Disconnects every consumer, moves the mark-delete to `to` in either direction, then responds. With `partial`, only those
+    /// messages of the entry after `to` remain unacknowledged. Consumers that connect meanwhile are served once the cursor has
+    /// moved.
     pub fn begin_reset(&mut self, to: Position, partial: Option<AckSet>, reply: MoveReply, env: &mut Env<'_>) {
         if self.resetting {
             // I2
@@ -128,7 +128,7 @@ impl Subscription {
         self.redeliveries.clear();
         self.ids.if_used().into_iter().for_each(IdMapping::forget_start);
         self.resetting = true;
-        // The entry is named now: until the cursor has moved, expiry may move it on.
+        // Resolve the entry now: expiry may advance the cursor before the reset completes.
         let partial = partial.map(|left| (env.ledger.next_position(to), left));
         self.ops.start_move(self.op_target(), Op::Reset { to, partial }, reply, env);
     }
@@ -149,12 +149,12 @@ impl Subscription {
         }
     }
 
-    /// Whether a reset is under way: a volatile subscription without consumers must then be kept.
+    /// Whether a reset is in progress: a non-durable subscription without consumers must then be kept.
     pub fn is_resetting(&self) -> bool {
         self.resetting
     }
 
-    /// Whether nobody is connected or will come back: a volatile subscription is over then.
+    /// Whether no consumer is connected or expected back, so that a non-durable subscription can be deleted.
     pub fn is_abandoned(&self, now: Mono) -> bool {
         self.consumers.is_empty() && !self.resetting && self.awaits_until.is_none_or(|until| until <= now)
     }
@@ -175,7 +175,7 @@ impl Subscription {
         self.advance(position, expired, reply, env);
     }
 
-    /// Acknowledges everything up to `position` because an operator says so.
+    /// Acknowledges everything up to `position` on an operator's request.
     pub fn mark_delete_to(&mut self, position: Position, reply: MoveReply, env: &mut Env<'_>) {
         self.advance(position.min(env.ledger.last_confirmed()), 0, reply, env);
     }
@@ -184,7 +184,7 @@ impl Subscription {
         self.ops.start_move(self.op_target(), Op::Advance { up_to, expired }, reply, env);
     }
 
-    /// The mark-delete was moved forward by decree.
+    /// Handles a completed skip or expiry.
     pub(super) fn handle_advanced(&mut self, expired: u64, env: &mut Env<'_>) {
         let mark_delete = mark_delete(env, self.cursor);
         if expired > 0 {
@@ -209,12 +209,12 @@ impl Subscription {
         }
     }
 
-    /// What the cursor is to keep beside the place that the next reset moves it to.
+    /// Sets the cursor properties to store with the next reset.
     pub(crate) fn set_reset_properties(&mut self, properties: BTreeMap<String, String>) {
         self.reset_properties = Some(properties);
     }
 
-    /// The cursor stands where it shall: keeps what belongs to the place.
+    /// After the cursor has moved: stores the reset's properties, if any, or ends the reset.
     pub(super) fn store_reset_properties(&mut self, ctx: u64, env: &mut Env<'_>) {
         match self.reset_properties.take() {
             Some(properties) => {
@@ -225,7 +225,7 @@ impl Subscription {
         }
     }
 
-    /// The cursor stands where it shall, or the reset failed and it stands where it stood.
+    /// Ends a reset, whether the cursor moved or the reset failed.
     pub(super) fn end_reset(&mut self, env: &Env<'_>) {
         self.resetting = false;
         let is_left = self.durability == Durability::NonDurable && self.consumers.is_empty();
@@ -240,7 +240,7 @@ impl Subscription {
         }
     }
 
-    /// The `nth` (from 1) entry of which nobody has said that it is acknowledged, whether storage has heard of that or not.
+    /// The `nth` (from 1) unacknowledged entry, counting queued acknowledgements as applied.
     fn nth_left(&self, nth: u64, ledger: &ManagedLedger) -> Option<Position> {
         let cursor = ledger.cursor(self.cursor)?;
         let mut passed = 0;
@@ -253,7 +253,7 @@ impl Subscription {
             if waiting == passed {
                 return Some(found);
             }
-            passed = waiting; // It only grows, up to what waits.
+            passed = waiting; // Monotonic and bounded by the queue, so the loop ends.
         }
     }
 

@@ -1,13 +1,13 @@
-//! A subscription of a non-persistent topic: who gets a message, now or never.
+//! Subscriptions of non-persistent topics: a message is delivered immediately or dropped.
 //!
-//! **What**  The consumers, and the same rules as for a topic with a log by which one of them is chosen; but a message that this one
-//! cannot take goes to nobody, and for which reason is told.
+//! Consumers are chosen by the same rules as on persistent topics. If the chosen consumer cannot take a message, it is dropped
+//! and the reason is reported.
 //!
 //! **Invariants**
 //! - I1  nothing is sent to a consumer without permits, or to a connection whose window is full.
 //! - I2  Exclusive and Failover: only the active consumer gets anything. Key_Shared: a key goes to the owner of its slot.
 //!
-//! **Not here**  Counting for topic and publisher (`crate::non_persistent`).
+//! **Out of scope**  Topic and publisher counters (`crate::non_persistent`).
 
 use super::consumer::{Consumer, ConsumerKey, ConsumerSpec, Consumers, KeyOrder, KeySharedMode, PERMITS_MAX, SubType};
 use super::elect::{Candidates, record_change};
@@ -29,21 +29,21 @@ use managed::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::payload::{PayloadHints, key_hash, sticky_key_slot};
 
-/// A message or batch that is offered.
+/// A message or batch to deliver.
 #[derive(Debug)]
 pub(crate) struct NonPersistentMessage<'a> {
     pub entry: &'a Entry,
     pub hints: &'a PayloadHints,
     /// The region where it was published, if that is another one.
     pub origin: Option<&'a RegionName>,
-    /// −1 when the topic is no partition.
+    /// −1 if the topic is not a partition.
     pub partition: i32,
 }
 
 /// How a consumer is chosen.
 #[derive(Debug)]
 enum Routing {
-    /// One gets everything.
+    /// Exclusive and Failover: the active consumer gets everything.
     Active(Option<ConsumerKey>, Candidates),
     RoundRobin(RoundRobin),
     ByKey {
@@ -53,15 +53,14 @@ enum Routing {
     },
 }
 
-/// One subscription.
 #[derive(Debug)]
 pub(crate) struct NonPersistentSubscription {
     kind: SubType,
     consumers: Consumers,
     routing: Routing,
-    /// Keys that the only consumer does not want are none of its business, and nobody misses them.
+    /// Messages that the filter excludes do not count as drops.
     filter: Filter,
-    /// Who has to be told which consumer is active.
+    /// Consumers still to be notified of the active consumer.
     unannounced: Vec<ConsumerKey>,
     traffic: ConsumerMeters,
     drops: DropCounters,
@@ -76,7 +75,7 @@ fn readiness(consumers: &Consumers, out: &Outbox, key: ConsumerKey) -> Readiness
 }
 
 impl NonPersistentSubscription {
-    /// The subscription that the first consumer brings, without it.
+    /// An empty subscription configured for its first consumer.
     pub(crate) fn for_first(spec: &ConsumerSpec) -> Self {
         let routing = match spec.sub_type {
             SubType::Exclusive | SubType::Failover => Routing::Active(None, Candidates::default()),
@@ -98,12 +97,12 @@ impl NonPersistentSubscription {
         }
     }
 
-    /// Follows the rule in the properties that the first consumer brings.
+    /// Loads the selector from the first consumer's subscription properties.
     pub(crate) fn configure_filter(&mut self, properties: &BTreeMap<String, String>) {
         self.filter.configure(Some(properties));
     }
 
-    /// Takes a consumer. The caller tells it so, and then calls [`Self::announce`].
+    /// Adds a consumer. The caller sends the success response and then calls [`Self::announce`].
     ///
     /// # Errors
     /// [`SubscribeError`]: nothing changed.
@@ -158,7 +157,7 @@ impl NonPersistentSubscription {
         }
     }
 
-    /// Who has the place that a consumer was refused; nobody when it would be refused all the same.
+    /// The consumers that caused a rejection; empty if it would be rejected regardless of them.
     pub(crate) fn conflicting_consumers(&self, spec: &ConsumerSpec, error: &SubscribeError) -> BTreeSet<ConsumerKey> {
         match (error.code, &self.routing, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
             (ErrorCode::ConsumerBusy, _, _) => self.consumers.one_per_connection().collect(),
@@ -193,7 +192,7 @@ impl NonPersistentSubscription {
         }
     }
 
-    /// Tells whoever must know which consumer is active.
+    /// Sends the pending active-consumer notifications.
     pub(crate) fn announce(&mut self, out: &mut Outbox) {
         let Routing::Active(active, _) = self.routing else { return };
         for key in std::mem::take(&mut self.unannounced).into_iter().filter(|_| self.kind == SubType::Failover) {
@@ -223,10 +222,10 @@ impl NonPersistentSubscription {
         Ok(())
     }
 
-    /// Sends a message to the consumer whose it is, if that can take it now, and says what was sent.
+    /// Sends a message to its consumer if that can take it now, and returns the amount sent.
     ///
     /// # Errors
-    /// Why nobody of this subscription gets it; that is counted.
+    /// The reason for the drop, which is also counted.
     pub(crate) fn offer(
         &mut self,
         message: &NonPersistentMessage<'_>,
@@ -282,11 +281,11 @@ impl NonPersistentSubscription {
         let found = self.find(hints, out)?;
         let Self { consumers, routing: Routing::RoundRobin(roster), .. } = self else { return Ok(found) };
         let chosen = roster.pick(|key| readiness(consumers, out, key));
-        roster.end_turn(); // Each message has its own.
+        roster.end_turn(); // Rotate after every message.
         Ok(chosen.unwrap_or(found))
     }
 
-    /// A consumer that can take a message; of several whose it may be, any.
+    /// A consumer that can take the message; for Shared, any ready one.
     fn find(&mut self, hints: &PayloadHints, out: &Outbox) -> Result<ConsumerKey, DropReason> {
         let readiness = |key| readiness(&self.consumers, out, key);
         let owner = match &mut self.routing {
@@ -308,7 +307,7 @@ impl NonPersistentSubscription {
         }
     }
 
-    /// Ends every consumer from the broker's side; their clients come back.
+    /// Closes every consumer from the broker's side; the clients reconnect.
     pub(crate) fn disconnect_all(&mut self, out: &mut Outbox) {
         for ConsumerKey { conn, consumer_id } in self.consumers.keys() {
             out.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
@@ -329,12 +328,12 @@ impl NonPersistentSubscription {
         self.consumers.keys()
     }
 
-    /// Messages and bytes that go out per second.
+    /// Outgoing messages and bytes per second.
     pub(crate) fn sent_rates(&self, now: Now) -> (f64, f64) {
         (self.traffic.messages.rate(now.mono), self.traffic.bytes.rate(now.mono))
     }
 
-    /// Everything that tools show of it.
+    /// The subscription's admin stats.
     pub(crate) fn stats(&self, now: Now) -> SubscriptionStats {
         let active = match self.routing {
             Routing::Active(active, _) => active.and_then(|key| self.consumers.get(key)),
@@ -377,7 +376,7 @@ impl NonPersistentSubscription {
         stats
     }
 
-    /// What one consumer is told of itself; `None` when it is not connected.
+    /// One consumer's stats; `None` if it is not connected.
     pub(crate) fn consumer_stats(&self, key: ConsumerKey, now: Now) -> Option<super::ConsumerReport> {
         let consumer = self.consumers.get(key)?;
         let stats = self.stats_of(consumer, now);

@@ -1,9 +1,9 @@
-//! How much a dispatcher reads at once, and when it goes on after it had to stop.
+//! Dispatch pacing: adaptive read sizes, and when to resume after a pause.
 //!
 //! **Invariants**
-//! - I1  one read asks for 1 to [`READ_ENTRIES_MAX`] entries and at most [`READ_BYTES_MAX`] bytes (and one entry in any
-//!   case); nothing read is kept beyond the call that handles it, so a subscription buffers no data.
-//! - I2  one call sends at most about [`CALL_ENTRIES_MAX`] entries, then lets others run and goes on at once.
+//! - I1  one read requests 1 to [`READ_ENTRIES_MAX`] entries and at most [`READ_BYTES_MAX`] bytes (but at least one
+//!   entry); nothing read is kept beyond the call that handles it, so a subscription buffers no data.
+//! - I2  one call sends at most about [`CALL_ENTRIES_MAX`] entries, then yields and resumes immediately.
 
 use super::Subscription;
 use crate::env::Env;
@@ -14,11 +14,11 @@ use managed::ReadError;
 use std::time::Duration;
 use tenancy::{Rate, RateLimiter};
 
-/// Entries of one read.
+/// Maximum entries per read.
 pub(super) const READ_ENTRIES_MAX: u32 = 128;
-/// Bytes of one read.
+/// Maximum bytes per read.
 pub(super) const READ_BYTES_MAX: u64 = 1 << 20;
-/// Bytes that a read may ask for when a connection's window is nearly full.
+/// Read size when a connection's window is nearly full.
 const READ_BYTES_MIN: u64 = 16 << 10;
 /// Entries that one call may send.
 pub(crate) const CALL_ENTRIES_MAX: u32 = 1024;
@@ -30,9 +30,9 @@ const BUSY_WAIT: Duration = Duration::from_millis(20);
 pub(super) struct Pace {
     /// Entries of the next read.
     entries: u32,
-    /// The log could not be read; not before this instant again.
+    /// When to retry after a failed or rejected read.
     retry_at: Option<Mono>,
-    /// A dispatch limit is used up or others shall run first.
+    /// When to resume after throttling or yielding.
     resume_at: Option<Mono>,
 }
 
@@ -46,13 +46,13 @@ impl Pace {
         earliest(self.retry_at, self.resume_at)
     }
 
-    /// A call begins: deadlines that have passed are spent, so that none of them can fire for ever.
+    /// Starts a call. Clears expired deadlines, so that none of them fires repeatedly.
     pub(super) fn begin(&mut self, now: Mono) {
         self.resume_at = None;
         self.retry_at = self.retry_at.filter(|at| *at > now);
     }
 
-    /// Whether dispatch may go on now; notes when it may if not.
+    /// Whether dispatch may continue now; if it is throttled, records when to resume.
     pub(super) fn may_continue(&mut self, env: &mut Env<'_>) -> bool {
         self.resume_at = env.limit.blocked_until(env.now.mono);
         if self.resume_at.is_some() {
@@ -61,7 +61,7 @@ impl Pace {
         self.resume_at.is_none() && self.retry_at.is_none()
     }
 
-    /// Entries to ask for when `permits` messages may be sent.
+    /// Entries to read when `permits` messages may be sent.
     pub(super) fn entries(&self, permits: i64) -> u32 {
         let permits = u32::try_from(permits.max(1)).unwrap_or(READ_ENTRIES_MAX);
         self.entries.min(permits).clamp(1, READ_ENTRIES_MAX) // I1
@@ -77,12 +77,12 @@ impl Pace {
         }
     }
 
-    /// The log asked for patience.
+    /// Backs off because the log is busy.
     pub(super) fn wait_for_log(&mut self, now: Mono) {
         self.retry_at = Some(now + BUSY_WAIT);
     }
 
-    /// A read failed.
+    /// Backs off after a failed read.
     pub(super) fn wait_after(&mut self, error: &ReadError, now: Mono) {
         let after = match error.class() {
             ErrorClass::Retry { after } => after,
@@ -91,7 +91,7 @@ impl Pace {
         self.retry_at = Some(now + after);
     }
 
-    /// This call did its share (I2).
+    /// Yields because this call's budget is spent (I2).
     pub(super) fn yield_now(&mut self, now: Mono) {
         self.resume_at = Some(now);
     }
@@ -103,7 +103,7 @@ pub(super) fn window(env: &Env<'_>, conn: ConnId) -> u64 {
 }
 
 impl Subscription {
-    /// What keeps the subscription at this rate, while somebody uses both; [`Self::restore_limiter`] gives it back.
+    /// Takes out the limiter, configured for `rate`, to borrow it alongside the subscription. See [`Self::restore_limiter`].
     pub(crate) fn take_limiter(&mut self, now: Mono, rate: Rate) -> Option<Box<RateLimiter>> {
         let own = self.limiter.take();
         if rate.is_none() {

@@ -1,14 +1,14 @@
-//! What was sent to Shared and Key_Shared consumers and is not acknowledged yet, and how often entries were redelivered.
+//! Pending (sent but unacknowledged) entries of Shared and Key_Shared consumers, and redelivery counts.
 //!
 //! **Invariants**
-//! - I1  an entry lies with at most one consumer.
+//! - I1  an entry is pending with at most one consumer.
 //! - I2  `unacked` of a consumer is the sum of the messages of its entries; `unacked_total` the sum over all consumers.
 
 use super::consumer::ConsumerKey;
 use base::{FixedMap, Position};
 use std::collections::BTreeMap;
 
-/// One entry that lies with a consumer.
+/// An entry that is pending with a consumer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PendingEntry {
     /// Messages of it that are not acknowledged.
@@ -22,7 +22,7 @@ struct Held {
     unacked: u64,
 }
 
-/// All entries that lie with consumers. Bounded by the limits on unacknowledged messages and by `ENTRIES_MAX`.
+/// All pending entries. Bounded by the limits on unacknowledged messages and by `ENTRIES_MAX`.
 #[derive(Debug, Default)]
 pub(super) struct Pending {
     holders: FixedMap<Position, ConsumerKey>,
@@ -30,7 +30,7 @@ pub(super) struct Pending {
     unacked_total: u64,
 }
 
-/// Entries that may lie with the consumers of one subscription, also when its limits are switched off.
+/// Maximum pending entries per subscription, even if its limits are disabled.
 pub(super) const ENTRIES_MAX: usize = 1_000_000;
 
 impl Pending {
@@ -44,17 +44,17 @@ impl Pending {
         self.unacked_total += u64::from(entry.messages);
     }
 
-    /// With whom the entry lies.
+    /// The consumer that holds the entry.
     pub(super) fn holder(&self, position: Position) -> Option<ConsumerKey> {
         self.holders.get(&position).copied()
     }
 
-    /// The entry, when it lies with this consumer.
+    /// The entry, if this consumer holds it.
     pub(super) fn entry(&self, consumer: ConsumerKey, position: Position) -> Option<PendingEntry> {
         self.held.get(&consumer)?.entries.get(&position).copied()
     }
 
-    /// The entry no longer lies with its consumer; answers with whom it lay.
+    /// Removes a pending entry and returns it with its consumer.
     pub(super) fn remove(&mut self, position: Position) -> Option<(ConsumerKey, PendingEntry)> {
         let consumer = self.holders.remove(&position)?;
         let held = self.held.get_mut(&consumer)?;
@@ -64,7 +64,7 @@ impl Pending {
         Some((consumer, entry))
     }
 
-    /// Of a batch only `messages` are left unacknowledged; answers with whom it lies and how many that made less.
+    /// Reduces a batch to `messages` unacknowledged ones; returns its consumer and the decrease.
     pub(super) fn shrink(&mut self, position: Position, messages: u32) -> Option<(ConsumerKey, u32)> {
         let consumer = self.holder(position)?;
         let held = self.held.get_mut(&consumer)?;
@@ -76,7 +76,7 @@ impl Pending {
         Some((consumer, less))
     }
 
-    /// Everything that lay with a consumer that is gone.
+    /// Removes and returns all entries of a consumer that left.
     pub(super) fn take_consumer(&mut self, consumer: ConsumerKey) -> BTreeMap<Position, PendingEntry> {
         let Some(held) = self.held.remove(&consumer) else { return BTreeMap::new() };
         for position in held.entries.keys() {
@@ -96,12 +96,12 @@ impl Pending {
         self.held.values().flat_map(|held| held.entries.range(..=position).map(|(p, _)| *p)).collect()
     }
 
-    /// Messages that lie with one consumer.
+    /// Unacknowledged messages of one consumer.
     pub(super) fn unacked(&self, consumer: ConsumerKey) -> u64 {
         self.held.get(&consumer).map_or(0, |held| held.unacked)
     }
 
-    /// Messages of `slot` that lie with `consumer`.
+    /// Unacknowledged messages of `consumer`, by slot.
     pub(super) fn unacked_by_slot(&self, consumer: ConsumerKey) -> BTreeMap<u16, u64> {
         let mut by_slot = BTreeMap::new();
         for entry in self.held.get(&consumer).iter().flat_map(|held| held.entries.values()) {
@@ -127,7 +127,7 @@ pub(super) struct RedeliveryCounts {
     counts: BTreeMap<Position, u32>,
 }
 
-/// Entries whose redeliveries are counted; beyond them the count of further entries stays 0.
+/// Maximum entries with a redelivery count; further entries report 0.
 const COUNTED_MAX: usize = 200_000;
 
 impl RedeliveryCounts {

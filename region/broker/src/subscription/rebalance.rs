@@ -1,8 +1,8 @@
-//! Rebalances the slots of auto-split Key_Shared consumers when one joins or leaves.
+//! Slot rebalancing for auto-split Key_Shared consumers on join and leave.
 //!
-//! **What**  A new consumer takes from the largest shares, at borders between ranges so that two donors yield one range. The ranges
-//! of a consumer that leaves go to their neighbours, or else to the smallest shares. Nothing else moves, because a slot that moves has to
-//! drain first. The work is proportional to the ranges that move, not to the number of consumers.
+//! A new consumer takes from the largest shares, at range borders so that two donors yield one range. A leaving consumer's ranges
+//! go to their neighbours, or else to the smallest shares. Nothing else moves, because a moved slot has to drain first. The work
+//! is proportional to the ranges that move, not to the number of consumers.
 //!
 //! **Invariants**
 //! - I1  every share is within [`TOLERANCE_PERCENT`] of the mean, plus rounding to whole slots.
@@ -12,10 +12,9 @@
 use super::consumer::ConsumerKey;
 use super::slot_table::{SLOTS, SlotTable, Span};
 
-/// How far a share may be off the mean. Less would cut the slots into more ranges; keys are spread by their hashes, which adds
-/// chance to it.
+/// Allowed deviation of a share from the mean. Less would fragment the ranges, and key hashing adds variance anyway.
 pub(super) const TOLERANCE_PERCENT: u32 = 2;
-/// Ranges of one consumer; beyond them all slots are dealt anew.
+/// Maximum ranges per consumer; beyond it all slots are reassigned.
 pub(super) const RANGES_MAX: usize = 128;
 
 /// One join or leave.
@@ -92,7 +91,7 @@ impl<'a> Rebalance<'a> {
         Some(taken)
     }
 
-    /// Gives away as much of the consumer's widest piece as one receiver can take; `None` when it has no piece left.
+    /// Gives away as much of the consumer's widest span as one receiver can take; `None` if it has no span left.
     fn give_widest(&mut self, consumer: ConsumerKey) -> Option<()> {
         let span = self.table.spans_of(consumer).next()?;
         let takes = |share: u32| {
@@ -123,7 +122,7 @@ impl<'a> Rebalance<'a> {
         self.is_fragmented |= self.table.span_count(to) > RANGES_MAX;
     }
 
-    /// I2: deals all slots anew, one range each, when a consumer has too many.
+    /// I2: reassigns all slots, one range per consumer, if a consumer has too many ranges.
     fn finish(mut self) -> Vec<Span> {
         if self.is_fragmented {
             let old = std::mem::take(self.table);

@@ -1,9 +1,9 @@
-//! What Shared and Key_Shared consumers give back while they stay.
+//! Redelivery requests and negative acknowledgements of connected Shared and Key_Shared consumers.
 //!
 //! **Invariants**
-//! - I1  an entry whose acknowledgement is under way, or that lies with somebody else, is not given back.
+//! - I1  an entry is not requeued if its acknowledgement is in flight or another consumer holds it.
 //!
-//! **Not here**  What lay with a consumer that left (`shared`).
+//! **Out of scope**  The pending entries of a consumer that left (`shared`).
 
 use super::consumer::ConsumerKey;
 use super::deliver::DispatchCtx;
@@ -14,7 +14,7 @@ use base::Position;
 use std::collections::BTreeSet;
 
 impl Shared {
-    /// The consumer gives entries back: those named, or all that lie with it.
+    /// Requeues the given entries, or all that the consumer holds.
     pub(super) fn redeliver(
         &mut self,
         key: ConsumerKey,
@@ -24,7 +24,7 @@ impl Shared {
     ) {
         for position in positions.unwrap_or_else(|| self.pending.entries_of(key)) {
             if members.is_acked(env, position) || self.pending.holder(position) != Some(key) {
-                continue; // An acknowledgement is under way, or the entry lies with somebody else.
+                continue; // An acknowledgement is in flight, or another consumer holds the entry.
             }
             if let Some(entry) = self.take_back(position) {
                 members.redeliveries.increment(position);
@@ -34,9 +34,9 @@ impl Shared {
         self.dispatch(members, env);
     }
 
-    /// The consumer failed on some entries: they stay with it until it asks for them again, and later ones of their keys wait
-    /// until they are acknowledged. Others it returns before it began them: they come again and count as sent once. What does
-    /// not lie with it is passed over, so that the same said twice changes nothing.
+    /// Failed entries stay with the consumer until it requests redelivery, and block later entries of their keys until
+    /// acknowledged. Returned entries were not processed: they are requeued without raising their redelivery count. Entries that
+    /// the consumer does not hold are ignored, so the request is idempotent.
     pub(super) fn negative_ack(
         &mut self,
         key: ConsumerKey,

@@ -1,17 +1,17 @@
-//! Entries that were read before and wait to be sent (again): redeliveries, messages held back for a key's owner, and
-//! delayed messages.
+//! The replay queue and the delayed delivery tracker: entries that were read and wait to be sent.
 //!
-//! **What**  Positions only: the data is read again when its turn comes, mostly from the cache. [`Replay`] is ordered by
-//! position and, for Key_Shared, by slot; [`Delayed`] by the time of delivery. An entry waits in one of them at most (`shared`).
+//! Both store positions only; the data is read again, mostly from the cache. [`Replay`] holds redeliveries and entries blocked on
+//! a key's owner, indexed by position and by slot. [`Delayed`] is ordered by delivery time. An entry is in at most one of them
+//! (`shared`).
 //!
 //! **Invariants**
-//! - I1  both orders of [`Replay`] hold the same positions.
+//! - I1  both indexes of [`Replay`] hold the same positions.
 
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-/// Read before, to be sent again.
+/// The replay queue.
 #[derive(Debug, Default)]
 pub(super) struct Replay {
     slots: BTreeMap<Position, u16>,
@@ -30,7 +30,7 @@ impl Replay {
         debug_assert_eq!(self.slots.len(), self.by_slot.len(), "Replay I1: both orders hold the same positions");
     }
 
-    /// Answers the slot of the entry when it was waiting.
+    /// Returns the entry's slot if it was queued.
     pub(super) fn remove(&mut self, position: Position) -> Option<u16> {
         let slot = self.slots.remove(&position)?;
         self.by_slot.remove(&(slot, position));
@@ -51,7 +51,7 @@ impl Replay {
         self.by_slot.range((slot, BEFORE_ALL)..=(slot, AFTER_ALL)).map(|(_, position)| *position)
     }
 
-    /// The slots within `slots` that something waits for, ascending.
+    /// The slots within `slots` that have queued entries, ascending.
     pub(super) fn occupied_slots(&self, slots: RangeInclusive<u16>) -> impl Iterator<Item = u16> + '_ {
         let (first, last) = slots.into_inner();
         let from = |slot: u16| self.by_slot.range((slot, BEFORE_ALL)..).next().map(|(slot, _)| *slot);
@@ -68,7 +68,7 @@ impl Replay {
     }
 }
 
-/// Messages whose time has not come.
+/// Delayed messages that are not due yet.
 #[derive(Debug, Default)]
 pub(super) struct Delayed {
     /// Due time in Unix milliseconds, position → slot.
@@ -90,7 +90,7 @@ impl Delayed {
         self.waiting.insert((due_ms, position), slot);
     }
 
-    /// Takes one entry whose time has come.
+    /// Takes one entry that is due.
     pub(super) fn take_due(&mut self, wall_ms: u64) -> Option<(Position, u16)> {
         let due = self.waiting.first_entry().filter(|first| first.key().0 <= wall_ms)?;
         let ((_, position), slot) = due.remove_entry();

@@ -1,21 +1,20 @@
-//! Key_Shared: messages that a consumer could not process and will ask for again. Later messages of their keys wait until these
-//! are acknowledged.
+//! Key_Shared tracking of negatively acknowledged entries. Later messages of their keys wait until they are acknowledged.
 //!
-//! **States**  Of an entry: unknown → tracked when its consumer says so → unknown when it is acknowledged, by whomever. Being
-//! redelivered changes nothing, nor that the consumer leaves or the key gets another owner.
+//! **States**  Of an entry: untracked → tracked on a negative ack → untracked when any client acknowledges it. Redelivery, the
+//! consumer leaving, and a change of the key's owner do not affect it.
 //!
 //! **Invariants**
-//! - I1  both orders hold the same entries.
-//! - I2  beyond [`TRACKED_MAX`] only keys that are tracked already go on, so that nothing is sent that could be tracked next.
-//!   What was sent before is tracked all the same: that it may come at all is bounded by the limits on unacknowledged messages.
+//! - I1  both indexes hold the same entries.
+//! - I2  beyond [`TRACKED_MAX`], only slots that are already tracked are dispatched. Entries sent earlier can still
+//!   become tracked; the limits on unacknowledged messages bound their number.
 
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Entries beyond which no further key goes on.
+/// Tracked entries beyond which untracked slots are not dispatched.
 pub(super) const TRACKED_MAX: usize = 50_000;
 
-/// All of them.
+/// The tracked entries, by slot and by position.
 #[derive(Debug, Default)]
 pub(super) struct Retrying {
     by_slot: BTreeMap<u16, BTreeSet<Position>>,
@@ -23,14 +22,14 @@ pub(super) struct Retrying {
 }
 
 impl Retrying {
-    /// Tracks an entry; again changes nothing.
+    /// Tracks an entry. Idempotent.
     pub(super) fn insert(&mut self, position: Position, slot: u16) {
         if self.slots.insert(position, slot).is_none() {
             self.by_slot.entry(slot).or_default().insert(position);
         }
     }
 
-    /// The entry is acknowledged; answers its slot when it was tracked.
+    /// Stops tracking an acknowledged entry; returns its slot if it was tracked.
     pub(super) fn remove(&mut self, position: Position) -> Option<u16> {
         let slot = self.slots.remove(&position)?;
         let of_slot = self.by_slot.get_mut(&slot);
@@ -46,12 +45,12 @@ impl Retrying {
         self.slots.range(..=position).map(|(tracked, _)| *tracked).collect()
     }
 
-    /// The last entry of `slot` that may go out: the oldest that is tracked. `None`: any.
+    /// The last entry of `slot` that may be sent: the oldest tracked one. `None` means no limit.
     pub(super) fn last_allowed(&self, slot: u16) -> Option<Position> {
         self.by_slot.get(&slot)?.first().copied()
     }
 
-    /// Whether entries of `slot` may go out at all (I2).
+    /// Whether entries of `slot` may be sent at all (I2).
     pub(super) fn may_dispatch(&self, slot: u16) -> bool {
         self.slots.len() < TRACKED_MAX || self.by_slot.contains_key(&slot)
     }

@@ -1,7 +1,7 @@
-//! Whose turn it is among Shared consumers: round robin within the highest priority that can take messages.
+//! Round robin among Shared consumers, within the highest priority that can take messages.
 //!
-//! **What**  A consumer that is found unable to take a message is parked until its caller reports a change. So the cost of a message
-//! does not depend on how many consumers are busy.
+//! A consumer that cannot take a message is parked until the caller reports a change, so the cost per message does not depend on
+//! the number of busy consumers.
 //!
 //! **Invariants**
 //! - I1  every consumer is in exactly one level, and is either ready, exhausted or blocked.
@@ -33,7 +33,7 @@ type Rank = (i32, u64);
 pub(super) struct RoundRobin {
     levels: BTreeMap<i32, Level>,
     ranks: BTreeMap<ConsumerKey, Rank>,
-    /// Consumers that are not known to be unable.
+    /// Consumers that are not parked.
     ready: BTreeMap<Rank, ConsumerKey>,
     exhausted: BTreeSet<ConsumerKey>,
     blocked: BTreeSet<ConsumerKey>,
@@ -81,7 +81,7 @@ impl RoundRobin {
         }
     }
 
-    /// Who gets the next entry, and counts it.
+    /// Picks the consumer for the next entry and counts it against its turn.
     pub(super) fn pick(&mut self, readiness: impl Fn(ConsumerKey) -> Readiness) -> Option<ConsumerKey> {
         loop {
             let first @ (&(priority, _), _) = self.ready.first_key_value()?;
@@ -105,7 +105,7 @@ impl RoundRobin {
         }
     }
 
-    /// The consumers that can take a message, those served first in front.
+    /// The consumers that can take a message, in priority order.
     pub(super) fn available(
         &mut self,
         readiness: impl Fn(ConsumerKey) -> Readiness,
@@ -123,7 +123,7 @@ impl RoundRobin {
         })
     }
 
-    /// Passes over a consumer that is unable, until its state changes.
+    /// Parks a consumer that is not ready until its state changes.
     pub(super) fn park(&mut self, consumer: ConsumerKey, state: Readiness) {
         let parked = match state {
             Readiness::Ready => return,
@@ -147,7 +147,7 @@ impl RoundRobin {
         self.exhausted.iter().copied()
     }
 
-    /// Resumes the consumers whose connections have room again, and returns them. Asks once per full connection.
+    /// Resumes and returns the consumers whose connections are writable again. Checks each connection once.
     pub(super) fn unblock(&mut self, is_writable: impl Fn(ConnId) -> bool) -> Vec<ConsumerKey> {
         let mut resumed = Vec::new();
         let mut next = self.blocked.first().copied();
@@ -170,7 +170,7 @@ impl RoundRobin {
         !self.blocked.is_empty()
     }
 
-    /// What is being sent now ends: the next entry goes to the next consumer.
+    /// Ends the current turn: the next entry goes to the next consumer.
     pub(super) fn end_turn(&mut self) {
         while let Some(priority) = self.serving.pop() {
             self.levels.get_mut(&priority).filter(|level| level.given > 0).into_iter().for_each(Level::rotate);

@@ -1,13 +1,13 @@
-//! Who gets an entry of a Shared or Key_Shared subscription.
+//! Consumer selection for Shared and Key_Shared subscriptions.
 //!
-//! **What**  Shared: whoever's turn it is, and for a chunk whoever has the others (`chunks`). Key_Shared: the owner of the entry's
-//! slot, once nothing of the slot waits before it or lies with somebody else.
+//! Shared uses round robin, but a chunk follows the other chunks of its message (`chunks`). Key_Shared uses the owner of the
+//! entry's slot, once no earlier entry of the slot is queued or held by another consumer.
 //!
 //! **Invariants**
-//! - I1  (order kept) an entry of a slot is chosen for a consumer only while nobody else holds entries of the slot, no earlier
-//!   entry of the slot waits in the replay queue, and none is to be tried again (`retrying`).
-//! - I2  `ready` holds, by owner, exactly the slots that something waits for in the replay queue, that have an owner, and
-//!   whose oldest waiting entry may go to this owner.
+//! - I1  (strict order) an entry is assigned only while no other consumer holds entries of its slot, and no earlier
+//!   entry of the slot is in the replay queue or negatively acknowledged (`retrying`).
+//! - I2  `ready` holds, by owner, exactly the owned slots with entries in the replay queue whose oldest entry may be
+//!   sent to that owner.
 
 use super::capacity::Capacity;
 use super::chunks::{self, Chunks};
@@ -35,7 +35,7 @@ pub(super) enum Source {
     Replay(Position),
 }
 
-/// Key_Shared.
+/// Key_Shared routing state.
 #[derive(Debug)]
 pub(super) struct ByKey {
     ranges: KeyRanges,
@@ -44,13 +44,13 @@ pub(super) struct ByKey {
     holders: SlotHolders,
     retrying: Retrying,
     ready: BTreeMap<ConsumerKey, BTreeSet<u16>>,
-    /// The owners in `ready` that are not known to be unable to take a message.
+    /// The owners in `ready` that are not parked.
     awake: BTreeSet<ConsumerKey>,
-    /// Slots whose former owner gave back its last entry.
+    /// Number of slots that finished draining.
     drained_total: u64,
 }
 
-/// Who divides the slots; fixed by the first consumer.
+/// How slots are assigned; fixed by the first consumer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Split {
     Auto,
@@ -67,7 +67,7 @@ impl Split {
 }
 
 impl Route {
-    /// The rule that the first consumer of a subscription brings.
+    /// The routing that a subscription's first consumer determines.
     pub(super) fn for_first(spec: &ConsumerSpec) -> Self {
         if spec.sub_type != SubType::KeyShared {
             return Self::RoundRobin(Chunks::default());
@@ -85,10 +85,10 @@ impl Route {
         }))
     }
 
-    /// Takes a consumer in. The caller refused those of another mode before.
+    /// Adds a consumer. The caller has already rejected other modes.
     ///
     /// # Errors
-    /// [`RangeError`] when it gets no range; nothing changed then.
+    /// [`RangeError`] if it gets no range; nothing changed then.
     pub(super) fn add(&mut self, spec: &ConsumerSpec, replay: &Replay) -> Result<(), RangeError> {
         let Self::ByKey(by_key) = self else { return Ok(()) };
         let moved = match spec.key_shared.as_ref().map(|key_shared| &key_shared.mode) {
@@ -99,7 +99,7 @@ impl Route {
         Ok(())
     }
 
-    /// A consumer left. What it held is released entry by entry before.
+    /// Removes a consumer. The caller has already released its entries.
     pub(super) fn remove(&mut self, key: ConsumerKey, replay: &Replay) {
         let Self::ByKey(by_key) = self else { return };
         let moved = match by_key.split {
@@ -116,7 +116,7 @@ impl Route {
         }
     }
 
-    /// What an entry belongs to whose messages may not be torn apart.
+    /// The slot that keeps related entries together: by key, or by chunked message.
     pub(super) fn slot_of(&self, hints: &PayloadHints) -> u16 {
         match self {
             Self::RoundRobin(..) => chunks::slot_of(hints),
@@ -124,12 +124,12 @@ impl Route {
         }
     }
 
-    /// Whether entries of a slot may wait for their consumer while others get what comes behind them.
+    /// Whether entries of a slot may wait for their consumer while later entries go to others.
     pub(super) fn may_wait(&self, slot: u16) -> bool {
         self.by_key().is_some() || slot != chunks::UNCHUNKED
     }
 
-    /// Who gets an entry of `slot` now.
+    /// The consumer that gets an entry of `slot` now.
     pub(super) fn choose(
         &mut self,
         slot: u16,
@@ -148,7 +148,7 @@ impl Route {
         }
     }
 
-    /// An entry of `slot` went to `key`.
+    /// Records that an entry of `slot` was sent to `key`.
     pub(super) fn take(&mut self, slot: u16, key: ConsumerKey, replay: &Replay) {
         match self {
             Self::RoundRobin(chunks) => chunks.take(slot, key),
@@ -160,7 +160,7 @@ impl Route {
         }
     }
 
-    /// An entry of `slot` no longer lies with `key`.
+    /// Records that `key` no longer holds an entry of `slot`.
     pub(super) fn release(&mut self, slot: u16, key: ConsumerKey, replay: &Replay) {
         match self {
             Self::RoundRobin(chunks) => chunks.release(slot),
@@ -175,8 +175,8 @@ impl Route {
         }
     }
 
-    /// The consumer with whom this entry lies will ask for it again; later ones of its slot wait until it is acknowledged.
-    /// Without order there is nothing to wait for.
+    /// Records a negative acknowledgement: later entries of the slot wait until this one is acknowledged. No effect with
+    /// out-of-order delivery.
     pub(super) fn retry(&mut self, position: Position, slot: u16, replay: &Replay) {
         if let Self::ByKey(by_key) = self
             && by_key.order == KeyOrder::Strict
@@ -195,13 +195,13 @@ impl Route {
         }
     }
 
-    /// All entries up to `position` are.
+    /// Like [`Self::resolve`], for all entries up to `position`.
     pub(super) fn resolve_up_to(&mut self, position: Position, replay: &Replay) {
         let tracked = self.by_key().map(|by_key| by_key.retrying.up_to(position)).unwrap_or_default();
         tracked.into_iter().for_each(|position| self.resolve(position, replay));
     }
 
-    /// Something of `slot` began or ceased to wait.
+    /// Updates `ready` after the replay queue changed for `slot`.
     pub(super) fn refresh(&mut self, slot: u16, replay: &Replay) {
         if let Self::ByKey(by_key) = self {
             by_key.refresh(slot, replay);
@@ -217,7 +217,7 @@ impl Route {
         }
     }
 
-    /// Up to `count` waiting entries that could go out now, ascending. All consumers together have `permits`.
+    /// Up to `count` waiting entries that could be sent now, ascending. `permits` is the total of all consumers.
     pub(super) fn candidates(
         &mut self,
         replay: &Replay,
@@ -244,7 +244,7 @@ impl ByKey {
         self.order
     }
 
-    /// Who has slots that a sticky consumer names.
+    /// The owners of the slots that a sticky consumer requests.
     pub(super) fn owners_within(&self, named: &[(i32, i32)]) -> BTreeSet<ConsumerKey> {
         self.ranges.owners_within(named)
     }
@@ -284,14 +284,14 @@ impl ByKey {
         (is_next && self.retrying.may_dispatch(slot) && self.is_unblocked(slot, position)).then_some(owner)
     }
 
-    /// Whether no earlier entry of the slot is to be tried again.
+    /// Whether no earlier entry of the slot is negatively acknowledged.
     fn is_unblocked(&self, slot: u16, position: Position) -> bool {
         self.retrying.last_allowed(slot).is_none_or(|last| position <= last)
     }
 
     fn refresh(&mut self, slot: u16, replay: &Replay) {
         if self.ready.is_empty() && replay.len() == 0 {
-            return; // Nobody waits: the usual case, for every message.
+            return; // Fast path, taken for most messages: nothing is waiting.
         }
         let Some(owner) = self.ranges.owner(slot) else { return };
         let is_ready = replay.first_of(slot).is_some_and(|first| {
@@ -312,7 +312,7 @@ impl ByKey {
         }
     }
 
-    /// These ranges changed their owners.
+    /// Updates `ready` for ranges that changed owner.
     fn refresh_moved(&mut self, moved: MovedRanges, replay: &Replay) {
         for (range, former) in moved {
             for slot in replay.occupied_slots(range.start..=range.end) {
@@ -322,7 +322,7 @@ impl ByKey {
         }
     }
 
-    /// Up to `count` owners that can take a waiting entry. Those found unable are passed over until they are resumed.
+    /// Up to `count` owners that can take a waiting entry. Those that cannot are parked until resumed.
     fn ready_owners(
         &mut self,
         count: usize,

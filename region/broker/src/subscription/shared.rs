@@ -1,20 +1,20 @@
-//! Dispatch to many consumers at once: Shared and Key_Shared.
+//! The multi-consumer dispatcher for Shared and Key_Shared subscriptions.
 //!
-//! **What**  The log is read once, ahead of acknowledgements. An entry goes to the consumer that `route` chooses; one that
-//! cannot go yet, comes back or is due later waits as a position in [`Replay`] or [`Delayed`] and is read again when its turn
-//! comes. Waiting entries go before new ones.
+//! The log is read once, ahead of acknowledgements, and `route` chooses each entry's consumer. An entry that is blocked,
+//! redelivered or delayed waits as a position in [`Replay`] or [`Delayed`] and is read again later. Waiting entries go before new
+//! ones.
 //!
 //! **Invariants**
-//! - I1  every entry before `read_from` and after the mark-delete is acknowledged (or its acknowledgement came and is
-//!   not answered yet) or in exactly one of: pending with a consumer, replay, delayed.
-//! - I2  an entry is pending from the moment it is sent until its acknowledgement is durable, its consumer gives it back
-//!   or is gone.
-//! - I3  no consumer is sent more while it has `unacked_max_per_consumer` messages, nor anybody while all together have
+//! - I1  every entry between the mark-delete and `read_from` is acknowledged (perhaps not yet durably) or in exactly
+//!   one of: pending with a consumer, replay, delayed.
+//! - I2  an entry is pending from the moment it is sent until its acknowledgement is durable, or its consumer returns
+//!   it or leaves.
+//! - I3  nothing is sent to a consumer at `unacked_max_per_consumer` messages, nor to any while the total is at
 //!   `unacked_max_per_subscription`.
-//! - I4  at most one read is under way.
+//! - I4  at most one read is in flight.
 //! - I5  (Key_Shared) at most [`LOOK_AHEAD_MAX`] entries wait in replay before reading ahead stops.
 //!
-//! **Not here**  Who is chosen (`route`), acknowledgement (`acks`).
+//! **Out of scope**  Consumer selection (`route`), acknowledgement (`acks`).
 //!
 //! **Tests**  `tests_shared.rs`, `tests_key_shared.rs`, `tests_model.rs`.
 
@@ -36,9 +36,9 @@ use wire::payload::PayloadHints;
 
 /// Key_Shared entries that may wait for their consumers before reading ahead stops.
 pub(super) const LOOK_AHEAD_MAX: usize = 20_000;
-/// The same per consumer.
+/// The same limit per consumer.
 pub(super) const LOOK_AHEAD_PER_CONSUMER_MAX: usize = 2_000;
-/// Waiting entries that stand at most this far apart are fetched by one read.
+/// Waiting entries at most this far apart are fetched by one read.
 const GROUP_GAP_MAX: i64 = 4;
 
 /// The dispatcher.
@@ -53,24 +53,24 @@ pub(super) struct Shared {
     pub reading: Option<ActiveRead>,
     pace: Pace,
     delayed_due: Option<Mono>,
-    /// Nobody has permits and room: new entries alone change nothing.
+    /// No consumer has capacity, so new entries alone need no dispatch.
     starved: bool,
 }
 
-/// The read under way.
+/// The read in flight.
 #[derive(Debug)]
 pub(super) enum ActiveRead {
     Log(ReadId),
-    /// The waiting positions that it is for.
+    /// With the replay positions that it fetches.
     Replay(ReadId, Vec<Position>),
 }
 
-/// What became of an entry that was offered.
+/// The outcome of offering an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Offer {
-    /// It was sent, put aside or not needed.
+    /// It was sent, queued or skipped.
     Done,
-    /// Nothing can be done with it now.
+    /// It must be read again later.
     Hold,
 }
 
@@ -90,10 +90,10 @@ impl Shared {
         }
     }
 
-    /// Takes a consumer in, before it is added to the members.
+    /// Adds a consumer, before it is added to `Consumers`.
     ///
     /// # Errors
-    /// [`RangeError`] when it gets no key range.
+    /// [`RangeError`] if it gets no key range.
     pub(super) fn add(&mut self, spec: &ConsumerSpec) -> Result<(), RangeError> {
         self.route.add(spec, &self.replay)?;
         self.rotation.add(spec.key, spec.priority_level);
@@ -111,7 +111,7 @@ impl Shared {
         self.rotation.exhausted().collect::<Vec<_>>().into_iter().for_each(|key| self.resume(key));
     }
 
-    /// A consumer was removed from `members`: what lay with it goes to others.
+    /// Requeues the pending entries of a consumer that was removed from `members`.
     pub(super) fn remove(&mut self, key: ConsumerKey, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         for (position, entry) in self.pending.take_consumer(key) {
             self.route.release(entry.slot, key, &self.replay);
@@ -138,8 +138,7 @@ impl Shared {
         earliest(self.pace.next_deadline(), self.delayed_due)
     }
 
-    /// The cursor knows more about this entry, or it is trimmed: frees what is acknowledged. Answers who is credited with how many
-    /// messages.
+    /// Releases the acknowledged part of an entry, or a trimmed entry. Returns the consumer to credit and its message count.
     pub(super) fn settle(
         &mut self,
         position: Position,
@@ -174,14 +173,14 @@ impl Shared {
         self.delayed.forget_up_to(mark_delete);
     }
 
-    /// New entries or other news that help only if somebody can take them.
+    /// Dispatches after new entries or another wake-up, unless no consumer has capacity.
     pub(super) fn wake(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         if !self.starved {
             self.dispatch(members, env);
         }
     }
 
-    /// Sends what may be sent.
+    /// Sends as many entries as possible.
     pub(super) fn dispatch(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         if members.paused {
             return;
@@ -231,7 +230,7 @@ impl Shared {
         self.dispatch(members, env);
     }
 
-    /// One read and what it brings; false when nothing more can be done now.
+    /// Performs one read and dispatches it; false if nothing more can be done now.
     fn step(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
         let is_held = members.is_filter_busy() || members.awaits_merge(env) || !self.pace.may_continue(env);
         if self.reading.is_some() || self.is_full(members.options) || is_held {
@@ -274,7 +273,7 @@ impl Shared {
         }
     }
 
-    /// Reads waiting entries run by run and offers them; false when a read is under way or nothing may be sent.
+    /// Reads and offers waiting entries group by group; false if a read is in flight or the log is busy.
     fn send_waiting(
         &mut self,
         waiting: Vec<Position>,
@@ -285,7 +284,7 @@ impl Shared {
     ) -> bool {
         for group in read_groups(&waiting) {
             if *left == 0 || self.is_full(members.options) || !self.pace.may_continue(env) {
-                return true; // The next step, or the end of the call, says why.
+                return true; // The next step, or the end of the call, handles the cause.
             }
             *left = left.saturating_sub(u32::try_from(group.len()).unwrap_or(u32::MAX));
             let (Some(first), Some(last)) = (group.first(), group.last()) else { continue };
@@ -307,7 +306,7 @@ impl Shared {
         true
     }
 
-    /// Offers entries that were read for the waiting positions `run`. Those that the log passed over are gone from it.
+    /// Offers the entries read for the positions in `group`. Positions that the read skipped are no longer in the log.
     fn offer_group(&mut self, group: &[Position], entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         let end = entries.last().map_or(Position::LATEST, |entry| entry.position);
         let mut found = entries.iter().peekable();
@@ -381,7 +380,7 @@ impl Shared {
         Offer::Done
     }
 
-    /// Who gets the entry now, if it may go at all.
+    /// The consumer that gets the entry now, if it may be sent at all.
     fn choose(
         &mut self,
         slot: u16,
@@ -415,7 +414,7 @@ impl Shared {
         members.send(env, key, entry, unacked);
     }
 
-    /// Takes an entry from the consumer with whom it lies.
+    /// Removes an entry from the consumer that holds it.
     pub(super) fn take_back(&mut self, position: Position) -> Option<PendingEntry> {
         let (key, entry) = self.pending.remove(position)?;
         self.route.release(entry.slot, key, &self.replay);
@@ -451,7 +450,7 @@ fn look_ahead(members: &DispatchCtx<'_>) -> usize {
     (members.consumers.len() * LOOK_AHEAD_PER_CONSUMER_MAX).min(LOOK_AHEAD_MAX)
 }
 
-/// Splits ascending positions into runs that one read each can fetch.
+/// Splits ascending positions into groups that one read each can fetch.
 fn read_groups(positions: &[Position]) -> impl Iterator<Item = &[Position]> + '_ {
     positions.chunk_by(|a, b| a.ledger == b.ledger && b.entry.0 - a.entry.0 <= GROUP_GAP_MAX)
 }

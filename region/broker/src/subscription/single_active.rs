@@ -1,18 +1,18 @@
-//! Dispatch to one consumer at a time: Exclusive and Failover.
+//! The single-active-consumer dispatcher for Exclusive and Failover subscriptions.
 //!
-//! **What**  The active consumer gets the log in order from the entry after the mark-delete. Whoever becomes active starts
-//! there again, so that what the former one got and did not acknowledge comes once more, in order.
+//! The active consumer gets the log in order from the entry after the mark-delete. A newly active consumer starts there again, so
+//! the former one's unacknowledged entries are redelivered in order.
 //!
-//! **States**  Idle → Reading → Idle;  Handover (Failover only): the former active consumer is still connected and may
-//! still acknowledge what it was sent, so the new one waits until it has, at most [`HANDOVER_WAIT`].
+//! **States**  Idle → Reading → Idle;  Handover (Failover only): the former active consumer is still connected and may still
+//! acknowledge what it was sent, so the new one waits until it has, at most [`HANDOVER_WAIT`].
 //!
 //! **Invariants**
-//! - I1  entries go out in log order: the next one sent is the first not acknowledged at or after `read_from`, and not hidden by
-//!   compaction from a consumer that wants the newest values.
-//! - I2  only the active consumer is sent anything, and it is a connected one.
-//! - I3  the outcome of a read that a rewind made void is ignored.
+//! - I1  entries are sent in log order: the next is the first at or after `read_from` that is neither acknowledged nor,
+//!   for a consumer that reads compacted, hidden by compaction.
+//! - I2  only the active consumer is sent anything, and it is connected.
+//! - I3  the result of a read that a rewind invalidated is ignored.
 //!
-//! **Not here**  Redelivery of single entries, which these types do not have: they rewind. Who is active (`elect`).
+//! **Out of scope**  Redelivery of single entries: these types rewind instead. The election (`elect`).
 //!
 //! **Tests**  `tests_single.rs`, `tests_model.rs`.
 
@@ -39,7 +39,7 @@ pub(super) struct SingleActive {
     pub reading: Option<ReadId>,
     pace: Pace,
     handover: Option<Handover>,
-    /// Who has to be told which consumer is active.
+    /// Consumers still to be notified of the active consumer.
     unannounced: Vec<ConsumerKey>,
 }
 
@@ -67,7 +67,7 @@ impl SingleActive {
         }
     }
 
-    /// A consumer was added to `members`. What it must hear is pushed by [`Self::announce`].
+    /// Registers a consumer that was added to `members`. [`Self::announce`] sends its notification.
     pub(super) fn add(&mut self, key: ConsumerKey, members: &DispatchCtx<'_>, env: &Env<'_>) {
         let Some(consumer) = members.consumers.get(key) else { return };
         self.candidates.add(consumer, env.partition);
@@ -122,7 +122,7 @@ impl SingleActive {
         self.dispatch(members, env);
     }
 
-    /// Tells whoever must know which consumer is active.
+    /// Sends the pending active-consumer notifications.
     pub(super) fn announce(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) {
         for key in std::mem::take(&mut self.unannounced) {
             if self.sub_type == SubType::Failover && members.consumers.contains(key) {
@@ -132,7 +132,7 @@ impl SingleActive {
         }
     }
 
-    /// Sends what may be sent.
+    /// Sends as many entries as possible.
     pub(super) fn dispatch(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         if members.paused {
             return;
@@ -178,7 +178,7 @@ impl SingleActive {
         env: &mut Env<'_>,
     ) {
         if self.reading != Some(read) {
-            return; // I3: a rewind made it void.
+            return; // I3: a rewind invalidated it.
         }
         self.reading = None;
         match result {
@@ -188,7 +188,7 @@ impl SingleActive {
         self.dispatch(members, env);
     }
 
-    /// The active consumer when something may be read for it now.
+    /// The active consumer, if a read may be started for it now.
     fn ready(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
         let active = self.active.filter(|active| members.can_take(env, *active))?; // I2
         let free = self.reading.is_none() && self.handover.is_none();

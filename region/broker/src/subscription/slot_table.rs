@@ -1,16 +1,16 @@
 //! The owners of Key_Shared hash slots, indexed by slot, by consumer and by size of share. Every change takes logarithmic time.
 //!
-//! **Not here**  Which slots a consumer gets (`key_shared`, `shares`).
+//! **Out of scope**  Which slots a consumer gets (`key_shared`, `rebalance`).
 //!
 //! **Tests**  `tests_parts.rs`.
 
 use super::consumer::ConsumerKey;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// All slots.
+/// The number of slots.
 pub(super) const SLOTS: u32 = 1 << 16;
 
-/// Slots from `start` to before `end`, and their owner.
+/// The slots `start..end` and their owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Span {
     pub start: u32,
@@ -27,11 +27,11 @@ impl Span {
 #[derive(Clone, Debug, Default)]
 struct Owned {
     share: u32,
-    /// Width and start of each piece.
+    /// Width and start of each span.
     spans: BTreeSet<(u32, u32)>,
 }
 
-/// Pieces that do not overlap.
+/// Non-overlapping spans.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SlotTable {
     by_start: BTreeMap<u32, Span>,
@@ -55,7 +55,7 @@ impl SlotTable {
         self.by_share.iter().copied()
     }
 
-    /// The pieces of `owner`, widest first.
+    /// The spans of `owner`, widest first.
     pub(super) fn spans_of(&self, owner: ConsumerKey) -> impl Iterator<Item = Span> + '_ {
         let spans = self.by_owner.get(&owner).into_iter().flat_map(|owned| owned.spans.iter().rev());
         spans.map(move |&(width, start)| Span { start, end: start + width, owner })
@@ -65,22 +65,22 @@ impl SlotTable {
         self.by_owner.get(&owner).map_or(0, |owned| owned.spans.len())
     }
 
-    /// The piece that contains `slot`.
+    /// The span that contains `slot`.
     pub(super) fn at(&self, slot: u32) -> Option<Span> {
         self.overlapping(slot, slot + 1).next()
     }
 
-    /// The piece that contains the slot before `border`.
+    /// The span that contains the slot before `border`.
     pub(super) fn before(&self, border: u32) -> Option<Span> {
         self.at(border.checked_sub(1)?)
     }
 
-    /// The pieces with a slot from `start` to before `end`, descending.
+    /// The spans that overlap `start..end`, descending.
     pub(super) fn overlapping(&self, start: u32, end: u32) -> impl Iterator<Item = Span> + '_ {
         self.by_start.range(..end).rev().map(|(_, span)| *span).take_while(move |span| span.end > start)
     }
 
-    /// All pieces, ascending.
+    /// All spans, ascending.
     pub(super) fn iter(&self) -> impl Iterator<Item = Span> + '_ {
         self.by_start.values().copied()
     }
@@ -99,7 +99,7 @@ impl SlotTable {
         spans
     }
 
-    /// Cuts `part` out of the piece `from`, and merges it with adjacent pieces of its new owner.
+    /// Cuts `part` out of the span `from`, and merges it with adjacent spans of its new owner.
     pub(super) fn transfer(&mut self, from: Span, part: Span) {
         self.unlink(from);
         let rest = [Span { end: part.start, ..from }, Span { start: part.end, ..from }];

@@ -1,4 +1,4 @@
-//! What operators and clients see of a subscription and its consumers.
+//! Stats of a subscription and its consumers, for operators and clients.
 
 use super::consumer::{Consumer, ConsumerKey, KeyOrder};
 use super::key_shared::SlotRange;
@@ -15,7 +15,7 @@ use base::{Mono, Now};
 use managed::{Cursor, ManagedLedger};
 use std::collections::BTreeMap;
 
-/// A consumer and what its subscription has for it.
+/// A consumer's stats, with those of its subscription.
 #[derive(Clone, Debug)]
 pub struct ConsumerReport {
     pub stats: ConsumerStats,
@@ -26,10 +26,10 @@ pub struct ConsumerReport {
     pub backlog: u64,
 }
 
-/// Draining hashes of one consumer that stats name; their number is always whole.
+/// Maximum draining hashes listed per consumer; the count always includes all.
 const HASHES_SHOWN_MAX: usize = 100;
 
-/// Key_Shared: what stats say of one consumer's keys.
+/// Key_Shared stats of one consumer.
 #[derive(Clone, Debug, Default)]
 struct KeyStats {
     ranges: Vec<SlotRange>,
@@ -43,13 +43,13 @@ impl Subscription {
         ledger.cursor(self.cursor).map_or(0, |cursor| cursor.backlog_entries(ledger))
     }
 
-    /// Messages and bytes that go out per second.
+    /// Outgoing messages and bytes per second.
     pub(crate) fn sent_rates(&self, now: Now) -> (f64, f64) {
         let traffic = &self.meters.traffic;
         (traffic.messages.rate(now.mono), traffic.bytes.rate(now.mono))
     }
 
-    /// Everything that tools show of it.
+    /// The subscription's admin stats.
     pub fn stats(&self, ledger: &ManagedLedger, now: Now) -> SubscriptionStats {
         let shared = self.shared();
         let by_key = shared.and_then(|shared| shared.route.by_key());
@@ -96,7 +96,7 @@ impl Subscription {
         }
     }
 
-    /// Says where and whether it reads, which its cursor does not know.
+    /// Fills in the read position and read state, which the cursor does not track.
     pub(crate) fn fill_read_state(&self, ledger: &ManagedLedger, shown: &mut CursorInternals) {
         let Some(done) = ledger.cursor(self.cursor).map(Cursor::mark_delete) else { return };
         let read = self.read_position().map_or(done, |next| ledger.previous_position(next).max(done));
@@ -119,14 +119,14 @@ impl Subscription {
         shown.subscription_have_pending_replay_read = replays;
     }
 
-    /// Those that clients gave it.
+    /// The properties set by clients.
     fn properties(&self, ledger: &ManagedLedger) -> BTreeMap<String, String> {
         let mut properties = ledger.cursor(self.cursor).map(Cursor::properties).cloned().unwrap_or_default();
         properties.retain(|name, _| !is_own_property(name));
         properties
     }
 
-    /// What one consumer is told of itself; `None` when it is not connected.
+    /// One consumer's stats; `None` if it is not connected.
     pub fn consumer_stats(&self, key: ConsumerKey, ledger: &ManagedLedger, now: Now) -> Option<ConsumerReport> {
         let consumer = self.consumers.get(key)?;
         Some(ConsumerReport {
@@ -144,7 +144,7 @@ impl Subscription {
         }
     }
 
-    /// The consumer that gets everything, where there is such a one.
+    /// The active consumer of an Exclusive or Failover subscription.
     pub(super) fn active_consumer(&self) -> Option<&Consumer> {
         match &self.dispatcher {
             Dispatcher::Single(single) => single.active().and_then(|key| self.consumers.get(key)),
@@ -204,7 +204,7 @@ impl Subscription {
         }
     }
 
-    /// Key_Shared: what each consumer serves, and what still lies with it of slots that are another's by now.
+    /// Key_Shared: each consumer's hash ranges and draining hashes.
     fn keys_by_consumer(&self) -> BTreeMap<ConsumerKey, KeyStats> {
         let Some(shared) = self.shared() else { return BTreeMap::new() };
         let Some(by_key) = shared.route.by_key() else { return BTreeMap::new() };
@@ -244,7 +244,7 @@ impl Subscription {
     }
 }
 
-/// Names the hashes that a Key_Shared consumer serves, in both forms that tools read.
+/// Fills in a Key_Shared consumer's hash ranges, in both formats that tools read.
 pub(super) fn fill_ranges(stats: &mut ConsumerStats, ranges: &[SlotRange]) {
     stats.key_hash_ranges = Some(ranges.iter().map(|r| format!("[{}, {}]", r.start, r.end)).collect());
     stats.key_hash_range_arrays = Some(ranges.iter().map(|r| (r.start, r.end)).collect());
@@ -255,7 +255,7 @@ fn retrying_stats(by_key: &ByKey) -> RetryingStats {
     RetryingStats { retrying_hashes_count: retrying.slots() as u64, retrying_positions_count: retrying.len() as u64 }
 }
 
-/// What a consumer shows of itself, whatever its subscription has for it.
+/// The consumer stats that do not depend on the subscription.
 pub(super) fn base_consumer_stats(consumer: &Consumer, now: Mono) -> ConsumerStats {
     let (spec, meters) = (&consumer.spec, &consumer.meters);
     ConsumerStats {

@@ -1,4 +1,4 @@
-//! Acknowledgements: durable before answered, merged, refused with words.
+//! Tests of acknowledgements: durability before the response, merging and errors.
 
 use super::SubType;
 use super::cursor_ops::ACK_OPS_MAX;
@@ -158,7 +158,7 @@ fn ack_sets_of_one_batch_intersect() {
     assert_eq!(fixture.backlog(), 0);
 }
 
-/// Two members: one acknowledges more often than operations may be under way, so its last acknowledgement waits to begin.
+/// Two consumers. The first sends more acks than may be in flight, so its last one is queued.
 fn with_queued_ack(sub_type: SubType) -> (Fixture, Position) {
     let mut fixture = Fixture::new();
     fixture.publish(ACK_OPS_MAX + 3);

@@ -1,4 +1,4 @@
-//! Tests of what a consumer gets: the bytes of a message from here and from elsewhere, and delays that outlive the topic.
+//! Tests of delivered bytes for local and replicated messages, and of delays across a topic reload.
 
 use super::SubType;
 use super::tests_fixture::{Draft, Fixture};
@@ -7,7 +7,7 @@ use bytes::Bytes;
 use wire::payload::{PayloadHints, PayloadView};
 use wire::stored::Origin;
 
-/// A bed whose entries come from region 2, which is called "east".
+/// A fixture whose entries come from region 2, which is called "east".
 fn replicated() -> Fixture {
     let mut fixture = Fixture::new();
     fixture.regions.insert(RegionId(2), RegionName::parse("east").unwrap());

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use wire::payload::build_body;
 use wire::pulsar::{KeyValue, MessageMetadata};
 
-/// What a test wants of a message.
+/// The specification of a test message.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Draft {
     pub key: Option<String>,
@@ -13,13 +13,13 @@ pub(super) struct Draft {
     pub batch: u32,
     pub deliver_at_ms: Option<i64>,
     pub bytes: usize,
-    /// Of which message, which piece of how many.
+    /// Message UUID, chunk id and chunk count.
     pub chunk: Option<(&'static str, i32, i32)>,
     pub properties: Vec<(&'static str, &'static str)>,
 }
 
 impl Draft {
-    /// What its producer sends.
+    /// The encoded body, as a producer sends it.
     pub(super) fn body(&self, sequence_id: u64, now: Now) -> Bytes {
         let metadata = MessageMetadata {
             producer_name: "p".into(),

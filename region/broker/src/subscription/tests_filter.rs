@@ -1,4 +1,4 @@
-//! Entry filters: what rules mean, and what becomes of entries that a subscription does not want.
+//! Tests of entry filters: selector semantics, and the handling of filtered entries.
 
 mod jms;
 

@@ -1,4 +1,4 @@
-//! A subscription on a managed ledger over in-memory storage, with clients that are plain values.
+//! Test fixture: a subscription on a managed ledger over in-memory storage, with simulated clients.
 
 pub(super) use super::tests_draft::{Draft, pair};
 use super::{
@@ -78,12 +78,12 @@ pub(super) struct Fixture {
     requests: StorageRequests,
     pub limit: TestLimit,
     pub regions: BTreeMap<RegionId, RegionName>,
-    /// Where what is added was first published.
+    /// The origin of subsequently added entries.
     pub origin: Option<Origin>,
     pub topic: TopicName,
     pub partition: i32,
     pub sub: Subscription,
-    /// Outcomes that the storage gave and the subscription has not heard of.
+    /// Storage events not yet delivered to the subscription.
     pub events: VecDeque<ManagedEvent>,
     pub published: Vec<Position>,
     pub delivered: Vec<Delivered>,
@@ -100,11 +100,11 @@ pub(super) struct Fixture {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cache {
-    /// Everything is in memory, as with `Large`, whose ledgers are long.
+    /// Everything is cached. `Large` is the same with long ledgers.
     Warm,
-    /// Hardly anything is, and only few requests may be under way at once.
+    /// Almost nothing is cached, and few requests may be in flight.
     Cold,
-    /// Everything is in memory, and only few requests may be under way at once.
+    /// Everything is cached, and few requests may be in flight.
     Busy,
     Large,
 }
@@ -172,7 +172,7 @@ impl Fixture {
         }
     }
 
-    /// The topic is lost with its process and opened anew from its log: consumers are gone.
+    /// Simulates a crash: reopens the topic from its log, without consumers.
     pub(super) fn reopen(&mut self) {
         self.fx.take();
         let (mode, nodes, options) = (OpenMode::MustExist, self.storage.nodes(), ledger_options(Cache::Warm));
@@ -185,7 +185,7 @@ impl Fixture {
         self.requests = StorageRequests::default();
     }
 
-    /// Runs `act` on the subscription with its surroundings, then takes in what it sent.
+    /// Runs `act` on the subscription with its `Env`, then collects its output.
     pub(super) fn act<R>(&mut self, act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R) -> R {
         let mut env = Env {
             now: self.now,
@@ -205,7 +205,7 @@ impl Fixture {
         result
     }
 
-    /// Gives the subscription a rule about messages.
+    /// Sets the subscription's selector.
     pub(super) fn set_rule(&mut self, rule: &str) {
         let properties = BTreeMap::from([(super::RULE_PROPERTY.to_owned(), rule.to_owned())]);
         let ctx = self.requests.context(SubId(0));
@@ -214,12 +214,12 @@ impl Fixture {
         self.settle();
     }
 
-    /// Lets the storage work; what it answers waits in `events`.
+    /// Runs the storage and queues its results in `events`.
     pub(super) fn drive(&mut self) {
         self.events.extend(self.storage.drive(self.now, &mut self.log, &mut self.fx));
     }
 
-    /// Lets the subscription hear of one outcome; false when there is none.
+    /// Delivers one storage event to the subscription; false if there is none.
     pub(super) fn next_event(&mut self) -> bool {
         let Some(event) = self.events.pop_front() else { return false };
         match event {
@@ -295,7 +295,7 @@ impl Fixture {
         self.settle();
     }
 
-    /// Adds one message and settles; answers its position.
+    /// Adds one message and settles; returns its position.
     pub(super) fn publish_one(&mut self, draft: &Draft) -> Position {
         self.add(draft);
         self.settle();
@@ -352,7 +352,7 @@ impl Fixture {
         self.settle();
     }
 
-    /// Sends an acknowledgement that asks for an answer; answers its request id.
+    /// Sends an acknowledgement that requests a response; returns its request id.
     pub(super) fn send_ack(&mut self, conn: u64, ack_type: AckType, ids: Vec<MessageIdData>) -> u64 {
         self.next_request += 1;
         let ack = CommandAck {
@@ -366,7 +366,7 @@ impl Fixture {
         self.next_request
     }
 
-    /// What the session makes of an acknowledgement.
+    /// Decodes and handles an acknowledgement as the session would.
     pub(super) fn handle_ack(&mut self, conn: u64, ack: CommandAck) {
         match decoder::ack(ack) {
             Ok(request) => self.act(|sub, env| sub.handle_ack(key(conn), request, env)),
@@ -376,12 +376,12 @@ impl Fixture {
         }
     }
 
-    /// What the session makes of a consumer that gives entries back.
+    /// Decodes and handles a redelivery request as the session would.
     pub(super) fn handle_redeliver(&mut self, conn: u64, command: &CommandRedeliverUnacknowledgedMessages) {
         self.act(|sub, env| sub.handle_redeliver(key(conn), decoder::redeliver(command), env));
     }
 
-    /// Acknowledges entries one by one in one command and settles; answers the response.
+    /// Acknowledges individual entries in one command and settles; returns the response.
     pub(super) fn ack(&mut self, conn: u64, positions: &[Position]) -> CommandAckResponse {
         let ids = positions.iter().map(|position| message_id(*position)).collect();
         let request = self.send_ack(conn, AckType::Individual, ids);
@@ -403,7 +403,7 @@ impl Fixture {
         responses.find(|response| response.request_id == Some(request)).cloned()
     }
 
-    /// Gives entries back, all when none is named, and settles.
+    /// Requests redelivery of `positions`, or of everything if empty, and settles.
     pub(super) fn redeliver(&mut self, conn: u64, positions: &[Position]) {
         let command = CommandRedeliverUnacknowledgedMessages {
             consumer_id: key(conn).consumer_id,
@@ -421,7 +421,7 @@ impl Fixture {
         self.collect();
     }
 
-    /// What was stalled is written.
+    /// Drains a stalled connection.
     pub(super) fn unstall(&mut self, conn: u64) {
         let bytes = self.out.outstanding(ConnId(conn));
         if self.out.handle_written(ConnId(conn), bytes) {
@@ -451,7 +451,7 @@ impl Fixture {
         self.act(|sub, env| sub.begin_reset(to, partial, reply, env));
     }
 
-    /// Takes in what was sent. Bytes count as written at once, except those of a stalled connection.
+    /// Collects the output. Bytes count as written at once, except on a stalled connection.
     fn collect(&mut self) {
         for effect in self.out.take_effects() {
             match effect {

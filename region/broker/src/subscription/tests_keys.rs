@@ -1,13 +1,12 @@
-//! One Key_Shared subscription with 32 consumers that come and go, fail on messages, return others, ask for redelivery and
-//! acknowledge parts, while messages of some hundred keys come in. After every step what was delivered is held against what is
-//! promised:
+//! Randomized Key_Shared test: 32 consumers join, leave, negatively acknowledge, return entries, request redelivery and partly
+//! acknowledge, over a few hundred keys. After every step the deliveries are checked against these properties:
 //!
-//! - K1  messages of a key lie with one consumer at a time.
-//! - K2  the first deliveries of a key come in the order in which it was published.
-//! - K3  after a consumer said that it failed on a message, no later one of the key is delivered before that is acknowledged.
-//! - K4  now and then everybody acknowledges all that it gets: then everything is delivered and nothing is left.
+//! - K1  a key's messages are pending with one consumer at a time.
+//! - K2  the first deliveries of a key are in publish order.
+//! - K3  after a negative acknowledgement, no later message of the key is delivered until that one is acknowledged.
+//! - K4  periodically all consumers acknowledge everything: then all is delivered and nothing is left.
 //!
-//! Without order (`allowOutOfOrderDelivery`) only K4 and that a message lies with one consumer at a time.
+//! With `allowOutOfOrderDelivery` only K4 applies, and that a message is pending with one consumer at a time.
 
 mod checks;
 
@@ -24,7 +23,7 @@ const CLIENTS: u64 = 32;
 const KEYS: u64 = 300;
 /// Joins, leaves, failures and redeliveries of one run.
 const CHANGES: usize = 10_000;
-/// After so many of them everybody acknowledges everything.
+/// The backlog is drained after this many changes.
 const DRAIN_EVERY: usize = 2_500;
 
 /// One entry. Bits stand for messages.
@@ -32,18 +31,18 @@ const DRAIN_EVERY: usize = 2_500;
 struct ModelEntry {
     key: u64,
     all: u64,
-    /// Not named in any acknowledgement.
+    /// Messages not covered by any acknowledgement.
     left: u64,
     holder: Option<u64>,
     redeliveries: u32,
 }
 
-/// What the promises say of one key.
+/// The model's state of one key.
 #[derive(Debug, Default)]
 struct ModelKey {
     /// Published and never delivered, oldest first.
     unsent: VecDeque<Position>,
-    /// Entries that lie with each consumer.
+    /// Pending entries per consumer.
     held: BTreeMap<u64, u32>,
     /// Failed and not acknowledged.
     failed: BTreeSet<Position>,
@@ -58,7 +57,7 @@ struct World {
     keys: BTreeMap<u64, ModelKey>,
     /// Keys of what was added and is not persisted yet.
     drafts: VecDeque<(u64, u32)>,
-    /// What lies with each connected consumer and is not acknowledged.
+    /// The pending entries of each connected consumer.
     clients: BTreeMap<u64, BTreeSet<Position>>,
     /// Failed entries that their consumers will ask for again.
     retries: Vec<(u64, Position)>,
@@ -116,7 +115,7 @@ impl World {
 
     fn publish(&mut self) {
         if self.entries.len() > 3000 {
-            return; // What waits for keys without a consumer is not to fill the look-ahead.
+            return; // Keep entries of unowned keys from filling the look-ahead.
         }
         for _ in 0..self.rng.range(1, 6) {
             let (key, batch) = (self.rng.below(KEYS), if self.rng.one_in(3) { 5 } else { 0 });
@@ -157,7 +156,7 @@ impl World {
         }
         self.retries.retain(|(client, _)| *client != id);
         if self.clients.is_empty() {
-            // Whoever comes next starts from what is not acknowledged, in order.
+            // The next consumer starts from the unacknowledged entries, in order.
             self.keys.values_mut().for_each(|of_key| of_key.failed.clear());
         }
         self.bed.act(|sub, env| sub.remove_consumer(key(id), env));
@@ -170,7 +169,7 @@ impl World {
         self.bed.act(|sub, env| sub.handle_flow(key(id), permits, env)).unwrap();
     }
 
-    /// Some of what lies with one consumer.
+    /// A random subset of one consumer's pending entries.
     fn some_of(&mut self, id: u64) -> Vec<Position> {
         let held: Vec<Position> = self.clients[&id].iter().copied().collect();
         held.into_iter().filter(|_| self.rng.one_in(3)).take(20).collect()
@@ -192,7 +191,7 @@ impl World {
         self.ack(id, &named);
     }
 
-    /// Acknowledges entries so far that the messages named with each are left.
+    /// Acknowledges entries, leaving the given bits unacknowledged.
     fn ack(&mut self, id: u64, named: &[(Position, u64)]) {
         let mut message_id_of = Vec::new();
         for (position, left) in named {
@@ -213,7 +212,7 @@ impl World {
         self.bed.handle_ack(id, ack);
     }
 
-    /// The entry no longer lies with its consumer.
+    /// Marks the entry as no longer pending.
     fn release(&mut self, position: Position) {
         let known = self.entries.get_mut(&position).unwrap();
         let held = &mut self.keys.get_mut(&known.key).unwrap().held;
@@ -250,7 +249,7 @@ impl World {
         self.changes += 1;
     }
 
-    /// A consumer fails on one message and returns what it has of the key behind it, as clients do; or it has begun them already.
+    /// A consumer nacks one message and, as clients do, returns the key's later ones unless it has already started them.
     fn fail(&mut self) {
         let Some(id) = self.some_client() else { return };
         let held: Vec<Position> = self.clients[&id].iter().copied().collect();
@@ -271,7 +270,7 @@ impl World {
         self.retries.push((id, failed));
         let ids = |positions: &[Position]| positions.iter().map(|position| message_id(*position)).collect();
         let consumer_id = key(id).consumer_id;
-        // What was returned may be named again: nothing comes of it.
+        // Naming returned entries again must have no effect.
         let stale = if self.rng.one_in(4) { returned.clone() } else { Vec::new() };
         handle_nack(
             &mut self.bed,
@@ -288,7 +287,7 @@ impl World {
         self.changes += 1;
     }
 
-    /// The time has come to try a failed message again.
+    /// Requests redelivery of a failed message.
     fn retry(&mut self) {
         if self.retries.is_empty() {
             return;
@@ -300,7 +299,7 @@ impl World {
         }
     }
 
-    /// K4: everybody is there and acknowledges all that it gets.
+    /// K4: all consumers connect and acknowledge everything.
     fn drain(&mut self) {
         self.retries.clear();
         (1..=CLIENTS).for_each(|id| self.join_as(id));

@@ -28,9 +28,9 @@ struct ModelEntry {
     is_ordered: bool,
     delayed: bool,
     all: u64,
-    /// Not yet named in any acknowledgement.
+    /// Not yet covered by any sent acknowledgement.
     unacked: u64,
-    /// Not yet acknowledged durably, as far as clients were told.
+    /// Not yet covered by an acknowledgement response.
     left: u64,
     redelivered: u32,
     holder: Option<u64>,
@@ -61,7 +61,7 @@ struct World {
     entries: BTreeMap<Position, ModelEntry>,
     /// Drafts added and not yet persisted, oldest first.
     drafts: std::collections::VecDeque<Draft>,
-    /// Acknowledgements under way: what each leaves over.
+    /// Acknowledgements in flight, with the bits that each leaves unacknowledged.
     acks: BTreeMap<u64, Vec<(Position, u64)>>,
     /// Positions up to which operators acknowledged, oldest first.
     advancing: std::collections::VecDeque<Position>,
@@ -143,7 +143,7 @@ impl World {
         }
     }
 
-    /// Lets the subscription hear of one outcome; now and then a read fails.
+    /// Delivers one storage event, occasionally turning a read into a failure.
     fn next_event(&mut self) {
         if let Some(ManagedEvent::ReadDone { read, result: Ok(entries) }) = self.bed.events.front()
             && self.rng.one_in(6)
@@ -172,7 +172,7 @@ impl World {
         self.entries.insert(position, known);
     }
 
-    /// Entries become readable before the subscription hears of them.
+    /// Entries become readable before the subscription gets their `Persisted` event.
     fn record_readable(&mut self) {
         let news: Vec<Position> = self
             .bed
@@ -242,7 +242,7 @@ impl World {
         self.bed.act(|sub, env| sub.handle_flow(key(id), permits, env)).unwrap();
     }
 
-    /// Somebody acknowledges some of what it or somebody else got.
+    /// A random consumer acknowledges entries that it or another consumer received.
     fn ack(&mut self) {
         let (Some(id), Some(whose)) = (self.some_client(), self.some_client()) else { return };
         let got = self.clients[&whose].got.clone();
@@ -367,7 +367,7 @@ impl World {
         self.bed.reset(to, partial, MoveReply::Client { conn: OPERATOR, request_id: u64::MAX });
     }
 
-    /// Heals everything: in the end all is delivered and acknowledged.
+    /// Removes all faults and checks that everything is eventually delivered and acknowledged.
     fn finish(&mut self) {
         self.bed.limit.budget = None;
         for id in 1..=CLIENTS {

@@ -18,7 +18,7 @@ use wire::pulsar::command_ack::AckType;
 const CLIENT: MoveReply = MoveReply::Client { conn: ConnId(1), request_id: 99 };
 const ADMIN: MoveReply = MoveReply::Admin(AdminId(7));
 
-/// What connections were told, in order, as short words.
+/// The commands sent to connections, in order, as short strings.
 fn sent(fixture: &Fixture) -> Vec<String> {
     let describe = |(conn, command): &(ConnId, wire::pulsar::BaseCommand)| {
         let what = match command.command.as_ref().unwrap() {

@@ -1,4 +1,4 @@
-//! The pure parts: key ranges, the roster, waiting entries, pending entries.
+//! Unit tests of the data structures: key ranges, round robin, the replay queue and pending entries.
 
 use super::consumer::ConsumerKey;
 use super::key_shared::{KeyRanges, RangeError, SlotRange};
@@ -23,14 +23,14 @@ fn shares(ranges: &KeyRanges) -> BTreeMap<ConsumerKey, u32> {
     ranges.by_owner().into_iter().map(|(owner, ranges)| (owner, ranges.iter().map(width).sum())).collect()
 }
 
-/// How far the counts are off their mean at most, in percent.
+/// The largest deviation of the counts from their mean, in percent.
 fn off_percent(counts: impl IntoIterator<Item = u32>) -> f64 {
     let counts: Vec<f64> = counts.into_iter().map(f64::from).collect();
     let mean = counts.iter().sum::<f64>() / counts.len() as f64;
     counts.iter().map(|count| (count / mean - 1.0).abs() * 100.0).fold(0.0, f64::max)
 }
 
-/// Slots that another consumer has after than before, among those whose consumer is still there.
+/// The number of slots that changed owner, among those whose former owner is still connected.
 fn moved(before: &KeyRanges, after: &KeyRanges) -> usize {
     let stays: BTreeSet<ConsumerKey> = after.iter().map(|(_, owner)| owner).collect();
     let moved = |slot: &u16| before.owner(*slot) != after.owner(*slot);

@@ -1,4 +1,4 @@
-//! Key_Shared consumers that fail on a message: its key goes on only when it is acknowledged.
+//! Tests of negative acknowledgements on Key_Shared: the key is blocked until the message is acknowledged.
 
 use super::retrying::{Retrying, TRACKED_MAX};
 use super::tests_fixture::{Draft, Fixture, key};
@@ -8,7 +8,7 @@ use base::{LedgerId, Position};
 use wire::commands::message_id;
 use wire::pulsar::{CommandNegativeAck, MessageIdData};
 
-/// What the session makes of a consumer that failed on messages.
+/// Decodes and handles a negative acknowledgement as the session would.
 pub(super) fn handle_nack(fixture: &mut Fixture, conn: u64, command: &CommandNegativeAck) {
     fixture.act(|sub, env| sub.handle_failed(key(conn), &decoder::ordered_nack(command), env));
 }

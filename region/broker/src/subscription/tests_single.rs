@@ -229,7 +229,7 @@ fn of_failover_consumers_one_is_active_and_the_next_takes_over() {
 
 #[test]
 fn topics_without_partitions_spread_over_failover_consumers_as_in_pulsar() {
-    // Who was active on Apache Pulsar 4.2.4 for topics of these numbers.
+    // The active consumers observed on Apache Pulsar 4.2.4 for these topics.
     for (number, active) in "aaabaaccbcba".chars().enumerate() {
         let mut fixture = Fixture::new();
         fixture.topic = TopicName::parse(&format!("ring-{number}-dispatch")).unwrap();

@@ -1,4 +1,4 @@
-//! What operators see.
+//! Tests of subscription and consumer stats.
 
 use super::tests_fixture::{Draft, Fixture, key};
 use super::{ConsumerSpec, SubType};

@@ -1,14 +1,14 @@
-//! A topic's part in accounting: it counts what is stored, reads what a former owner has left uncounted, and claims it.
+//! Usage accounting for one topic: counts stored entries, reads those that a previous owner left uncounted, and updates the mark.
 //!
-//! **States**  Shut → AwaitsMark → Behind (entries after the mark are read) → Current → Shut (the log is deleted). Clients are
-//! served all the while.
+//! **States**  Inactive → AwaitsMark → CatchingUp (entries after the mark are read) → Current → Inactive (the log is deleted).
+//! Clients are served throughout.
 //!
 //! **Invariants**
-//! - I1  nothing is trimmed that the mark does not cover, or that is owed.
-//! - I2  a log is deleted when its mark says that all of it is counted and nothing is stored, or after [`DELETE_TIMEOUT`].
-//! - I3  a ledger whose bytes recovery has estimated is measured before the mark passes it: from the mark's on, entry by entry.
+//! - I1  entries that are owed or not covered by the mark are never trimmed.
+//! - I2  a log is deleted once its mark shows everything counted and nothing stored, or after [`DELETE_TIMEOUT`].
+//! - I3  a ledger whose size recovery only estimated is measured entry by entry, from the mark on, before the mark passes it.
 //!
-//! **Not here**  What marks and claims are (`accounting::mark`), counting acknowledgements (`accounting::outflow`).
+//! **Out of scope**  Marks and their updates (`accounting::mark`), counting acknowledgements (`accounting::outflow`).
 
 use crate::accounting::Amount;
 use crate::accounting::accountant::{Accountant, UnloadedTopic};
@@ -25,7 +25,7 @@ use wire::stored::StoredHead;
 
 const DELETE_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// After so many reads in a row that failed, the rest of the ledger stays uncounted: it would hold trimming back for ever.
+/// After this many consecutive failed reads the rest of the ledger stays uncounted; it would block trimming for ever.
 const FAILURES_MAX: u32 = 300;
 const READ_ENTRIES: u32 = 1_000;
 const READ_BYTES: u64 = 1 << 20;
@@ -39,43 +39,43 @@ enum Stage {
     Current,
 }
 
-/// What the accountant knows of the topic.
+/// The topic's state in the accountant's queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum WriteState {
     #[default]
     Idle,
     Scheduled,
     Urgent,
-    /// Its claim is under way.
+    /// Its mark update is in flight.
     InFlight,
 }
 
-/// Of one topic.
+/// Accounting state of one topic.
 #[derive(Debug, Default)]
 pub(crate) struct Account {
     pending: PendingUsage,
     stage: Stage,
     write: WriteState,
-    /// Somebody waits for the next claim.
+    /// The next update must be written without delay.
     is_urgent: bool,
-    /// It was loaded by a sweep, and nobody has come since.
+    /// A sweep loaded the topic, and it has had no request since.
     pub is_sweep_load: bool,
-    /// The log was deleted before its mark said so.
+    /// The log was deleted before its mark was updated, so the sweep must remove the mark.
     keeps_mark: bool,
-    /// A version of the log's record with which a claim was refused.
+    /// The version of the log's record with which an update was rejected.
     outdated_version: u64,
     work: Option<Box<AccountWork>>,
 }
 
-/// What few topics do at a time.
+/// State for catch-up and deletion, boxed because few topics need it at a time.
 #[derive(Debug, Default)]
 struct AccountWork {
-    /// What former owners stored and is not counted; before the mark is known, all of it.
+    /// Uncounted entries of previous owners; the whole log until the mark is known.
     gap: Option<Span>,
     /// The ledger in which the gap begins, and its bytes before that (I3).
     measured: Option<(LedgerId, u64)>,
     reading: Option<ReadId>,
-    /// When the mark is asked for again, or the log is read again.
+    /// When to retry reading the mark or the log.
     retry_at: Option<Mono>,
     failures: u32,
     /// When the log is deleted at the latest (I2).
@@ -83,7 +83,7 @@ struct AccountWork {
 }
 
 impl Account {
-    /// An entry became durable.
+    /// Counts an entry that became durable.
     pub(super) fn count_stored(&mut self, position: Position, head: &StoredHead, bytes: u64) {
         self.pending.position = position;
         self.count_in(head, bytes);
@@ -110,14 +110,15 @@ impl Account {
 impl Topic {
     // ---- opening ----
 
-    /// The log is open, and nothing was added or acknowledged yet.
+    /// Called when the log is open, before any add or acknowledgement.
     pub(super) fn open_account(&mut self, env: &mut TopicEnv<'_>) {
         if let Some(record) = OutflowRecord::durable(&self.ledger) {
             (self.outflow.may_owe, self.outflow.record) = (record.oldest_owed().is_some(), record);
         }
         let last = self.ledger.last_confirmed();
         self.account.pending.position = last;
-        // The first message finds the mark of a former log of this name, unless what that holds keeps producers out.
+        // A new log skips reading the mark: its first update finds any mark of an earlier log of this name. With a quota, that
+        // mark's bytes could block producers.
         let has_quota =
             env.core.directory.tenant(self.name.tenant()).is_some_and(|info| info.max_stored_bytes.is_some());
         if last == Position::EARLIEST && self.ledger.epoch() == Epoch(1) && !has_quota {
@@ -141,7 +142,7 @@ impl Topic {
             None => UsageMark { position: last, ..UsageMark::default() },
         };
         if mark.position > last {
-            mark.position = Position::EARLIEST; // It is of a former log of this name.
+            mark.position = Position::EARLIEST; // The mark belongs to an earlier log of this name.
         }
         (account.pending.mark, account.pending.version) = (mark, found.map(|found| found.version));
         (work.gap, work.retry_at) = ((mark.position < last).then(|| (mark.position.next(), last)), None);
@@ -150,7 +151,7 @@ impl Topic {
         self.measure(mark.position, 0, env);
     }
 
-    /// An entry of a former owner adds these bytes to its ledger; with the last one that is measured (I3).
+    /// Adds the bytes of a previous owner's entry to its ledger's size, which is corrected at the last entry (I3).
     fn measure(&mut self, position: Position, bytes: u64, env: &TopicEnv<'_>) {
         let Some(work) = &mut self.account.work else { return };
         if position.entry == EntryId(0) && bytes > 0 {
@@ -167,7 +168,7 @@ impl Topic {
 
     // ---- after every input ----
 
-    /// Does what can be done; true when the log has effects to settle.
+    /// Makes all possible progress; true if the log has effects to settle.
     pub(super) fn settle_account(&mut self, env: &mut TopicEnv<'_>) -> bool {
         if self.account.stage == Stage::Inactive || !matches!(self.phase, Phase::Ready | Phase::Deleting) {
             return false;
@@ -227,7 +228,7 @@ impl Topic {
         }
     }
 
-    /// A read is answered; false when it is not the account's.
+    /// Handles a completed read; false if accounting did not start it.
     pub(super) fn handle_account_read(
         &mut self,
         read: ReadId,
@@ -264,7 +265,7 @@ impl Topic {
         }
     }
 
-    /// These are the entries up to `through` of what was to be read.
+    /// Counts `entries`, which cover the pending range up to `through`.
     fn count_read(&mut self, entries: &[Entry], through: Position, env: &TopicEnv<'_>) {
         let Some(gap) = self.account.work.as_mut().map(|work| &mut work.gap).filter(|gap| gap.is_some()) else {
             let log = LogAccess { now: env.now, ledger: &mut self.ledger, fx: &mut self.ledger_fx };
@@ -282,7 +283,7 @@ impl Topic {
         }
     }
 
-    // ---- claims ----
+    // ---- mark updates ----
 
     fn log_summary(&self, outflow: Option<OutflowTotals>) -> LogSummary {
         let stored = match self.phase {
@@ -298,7 +299,7 @@ impl Topic {
         self.log_summary(OutflowRecord::durable(&self.ledger).map(|record| record.passed))
     }
 
-    /// Whether there is a claim to make, at the latest when the cursors are durable.
+    /// Whether the mark needs an update, now or once the cursors are durable.
     fn has_unwritten_usage(&self) -> bool {
         let passed = Some(self.outflow.record.passed).filter(|passed| passed.series != 0);
         self.account.is_current() && self.account.pending.next_update(&self.log_summary(passed)).is_some()
@@ -311,7 +312,7 @@ impl Topic {
             && !self.has_unwritten_usage()
     }
 
-    /// The topic has settled: tells the accountant what there is to write.
+    /// Queues unwritten usage with the accountant. Called after the topic has settled.
     pub(crate) fn report_account(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep) {
         if let Some(outflow) = self.outflow.if_used() {
             accountant.add(now, self.name.namespace(), outflow.take_unmarked());
@@ -322,7 +323,7 @@ impl Topic {
         let account = &self.account;
         let is_awaited = account.is_urgent || account.is_sweep_load || matches!(self.phase, Phase::Deleting);
         let wanted = if is_awaited { WriteState::Urgent } else { WriteState::Scheduled };
-        // A log that closes has its last word when it is closed.
+        // A closing log reports its final usage once it is closed.
         if account.write >= wanted || account.outdated_version == self.ledger.record_version() || !self.ledger.is_open()
         {
             return;
@@ -342,7 +343,7 @@ impl Topic {
         if self.account.keeps_mark || (self.account.stage != Stage::Inactive && !is_whole) {
             sweep.schedule(now);
         }
-        // A topic that gave up may not have heard of its last entries.
+        // An aborted topic may have missed the confirmation of its last entries.
         if self.account.is_current()
             && self.account.pending.position == self.ledger.last_confirmed()
             && self.ledger.is_record_idle()
@@ -352,7 +353,7 @@ impl Topic {
         }
     }
 
-    /// It is the topic's turn. One that has no claim now is touched again by what it waits for.
+    /// Called by the accountant. If no update is possible now, the event that the topic waits for queues it again.
     pub(crate) fn take_mark_update(&mut self) -> Option<MarkUpdate> {
         let is_allowed = self.account.is_current() && self.ledger.is_open() && self.ledger.is_record_idle();
         let update = is_allowed.then(|| self.account.pending.next_update(&self.durable_summary())).flatten();
@@ -377,13 +378,13 @@ impl Topic {
         if let Some(outflow) = self.outflow.if_used() {
             outflow.prune(&self.ledger);
         }
-        // For a producer that was being admitted when the tenant reached its limit.
+        // Covers a producer that was being admitted when the tenant reached its limit.
         if !self.producers.is_empty() && env.core.check_storage_quota(self.name.tenant()).is_err() {
             self.enforce_storage_quota(env);
         }
     }
 
-    /// The tenant stores as much as it may. Producers are told why when they come back.
+    /// Closes all producers because the tenant reached its storage quota. They get the reason when they reconnect.
     pub(crate) fn enforce_storage_quota(&mut self, env: &mut TopicEnv<'_>) {
         if self.is_ready() {
             self.takeovers.record_departure();
@@ -393,17 +394,17 @@ impl Topic {
 
     // ---- deleting ----
 
-    /// Nobody is connected any more (I2).
+    /// Starts the deletion, which waits for accounting (I2). All clients are disconnected.
     pub(crate) fn delete_when_counted(&mut self, env: &TopicEnv<'_>) {
         self.phase = Phase::Deleting;
         if self.account.stage == Stage::Inactive {
-            self.account.keeps_mark = true; // It is locked: nothing of it can be read.
+            self.account.keeps_mark = true; // Its encryption key is missing, so nothing can be read.
             return self.ledger.delete(env.now, &mut self.ledger_fx);
         }
         self.account.work.get_or_insert_default().delete_by = Some(env.now.mono + DELETE_TIMEOUT);
     }
 
-    /// What removes the mark with the topic's record.
+    /// The write that deletes the mark together with the topic's record.
     pub(super) fn mark_deletion(&self) -> Option<Write> {
         let is_deleted = self.account.pending.version.is_some() && !self.account.keeps_mark;
         is_deleted.then(|| Write::Delete { key: tenancy::keys::usage_mark_key(&self.name) })

@@ -1,9 +1,9 @@
-//! What replicated subscriptions of a topic have acknowledged, for operators who compare regions.
+//! Cross-region comparison of the acknowledgements of a topic's replicated subscriptions.
 //!
-//! **What**  A region claims all that it has acknowledged, in pieces of [`CLAIM_PIECES`], as it would tell another region; and it says
-//! what of another one's claim stands here and is not acknowledged.
+//! A region exports its acknowledgements as claims of [`CLAIM_PIECES`] items each, in the ack replication format. Given another
+//! region's claim, it reports which of those entries exist here and are unacknowledged.
 //!
-//! **Not here**  Comparing (`parity::AckCheck`), the sets (`cursors`), who may ask (`admin`).
+//! **Out of scope**  The comparison (`parity::AckCheck`), the ack sets (`cursors`), authorization (`admin`).
 
 use crate::admin_command::{AdminReply, FailureKind};
 use crate::env::SubId;
@@ -14,7 +14,7 @@ use base::{Position, SubscriptionName};
 use cursors::{AckDiff, AckSync, CursorView};
 use parity::{AckCheckRequest, AckCheckResponse, HexBytes, MissingAcks};
 
-/// Ranges and words of batches in one claim: it comes back in a request, which has a bound.
+/// Ack ranges and batch bitset words per claim. A claim is sent back in a request, whose size is limited.
 const CLAIM_PIECES: usize = 16_384;
 
 impl Topic {

@@ -1,4 +1,4 @@
-//! What operators ask of a loaded topic.
+//! Admin operations on a loaded topic.
 
 use crate::admin_command::{AdminFailure, AdminReply, FailureKind, Force, LocatedEntry, MessageIdView, TopicOp};
 use crate::env::SubId;
@@ -20,7 +20,7 @@ use meta_api::Write;
 use std::collections::BTreeMap;
 use wire::stored::StoredHead;
 
-/// Operators' requests that wait for storage.
+/// Admin requests that wait for storage.
 #[derive(Debug, Default)]
 pub(crate) struct AdminPending {
     reads: FixedMap<ReadId, AdminId>,
@@ -28,15 +28,15 @@ pub(crate) struct AdminPending {
     cursors: FixedMap<u64, MoveReply>,
     unloading: Vec<AdminId>,
     deleting: Vec<AdminId>,
-    /// The topic is deleted because nobody uses it, and with its record these.
+    /// Set while the topic is deleted for inactivity: further writes for the transaction that deletes its record.
     pub(crate) inactive: Option<Vec<Write>>,
     terminating: Vec<AdminId>,
-    /// The change of the record that says so; `None` until the last message is known.
+    /// The record change that stores the termination; `None` until the last message is known.
     termination: Option<u64>,
     pub(super) digests: DigestReads,
     pub(super) entry_queries: FixedMap<ReadId, (AdminId, EntryQuery)>,
     pub(super) truncation: Option<Truncation>,
-    /// Who waits for which change of the record.
+    /// Requests that wait for a record change, with its number.
     pub(super) record_waiters: Vec<(u64, AdminId)>,
 }
 
@@ -48,7 +48,7 @@ pub(crate) fn fail(out: &mut Outbox, id: AdminId, kind: FailureKind, reason: imp
     reply(out, id, AdminReply::Failed(AdminFailure::new(kind, reason)));
 }
 
-/// Answers whoever waits for a cursor to be moved or deleted.
+/// Responds to the requester of a cursor move or deletion.
 pub(crate) fn respond_move(to: MoveReply, result: Result<(), String>, out: &mut Outbox) {
     match (to, result) {
         (MoveReply::Ignore, _) => (),
@@ -71,7 +71,7 @@ impl AdminPending {
         self.cursors.insert(ctx, reply);
     }
 
-    /// A cursor operation that an operator or a client waits for is done; false when nobody does.
+    /// Responds to the request that waits for this cursor operation; false if there is none.
     pub(crate) fn cursor_done(&mut self, ctx: u64, result: &Result<(), CursorError>, out: &mut Outbox) -> bool {
         let Some(reply) = self.cursors.remove(&ctx) else { return false };
         respond_move(reply, result.clone().map_err(|error| error.to_string()), out);
@@ -84,7 +84,7 @@ impl AdminPending {
         }
     }
 
-    /// The topic ended before these were answered.
+    /// Fails all pending requests because the topic has ended.
     pub(crate) fn fail_all(&mut self, reason: &str, out: &mut Outbox) {
         let mut ids: Vec<AdminId> = self.reads.drain().map(|(_, id)| id).collect();
         ids.extend(self.digests.drain().map(|(_, (id, _))| id));
@@ -192,8 +192,7 @@ impl Topic {
         self.with_sub(sub, env, |sub, sub_env| act(sub, MoveReply::Admin(id), sub_env));
     }
 
-    /// Gives a subscription other properties than its clients did; what the broker keeps there stays. The reply leaves when that is
-    /// durable.
+    /// Replaces a subscription's user properties and keeps the broker's own. The reply is sent once that is durable.
     fn set_properties(
         &mut self,
         id: SubId,
@@ -263,7 +262,7 @@ impl Topic {
         }
     }
 
-    /// A read that an operator or the backlog guard waits for; false when neither does.
+    /// Handles a read for an admin request or the backlog check; false if neither started it.
     pub(crate) fn handle_admin_read(
         &mut self,
         read: ReadId,
@@ -286,7 +285,7 @@ impl Topic {
         true
     }
 
-    /// The first message at a time, for an operator.
+    /// Responds to an admin request for the first message at a given time.
     pub(crate) fn respond_found(
         &mut self,
         outcome: Result<Option<Position>, String>,
@@ -311,13 +310,13 @@ impl Topic {
         self.settle_termination(env);
     }
 
-    /// Writes down that the topic is terminated, once the last message that was taken before is stored.
+    /// Stores the termination once the last message accepted before it is durable.
     pub(crate) fn settle_termination(&mut self, env: &mut TopicEnv<'_>) {
         let is_written = self.admin.terminating.is_empty() || self.admin.termination.is_some();
         if is_written || self.publishing.unanswered() > 0 {
             return;
         }
-        // When they come back they hear why: some clients do not understand it from a refused message.
+        // Producers get the error when they reconnect: some clients do not understand it as a send error.
         self.disconnect_producers(env);
         self.terminated = Some(self.ledger.last_confirmed());
         self.record.value.terminated = self.terminated;
@@ -368,12 +367,12 @@ impl Topic {
         self.delete_when_counted(env);
     }
 
-    /// The log is gone; now the record and what only this topic has.
+    /// The log is deleted; next are the topic's record and the metadata that only this topic uses.
     pub(crate) fn handle_log_deleted(&mut self, result: Result<(), DeleteError>, env: &mut TopicEnv<'_>) {
         if let Err(error) = result {
             return self.abort(format!("the log could not be deleted: {error}"), env);
         }
-        // The mark comes first: nobody sees the topic gone without it.
+        // The tombstone comes first, so that no reader sees the topic deleted without it.
         let mut more = env.core.tombstone_topic(env.now, &self.name, None);
         // A partitioned topic of the same name keeps the policies.
         if env.core.directory.partitions(&self.name).is_none() {

@@ -1,7 +1,7 @@
-//! Requests of operators that depend on what entries hold: each reads a little, then answers or reads again.
+//! Admin requests that read entries: each reads a little, then responds or reads again.
 //!
-//! **What**  The log may be trimmed and the subscription deleted while a read is under way, so an inquiry keeps positions
-//! and names, and looks both up again.
+//! The log may be trimmed and the subscription deleted during a read, so a query keeps positions and names and resolves both
+//! again.
 
 use crate::admin_command::{AdminReply, FailureKind, MessageIdView, StartAt};
 use crate::io::AdminId;
@@ -12,11 +12,11 @@ use base::{Position, SubscriptionName};
 use managed::{AckSet, Cursor, Entry, Read, ReadError, ReadId};
 use wire::stored::StoredHead;
 
-/// What is read and looked at before others have their turn.
+/// Limits of one read, after which the query yields.
 const READ_ENTRIES: u32 = 1_000;
 const READ_BYTES: u64 = 1 << 20;
 
-/// Why entries are read.
+/// The purpose of a read.
 #[derive(Debug)]
 pub(super) enum EntryQuery {
     Index(IndexSearch),
@@ -25,7 +25,7 @@ pub(super) enum EntryQuery {
     Trace { position: Position, index: Option<u32> },
 }
 
-/// A binary search: the message numbered `index` is behind `after` and not behind `up_to`, if the log still has it.
+/// A binary search: the message with `index` lies in (`after`, `up_to`], if the log still has it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct IndexSearch {
     index: u64,
@@ -68,7 +68,7 @@ impl Topic {
         self.start_query(id, EntryQuery::Reset { name, position, passed }, position, 1, env);
     }
 
-    /// Entries were read; false when no inquiry waits for them.
+    /// Handles a completed read; false if no query started it.
     pub(super) fn handle_query_read(
         &mut self,
         read: ReadId,
@@ -150,7 +150,7 @@ impl Topic {
         let left = self.ledger.entries_after(search.after).saturating_sub(self.ledger.entries_after(search.up_to));
         match self.ledger.position_at(search.after.next(), left / 2).filter(|_| left > 0) {
             Some(middle) => self.start_query(id, EntryQuery::Index(search), middle, 1, env),
-            // It was trimmed: whoever seeks it gets the oldest that is left.
+            // The message was trimmed; a seek to this position starts at the oldest remaining one.
             None => self.respond_position(id, Position::EARLIEST, env),
         }
     }
@@ -165,7 +165,7 @@ impl Topic {
     }
 }
 
-/// A batch without its first messages.
+/// The ack set of a batch whose first `passed` messages are acknowledged.
 fn unacked_after(messages: u32, passed: u32) -> AckSet {
     let mut left = AckSet::all_unacked(messages);
     (0..passed).for_each(|index| left.ack(index));

@@ -1,14 +1,13 @@
-//! Entries of a region that is gone, brought by those that have them to those that lack some.
+//! Backfill: the surviving regions exchange the entries of an unreachable region.
 //!
-//! **What**  While a region can be reached, its own links bring its entries everywhere. When it cannot, the others may have got
-//! different parts of what it published last: of all that have most, the first by number sends the rest on. Positions on such a
-//! link are those at the origin, so the exact successor is taken from whoever comes with it, and the origin finds everything in order
-//! when it is back.
+//! While a region is reachable, its own links replicate its entries. Once it is not, the others may hold different amounts of its
+//! last entries. Of the regions that have the most, the one with the lowest number sends the rest. Backfill links use origin
+//! positions, so a receiver accepts the exact successor from any sender, and the origin can resume normally when it returns.
 //!
 //! **Invariants**
-//! - I1  a link exists while the origin is out of reach and the other region is known to lack something.
+//! - I1  a link exists while the origin is unreachable and the target region is known to lack some of its entries.
 //!
-//! **Not here**  Why the log still has these entries (`links`: the cursor of a region waits for them).
+//! **Out of scope**  Retention of these entries (`links`: the target region's cursor waits for them).
 
 use crate::accounting::Amount;
 use crate::context::BrokerContext;
@@ -25,15 +24,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::region::RegionFrame;
 use wire::stored::StoredHead;
 
-/// Who gets entries, and who published them.
+/// The target region and the origin region.
 type BackfillKey = (RegionName, RegionId);
 
-/// What a link waits for.
+/// A log read that a link waits for.
 #[derive(Clone, Copy, Debug)]
 struct PendingRead {
     read: Option<ReadId>,
     id: RequestId,
-    /// Entries before this one, by their names, are not wanted.
+    /// Entries with a lower origin position are skipped.
     from: Position,
     entries_max: u32,
     bytes_max: u64,
@@ -44,7 +43,7 @@ struct BackfillLink {
     reading: Option<PendingRead>,
 }
 
-/// The links of one topic.
+/// The backfill links of one topic.
 #[derive(Default)]
 pub(crate) struct BackfillLinks(BTreeMap<BackfillKey, BackfillLink>);
 
@@ -53,7 +52,7 @@ impl BackfillLinks {
         self.0.values().fold(None, |next, link| earliest(next, link.sender.next_deadline()))
     }
 
-    /// Ends every link.
+    /// Closes every link.
     pub(crate) fn stop(&mut self, reason: &str, out: &mut Outbox) {
         for ((region, _), mut link) in std::mem::take(&mut self.0) {
             let mut fx = Effects::new();
@@ -68,7 +67,7 @@ impl BackfillLinks {
 }
 
 impl Topic {
-    /// Starts and ends links (I1): regions came or went, or told what they have.
+    /// Starts and stops links (I1) after regions connected, disconnected or reported their positions.
     pub(crate) fn reconcile_backfill(&mut self, env: &mut TopicEnv<'_>) {
         if !self.is_ready() {
             return;
@@ -119,7 +118,7 @@ impl Topic {
         self.with_backfill(&key, env, LinkSender::handle_connected);
     }
 
-    /// The log as far as one region published it, in its own positions.
+    /// The part of the log that `origin` published, in origin positions.
     fn origin_view(&self, origin: RegionId) -> LogView {
         let trimmed_up_to = self.log.origin_index.trimmed_up_to(origin, self.ledger.trimmed_up_to());
         let last_confirmed = self.log.origins.durable(origin).unwrap_or(Position::EARLIEST);
@@ -149,7 +148,7 @@ impl Topic {
                         let reading = PendingRead { read: None, id, from, entries_max, bytes_max };
                         self.read_backfill(key, reading, &mut fx, env);
                     }
-                    // The region itself says what it has whenever a link begins.
+                    // No cursor is kept: the target region reports its position whenever a link opens.
                     LinkEffect::Acked(_) | LinkEffect::Rewound(_) => (),
                     LinkEffect::Alarm(alarm) => {
                         let origin = env.core.region_names.get(&key.1).map_or("unknown", RegionName::as_str);
@@ -161,7 +160,7 @@ impl Topic {
         }
     }
 
-    /// Reads from where the wanted entry stands here, or may stand.
+    /// Reads from the earliest local position at which the wanted entry can be.
     fn read_backfill(
         &mut self,
         key: &BackfillKey,
@@ -176,7 +175,7 @@ impl Topic {
         }
     }
 
-    /// Reads until an entry of the origin is found, or the end.
+    /// Reads until it finds an entry of the origin or reaches the end of the log.
     fn scan_backfill(
         &mut self,
         key: &BackfillKey,
@@ -223,7 +222,7 @@ impl Topic {
         }
     }
 
-    /// A read is answered; false when it is none of these links'.
+    /// Handles a completed read; false if no backfill link started it.
     pub(crate) fn handle_backfill_read(
         &mut self,
         read: ReadId,
@@ -250,7 +249,7 @@ impl Topic {
         true
     }
 
-    /// A frame that answers a link; false when it is none of these.
+    /// Handles a response frame; false if it is not for a backfill link.
     pub(crate) fn handle_backfill_frame(&mut self, frame: &RegionFrame, env: &mut TopicEnv<'_>) -> bool {
         let number = frame.link().map(link_number);
         let found = self.links.backfill.0.iter().find(|(_, link)| Some(link.sender.number()) == number);
@@ -259,7 +258,7 @@ impl Topic {
         true
     }
 
-    /// The log grew or was trimmed.
+    /// Called when the log grew or was trimmed.
     pub(crate) fn wake_backfill(&mut self, env: &mut TopicEnv<'_>) {
         for key in self.links.backfill.0.keys().cloned().collect::<Vec<_>>() {
             let view = self.origin_view(key.1);
@@ -276,7 +275,7 @@ impl Topic {
     }
 }
 
-/// Those entries that a region published, from one of them on, as they are called there.
+/// The entries that `origin` published, starting at `from`, under their origin positions.
 fn entries_of((to, origin): &BackfillKey, from: Position, entries: Vec<Entry>) -> Vec<LinkEntry> {
     let of_origin = entries.into_iter().filter_map(|entry| {
         let head = StoredHead::decode(&entry.data.head).ok()?;

@@ -1,13 +1,12 @@
-//! Keeping a topic's backlog within its quota, and messages within their time to live.
+//! Enforcement of backlog quotas and message TTL.
 //!
-//! **What**  The backlog is what the slowest durable subscription has not acknowledged. Size is known at any moment; age needs
-//! the time at which this region took the oldest such entry, which is read when the position changes. Clocks of producers
-//! do not matter.
+//! The backlog is everything that the slowest durable subscription has not acknowledged. Its size is always known. Its age is the
+//! broker timestamp of its oldest entry, which is read when that position changes. Producer clocks are not used.
 //!
 //! **Invariants**
-//! - I1  while the log grows and a quota or a time to live is set, it is judged every [`CHECK_INTERVAL`]; so a backlog passes
-//!   its quota by at most that much ingress.
-//! - I2  a backlog that stands still is judged next when its oldest entry becomes too old, or after [`IDLE_CHECK_INTERVAL`]; and within
+//! - I1  while the log grows and a quota or TTL is set, the backlog is checked every [`CHECK_INTERVAL`], so it exceeds its
+//!   quota by at most that interval's ingress.
+//! - I2  an unchanged backlog is next checked when its oldest entry becomes too old, or after [`IDLE_CHECK_INTERVAL`]; and within
 //!   [`CHECK_INTERVAL`] when its slowest subscription moves.
 
 use crate::env::SubId;
@@ -23,20 +22,20 @@ use std::time::Duration;
 use tenancy::BacklogAction;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// Subscriptions that one check moves forward, slowest first; the others follow with the next checks.
+/// Subscriptions that one check advances, slowest first; later checks handle the rest.
 pub(super) const EXPIRED_AT_ONCE_MAX: usize = 2_000;
-/// So late a jump of the wall clock is noticed.
+/// Bounds how late a jump of the wall clock is noticed.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 
-/// What is known about the oldest unacknowledged message, and when to look again.
+/// The oldest unacknowledged entry and the time of the next check.
 #[derive(Debug, Default)]
 pub(crate) struct BacklogGuard {
     due: Option<Mono>,
-    /// The oldest unacknowledged entry and when this region took it.
+    /// The oldest unacknowledged entry and its broker timestamp.
     oldest: Option<(Position, u64)>,
-    /// A search for what is too old is under way.
+    /// A search for expired entries is running.
     expiring: bool,
-    /// The slowest mark-delete, while `due` counts on its staying there (I2).
+    /// The slowest mark-delete position, while `due` assumes that it does not move (I2).
     idle_at: Option<Position>,
     expiries: VecDeque<ExpireAll>,
 }
@@ -50,7 +49,7 @@ struct ExpireAll {
     reply: MoveReply,
 }
 
-/// What to do with everything before a position found by time.
+/// The subscriptions to expire once a search by time has found the position.
 #[derive(Debug)]
 pub(crate) struct ExpiryTarget {
     /// `None`: all durable subscriptions.
@@ -87,7 +86,7 @@ impl Topic {
             || policies.storage.message_ttl_s.is_some()
     }
 
-    /// The log grew or the policies changed: judge soon.
+    /// Schedules a check because the log grew or the policies changed.
     pub(crate) fn arm_backlog(&mut self, env: &TopicEnv<'_>) {
         if self.backlog.if_used().and_then(|backlog| backlog.idle_at.take()).is_some() {
             self.backlog.due = self.backlog.due.filter(|due| *due < env.now.mono + CHECK_INTERVAL);
@@ -97,7 +96,7 @@ impl Topic {
         }
     }
 
-    /// An operator does not want to wait for the next look.
+    /// Runs the check immediately, for an admin request.
     pub(crate) fn check_backlog_now(&mut self, env: &mut TopicEnv<'_>) {
         if self.is_ready() && self.has_backlog_limit() {
             self.backlog.due = Some(env.now.mono);
@@ -138,7 +137,7 @@ impl Topic {
         }
     }
 
-    /// For how long the backlog behind this mark-delete breaks no rule if it stands still; `None`: unknown, or not for long (I2).
+    /// How long an unchanged backlog after `mark_delete` stays within all limits; `None` if unknown or short (I2).
     fn time_within_limits(&self, mark_delete: Position, env: &TopicEnv<'_>) -> Option<Duration> {
         let (_, broker_ms) =
             self.backlog.oldest.filter(|(known, _)| *known == self.ledger.next_position(mark_delete))?;
@@ -153,8 +152,8 @@ impl Topic {
         Some(left.fold(IDLE_CHECK_INTERVAL, Duration::min)).filter(|left| *left > CHECK_INTERVAL)
     }
 
-    /// After every input: a backlog that stands still no longer is judged soon (I2), and so is one that came without a publish:
-    /// by loading, a new subscription, a seek.
+    /// Runs after every input. Schedules a check if an idle backlog moved (I2), or if a backlog appeared without a publish: by
+    /// loading, a new subscription or a seek.
     pub(crate) fn track_backlog(&mut self, env: &TopicEnv<'_>) {
         if self.backlog.due.is_none()
             && self.has_backlog_limit()
@@ -168,7 +167,7 @@ impl Topic {
         }
     }
 
-    /// Reads the time of the oldest unacknowledged entry when it is another one than before.
+    /// Reads the timestamp of the oldest unacknowledged entry if that entry changed.
     fn refresh_oldest(&mut self, env: &mut TopicEnv<'_>) {
         let Some((mark_delete, _)) = self.slowest() else {
             self.backlog.oldest = None;
@@ -194,7 +193,7 @@ impl Topic {
         }
     }
 
-    /// Producers are closed; when they come back they are told why (`check_producer`).
+    /// Closes all producers. They get the reason when they reconnect (`check_producer`).
     fn close_producers_over_quota(&mut self, env: &mut TopicEnv<'_>) {
         self.takeovers.record_departure();
         for key in self.producers.take_all() {
@@ -202,7 +201,7 @@ impl Topic {
         }
     }
 
-    /// Acknowledges for every durable subscription that is behind until at most `bytes` are left.
+    /// Advances lagging durable subscriptions until at most `bytes` of backlog remain.
     fn evict_to_bytes(&mut self, bytes: u64, env: &mut TopicEnv<'_>) {
         let first = self.ledger.first_position();
         let (mut low, mut high) = (0, self.ledger.total_entries());
@@ -235,7 +234,7 @@ impl Topic {
         self.search_time(target, purpose, env);
     }
 
-    /// Everything before the found position is too old; `None` means everything.
+    /// Expires everything before the found position; `None` means all entries.
     pub(crate) fn handle_expire_found(
         &mut self,
         outcome: Result<Option<Position>, String>,
@@ -288,7 +287,7 @@ impl Topic {
         }
     }
 
-    /// The topic ends before these requests have reached every subscription.
+    /// Fails unfinished expiry requests because the topic has ended.
     pub(super) fn fail_expiries(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
         for expiry in self.backlog.if_used().into_iter().flat_map(|backlog| backlog.expiries.drain(..)) {
             respond_move(expiry.reply, Err(reason.to_owned()), env.out);

@@ -1,9 +1,9 @@
-//! Stats that say how old the backlog is: the first unacknowledged entries are read for their times.
+//! Backlog age in topic stats, read from the timestamps of the first unacknowledged entries.
 //!
 //! **Invariants**
-//! - I1  stats do not hang with the storage: after [`AGE_TIMEOUT`] they come without the age. Whoever asked for the time of each
-//!   subscription gets all of them or a refusal, within [`PER_SUBSCRIPTION_TIMEOUT`].
-//! - I2  a request has one read under way at most, and a backlog that stands still is read once.
+//! - I1  stats do not hang when storage does: after [`AGE_TIMEOUT`] they are returned without the age. A request for the time of
+//!   each subscription gets all of them or an error, within [`PER_SUBSCRIPTION_TIMEOUT`].
+//! - I2  a request has at most one read in flight, and an unchanged backlog is read only once.
 
 use crate::admin_command::{AdminReply, FailureKind};
 use crate::io::AdminId;
@@ -23,24 +23,24 @@ use wire::payload::PayloadHints;
 const AGE_TIMEOUT: Duration = Duration::from_millis(500);
 const PER_SUBSCRIPTION_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Requests for stats that wait for the log; the admin API bounds them.
+/// Stats requests that wait for the log; the admin API limits their number.
 #[derive(Debug, Default)]
 pub(crate) struct StatsRequests {
     waiting: Vec<(ReadId, AgeRequest)>,
-    /// Those whose subscriptions are still being collected, and since when the first waits for its next step.
+    /// Requests whose subscription stats are still being collected, each with the time since which it waits for a step.
     collecting: VecDeque<(StatsJob, Mono)>,
-    /// The oldest entry of the backlog, when it was last asked for (I2).
+    /// The oldest backlog entry as of the last request (I2).
     cached: Option<(Position, EntryTimes)>,
 }
 
 untouched!(StatsRequests);
 
-/// Unix milliseconds.
+/// Timestamps of an entry, in Unix milliseconds.
 #[derive(Clone, Copy, Debug)]
 struct EntryTimes {
-    /// By the clock of this region, which quotas and expiry go by.
+    /// Broker timestamp in this region; used by quotas and expiry.
     broker_ms: u64,
-    /// By that of the producer.
+    /// Publish time by the producer's clock.
     published_ms: u64,
 }
 
@@ -52,7 +52,7 @@ struct AgeRequest {
     stats: Box<TopicStats>,
     /// The first entry of the slowest durable subscription.
     oldest: Option<Position>,
-    /// Entries that are still to be read, and whose backlogs begin with them.
+    /// Entries still to read, each with the subscriptions whose backlog starts there.
     unread: BTreeMap<Position, Vec<SubscriptionName>>,
 }
 
@@ -105,7 +105,7 @@ impl Topic {
         }
     }
 
-    /// The topic ends.
+    /// Fails the queued requests because the topic has ended.
     pub(super) fn fail_collecting(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
         for (job, _) in self.stats_requests.if_used().into_iter().flat_map(|pending| pending.collecting.drain(..)) {
             fail(env.out, job.id, FailureKind::Unavailable, reason.to_owned());
@@ -137,7 +137,7 @@ impl Topic {
         self.read_times(AgeRequest { id, dated, until, stats, oldest, unread }, env);
     }
 
-    /// A read that stats wait for; false when none do.
+    /// Handles a completed read; false if no stats request started it.
     pub(crate) fn handle_age_read(
         &mut self,
         read: ReadId,
@@ -156,7 +156,7 @@ impl Topic {
         true
     }
 
-    /// Answers those whose time is over by then (I1).
+    /// Responds to the requests whose deadline is at or before `by` (I1).
     pub(crate) fn expire_age_requests(&mut self, by: Mono, env: &mut TopicEnv<'_>) {
         while let Some(index) = self.stats_requests.waiting.iter().position(|(_, request)| request.until <= by) {
             let (_, request) = self.stats_requests.waiting.remove(index);
@@ -180,7 +180,7 @@ impl Topic {
         self.respond_with_ages(request, env);
     }
 
-    /// The next entry of a request has these times; `None`: it was trimmed meanwhile.
+    /// Records the timestamps of a request's next entry; `None`: it was trimmed meanwhile.
     fn record_times(&mut self, request: &mut AgeRequest, times: Option<EntryTimes>, env: &TopicEnv<'_>) {
         let (Some((first, names)), Some(times)) = (request.unread.pop_first(), times) else { return };
         if request.oldest == Some(first) {
@@ -213,6 +213,6 @@ fn times_of(entries: &[Entry]) -> Option<EntryTimes> {
     let entry = entries.first()?;
     let taken_ms = broker_ms(entry)?;
     let published_ms = PayloadHints::scan(&entry.data.body).map_or(taken_ms, |hints| hints.publish_time_ms);
-    // Tools read it as a signed number, whatever a producer wrote.
+    // Tools parse it as a signed number, and a producer may send any value.
     Some(EntryTimes { broker_ms: taken_ms, published_ms: published_ms.min(i64::MAX.unsigned_abs()) })
 }

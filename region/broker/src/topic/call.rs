@@ -1,4 +1,4 @@
-//! What may be asked of a topic that is perhaps still opening.
+//! Requests to a topic that may have to wait until it is open.
 
 use crate::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
 use crate::event::ErrorCode;
@@ -32,14 +32,14 @@ impl ClientHandle {
 pub(crate) enum TopicCall {
     Produce(Box<ProducerSpec>),
     Subscribe(Box<SubscribeSpec>),
-    /// Somebody without a consumer acknowledges.
+    /// An acknowledgement without a consumer.
     AckFor {
         conn: ConnId,
         request_id: u64,
         subscription: SubscriptionName,
         ids: Vec<AckedId>,
     },
-    /// A consumer asks which message is the last: a topic that is opening does not know yet, and is not empty.
+    /// A last-message-id request. It must wait, because an opening topic would wrongly appear empty.
     LastMessage {
         key: ConsumerKey,
         request_id: u64,
@@ -49,17 +49,17 @@ pub(crate) enum TopicCall {
         id: AdminId,
         op: TopicOp,
     },
-    /// A remote region wants to forward this topic to us.
+    /// A remote region opens a replication link for this topic.
     LinkOpen {
         from: RegionName,
         link: u64,
-        /// Whose entries; `None`: its own.
+        /// The region that published the entries; `None`: the sender.
         origin: Option<RegionId>,
     },
 }
 
 impl TopicCall {
-    /// The client's handle that the call is about.
+    /// The producer or consumer that the call is about.
     pub(crate) fn handle(&self) -> Option<ClientHandle> {
         match self {
             Self::Produce(spec) => Some(ClientHandle::Producer(spec.key)),
@@ -68,7 +68,7 @@ impl TopicCall {
         }
     }
 
-    /// Tells who asked that it cannot be, in their protocol.
+    /// Sends an error to the requester, in its protocol.
     pub(crate) fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         match self {
             Self::Produce(spec) => {
@@ -90,7 +90,7 @@ impl TopicCall {
                 out.effect(BrokerEffect::Admin { id, reply });
             }
             Self::LinkOpen { from, link, .. } => {
-                // Told that it is final, the other region keeps nothing more for this one.
+                // After a final rejection, the other region stops retaining entries for this one.
                 let retry = code != ErrorCode::TopicNotFound;
                 let frame = RegionFrame::Refused { link, retry, reason: reason.to_owned() };
                 out.effect(BrokerEffect::Region { to: from, group: link, frame });
@@ -99,7 +99,7 @@ impl TopicCall {
     }
 }
 
-/// The operator's word for a client's.
+/// Maps a client error code to an admin failure kind.
 pub(crate) fn failure_kind(code: ErrorCode) -> FailureKind {
     match code {
         ErrorCode::TopicNotFound | ErrorCode::SubscriptionNotFound | ErrorCode::ConsumerNotFound => {

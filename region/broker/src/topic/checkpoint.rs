@@ -1,11 +1,12 @@
-//! When the topic saves what it derives from its log, so that a restart replays little and trimming is not held back.
+//! Checkpoint scheduling. Checkpoints save the state derived from the log, which shortens replay and allows trimming.
 //!
 //! **Invariants**
-//! - I1  one checkpoint is under way at a time, unless a later one cannot wait.
-//! - I2  a checkpoint is due after [`ENTRIES`] entries or [`BYTES`] bytes, or [`IDLE`] after the first change that is not in one.
-//!   Where only deduplication needs it, the policies say after how many seconds, and the server after how many entries.
-//! - I3  in a region of several nodes it is due after [`TAKEOVER_ENTRIES`], or after as many entries as the last one had bytes if these are
-//!   more: producers wait for the replay of a takeover, and saving costs at most about a byte for each entry.
+//! - I1  at most one checkpoint is in flight, unless a later one cannot wait.
+//! - I2  a checkpoint is due after [`ENTRIES`] entries or [`BYTES`] bytes, or [`IDLE`] after the first unsaved change.
+//!   If only deduplication needs it, the policies set the interval and the server configuration sets the entry count.
+//! - I3  in a multi-node region it is due after [`TAKEOVER_ENTRIES`] entries, or one entry per byte of the last checkpoint if
+//!   that is
+//!   more: producers wait for the replay after a takeover, and saving costs at most about one byte per entry.
 
 use crate::env::SubId;
 use crate::topic::{Topic, TopicEnv};
@@ -14,21 +15,21 @@ use managed::{Checkpoint, CheckpointRule};
 use std::time::Duration;
 
 const ENTRIES: u64 = 20_000;
-/// However many the server's configuration allows: a restart must not take long.
+/// Caps the configured entry count, to keep restarts fast.
 const ENTRIES_MAX: u64 = 100_000;
 const TAKEOVER_ENTRIES: u64 = 500;
 const BYTES: u64 = 64 << 20;
 const IDLE: Duration = Duration::from_secs(30);
 
-/// What was saved last and when the next is due.
+/// The last saved position and the next deadline.
 #[derive(Debug, Default)]
 pub(crate) struct Checkpointing {
     saved: Option<Position>,
     in_flight: Option<(u64, Position)>,
     due: Option<Mono>,
-    /// What is under way lacks something that no entry brought.
+    /// The in-flight checkpoint misses a change that is not in the log.
     changed: bool,
-    /// Of the last one.
+    /// Size of the last checkpoint.
     bytes: u32,
 }
 
@@ -42,7 +43,7 @@ impl Checkpointing {
         }
     }
 
-    /// After how many entries the next one is due where another node may take over (I3).
+    /// Entries between checkpoints when another node may take over (I3).
     fn takeover_entries(&self) -> u64 {
         TAKEOVER_ENTRIES.max(u64::from(self.bytes))
     }
@@ -76,7 +77,7 @@ impl Topic {
         if env.core.nodes > 1 { entries.min(self.checkpointing.takeover_entries()) } else { entries } // I3
     }
 
-    /// How long a change may wait for a checkpoint; `None`: until there are enough of them.
+    /// How long a change may stay unsaved; `None`: until the entry or byte limit is reached.
     fn checkpoint_delay(&self) -> Option<Duration> {
         let policies = &self.settings.policies;
         let wanted = policies.deduplication_snapshot_interval_s.map(|seconds| Duration::from_secs(u64::from(seconds)));
@@ -87,7 +88,7 @@ impl Topic {
         }
     }
 
-    /// The policies were read again: what waits for a checkpoint may have to wait less.
+    /// Called after a policy change, which may shorten the checkpoint interval.
     pub(crate) fn reschedule_checkpoint(&mut self, env: &mut TopicEnv<'_>) {
         if self.log.observed() != Position::EARLIEST && self.checkpointing.saved != Some(self.log.observed()) {
             let due = self.checkpoint_delay().map(|delay| env.now.mono + delay);
@@ -103,10 +104,10 @@ impl Topic {
         }
     }
 
-    /// Something changed that is in no entry of the log: saves it now, or behind the checkpoint that is under way.
+    /// Saves a change that is not in the log: now, or after the in-flight checkpoint.
     pub(crate) fn checkpoint_change(&mut self, env: &mut TopicEnv<'_>) {
         if self.log.observed() == Position::EARLIEST {
-            return; // Without entries there is nothing that the change could be about.
+            return; // An empty log has no derived state to save.
         }
         self.checkpointing.saved = None;
         if self.checkpointing.in_flight.is_some() {
@@ -117,7 +118,7 @@ impl Topic {
         }
     }
 
-    /// Saves ahead of every later cursor operation, also while the log is empty or another checkpoint is under way.
+    /// Saves before any later cursor operation, even if the log is empty or another checkpoint is in flight.
     pub(crate) fn checkpoint_now(&mut self, env: &mut TopicEnv<'_>) {
         self.checkpointing = Checkpointing::default();
         self.save_checkpoint(env);

@@ -1,16 +1,17 @@
-//! Hides from those who want the newest value of each key what later messages have replaced.
+//! Topic compaction: hides superseded values of each key from consumers with `readCompacted`.
 //!
-//! **What**  Nothing is copied: a durable cursor of its own acknowledges what is replaced. Consumers with `readCompacted` are sent what it
-//! leaves, all others get everything. As any cursor it holds the log back from its first newest value on, and it is there again after a
-//! restart. Deleting the subscription `__compaction` ends all this, as in Pulsar.
+//! Nothing is rewritten: a dedicated durable cursor acknowledges the superseded messages. Consumers with `readCompacted` get the
+//! remaining ones, all others get everything. Like any cursor, it retains the log from the oldest live value on and survives a
+//! restart. Deleting the subscription `__compaction` undoes compaction, as in Pulsar.
 //!
-//! **States**  of a run: Create (the first time) → Read ⇄ Rest ⇄ Hide → Note → over.
+//! **States**  of a run: Create (first run only) → Read ⇄ Pause ⇄ Hide → Save → done.
 //!
 //! **Invariants**
-//! - I1  one run is under way at a time.
-//! - I2  a run reads what was confirmed when it began, in pieces of [`READ_ENTRIES`] and about [`READ_BYTES`], with the share of all logs
-//!   that proofs have: publishers and consumers come first.
-//! - I3  while a topic has a compaction threshold, either the cursor or an unlimited retention keeps the latest value of every key.
+//! - I1  at most one run is active.
+//! - I2  a run covers the entries confirmed at its start, in reads of [`READ_ENTRIES`] and about [`READ_BYTES`], under the node's
+//!   rate limit for digests: publishers and consumers have priority.
+//! - I3  while a topic has a compaction threshold, either the cursor or an unlimited retention keeps the latest value of every
+//!   key.
 
 mod key_index;
 
@@ -28,29 +29,29 @@ use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId, Retention};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Pulsar's name for it.
+/// Name of the compaction cursor, as in Pulsar.
 pub(crate) const COMPACTION_CURSOR: &str = "__compaction";
-/// Properties of the cursor: how far the last run went, and the last message that it left.
+/// Cursor properties: the end of the last run, and the last message that it kept.
 const UNTIL: &str = "compacted-until";
 const LAST: &str = "last-message";
 
 const READ_ENTRIES: u32 = 1_000;
 const READ_BYTES: u64 = 1 << 20;
-/// A piece ends early at this `KeyIndex::cost`: compressed batches can be a thousand times their stored size.
+/// A step ends early at this `KeyIndex::cost`: compressed batches can be a thousand times their stored size.
 const STEP_COST_MAX: usize = 4 << 20;
-/// Entries that are hidden by one record.
+/// Entries hidden per cursor record.
 const HIDE_ENTRIES: usize = 1_000;
 const BUSY_RETRY: Duration = Duration::from_millis(100);
 
-/// What the last run has found.
+/// The result of the last run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct CompactionResult {
     until: Position,
-    /// `None`: it has hidden everything.
+    /// The last kept message; `None` if the run hid everything.
     last: Option<(Position, i32)>,
 }
 
-/// What a run waits for.
+/// The operation that a run waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     Create(u64),
@@ -69,14 +70,14 @@ struct CompactionRun {
     step: Step,
 }
 
-/// A topic's compaction.
+/// Compaction state of a topic.
 #[derive(Debug, Default)]
 pub(crate) struct Compaction {
     cursor: Option<CursorId>,
     run: Option<Box<CompactionRun>>,
     outcome: Option<CompactionResult>,
     failure: Option<String>,
-    /// Where the last run that the threshold began was to end, whatever came of it.
+    /// End position of the last threshold-triggered run, whether or not it succeeded.
     tried: Option<Position>,
     stats: CompactionStats,
 }
@@ -134,7 +135,7 @@ pub(crate) fn log_retention(settings: &TopicSettings, cursor: Option<CursorId>) 
 }
 
 impl Topic {
-    /// The cursor was found in the log.
+    /// Restores the state from the compaction cursor found in the log.
     pub(crate) fn adopt_compaction(&mut self, cursor: CursorId, env: &TopicEnv<'_>) {
         self.compaction.cursor = Some(cursor);
         self.compaction.outcome =
@@ -162,7 +163,7 @@ impl Topic {
         reply(env.out, id, AdminReply::Done);
     }
 
-    /// The log grew: compacts it when the threshold of its policies is reached.
+    /// Starts a run if the log has grown by the policy's compaction threshold.
     pub(crate) fn consider_compaction(&mut self, env: &mut TopicEnv<'_>) {
         let Some(threshold) = self.settings.policies.storage.compaction_threshold_bytes else { return };
         let done = self.compaction.outcome.map(|outcome| outcome.until).max(self.compaction.tried);
@@ -244,7 +245,7 @@ impl Topic {
         }
     }
 
-    /// A piece was read; false when the read is not ours.
+    /// Handles a completed read; false if compaction did not start it.
     pub(crate) fn handle_compaction_read(
         &mut self,
         read: ReadId,
@@ -262,7 +263,7 @@ impl Topic {
         true
     }
 
-    /// Looks at a piece; others run before the next one.
+    /// Indexes the entries of one read, then yields.
     fn scan_entries(&mut self, entries: &[Entry], env: &mut TopicEnv<'_>) {
         let hidden = self.compaction.cursor.and_then(|id| self.ledger.cursor(id));
         let Some(run) = &mut self.compaction.run else { return };
@@ -285,7 +286,7 @@ impl Topic {
         }
     }
 
-    /// A change of the cursor is durable, or refused; false when it is not ours.
+    /// Handles a completed cursor operation; false if compaction did not start it.
     pub(crate) fn handle_compaction_done(
         &mut self,
         ctx: u64,
@@ -325,7 +326,7 @@ impl Topic {
         self.compaction.stats.last_compaction_failed_timestamp = env.now.wall_ms;
     }
 
-    /// An operator wants none of it any more.
+    /// Deletes the compaction cursor and state, for an admin request.
     pub(crate) fn delete_compaction(&mut self, id: AdminId, env: &mut TopicEnv<'_>) {
         let Some(cursor) = self.compaction.cursor else {
             let reason = format!("Subscription {COMPACTION_CURSOR} not found: topic {} was never compacted", self.name);
@@ -342,7 +343,7 @@ impl Topic {
     pub(crate) fn last_message_id_for(&self, name: &SubscriptionName, key: ConsumerKey) -> MessageIdView {
         let last = self.last_message_id();
         if self.ledger.total_entries() == 0 {
-            // A reader would wait for ever for a message that is gone.
+            // Otherwise a reader would wait for ever for a trimmed message.
             return MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last };
         }
         let sub = self.subs.by_name.get(name).and_then(|id| self.subs.by_id.get(id));

@@ -1,4 +1,4 @@
-//! What consumers say, passed to their subscription by name.
+//! Consumer requests, routed to their subscription by name.
 
 use crate::admin_command::{Force, StartAt};
 use crate::event::{BrokerError, ClientEvent, ErrorCode};
@@ -10,7 +10,7 @@ use crate::topic::{Phase, Topic, TopicEnv};
 use base::{Now, Position, SubscriptionName};
 use managed::AckSet;
 
-/// What is said of a consumer that a command names and nobody knows.
+/// The error for a command that names an unknown consumer.
 pub(crate) fn no_consumer() -> BrokerError {
     (ErrorCode::Invalid, "Consumer not found".to_owned())
 }
@@ -40,7 +40,7 @@ impl Topic {
         }
     }
 
-    /// Somebody without a consumer acknowledges, and hears when that is durable.
+    /// Handles an acknowledgement without a consumer; responds once it is durable.
     pub(crate) fn handle_ack_for(
         &mut self,
         (conn, request_id): (ConnId, u64),
@@ -87,7 +87,7 @@ impl Topic {
         }
     }
 
-    /// A consumer closed, or its connection is gone, perhaps while it still waited to be added.
+    /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
     pub(crate) fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
         self.waiters.retain(|call| call.handle() != Some(ClientHandle::Consumer(key)));
         self.takeovers.forget(ClientHandle::Consumer(key));
@@ -136,7 +136,7 @@ impl Topic {
         }
     }
 
-    /// Answers at once, or as soon as the topic is open.
+    /// Responds immediately, or as soon as the topic is open.
     pub(crate) fn handle_last_message(
         &mut self,
         key: ConsumerKey,
@@ -171,7 +171,7 @@ impl Topic {
         Some(self.ledger.cursor(sub.cursor())?.mark_delete())
     }
 
-    /// Whether the subscription has taken this consumer in.
+    /// Whether this consumer has joined the subscription.
     pub(crate) fn has_consumer(&self, name: &SubscriptionName, key: ConsumerKey) -> bool {
         let sub = self.subs.by_name.get(name).and_then(|id| self.subs.by_id.get(id));
         sub.is_some_and(|sub| sub.has_consumer(key))

@@ -1,6 +1,6 @@
-//! The subscriptions of a topic whose cursors are not durable yet, by id and by name.
+//! A topic's subscriptions whose cursors are not durable yet.
 //!
-//! **Not here**  Creating them (`subscribe`).
+//! **Out of scope**  Creating them (`subscribe`).
 //!
 //! **Tests**  `tests/scale.rs`.
 
@@ -10,7 +10,7 @@ use crate::lazy_box::untouched;
 use base::SubscriptionName;
 use std::collections::BTreeMap;
 
-/// See the module.
+/// Subscriptions that are being created, by id and by name.
 #[derive(Debug, Default)]
 pub(crate) struct PendingSubscriptions {
     by_id: BTreeMap<SubId, PendingSubscription>,

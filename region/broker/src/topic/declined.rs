@@ -1,10 +1,10 @@
-//! Regions that do not want a topic any more.
+//! Regions that have declined replication of a topic.
 //!
-//! **What**  A region that deleted the topic refuses its link for good. Then the link ends here, and with it its cursor: nothing is
-//! kept for that region. When the topic is there again the region opens a link of its own, by which this one knows; where regions
-//! replicate one way only, it is asked again now and then.
+//! A region that deleted the topic rejects its link permanently. The link and its cursor are then dropped, so nothing is retained
+//! for that region. If the topic is recreated there, the region opens its own link, which resumes ours. For one-way replication,
+//! the link is also retried periodically.
 //!
-//! **Not here**  Why a region refuses (`deleted`).
+//! **Out of scope**  Why a region declines (`deleted`).
 
 use crate::io::BrokerEffect;
 use crate::lazy_box::untouched;
@@ -15,19 +15,19 @@ use parity::{Lag, TopicLink};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How long a region is left alone that said no.
+/// Delay before the link to a declining region is retried.
 const RETRY_AFTER: Duration = Duration::from_secs(600);
 
-/// Why a region said no, and when it is asked again.
+/// A region's reason for declining, and the time of the next retry.
 #[derive(Debug)]
 struct Decline {
     reason: String,
     retry_at: Mono,
-    /// Its answer is not known yet.
+    /// A retry has started and has no response yet.
     is_retrying: bool,
 }
 
-/// Those regions.
+/// The regions that have declined a topic.
 #[derive(Debug, Default)]
 pub(crate) struct DeclinedRegions {
     by_region: BTreeMap<RegionName, Decline>,
@@ -40,7 +40,7 @@ impl DeclinedRegions {
         self.by_region.get(region).is_some_and(|decline| !decline.is_retrying)
     }
 
-    /// Policies changed: perhaps the regions want it now.
+    /// Retries all regions, after a policy change.
     pub(crate) fn retry_all(&mut self) {
         self.by_region.values_mut().for_each(|decline| decline.is_retrying = true);
     }
@@ -53,7 +53,7 @@ impl DeclinedRegions {
         self.not_retrying().map(|(_, decline)| decline.retry_at).min()
     }
 
-    /// What surveys say of these regions: nothing waits for them.
+    /// The link status of these regions, which have no lag.
     pub(crate) fn links(&self) -> impl Iterator<Item = TopicLink> + '_ {
         self.not_retrying().map(|(region, _)| TopicLink {
             region: region.clone(),
@@ -66,7 +66,7 @@ impl DeclinedRegions {
         })
     }
 
-    /// What Pulsar's stats say of them.
+    /// These regions in the format of Pulsar's replicator stats.
     pub(crate) fn stats(&self) -> impl Iterator<Item = (String, ReplicatorStats)> + '_ {
         self.not_retrying().map(|(region, decline)| {
             let health = ReplicatorHealth { healthy: true, message: Some(decline.reason.clone()) };
@@ -82,7 +82,7 @@ impl DeclinedRegions {
 }
 
 impl Topic {
-    /// A region refuses the topic for good.
+    /// Handles a region's permanent rejection of the topic.
     pub(super) fn handle_declined(&mut self, region: &RegionName, reason: String, env: &mut TopicEnv<'_>) {
         let text = format!("topic {} is no longer replicated to region {region}: {reason}", self.name);
         let decline = Decline { reason, retry_at: env.now.mono + RETRY_AFTER, is_retrying: false };
@@ -93,7 +93,7 @@ impl Topic {
         self.reconcile_backfill(env);
     }
 
-    /// A region has the topic, whatever it said before.
+    /// Resumes replication to a region that has the topic again.
     pub(super) fn clear_declined(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
         if self.links.declined.if_used().is_some_and(|declined| declined.by_region.remove(region).is_some()) {
             self.reconcile_links(env);

@@ -1,22 +1,24 @@
-//! What a topic remembers of each producer name so that a sequence id is stored at most once.
+//! Message deduplication state: per producer name, ensures that a sequence id is stored at most once.
 //!
-//! **What**  Per producer name the highest sequence id handed to the log and the highest that is durable. [`Dedup::observe`] is
-//! called for each entry that becomes durable, with the numbers of the command that brought it, and [`Dedup::replay`] for those
-//! behind the last checkpoint when the topic opens. Entries of other regions count as well ([`Dedup::push_replicated`]): a producer
-//! that moves here goes on where it was there.
+//! Tracks the highest sequence id pushed to the log and the highest durable one. [`Dedup::observe`] is called for each entry that
+//! becomes durable, with the sequence ids of its send command, and [`Dedup::replay`] for entries after the last checkpoint when
+//! the topic opens. Replicated entries count too ([`Dedup::push_replicated`]), so a producer that moves here continues its
+//! sequence.
 //!
 //! **Invariants**
-//! - I1  `persisted ≤ pushed`, both only grow until [`Dedup::forget_unpersisted`].
-//! - I2  a sequence id at or below `persisted` was stored; one between the two is under way.
-//! - I3  chunks of one message share a sequence id; only the last chunk moves the numbers, the others move the chunk id.
-//! - I4  at most [`PRODUCERS_MAX`] names are remembered, each of at most [`NAME_BYTES_MAX`]; the one idle for the longest is
-//!   forgotten first, and all that are idle for as long as the caller says.
-//! - I5  while a producer is connected here, no number from another region counts: it was told where it was when it came, and
-//!   what it has numbered since is new. Two producers of one name in two regions lose nothing to each other.
-//! - I6  what was stored was new then: an entry of this region that is replayed with a number that its name had passed shows that the
-//!   name had been forgotten, or that nobody looked at numbers, and that they began anew. So does one that [`Dedup::rewind_if_reused`] let in.
-//! - I7  a producer that reconnects may have got its numbers from a region that lacked some of ours. Its first new message then
-//!   lowers both numbers, which is the one exception to I1.
+//! - I1  `persisted ≤ pushed`; both only grow until [`Dedup::forget_unpersisted`].
+//! - I2  a sequence id at or below `persisted` was stored; one between the two is in flight.
+//! - I3  chunks of one message share a sequence id; only the last chunk advances it, the others advance the chunk id.
+//! - I4  at most [`PRODUCERS_MAX`] names of at most [`NAME_BYTES_MAX`] each are tracked. The longest-idle one is evicted first,
+//!   and
+//!   the caller expires all that are idle for a given time.
+//! - I5  while a producer is connected here, sequence ids from other regions are ignored: it got its last id when it connected,
+//!   and everything that it sent since is new. Two producers with one name in two regions never drop each other's messages.
+//! - I6  a stored entry was new at the time. A replayed local entry with an already passed id shows that the sequence restarted:
+//!   the name had expired, deduplication was off, or [`Dedup::rewind_if_reused`] accepted it.
+//! - I7  a reconnecting producer may have got its last id from a region that lacked some of our entries. Its first new message
+//!   then
+//!   lowers both ids, which is the one exception to I1.
 
 mod history;
 
@@ -28,10 +30,10 @@ use std::collections::BTreeMap;
 
 /// Producer names remembered per topic.
 const PRODUCERS_MAX: usize = 10_000;
-/// Longest name of a producer, or of a chunked message, that is remembered. Producers here are never called longer.
+/// Longest tracked producer name or chunked message uuid. Local producers never have longer names.
 const NAME_BYTES_MAX: usize = 320;
 
-/// The part of a message that deduplication looks at.
+/// The message fields that deduplication uses.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sequence<'a> {
     pub producer: &'a str,
@@ -42,7 +44,7 @@ pub(crate) struct Sequence<'a> {
     pub chunk: Option<Chunk<'a>>,
 }
 
-/// A piece of a chunked message.
+/// A chunk of a chunked message.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Chunk<'a> {
     pub uuid: &'a str,
@@ -60,7 +62,7 @@ impl Chunk<'_> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DedupResult {
     New,
-    /// Stored already, or being stored by a publish that is under way before this one.
+    /// Already stored, or being stored by an earlier in-flight publish.
     Duplicate,
 }
 
@@ -74,7 +76,7 @@ struct ProducerState {
     /// Publish time of that message: a restarted producer may give its uuid to another one.
     #[serde(skip)]
     chunk_ms: u64,
-    /// I5: the highest number that came from another region since the producer is connected here.
+    /// I5: the highest sequence id replicated from another region since the producer connected here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     aside: Option<u64>,
     /// The latest publish time among those entries.
@@ -85,18 +87,18 @@ struct ProducerState {
     first_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "History::is_empty")]
     history: History,
-    /// Producers of this name published in two regions at once: only what was published here counts.
+    /// The name was used in two regions at once, so only local messages count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     shared: bool,
-    /// Number of the entry that touched it last, for I4.
+    /// Logical time of the last access, for eviction (I4).
     touched: u64,
-    /// When something of it was last stored, or its producer left, Unix milliseconds. Not saved: a topic that opens begins anew.
+    /// Time of the last stored message or disconnect, in Unix milliseconds. Not saved: it restarts when the topic opens.
     #[serde(skip)]
     seen_ms: u64,
 }
 
 impl ProducerState {
-    /// Whether something of it is on its way to the log.
+    /// Whether one of its messages is pushed but not yet durable.
     fn is_in_flight(&self) -> bool {
         self.pushed != self.persisted
     }
@@ -119,7 +121,7 @@ pub(crate) struct Dedup {
 }
 
 impl Dedup {
-    /// Decides about a message and, when it is new, remembers it as under way.
+    /// Checks a message and, if it is new, records it as in flight.
     pub(crate) fn push(&mut self, sequence: Sequence<'_>) -> DedupResult {
         let Some(state) = self.touch(sequence) else { return DedupResult::New };
         if state.pushed.is_some_and(|pushed| sequence.highest <= pushed) {
@@ -152,7 +154,7 @@ impl Dedup {
         }
     }
 
-    /// A producer connects: it goes on behind everything that is here by now.
+    /// Called when a producer connects: it continues after everything stored here so far.
     pub(crate) fn producer_connected(&mut self, producer: &str) {
         if let Some(state) = self.producers.get_mut(producer) {
             let aside = state.aside.take();
@@ -165,7 +167,7 @@ impl Dedup {
         }
     }
 
-    /// Another region's entry is being stored; it is never refused for its number. Answers whether the number counts here.
+    /// Records a replicated entry, which is never rejected for its sequence id. Returns whether that id counts here.
     pub(crate) fn push_replicated(&mut self, sequence: Sequence<'_>, is_connected: bool) -> bool {
         let Some(state) = self.touch(sequence) else { return false };
         if state.shared {
@@ -183,9 +185,9 @@ impl Dedup {
         true
     }
 
-    /// Whether a message that is published here proves that the name is used in two regions at once: it has a number that came
-    /// from there since its producer is connected. True once for each name. Entries published before this producer's first message
-    /// are a previous instance's, and are disregarded.
+    /// Whether a local message proves that the name is used in two regions at once: its sequence id was also replicated here
+    /// since the producer connected. True once per name. Entries published before this producer's first message belong to a
+    /// previous instance and are ignored.
     pub(crate) fn detect_name_conflict(&mut self, sequence: Sequence<'_>) -> bool {
         let Some(state) = self.producers.get_mut(sequence.producer) else { return false };
         let is_new = state.pushed.is_none_or(|pushed| sequence.highest > pushed);
@@ -198,14 +200,14 @@ impl Dedup {
         state.shared
     }
 
-    /// An entry of another region is found while the log is replayed.
+    /// Replays an entry from another region.
     pub(crate) fn replay_replicated(&mut self, sequence: Sequence<'_>) {
         if !self.producers.get(sequence.producer).is_some_and(|state| state.shared) {
             self.observe(sequence, 0);
         }
     }
 
-    /// An entry that was published here is found while the log is replayed.
+    /// Replays an entry that was published here.
     pub(crate) fn replay(&mut self, sequence: Sequence<'_>) {
         if let Some(state) = self.producers.get_mut(sequence.producer)
             && state.persisted.is_some_and(|persisted| sequence.highest <= persisted)
@@ -215,7 +217,7 @@ impl Dedup {
         self.observe(sequence, 0);
     }
 
-    /// An entry is durable.
+    /// Records an entry that became durable.
     pub(crate) fn observe(&mut self, sequence: Sequence<'_>, stored_ms: u64) {
         let Some(state) = self.touch(sequence) else { return };
         state.seen_ms = state.seen_ms.max(stored_ms);
@@ -256,20 +258,20 @@ impl Dedup {
         self.producers.is_empty()
     }
 
-    /// The producer of this name leaves.
+    /// Starts the idle time of a name whose producer disconnected.
     pub(crate) fn record_disconnect(&mut self, producer: &str, now_ms: u64) {
         if let Some(state) = self.producers.get_mut(producer) {
             state.seen_ms = state.seen_ms.max(now_ms);
         }
     }
 
-    /// The topic opens: its producers left a moment ago.
+    /// Called when the topic opens: all producers count as just disconnected.
     pub(crate) fn record_all_disconnected(&mut self, now_ms: u64) {
         self.producers.values_mut().for_each(|state| state.seen_ms = now_ms);
     }
 
-    /// Forgets names that nobody has used since `until_ms`; answers since when the next one has been idle. A producer that is
-    /// connected, or of which something is under way, may send again what it sent before.
+    /// Forgets names unused since `until_ms`, and returns since when the next one has been idle. Keeps producers that are
+    /// connected or have messages in flight, because they may resend.
     pub(crate) fn forget_idle(&mut self, until_ms: u64, is_connected: impl Fn(&str) -> bool) -> Option<u64> {
         let mut next = None;
         self.producers.retain(|name, state| {
@@ -285,7 +287,7 @@ impl Dedup {
         next
     }
 
-    /// Forgets all names: nobody looks at numbers any more, or begins to.
+    /// Forgets all names, when deduplication is enabled or disabled.
     pub(crate) fn clear(&mut self) {
         self.producers.clear();
     }
@@ -298,7 +300,7 @@ impl Dedup {
         self.producers.retain(|_, state| state.touched > middle);
     }
 
-    /// The log was given up with adds of unknown outcome: only what is durable counts (the log is replayed next).
+    /// Keeps only the durable state, after adds with an unknown outcome. The log is replayed next.
     pub(crate) fn forget_unpersisted(&mut self) {
         for state in self.producers.values_mut() {
             state.pushed = state.persisted;
@@ -306,7 +308,7 @@ impl Dedup {
         }
     }
 
-    /// What is known of the producer of a message; `None`: its names are too long to be kept (I4).
+    /// The state of a message's producer; `None` if its name or uuid is too long to track (I4).
     fn touch(&mut self, sequence: Sequence<'_>) -> Option<&mut ProducerState> {
         let uuid_bytes = sequence.chunk.map_or(0, |chunk| chunk.uuid.len());
         if sequence.producer.len().max(uuid_bytes) > NAME_BYTES_MAX {

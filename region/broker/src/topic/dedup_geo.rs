@@ -1,9 +1,9 @@
-//! Producers that move between regions.
+//! Deduplication for producers that move between regions.
 //!
-//! **What**  What a producer published in another region counts here when it comes and sends again what had no receipt: the numbers
-//! are in the entries that came over the link (`dedup`). So no region asks another one, which may be gone.
+//! When a producer moves here and resends unconfirmed messages, its publishes in the other region count: their sequence ids are
+//! in the replicated entries (`dedup`). So no region has to query another one, which may be down.
 //!
-//! **Not here**  Which entry of another region is the next: links have a rule of their own, and no producer's number drops one.
+//! **Out of scope**  Ordering of replicated entries: links have their own rule, and never drop an entry for its sequence id.
 
 use crate::io::BrokerEffect;
 use crate::topic::dedup::Arrival;
@@ -26,7 +26,7 @@ pub(super) fn was_delayed(links: &Links, arrival: Arrival) -> bool {
 }
 
 impl Topic {
-    /// What deduplication remembers of an entry of another region.
+    /// Tracks a replicated entry for deduplication; returns its sequence if it counts here.
     pub(super) fn track_replicated(&mut self, hints: &PayloadHints, body: &[u8]) -> Option<OwnedSequence> {
         if !self.settings.policies.deduplication_enabled {
             return None;
@@ -36,7 +36,7 @@ impl Topic {
         self.log.dedup.push_replicated(sequence, is_connected).then(|| OwnedSequence::new(sequence))
     }
 
-    /// A producer turned out to have a namesake in another region: that is kept at once, because a restart could not tell.
+    /// A producer's name is also in use in another region. Checkpointed at once, because a replay could not detect it.
     pub(super) fn record_name_conflict(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
         let name = self.producers.get(key).map(|producer| producer.spec.name.clone()).unwrap_or_default();
         let text = format!(

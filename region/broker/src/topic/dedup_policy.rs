@@ -1,9 +1,9 @@
-//! Deduplication as a policy: when it begins and ends for a topic, and which producers are forgotten.
+//! Deduplication policy: enabling and disabling it on a topic, and expiry of idle producers.
 //!
-//! **What**  It is switched on and off while producers are connected, and looks at what is published from then on. What was stored
-//! while nobody looked says nothing: producers that begin anew use the same numbers for other messages.
+//! It can be toggled while producers are connected, and applies to later publishes. Messages stored while it was off are ignored,
+//! because restarted producers reuse sequence ids for different messages.
 //!
-//! **Not here**  What is a duplicate (`dedup`), when what is known is saved (`checkpoint`).
+//! **Out of scope**  Detecting duplicates (`dedup`), saving the state (`checkpoint`).
 //!
 //! **Tests**  `topic/tests/deduplication.rs`.
 
@@ -13,7 +13,7 @@ use base::Mono;
 use managed::CheckpointRule;
 use std::time::Duration;
 
-/// At least this long nobody looks again which names are to be forgotten.
+/// Minimum interval between scans for idle producer names.
 const EXPIRY_INTERVAL_MIN: Duration = Duration::from_secs(60);
 
 impl Topic {
@@ -21,21 +21,21 @@ impl Topic {
         self.settings.policies.deduplication_enabled
     }
 
-    /// The policies were read again.
+    /// Called after the policies were reloaded.
     pub(crate) fn apply_dedup_policy(&mut self, was_enabled: bool, env: &mut TopicEnv<'_>) {
         if !self.is_ready() {
             return;
         }
         if was_enabled == self.is_dedup_enabled() {
-            return self.reschedule_checkpoint(env); // Perhaps what is known is to be saved sooner.
+            return self.reschedule_checkpoint(env); // The snapshot interval may have become shorter.
         }
         let rule = if self.settings.derives_state() { CheckpointRule::Required } else { CheckpointRule::Unused };
         self.ledger.set_checkpoint_rule(env.now, rule, &mut self.ledger_fx);
         self.log.dedup.clear();
-        self.checkpoint_change(env); // A restart neither finds what is cleared nor reads the whole log.
+        self.checkpoint_change(env); // So that a restart neither restores the cleared state nor replays the whole log.
     }
 
-    /// The topic is open: what is known may be of a time when deduplication was on.
+    /// Called when the topic is open. Clears state left from a time when deduplication was on.
     pub(crate) fn init_dedup(&mut self, env: &mut TopicEnv<'_>) {
         if !self.is_dedup_enabled() && !self.log.dedup.is_empty() {
             self.log.dedup.clear();
@@ -45,7 +45,7 @@ impl Topic {
         self.schedule_dedup_expiry(env);
     }
 
-    /// A producer leaves: from now on its name is idle.
+    /// Removes a producer and starts the idle time of its name.
     pub(crate) fn drop_producer(&mut self, key: ProducerKey, env: &TopicEnv<'_>) {
         if let Some(producer) = self.producers.get(key) {
             self.log.dedup.record_disconnect(&producer.spec.name, env.now.wall_ms);
@@ -54,7 +54,7 @@ impl Topic {
         self.producers.remove(key);
     }
 
-    /// Somebody is known: one day that may be in vain.
+    /// Schedules the expiry of idle names, if any name is tracked.
     pub(crate) fn schedule_dedup_expiry(&mut self, env: &TopicEnv<'_>) {
         if self.dedup_expiry.is_none() && !self.log.dedup.is_empty() {
             self.dedup_expiry = Some(env.now.mono + idle_max(env));
@@ -78,13 +78,13 @@ impl Topic {
             .map(|since_ms| now.mono + wait(since_ms).clamp(EXPIRY_INTERVAL_MIN, idle_max.max(EXPIRY_INTERVAL_MIN)));
     }
 
-    /// When a name is to be forgotten.
+    /// When the next idle name expires.
     pub(crate) fn dedup_deadline(&self) -> Option<Mono> {
         self.dedup_expiry
     }
 }
 
-/// How long a name is remembered that nobody uses.
+/// How long an unused producer name is remembered.
 fn idle_max(env: &TopicEnv<'_>) -> Duration {
     Duration::from_secs(60 * u64::from(env.core.directory.defaults().deduplication_inactivity_minutes))
 }

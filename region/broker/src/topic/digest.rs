@@ -1,13 +1,13 @@
-//! Proofs of what a topic's log holds, for operators who compare regions.
+//! Digests of a topic's log, for comparing regions.
 //!
-//! **What**  One question reads one piece of the log and makes its proofs (`parity`). Who asks goes on where the piece ended.
+//! Each request reads one page of the log and computes its digests (`parity`). The next request continues where the page ended.
 //!
 //! **Invariants**
-//! - I1  a piece has at most [`PAGE_ENTRIES`] entries and about [`PAGE_BYTES`]: what publishers wait longer is a few milliseconds.
-//! - I2  all topics of this node together are read at [`crate::limits::DIGEST_BYTES_PER_SECOND`] at most; who asks sooner is told how
-//!   long to rest, and gets nothing else.
+//! - I1  a page has at most [`PAGE_ENTRIES`] entries and about [`PAGE_BYTES`], which delays publishers by a few milliseconds.
+//! - I2  all topics of this node together are read at no more than [`crate::limits::DIGEST_BYTES_PER_SECOND`]; an earlier request
+//!   only gets the time to wait.
 //!
-//! **Not here**  Comparing (`parity::Check`), who may ask (`admin`).
+//! **Out of scope**  The comparison (`parity::Check`), authorization (`admin`).
 
 use crate::admin_command::{AdminReply, FailureKind};
 use crate::io::AdminId;
@@ -20,12 +20,12 @@ use std::collections::BTreeMap;
 
 const PAGE_ENTRIES: u32 = 1_000;
 const PAGE_BYTES: u64 = 1 << 20;
-/// What an entry costs beside its bytes.
+/// Per-entry overhead charged to the rate limit.
 const ENTRY_BYTES: u64 = 256;
-/// Rest of whoever asks while the log is busy, milliseconds.
+/// How long the requester waits while the log is busy, in milliseconds.
 const BUSY_MS: u64 = 100;
 
-/// Pieces that are being read.
+/// Digest requests that wait for a read.
 pub(crate) type DigestReads = FixedMap<ReadId, (AdminId, Box<DigestRequest>)>;
 
 impl Topic {
@@ -54,7 +54,7 @@ impl Topic {
         }
     }
 
-    /// A piece was read; false when the read is nobody's here.
+    /// Handles a completed read; false if no digest request started it.
     pub(crate) fn handle_digest_read(
         &mut self,
         read: ReadId,
@@ -97,7 +97,7 @@ impl Topic {
         reply(env.out, id, AdminReply::Digest(Box::new(page)));
     }
 
-    /// An answer without proofs.
+    /// A response without digests.
     fn empty_page(&self, request: &DigestRequest, env: &TopicEnv<'_>) -> DigestPage {
         let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
         let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();

@@ -1,9 +1,9 @@
-//! How much a topic sends to consumers: its own rate, that of each subscription, and rates that follow what it takes in.
+//! Dispatch rate limits of a topic and its subscriptions, including limits relative to the publish rate.
 //!
-//! **What**  A subscription has the rate that the topic's policies give it by name, else the one of all subscriptions. Rates hold for
-//! everything that is sent, whether a consumer is behind or not.
+//! A subscription uses the rate that the topic's policies set for its name, or else the common subscription rate. Limits apply to
+//! all dispatch, whether or not a consumer has a backlog.
 //!
-//! **Not here**  Counting and waiting (`limits`, `tenancy`), sending to other regions (`link_rates`).
+//! **Out of scope**  Metering and waiting (`limits`, `tenancy`), replication rates (`link_rates`).
 
 use crate::limits::Limits;
 use crate::topic::settings::TopicSettings;
@@ -11,10 +11,10 @@ use base::{Mono, OwnerId, SubscriptionName};
 use std::time::Duration;
 use tenancy::{DispatchRate, PathRates, PublishRates};
 
-/// How long a rate that follows another one stays as it is.
+/// How often a relative rate is recomputed.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What the topic took in per second when somebody asked last.
+/// The last sample of the topic's publish rate.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct PublishRateSample {
     rates: PublishRates,
@@ -22,7 +22,7 @@ pub(crate) struct PublishRateSample {
 }
 
 impl PublishRateSample {
-    /// Looks anew at most every [`SAMPLE_INTERVAL`].
+    /// The publish rate, resampled at most every [`SAMPLE_INTERVAL`].
     pub(super) fn at(&mut self, now: Mono, meters: &super::meters::TopicMeters) -> PublishRates {
         if self.until.is_none_or(|until| until <= now) {
             let whole = |rate: f64| if rate > 0.0 { rate.ceil() as u64 } else { 0 };
@@ -40,7 +40,7 @@ impl TopicSettings {
         rates.dispatch_of_subscription.get(name.as_str()).copied().unwrap_or(rates.subscription_dispatch)
     }
 
-    /// Lets the topic's own dispatch rate follow what is published, where it is to.
+    /// Updates the topic's dispatch rate if it is relative to the publish rate.
     pub(super) fn apply_relative_rate(&self, slot: OwnerId, published: PublishRates, limits: &mut Limits) {
         let rates = &self.policies.rates;
         if rates.topic_dispatch.relative_to_publish_rate {
@@ -49,7 +49,7 @@ impl TopicSettings {
         }
     }
 
-    /// Whether any of the rates follows what is published.
+    /// Whether any of the rates is relative to the publish rate.
     pub(super) fn has_relative_rate(&self, of_subscription: DispatchRate) -> bool {
         of_subscription.relative_to_publish_rate || self.policies.rates.topic_dispatch.relative_to_publish_rate
     }

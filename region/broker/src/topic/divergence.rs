@@ -1,6 +1,6 @@
-//! Compares a topic with what is known about its replicas, for `geo status` and planned moves.
+//! Divergence between a topic and its remote replicas, for `geo status` and switchovers.
 //!
-//! **Not here**  Learning the state of replicas (`replicas`), descriptions and remedies (`parity::Divergence`).
+//! **Out of scope**  Learning the state of replicas (`replicas`), descriptions and remedies (`parity::Divergence`).
 //!
 //! **Tests**  `topic/tests/divergence.rs`.
 

@@ -1,10 +1,11 @@
-//! A topic and the key of its tenant.
+//! Encryption at rest: how a topic reacts to its tenant's keys.
 //!
 //! **Invariants**
-//! - I1  a topic that cannot have its key is never Ready: nothing takes it for empty, expires it or keeps its entries in memory. All that
-//!   can be done to it is to delete it.
+//! - I1  a topic whose key is unavailable is never Ready, so it is never treated as empty, expired or cached in memory. It can
+//!   only
+//!   be deleted.
 //!
-//! **Not here**  Which keys there are (`keyring`), what is encrypted when (`managed`).
+//! **Out of scope**  Key management (`keyring`), encrypting entries (`managed`).
 
 use crate::admin_command::{AdminReply, FailureKind, Force, TopicOp};
 use crate::event::{BrokerError, ErrorCode};
@@ -14,7 +15,7 @@ use crate::topic::open::Opening;
 use crate::topic::{Phase, Topic, TopicEnv};
 
 impl Topic {
-    /// Gives the log the keys that hold now. A topic that has lost its key ends, and its clients hear why when they come back.
+    /// Passes the current keys to the log. A topic that lost its key is closed; clients get the reason when they reconnect.
     pub(crate) fn apply_keys(&mut self, env: &mut TopicEnv<'_>) {
         if matches!(self.phase, Phase::Deleting | Phase::Gone { .. }) {
             return;
@@ -27,7 +28,7 @@ impl Topic {
         }
     }
 
-    /// The log is open. Without its key the topic ends here (I1), or is deleted if an operator waits for that; true then.
+    /// Called when the log is open. Without its key the topic ends (I1), or runs a pending deletion; returns true in both cases.
     pub(crate) fn end_without_key(&mut self, env: &mut TopicEnv<'_>) -> bool {
         self.apply_keys(env);
         let delay = env.core.keyring.auto_key_error(self.name.tenant(), env.core.cluster.view());
@@ -46,7 +47,7 @@ impl Topic {
                 TopicCall::Admin { id, op: op @ TopicOp::Delete { .. } } if self.ledger.is_open() => {
                     self.handle_admin(id, op, env);
                 }
-                // A region that is refused for good stops keeping its entries for this one.
+                // Retryable, because after a final rejection the sender would stop retaining entries for this region.
                 call @ TopicCall::LinkOpen { .. } => call.reject(ErrorCode::NotReady, &reason, env.out),
                 call => call.reject(code, &reason, env.out),
             }

@@ -1,12 +1,12 @@
-//! Message ids that clients got in another region.
+//! Translation of message ids that clients got in another region.
 //!
-//! **What**  An id names the ledger, and a ledger its region. Each region tells the others where it has their entries and those of third
-//! regions; so an id is understood here, and what stood before it there, also when that region is gone.
+//! An id contains a ledger id, which identifies its region. Each region reports to the others where it stored their entries and
+//! those of third regions. So an id, and the entries that preceded it there, can be resolved here even after that region is lost.
 //!
 //! **Invariants**
-//! - I1  nobody misses a message because of an id: whoever goes on here from a place there gets everything that does not stand before
-//!   it there. Where two regions publish, their entries stand in another order here, and some may come again.
-//! - I2  a cumulative acknowledgement covers what stands up to its id there, nothing else.
+//! - I1  resuming from a foreign id delivers every entry that did not precede it in the region that issued it. If two regions
+//!   publish, their entries are ordered differently here, so some may be redelivered.
+//! - I2  a cumulative acknowledgement covers exactly the entries up to its id in the region that issued it.
 //! - I3  after a start by id, the entry that it names is delivered under that id, and later entries under higher ids.
 
 use crate::admin_command::StartAt;
@@ -21,11 +21,11 @@ use cursors::{IdRange, OriginIndex, OriginLookup, PositionMap, PositionMapAck, d
 use managed::CursorId;
 use wire::region::RegionFrame;
 
-/// Entries that one cumulative acknowledgement of this kind covers.
+/// Maximum entries that one cumulative acknowledgement of a foreign id covers.
 const ENTRIES_MAX: usize = 100_000;
 
 impl Topic {
-    /// Another region tells where it has the entries of others.
+    /// Handles a region's report of where it stored the entries of other regions.
     pub(super) fn handle_remote_positions(
         &mut self,
         from: &RegionName,
@@ -45,12 +45,12 @@ impl Topic {
         self.apply_remote_positions(from, env);
     }
 
-    /// Whether another region gave out this id. No region gives out "earliest" and "latest".
+    /// Whether another region issued this id. "Earliest" and "latest" belong to no region.
     fn is_foreign(&self, id: Position) -> bool {
         IdRange::of(id).is_some_and(|range| range.region != self.log.origin_index.own())
     }
 
-    /// The entry that an id names, whichever region gave it out and in whichever generation.
+    /// The entry that an id names, whichever region issued it and in whichever generation.
     pub(super) fn find_by_id(&self, id: Position) -> OriginLookup {
         let (_, id) = decode_id(id);
         let remote = self.log.remote_indexes.get(&id.ledger.region());
@@ -69,12 +69,12 @@ impl Topic {
         ids.iter().map(|id| self.local_position(*id)).collect()
     }
 
-    /// By region, the last entry that stands up to an id there. What that region published itself is known in any case.
+    /// Per origin region, the last entry at or before `id` in the issuing region. Always known for that region's own entries.
     fn remote_floors(&self, id: Position) -> Vec<Position> {
         self.log.remote_indexes.get(&id.ledger.region()).map_or_else(|| vec![id], |remote| remote.floors(id))
     }
 
-    /// The same start in the positions of this region.
+    /// Translates a start position into local positions.
     pub(crate) fn local_start(&self, start: StartAt) -> StartAt {
         let (start, before) = match start {
             StartAt::Position(id) => {
@@ -125,7 +125,7 @@ impl Topic {
         }
     }
 
-    /// The same acknowledgement in the positions of this region.
+    /// Translates an acknowledgement into local positions.
     pub(crate) fn local_ack(&self, acked: AckedIds, cursor: CursorId) -> AckedIds {
         match acked {
             AckedIds::Individual(ids) => AckedIds::Individual(self.local_ack_ids(ids)),
@@ -149,7 +149,7 @@ impl Topic {
         ids
     }
 
-    /// I2
+    /// Expands a cumulative acknowledgement of a foreign id into individual ones (I2).
     fn expand_cumulative_ack(&self, last: &AckedId, local: Position, cursor: CursorId) -> Vec<AckedId> {
         let cursor = self.ledger.cursor(cursor);
         let mark_delete = cursor.map_or(Position::EARLIEST, managed::Cursor::mark_delete);

@@ -1,15 +1,15 @@
-//! Chooses the generation of the message ids of durable subscriptions, so that a consumer's ids grow across regions (ADR 0023).
+//! Message id generations of durable subscriptions, which keep a consumer's ids increasing across regions (ADR 0023).
 //!
-//! **What**  The topic's record holds the highest range of ids that any region has claimed. A region claims its next range when a
-//! consumer joins that may come from elsewhere, and announces the claim on the topic's links.
+//! The topic's record holds the highest range of ids that any region has claimed. A region claims its next range when a consumer
+//! joins that may come from another region, and announces the claim on the topic's links.
 //!
 //! **Invariants**
 //! - I1  a generation above 0 is stored before any message is delivered in it.
 //! - I2  the generation never changes under a connected consumer. It may have discarded messages, and its next cumulative
 //!   acknowledgement would cover them.
-//! - I3  a claim goes out on a link before the acknowledgements of messages that were delivered under it.
+//! - I3  a claim is sent on a link before the acknowledgements of messages that were delivered under it.
 //!
-//! **Not here**  The encoding and the order of claims (`cursors::IdClaim`), ids that clients send (`elsewhere`).
+//! **Out of scope**  The encoding and the order of claims (`cursors::IdClaim`), ids that clients send (`foreign_ids`).
 //!
 //! **Tests**  `tests/message_ids.rs`
 
@@ -26,7 +26,7 @@ use wire::region::RegionFrame;
 /// Cursor property of a subscription that follows the topic's claim because of a seek, whatever its type.
 pub(crate) const FOLLOWS_CLAIM: &str = "meridian.ids.claimed";
 
-/// What a loaded topic keeps beside the claim in its record.
+/// In-memory state that accompanies the claim in the topic's record.
 #[derive(Debug, Default)]
 pub(crate) struct IdClaims {
     /// The change of the record that holds the latest claim, until it is stored.

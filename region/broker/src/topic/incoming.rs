@@ -1,9 +1,8 @@
-//! Entries that come from other regions.
+//! Receiving side of geo-replication.
 //!
-//! **What**  Glue between the receiving machines (`link`) and this topic's log: one receiver for each region that sends and each whose
-//! entries it sends.
+//! Connects the receiver state machines (`link`) to this topic's log: one receiver per sending region and origin region.
 //!
-//! **Not here**  Links that send (`links`, `carried`).
+//! **Out of scope**  Sending links (`links`, `backfill`).
 
 #[cfg(feature = "seeded-bugs")]
 use crate::context::BrokerContext;
@@ -16,7 +15,7 @@ use wire::region::RegionFrame;
 use wire::stored::{Origin, StoredHead};
 
 impl Topic {
-    /// A remote region wants to forward this topic here.
+    /// Handles a remote region's request to open a link for this topic.
     pub(crate) fn handle_link_open(
         &mut self,
         from: RegionName,
@@ -30,7 +29,7 @@ impl Topic {
         };
         let key = (from.clone(), region);
         if self.links.incoming.get(&key).is_some_and(|old| !old.is_replaced_by(number) && old.link() != number) {
-            return; // A late question of an attempt that was given up.
+            return; // A late request from an abandoned attempt.
         }
         if region == env.core.options.region {
             let reason = "what this region published is not taken from others".to_owned();
@@ -57,7 +56,7 @@ impl Topic {
         self.clear_declined(&from, env);
     }
 
-    /// An entry of a remote region.
+    /// Handles an entry from a remote region.
     pub(crate) fn handle_link_entry(
         &mut self,
         from: &RegionName,
@@ -90,14 +89,14 @@ impl Topic {
         }
     }
 
-    /// Nobody receives on this attempt of a link: its sender makes another.
+    /// Rejects a frame of a link attempt that has no receiver; the sender opens a new attempt.
     pub(crate) fn reject_attempt(&mut self, from: &RegionName, link: u64, env: &mut TopicEnv<'_>) {
         self.links.incoming.retain(|(sender, _), receiver| sender != from || !receiver.is_superseded_by(link));
         let reason = "nobody receives on this attempt any more; open the link again".to_owned();
         send(env.out, from, RegionFrame::Refused { link, retry: true, reason });
     }
 
-    /// A replicated entry became durable here: whoever sends entries of that region hears of it.
+    /// Acknowledges a replicated entry that became durable to the senders of its origin's entries.
     pub(crate) fn handle_link_stored(&mut self, env: &mut TopicEnv<'_>) {
         for ((from, _), receiver) in &mut self.links.incoming {
             let mut fx = Effects::new();
@@ -114,7 +113,7 @@ impl Topic {
     }
 }
 
-/// A receiver with the bug that a simulation asks for.
+/// Plants the bug that a simulation has selected.
 #[cfg(feature = "seeded-bugs")]
 fn with_bug(mut receiver: LinkReceiver, core: &BrokerContext) -> LinkReceiver {
     if let Some(bug) = core.options.sim_overrides.and_then(|rehearsal| rehearsal.link) {

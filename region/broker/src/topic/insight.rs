@@ -1,6 +1,6 @@
-//! What a topic knows of one entry, and of one subscription's dispatch.
+//! Diagnostics: the trace of one message, and the dispatch state of one subscription.
 //!
-//! **Not here**  Reading the entry (`inquiry`), its copies in this region, which the metadata knows (`admin`).
+//! **Out of scope**  Reading the entry (`admin_reads`), its replicas in this region, which come from the metadata (`admin`).
 
 use crate::admin_command::{AdminReply, FailureKind};
 use crate::insight::{MessageTrace, PublishInfo, ReplicationStatus};
@@ -31,7 +31,7 @@ impl Topic {
         }
     }
 
-    /// `asked` is an id that a client got, in this region or in another one.
+    /// `message_id` is an id that a client got, in this or another region.
     pub(super) fn trace_message(
         &mut self,
         id: AdminId,
@@ -45,7 +45,7 @@ impl Topic {
                 return self.start_query(id, EntryQuery::Trace { position, index }, position, 1, env);
             }
             _ if cursors::IdRange::of(message_id).is_none() => "no region gives such an id".to_owned(),
-            // Ledgers are numbered over all topics: of one that is gone nobody knows whose it was.
+            // Ledger ids are shared by all topics, so the topic of a deleted ledger is unknown.
             OriginLookup::At(position) if position < first && position <= last => TRIMMED_HINT.to_owned(),
             OriginLookup::At(_) if self.ledger.total_entries() == 0 => "it is empty".to_owned(),
             OriginLookup::At(_) => {
@@ -97,7 +97,7 @@ impl Topic {
         others.chain(publication.origin_region.clone().map(|region| (region, ReplicationStatus::Origin))).collect()
     }
 
-    /// The sender knows it first; a link that rests has its cursor alone.
+    /// The sender is ahead of its cursor; a suspended link has only the cursor.
     fn is_confirmed_by(&self, region: &RegionName, position: Position) -> bool {
         let sender = self.links.out.get(region).and_then(|link| link.sender.as_ref());
         let is_link_cursor = |name: &str| name.strip_prefix(CURSOR_PREFIX) == Some(region.as_str());

@@ -1,6 +1,6 @@
-//! What a topic says of its way to other regions.
+//! Replication lag and link health of a topic.
 //!
-//! **Not here**  Links themselves (`links`), sums over topics (`parity`, `survey`).
+//! **Out of scope**  The links (`links`), aggregation over topics (`parity`, `survey`).
 
 use crate::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
 use crate::topic::Topic;
@@ -10,7 +10,7 @@ use link::{LinkHealth, LinkPhase, LinkSender};
 use parity::{Lag, TopicLink};
 
 impl Topic {
-    /// How far each region is behind with this topic.
+    /// The replication lag of each remote region.
     pub(crate) fn lags(&self, now: Now) -> Vec<TopicLink> {
         let links = self.links.out.iter().map(|(region, link)| self.lag_of(region, link, now));
         links.chain(self.links.declined.links()).collect()
@@ -19,7 +19,7 @@ impl Topic {
     fn lag_of(&self, region: &RegionName, link: &OutLink, now: Now) -> TopicLink {
         let blocks_publishing = self.is_blocked_by(region, now);
         let Some(sender) = &link.sender else {
-            // Unless it rests, its cursor is being made: everything is still to be sent.
+            // Unless the link is suspended, its cursor is being created and everything is still to be sent.
             let messages = if self.ledger.total_entries() > 0 { self.log.next_index } else { 0 };
             let lag = Lag { messages, bytes: self.ledger.total_bytes(), age_ms: 0 };
             return TopicLink {
@@ -52,7 +52,7 @@ impl Topic {
     }
 }
 
-/// What Pulsar's stats tell of a link.
+/// A link's state in the format of Pulsar's replicator stats.
 pub(crate) fn replicator(sender: &LinkSender, now: Now) -> ReplicatorStats {
     let lag = sender.lag(now);
     let times = sender.times();

@@ -1,7 +1,7 @@
-//! How much a topic sends to other regions: what its policies, its namespace's and its tenant's allow.
+//! Replication rate limits of a topic, from its own, its namespace's and its tenant's policies.
 //!
-//! **What**  A link that has had its share reads its log on when it has one again. What is sent is charged when it is: a read larger
-//! than the share is paid for by a longer wait.
+//! A link that has used up its allowance pauses its reads until it refills. Entries are charged when sent, so a read larger than
+//! the allowance causes a longer pause.
 
 use crate::accounting::Amount;
 use crate::env::DispatchLimit;
@@ -13,7 +13,8 @@ use wire::region::RegionFrame;
 use wire::stored::StoredHead;
 
 impl Topic {
-    /// How much of a read (entries and bytes) is worth making now; `None` when the link has to wait, and was told so.
+    /// Limits a read (entries and bytes) to the current allowance; `None` if the link must wait, in which case its sender is
+    /// notified.
     pub(super) fn limit_link_read(
         &mut self,
         region: &RegionName,
@@ -51,7 +52,7 @@ impl Topic {
         PathRates { topic: rates.replicator_dispatch.rate_above(self.publish_rate.at(now, &self.meters)), ..path }
     }
 
-    /// Counts and charges what goes to a region.
+    /// Counts an entry sent to a region and charges it to the rate limit.
     pub(super) fn charge_link(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
         let RegionFrame::Entry { data, .. } = frame else { return };
         let rates = self.replication_path(env.now.mono);

@@ -1,14 +1,13 @@
-//! A topic's links to other regions: one sender per remote region it replicates to, one receiver per region that sends.
+//! Replication links of a topic: one sender per target region, one receiver per sending region.
 //!
-//! **What**  Glue between the link machines and this topic's log: reads for senders, durable link cursors, appends for
-//! receivers. Which entries are forwarded is decided here: those published in this region,
-//! unless the message names other regions.
+//! Connects the link state machines to this topic's log: reads for senders, durable link cursors, appends for receivers. Entries
+//! published in this region are forwarded, unless the message restricts replication to other regions.
 //!
 //! **Invariants**
-//! - I1  a link's cursor is durable before its sender starts, so retention cannot pass what the remote lacks.
-//! - I2  on these links an entry that came from another region is never forwarded: loops cannot form. Those of a region that is gone
-//!   go by links of their own (`carried`).
-//! - I3  the cursor of a region does not pass what it is to get from a third one and is not known to have.
+//! - I1  a link's cursor is durable before its sender starts, so retention cannot delete entries that the remote lacks.
+//! - I2  these links never forward an entry from another region, so loops cannot form. Entries of an unreachable region use
+//!   separate links (`backfill`).
+//! - I3  a region's cursor does not pass an entry that it should get from a third region until it is known to have it.
 
 mod filter;
 mod restored;
@@ -41,9 +40,9 @@ use wire::region::RegionFrame;
 /// Durable cursors of links are named by this prefix and the remote region.
 pub(crate) const CURSOR_PREFIX: &str = "pulsar.repl.";
 
-/// The property of a link's cursor when the region says what it has of others.
+/// Link cursor property: set if the region reports which entries of other regions it has.
 const REPORTS_POSITIONS: &str = "link.tells_places";
-/// That of what the region is to get from others.
+/// Link cursor property: the entries that the region should get from third regions.
 const AWAITED: &str = "link.awaited";
 
 /// A link to one remote region.
@@ -54,13 +53,13 @@ pub(crate) struct OutLink {
     pub sender: Option<LinkSender>,
     reading: Option<(ReadId, RequestId)>,
     check: Option<Box<restored::OwnershipCheck>>,
-    /// What the region is to get from others.
+    /// The entries that the region should get from third regions.
     awaited: BackfillRetention,
-    /// It says what it has of others, perhaps not yet since the topic was loaded.
+    /// The region reports which entries of other regions it has, though perhaps not since the topic was loaded.
     reports_positions: bool,
     /// The region was added to a topic that had messages, and has not caught up since.
     pub is_catching_up: bool,
-    /// It has no sender because nobody uses the topic.
+    /// The link has no sender because the topic is inactive.
     pub is_suspended: bool,
 }
 
@@ -86,17 +85,17 @@ impl OutLink {
 #[derive(Default)]
 pub(crate) struct Links {
     pub out: BTreeMap<RegionName, OutLink>,
-    /// By the region that sends and the one that published.
+    /// Keyed by sending region and origin region.
     pub incoming: BTreeMap<(RegionName, RegionId), LinkReceiver>,
     pub backfill: BackfillLinks,
-    /// What the topic sends keeps one order, whichever region it goes to: on the first part of the way it may be the same connection.
+    /// One ordering group for all target regions, because their routes may share the first connection.
     group: u64,
     pub declined: LazyBox<DeclinedRegions>,
     pub replicas: LazyBox<Replicas>,
 }
 
 impl Links {
-    /// A link cursor was found in the log.
+    /// Registers a link cursor found in the log.
     pub(crate) fn recovered(&mut self, region: &str, cursor: CursorId) {
         if let Ok(region) = RegionName::parse(region) {
             self.out.insert(region, OutLink::new(cursor, None));
@@ -121,7 +120,7 @@ impl Links {
             .fold(self.declined.next_deadline(), |a, b| earliest(a, Some(b)))
     }
 
-    /// Ends every link; remote senders open theirs again by themselves.
+    /// Closes every link; remote senders reopen theirs automatically.
     pub(crate) fn stop(&mut self, reason: &str, out: &mut Outbox) {
         for (region, link) in std::mem::take(&mut self.out) {
             let mut fx = Effects::new();
@@ -158,7 +157,7 @@ pub(crate) fn send_all(out: &mut Outbox, to: &RegionName, mut fx: Effects<Receiv
 }
 
 impl Topic {
-    /// Starts and ends links so that they are what the policies say.
+    /// Starts and stops links to match the policies.
     pub(crate) fn reconcile_links(&mut self, env: &mut TopicEnv<'_>) {
         if !self.name.is_persistent() || !self.is_ready() {
             return;
@@ -214,7 +213,7 @@ impl Topic {
         });
         link.is_catching_up = cursor.properties().contains_key(CATCHING_UP);
         link.reports_positions = cursor.properties().contains_key(REPORTS_POSITIONS);
-        // The sender goes on behind what the region has of this one, and does not read again what others published before that (I3).
+        // The sender resumes after the region's last local entry, and does not re-read earlier entries of third regions (I3).
         let awaited = cursor.properties().get(AWAITED).map_or("", String::as_str);
         link.awaited = BackfillRetention::from_text(awaited, cursor.mark_delete().next());
         let number = env.core.next_link_number();
@@ -243,8 +242,8 @@ impl Topic {
     pub(crate) fn handle_region(&mut self, region: &RegionName, up: RegionState, env: &mut TopicEnv<'_>) {
         if up == RegionState::Down {
             self.links.incoming.retain(|(from, _), _| from != region);
-            // Numbers of links begin anew with each process: a question of a dead connection, answered once the topic is
-            // open, would make the questions of the next process look late for ever.
+            // Link numbers restart with each process. If an open request from a dead connection were handled once the topic is
+            // open, all requests from the next process would look stale for ever.
             self.waiters.retain(|call| !matches!(call, TopicCall::LinkOpen { from, .. } if from == region));
             self.resync_acks(region, env.now.mono);
         }
@@ -255,7 +254,7 @@ impl Topic {
         self.reconcile_backfill(env);
     }
 
-    /// A frame that answers one of our links.
+    /// Handles a response frame on one of our outgoing links.
     pub(crate) fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
         if !self.handle_backfill_frame(frame, env) && !self.check_watermark(region, frame, env) {
             self.with_sender(region, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
@@ -328,7 +327,7 @@ impl Topic {
         }
     }
 
-    /// A read of a link is answered; false when it is not a link's.
+    /// Handles a completed read; false if no link started it.
     pub(crate) fn handle_link_read(
         &mut self,
         read: ReadId,
@@ -381,14 +380,14 @@ impl Topic {
         }
     }
 
-    /// Where the log ends that a region needs no more for what others published. One that never said what it has is not waited for.
+    /// The position up to which the region has all entries of third regions. A region that never reports them is not waited for.
     fn retention_limit(&mut self, region: &RegionName, core: &BrokerContext) -> Position {
         let remote = core.region_number(region).and_then(|number| self.log.remote_indexes.get(&number));
         let Some(link) = self.links.out.get_mut(region) else { return Position::LATEST };
         let Some(remote) = remote else {
             return if link.reports_positions { Position::EARLIEST } else { Position::LATEST };
         };
-        link.awaited.record_arrival(remote.own(), Position::LATEST); // Of its own it lacks nothing.
+        link.awaited.record_arrival(remote.own(), Position::LATEST); // A region has all of its own entries.
         for origin in self.log.origins.iter() {
             if let Some(up_to) = remote.last_origin(origin.region) {
                 link.awaited.record_arrival(origin.region, up_to);
@@ -397,7 +396,7 @@ impl Topic {
         link.awaited.first_retained().map_or(Position::LATEST, |first| self.ledger.previous_position(first))
     }
 
-    /// A region told what it has of others: its cursor may go on, and perhaps it lacks something.
+    /// Called when a region reported its entries of other regions: its cursor may advance, or it may need a backfill.
     pub(crate) fn apply_remote_positions(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
         if let Some(link) = self.links.out.get_mut(region) {
             link.reports_positions = true;
@@ -412,7 +411,7 @@ impl Topic {
         self.reconcile_backfill(env);
     }
 
-    /// A cursor operation of the topic itself is done; false when it is not ours.
+    /// Handles a completed cursor operation that the topic itself started; false if a subscription did.
     pub(crate) fn handle_own_cursor_done(
         &mut self,
         ctx: u64,
@@ -444,7 +443,7 @@ impl Topic {
         true
     }
 
-    /// The log grew or was trimmed.
+    /// Called when the log grew or was trimmed.
     pub(crate) fn wake_links(&mut self, env: &mut TopicEnv<'_>) {
         self.consider_checkpoint(env);
         self.consider_compaction(env);
@@ -488,7 +487,7 @@ pub(crate) enum RegionState {
 }
 
 impl BrokerContext {
-    /// The number of a region that we know as a cluster.
+    /// The number of a region that is registered as a cluster.
     pub(crate) fn region_number(&self, region: &RegionName) -> Option<RegionId> {
         self.region_numbers.get(region).copied()
     }

@@ -1,6 +1,6 @@
-//! What operators ask of a topic's log and record.
+//! Admin operations on a topic's log and metadata record.
 //!
-//! **Not here**  What depends on the content of entries (`inquiry`), truncation (`truncation`).
+//! **Out of scope**  Operations that read entries (`admin_reads`), truncation (`truncation`).
 
 use crate::admin_command::{AdminReply, FailureKind, StartAt};
 use crate::io::{AdminId, BrokerEffect};
@@ -11,9 +11,9 @@ use base::{Position, SubscriptionName};
 use managed::{Cursor, CursorKind};
 use std::ops::Range;
 
-/// Acknowledged ranges that are shown of all cursors together.
+/// Maximum acknowledged ranges shown, over all cursors.
 const RANGES_SHOWN_MAX: usize = 1_000;
-/// The same in one page of a complete listing.
+/// The same limit for one page of a complete listing.
 const PAGE_RANGES: usize = 20_000;
 const ALL: Range<Position> = Position::EARLIEST..Position::LATEST;
 
@@ -57,7 +57,7 @@ impl Topic {
         }
     }
 
-    /// The limits are those of each cursor.
+    /// The limits apply per cursor.
     fn log_shape(&self, page: Range<Position>, ranges_max: usize, batches_max: usize) -> LogLayout {
         let ledgers = self.ledger.ledgers().into_iter().map(|info| LedgerLayout {
             id: info.ledger,

@@ -1,8 +1,8 @@
-//! Everything a topic derives from its own log: message numbering, the last message, deduplication, origin watermarks,
-//! where the entries of other regions stand.
+//! State that a topic derives from its log: message indexes, the last message, deduplication, origin watermarks and the local
+//! positions of replicated entries.
 //!
-//! **What**  Each entry is observed once, in log order: when it becomes durable, or while the log is replayed on open from
-//! the last checkpoint. So this state can never disagree with the log.
+//! Each entry is observed once, in log order: when it becomes durable, or during the replay from the last checkpoint on open. So
+//! this state can never disagree with the log.
 //!
 //! **Invariants**
 //! - I1  entries are observed in position order, none twice.
@@ -28,22 +28,22 @@ use wire::stored::StoredHead;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LastEntry {
     pub position: Position,
-    /// Index of the last message of a batch, −1 when the entry is no batch.
+    /// Index of the last message of a batch; −1 if the entry is not a batch.
     pub batch_index: i32,
-    /// When this region's broker took it.
+    /// Broker timestamp in this region.
     pub broker_ms: u64,
 }
 
 /// State derived from the log.
 #[derive(Debug)]
 pub(crate) struct LogState {
-    /// Number of the next message (0-based) that is durable.
+    /// Index (0-based) of the next message to become durable.
     pub next_index: u64,
     pub last: Option<LastEntry>,
     pub dedup: Dedup,
     pub origins: OriginTracker,
     pub origin_index: OriginIndex,
-    /// Where other regions have the entries of others, as they told.
+    /// Each remote region's positions of replicated entries, as it reported them.
     pub remote_indexes: BTreeMap<RegionId, OriginIndex>,
     /// Replicated subscriptions that were deleted here: other regions may still have them.
     pub tombstones: Tombstones,
@@ -58,7 +58,7 @@ struct SavedState {
     next_index: u64,
     dedup: Dedup,
     origins: Vec<u8>,
-    /// Base64 of the index of names; absent in what a build without it wrote.
+    /// The origin index in Base64; absent in checkpoints of older versions.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     names: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -84,7 +84,7 @@ impl LogState {
         }
     }
 
-    /// The state a checkpoint holds; `None` when its bytes are not ours.
+    /// Decodes a checkpoint; `None` if it is corrupt or has an unknown format.
     pub(crate) fn restore(own: RegionId, position: Position, bytes: &[u8]) -> Option<Self> {
         let saved: SavedState = serde_json::from_slice(bytes).ok()?;
         if saved.format != FORMAT {
@@ -126,11 +126,11 @@ impl LogState {
         // Strings, numbers and byte lists always serialise.
         let mut bytes = serde_json::to_vec(&saved).unwrap_or_default();
         if bytes.len() > CHECKPOINT_BYTES_MAX {
-            saved.elsewhere.clear(); // Other regions tell it again.
+            saved.elsewhere.clear(); // Other regions report it again.
             bytes = serde_json::to_vec(&saved).unwrap_or_default();
         }
         while bytes.len() > CHECKPOINT_BYTES_MAX && !saved.dedup.is_empty() {
-            saved.dedup.evict_idle_half(); // A restart knows fewer producers.
+            saved.dedup.evict_idle_half(); // A restart will know fewer producers.
             bytes = serde_json::to_vec(&saved).unwrap_or_default();
         }
         Bytes::from(bytes)
@@ -141,12 +141,12 @@ impl LogState {
         self.observed
     }
 
-    /// Whether there is anything worth a checkpoint: what a replay could not find again once the log is trimmed.
+    /// Whether there is state that a replay could not rebuild once the log is trimmed.
     pub(crate) fn needs_checkpoint(&self) -> bool {
         !self.dedup.is_empty() || self.origins.iter().next().is_some() || !self.remote_indexes.is_empty()
     }
 
-    /// Takes in one durable entry. `track`: whether producer names are remembered.
+    /// Applies a replayed entry. `track`: whether producer names are remembered.
     pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, hints: &PayloadHints, track: Track) {
         assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
         self.observed = entry.position;
@@ -171,7 +171,7 @@ impl LogState {
         self.dedup.record_arrival(sequence, arrival(head, entry.position), head.broker_timestamp_ms);
     }
 
-    /// Takes in an entry that this broker just stored; its head and hints are known from the publish.
+    /// Applies an entry that this broker just stored; its head and hints are known from the publish.
     pub(crate) fn observe_stored(&mut self, position: Position, stored: &StoredEntry<'_>) {
         assert!(position > self.observed, "LogState I1: {position} after {}", self.observed);
         self.observed = position;
@@ -197,12 +197,12 @@ impl LogState {
     }
 }
 
-/// What a publish remembers of an entry until it is durable.
+/// The data that a publish keeps about an entry until it is durable.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StoredEntry<'a> {
     pub head: StoredHead,
     pub batch_index: i32,
-    /// `Some` when deduplication is on and the numbers count here.
+    /// `Some` if deduplication is on and the sequence id counts in this region.
     pub sequence: Option<Sequence<'a>>,
 }
 
@@ -210,7 +210,7 @@ fn arrival(head: &StoredHead, position: Position) -> Arrival {
     if head.origin.is_some() { Arrival::Replicated } else { Arrival::Local(position) }
 }
 
-/// A saved index of names.
+/// Decodes a saved origin index.
 fn decode_index(region: RegionId, text: &str) -> Option<OriginIndex> {
     OriginIndex::decode(region, &STANDARD_NO_PAD.decode(text).ok()?).ok()
 }
@@ -222,13 +222,13 @@ pub(crate) enum Track {
     Nothing,
 }
 
-/// Index of the last message of a batch, −1 when the entry is no batch.
+/// Index of the last message of a batch; −1 if the entry is not a batch.
 pub(crate) fn batch_index(hints: &PayloadHints) -> i32 {
     if hints.is_batch { i32::try_from(hints.num_messages).unwrap_or(i32::MAX) - 1 } else { -1 }
 }
 
-/// What deduplication knew an entry of this region by when it was published: the command's numbers, which the head has where they
-/// are not the message's own.
+/// The deduplication key that a local entry had at publish time: the send command's values, which the head stores if they differ
+/// from the message's own.
 fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a PayloadHints) -> Sequence<'a> {
     let own = sequence_of(hints);
     match StoredHead::decode_with_dedup_key(head) {
@@ -237,7 +237,7 @@ fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a PayloadHints) -> Sequence<'a>
     }
 }
 
-/// The part of a message that deduplication looks at, by the message's own numbers.
+/// The deduplication key from the message's own metadata.
 pub(crate) fn sequence_of(hints: &PayloadHints) -> Sequence<'_> {
     let chunk = hints.chunk.as_ref();
     let chunk = chunk.map(|chunk| Chunk { uuid: text(&chunk.uuid), id: chunk.id, count: chunk.count });
@@ -245,7 +245,7 @@ pub(crate) fn sequence_of(hints: &PayloadHints) -> Sequence<'_> {
     Sequence { producer: text(&hints.producer_name), highest, published_ms: hints.publish_time_ms, chunk }
 }
 
-/// The same with the numbers of all messages of a batch, as far as they can be read.
+/// Like `sequence_of`, but with the sequence ids of all messages in a batch, as far as they can be decoded.
 pub(crate) fn stored_sequence<'a>(hints: &'a PayloadHints, body: &[u8]) -> Sequence<'a> {
     Sequence { highest: last_sequence_id(body, hints), ..sequence_of(hints) }
 }

@@ -1,4 +1,4 @@
-//! What a topic counts about itself.
+//! Traffic and latency counters of a topic.
 
 use crate::lazy_box::{LazyBox, untouched};
 use crate::stats::{
@@ -24,15 +24,15 @@ pub(crate) struct TopicMeters {
     pub(crate) entries_written_total: u64,
     latency: WindowCounts<10>,
     size: WindowCounts<9>,
-    /// Since the broker last took them.
+    /// Totals since the broker last took them.
     publishes: PublishTotals,
     rare: LazyBox<RareMeters>,
 }
 
-/// What most topics never count.
+/// Counters that most topics never use.
 #[derive(Debug, Default)]
 struct RareMeters {
-    /// What went to subscriptions that have ended.
+    /// Traffic sent to subscriptions that no longer exist.
     messages_out: u64,
     bytes_out: u64,
     has_chunks: bool,
@@ -41,7 +41,7 @@ struct RareMeters {
 
 untouched!(RareMeters);
 
-/// What came from one other region, and what went there.
+/// Traffic from and to one remote region.
 #[derive(Debug)]
 pub(crate) struct LinkMeters {
     region: RegionName,
@@ -67,7 +67,7 @@ impl TrafficMeter {
     }
 }
 
-/// Entries made durable, and how long that took altogether.
+/// Entries made durable, and their total latency.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct PublishTotals {
     pub(crate) count: u64,
@@ -82,7 +82,7 @@ impl TopicMeters {
         self.bytes_in_total += bytes;
     }
 
-    /// An entry of this size became durable this long after it came.
+    /// Records the size and write latency of an entry that became durable.
     pub(crate) fn record_written(&mut self, now: Mono, latency: Duration, bytes: u64) {
         let us = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
         self.latency.record(now, us, &LATENCY_BOUNDS_US);
@@ -97,7 +97,7 @@ impl TopicMeters {
         self.rare.has_chunks = true;
     }
 
-    /// A subscription ends: what it was sent stays counted.
+    /// Keeps the traffic of a removed subscription in the topic's totals.
     pub(crate) fn retain_sent(&mut self, sent: &SubscriptionTraffic) {
         if sent.msg_out_counter > 0 {
             self.rare.messages_out += sent.msg_out_counter;
@@ -119,7 +119,7 @@ impl TopicMeters {
         &mut links[index]
     }
 
-    /// The stats of a link, with its traffic.
+    /// Adds a link's traffic to its stats.
     pub(crate) fn with_traffic(&self, now: Mono, region: &RegionName, stats: ReplicatorStats) -> ReplicatorStats {
         let Some(link) = self.rare.links.iter().find(|link| link.region == *region) else { return stats };
         ReplicatorStats {
@@ -135,7 +135,7 @@ impl TopicMeters {
         }
     }
 
-    /// What came from producers and other regions, and what went to these subscriptions and to former ones.
+    /// Traffic from producers and other regions, and to `subs` and removed subscriptions.
     pub(crate) fn traffic(&self, now: Mono, subs: impl Iterator<Item: Borrow<SubscriptionTraffic>>) -> TopicTraffic {
         let mut traffic = TopicTraffic {
             msg_rate_in: self.messages_in.rate(now),

@@ -1,13 +1,13 @@
-//! One topic: its log, producers, subscriptions and links, from opening to closing.
+//! Persistent topic: its log, producers, subscriptions and replication links, from opening to closing.
 //!
-//! **States**  Record → Log → Replay → Ready → Closing | Deleting → Gone.  A topic that meets an error it cannot live with
-//! goes straight to Gone; the broker drops it and the next use opens it again from the log.
+//! **States**  Record → Log → Replay → Ready → Closing | Deleting → Gone. On an unrecoverable error a topic goes straight to
+//! Gone; the broker drops it, and the next use reopens it from the log.
 //!
 //! **Invariants**
-//! - I1  nothing is served before Ready: calls wait, bounded by [`WAITERS_MAX`].
+//! - I1  nothing is served before Ready: at most [`WAITERS_MAX`] calls wait.
 //! - I2  a topic that is Gone sends nothing more to storage.
 //!
-//! **Not here**  Commands and permissions (`session`), the protocol between log and bookies (`managed`).
+//! **Out of scope**  Commands and permissions (`session`), the protocol between log and bookies (`managed`).
 //!
 //! **Tests**  `session/tests/` drives whole brokers; `chaos/sim` crashes them.
 
@@ -95,10 +95,10 @@ use takeover::PendingTakeovers;
 use tenancy::PublishRates;
 use time_search::TimeSearches;
 
-/// Calls that may wait for a topic to open.
+/// Maximum calls that wait for a topic to open.
 pub(crate) const WAITERS_MAX: usize = 10_000;
 
-/// What a topic may use while it handles one input.
+/// The broker state available to a topic while it handles one input.
 pub(crate) struct TopicEnv<'a> {
     pub now: Now,
     pub core: &'a BrokerContext,
@@ -109,16 +109,16 @@ pub(crate) struct TopicEnv<'a> {
     pub close_limiter: &'a mut CloseLimiter,
 }
 
-/// Where a topic stands.
+/// Lifecycle state of a topic.
 #[derive(Debug)]
 pub(crate) enum Phase {
     Opening(Opening),
     Ready,
     /// Closing the log after an unload or before a reopen.
     Closing,
-    /// Deleting the log and then the record; who asked hears of it at the end.
+    /// Deleting the log and then the record; the requester gets its response at the end.
     Deleting,
-    /// Finished; the broker drops the topic. `why` tells waiting clients whether to come back.
+    /// Finished; the broker drops the topic. `code` tells waiting clients whether to retry.
     Gone {
         code: ErrorCode,
         reason: String,
@@ -154,7 +154,7 @@ impl Subscriptions {
         Some(sub)
     }
 
-    /// Those that have consumers.
+    /// The subscriptions that have consumers.
     pub(crate) fn connected(&self) -> impl Iterator<Item = &Subscription> {
         self.index.connected().filter_map(|id| self.by_id.get(&id))
     }
@@ -193,7 +193,7 @@ pub(crate) struct Topic {
     pub(crate) awaiting_epoch: produce::PendingProducers,
     pub(crate) publishing: PublishQueue,
     pub(crate) checkpointing: Checkpointing,
-    /// When deduplication forgets a name that nobody uses.
+    /// When deduplication next expires idle producer names.
     dedup_expiry: Option<Mono>,
     pub(crate) compaction: LazyBox<Compaction>,
     pub(crate) subs: Subscriptions,
@@ -203,7 +203,7 @@ pub(crate) struct Topic {
     pub(crate) requests: StorageRequests,
     /// Calls that wait for the topic to open; once it is ready, consumers that wait for a later step (`subscribe` I3).
     pub(crate) waiters: Vec<TopicCall>,
-    /// When the last consumers leave, while the home is left.
+    /// During a switchover, when the remaining consumers are redirected.
     pub(crate) drain_until: Option<Mono>,
     pub(crate) backlog: LazyBox<backlog::BacklogGuard>,
     pub(crate) admin: LazyBox<admin::AdminPending>,
@@ -213,7 +213,7 @@ pub(crate) struct Topic {
     stats_requests: LazyBox<backlog_age::StatsRequests>,
     pub(crate) publish_rate: LazyBox<PublishRateSample>,
     pub(crate) rng: Rng,
-    /// It is one of those that may keep spare room (`Topics` I4).
+    /// Whether the topic is among those that may keep spare buffer capacity (`Topics` I4).
     pub(crate) has_spare_capacity: bool,
 }
 
@@ -232,12 +232,12 @@ impl Topic {
         matches!(self.phase, Phase::Gone { .. })
     }
 
-    /// −1 for a topic that is no partition.
+    /// The partition index; −1 for a non-partitioned topic.
     pub(crate) fn partition(&self) -> i32 {
         self.name.partition().and_then(|index| i32::try_from(index).ok()).unwrap_or(-1)
     }
 
-    /// Runs `act` on one subscription with its surroundings; `None` when there is no such subscription.
+    /// Runs `act` on one subscription with its environment; `None` if it does not exist.
     pub(crate) fn with_sub<R>(
         &mut self,
         id: SubId,
@@ -295,7 +295,7 @@ impl Topic {
         Some(done)
     }
 
-    /// Gives back memory that only a busy topic needs, and the cache when nobody is there to read it.
+    /// Frees memory that only a busy topic needs, and the cache if there are no consumers or links.
     pub(crate) fn shrink(&mut self) {
         if self.links.out.is_empty() && self.subs.index.consumers() == 0 {
             self.ledger.evict_to(0);
@@ -312,7 +312,7 @@ impl Topic {
         }
     }
 
-    /// Ends every producer and consumer: their clients look the topic up again.
+    /// Closes all producers and consumers; their clients repeat the lookup.
     pub(crate) fn disconnect_all(&mut self, env: &mut TopicEnv<'_>) {
         self.disconnect_producers(env);
         self.disconnect_consumers(env);
@@ -341,7 +341,7 @@ impl Topic {
         for id in subs {
             self.with_sub(id, env, |sub, sub_env| sub.disconnect_all(sub_env));
         }
-        // The log may still finish their cursors: they would join a topic that nobody tells them is closing.
+        // Their cursors may still become durable, and these consumers would then join a closing topic without being notified.
         for creating in self.subs.creating.if_used().into_iter().flat_map(PendingSubscriptions::iter_mut) {
             creating.reject_waiting(ErrorCode::NotReady, "the topic is closing; look it up again", env.out);
         }
@@ -354,7 +354,7 @@ impl Topic {
         env.out.notify(TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id });
     }
 
-    /// The topic cannot go on; clients come back and it opens anew from its log.
+    /// Ends the topic after an unrecoverable error. Clients reconnect, which reopens it from its log.
     pub(crate) fn abort(&mut self, reason: String, env: &mut TopicEnv<'_>) {
         if self.is_gone() {
             return;
@@ -365,7 +365,7 @@ impl Topic {
         self.end(ErrorCode::NotReady, reason, env);
     }
 
-    /// Enters Gone and refuses who still waits.
+    /// Enters Gone and rejects all waiting requests.
     pub(crate) fn end(&mut self, code: ErrorCode, reason: String, env: &mut TopicEnv<'_>) {
         for call in std::mem::take(&mut self.waiters) {
             call.reject(code, &reason, env.out);
@@ -386,8 +386,8 @@ impl Topic {
         env.out.notify(TopicEvent::TopicChanged { slot: self.slot });
     }
 
-    /// Starts an orderly close: consumers leave at once, the log finishes what is pending. Producers hear of it behind their
-    /// last receipts, so that nobody sends again what is stored.
+    /// Starts a graceful close: consumers are closed at once, and the log finishes pending adds. Producers are closed after their
+    /// last receipts, so that they do not resend stored messages.
     pub(crate) fn begin_close(&mut self, env: &mut TopicEnv<'_>) {
         match self.phase {
             Phase::Ready => {
@@ -407,7 +407,7 @@ impl Topic {
         self.links.stop("the topic is unloaded", env.out);
         self.phase = Phase::Closing;
         self.ledger.begin_close(&mut self.ledger_fx);
-        // A log with entries under way takes no turn: it may wait for bookies, and others would wait with it.
+        // A log with pending adds bypasses the close limiter: it may wait for bookies and would block other topics.
         if self.ledger.pending_adds() > 0 || env.close_limiter.try_begin(self.slot) {
             self.handle_close_permit(env);
         }

@@ -1,12 +1,12 @@
 //! Opening a topic: record, log, replay.
 //!
-//! **States**  Record (read the metadata record, or create it with that of the log) → Log (the managed ledger recovers, unless
-//! it was created just now) → Replay (rebuild what the
-//! topic derives from its log) → Subscriptions (one per cursor, in several steps if there are thousands) → the topic is Ready.
+//! **States**  Record (read the metadata record, or create it together with the log's) → Log (the managed ledger recovers, unless
+//! it is new) → Replay (rebuild the state derived from the log) → Subscriptions (one per cursor, in several steps if there are
+//! thousands) → Ready.
 //!
 //! **Invariants**
-//! - I1  the replay starts right after the checkpoint, or at the first entry, and ends at the last confirmed entry found
-//!   when the log opened; nothing is added meanwhile. Where only deduplication asks and has saved nothing yet, the last entries do.
+//! - I1  the replay starts right after the checkpoint, or at the first entry, and ends at the last entry confirmed when the log
+//!   opened; nothing is added meanwhile. If only deduplication needs it and there is no checkpoint, only the tail is replayed.
 
 use crate::env::SubId;
 use crate::event::ErrorCode;
@@ -29,15 +29,15 @@ use meta_api::MetaResponse;
 use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
-/// Entries and bytes asked for at once while replaying.
+/// Limits of one read during replay.
 const REPLAY_ENTRIES: u32 = 1_000;
 const REPLAY_BYTES: u64 = 4 << 20;
 
-/// Without a checkpoint the last entries tell who published what: a topic on which deduplication has been on for longer has one.
+/// Limits of the tail replayed without a checkpoint. A topic that has had deduplication on for longer has a checkpoint.
 const UNSAVED_ENTRIES_MAX: u64 = 200_000;
 const UNSAVED_BYTES_MAX: u64 = 1 << 30;
 
-/// How far the opening is.
+/// The current step of opening.
 #[derive(Debug)]
 pub(crate) enum Opening {
     Record { create: CreateTopic },
@@ -46,12 +46,12 @@ pub(crate) enum Opening {
     Subscriptions(Box<SubscriptionLoad>),
 }
 
-/// The subscriptions made from the log's cursors so far. They are kept apart until the topic is ready, so that no request finds them.
+/// The subscriptions built from the log's cursors so far. Kept separate until the topic is ready, so that no request finds them.
 #[derive(Debug)]
 pub(crate) struct SubscriptionLoad {
     subs: Subscriptions,
     remaining: std::vec::IntoIter<CursorId>,
-    /// Those of the first subscriptions; policies may change before the last.
+    /// The options at the start of loading; policies may change before it ends.
     options: SubscriptionOptions,
     pub(super) due: Mono,
 }
@@ -74,9 +74,9 @@ pub(crate) struct Replay {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ReplayMode {
-    /// Every entry counts.
+    /// Replay every entry.
     All,
-    /// Nothing is derived but the numbering: the last entry is enough.
+    /// Only the message index is derived, so the last entry is enough.
     LastOnly,
 }
 
@@ -88,7 +88,7 @@ impl Topic {
         let (id, request) = record.read();
         env.out.effect(crate::io::BrokerEffect::Meta { id, request });
         env.limits.attach(slot, &name, env.core);
-        // The log's first request waits in `ledger_fx` until the record says that the topic exists (settle).
+        // The log's first request waits in `ledger_fx` until the record shows that the topic exists (`settle`).
         let mut ledger_fx = Effects::new();
         let mut ledger = ManagedLedger::open(
             slot,
@@ -100,7 +100,7 @@ impl Topic {
             &mut ledger_fx,
         );
         ledger.set_zones(env.core.zones_of(name.namespace()));
-        ledger.keep_after(env.now, Position::EARLIEST, &mut ledger_fx); // Until it is known what is counted.
+        ledger.keep_after(env.now, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
         Self {
             slot,
             phase: Phase::Opening(Opening::Record { create }),
@@ -138,7 +138,7 @@ impl Topic {
         }
     }
 
-    /// A request for this topic: handled now, or kept until the topic is ready.
+    /// Handles a request now, or queues it until the topic is ready.
     pub(crate) fn handle_call(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
         self.account.is_sweep_load = false;
         match &self.phase {
@@ -174,7 +174,7 @@ impl Topic {
         }
     }
 
-    /// An answer to a request for the topic's own record.
+    /// Handles a metadata response for the topic's own record.
     pub(crate) fn handle_record(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
         let Some((event, next)) = self.record.handle_response(id, response) else { return };
         if let Some((id, request)) = next {
@@ -184,7 +184,7 @@ impl Topic {
             RecordEvent::Loaded => self.open_log(),
             RecordEvent::Created { log_version } => {
                 self.open_log();
-                self.ledger_fx = Effects::new(); // It need not ask for its record.
+                self.ledger_fx = Effects::new(); // A new log does not need to read its record.
                 self.ledger.open_created(env.now, log_version, &mut self.ledger_fx);
             }
             RecordEvent::LogExists => {
@@ -257,14 +257,14 @@ impl Topic {
             ReplayMode::All => self.replay_start_without_checkpoint(),
             ReplayMode::LastOnly => until,
         };
-        // The checkpoint may cover everything; which entry is the last is in none.
+        // The checkpoint may cover everything, but it never describes the last entry.
         let (next, mode) = if next > until { (until, ReplayMode::LastOnly) } else { (next, mode) };
         let replay = Replay { next, until, reading: None, mode };
         self.phase = Phase::Opening(Opening::Replay(replay));
         self.continue_replay(env);
     }
 
-    /// Where the log is looked at first that has no checkpoint.
+    /// Where the replay starts in a log without a checkpoint.
     fn replay_start_without_checkpoint(&self) -> Position {
         let (entries, first) = (self.ledger.total_entries(), self.ledger.next_position(self.log.observed()));
         let by_bytes = UNSAVED_BYTES_MAX / (self.ledger.total_bytes() / entries.max(1)).max(1);
@@ -272,7 +272,7 @@ impl Topic {
         self.ledger.position_at(first, skipped).unwrap_or(first)
     }
 
-    /// Reads on until the end, a pending read, or a failure.
+    /// Reads until the end, a pending read or a failure.
     fn continue_replay(&mut self, env: &mut TopicEnv<'_>) {
         loop {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return };
@@ -296,7 +296,7 @@ impl Topic {
         }
     }
 
-    /// A read of the replay is answered; false when the read is not the replay's.
+    /// Handles a completed read; false if the replay did not start it.
     pub(crate) fn handle_replay_read(
         &mut self,
         id: ReadId,
@@ -411,7 +411,7 @@ impl Topic {
         self.reconcile_links(env);
         self.consider_compaction(env);
         for call in std::mem::take(&mut self.waiters) {
-            // Not `serve`: one of them may be the unload after which the others must look the topic up again.
+            // Not `serve`: an earlier call may be an unload, after which the others must repeat the lookup.
             self.handle_call(call, env);
         }
         env.out.notify(TopicEvent::TopicChanged { slot: self.slot });

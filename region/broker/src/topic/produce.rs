@@ -1,4 +1,4 @@
-//! Letting producers in and out.
+//! Producer admission and removal.
 
 use crate::context::LOG_FULL;
 use crate::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady};
@@ -12,8 +12,8 @@ use base::{SubscriptionName, TopicName};
 use std::collections::VecDeque;
 use tenancy::{Backlog, BacklogAction};
 
-/// Admitted producers that wait for their response: until their epoch is durable, by number of the record's change, and until
-/// earlier messages under their name are. A producer told an id below a pending one would reuse it and lose the message.
+/// Admitted producers whose success response waits until their epoch (by record change number) and earlier messages under their
+/// name are durable. A producer given a sequence id below a pending one would reuse it and lose the message.
 #[derive(Debug, Default)]
 pub(crate) struct PendingProducers {
     list: VecDeque<(u64, Box<ProducerSpec>)>,
@@ -28,10 +28,10 @@ impl PendingProducers {
 }
 
 impl Topic {
-    /// A client wants to produce.
+    /// Handles a request to create a producer.
     pub(crate) fn handle_produce(&mut self, spec: ProducerSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
         if !env.out.is_open(spec.key.conn) {
-            return; // The connection went while the topic opened.
+            return; // The connection closed while the topic was opening.
         }
         if self.redirect_new_producer(&spec, env) {
             return;
@@ -55,7 +55,7 @@ impl Topic {
         match self.producers.check(&spec) {
             Err(busy) => self.try_takeover(TopicCall::Produce(Box::new(spec)), busy, probed, env),
             Ok(Admission::Queued) => {
-                // It is the next when those before it are dead.
+                // Probe the producers ahead of it: if their connections are dead, it is next.
                 self.probe_holders(&self.producers.holders_to_probe(), env);
                 let queued = ClientEvent::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
                 env.out.emit(spec.key.conn, queued);
@@ -83,7 +83,7 @@ impl Topic {
             return Err((ErrorCode::Invalid, text));
         }
         if env.core.is_log_full() {
-            // Clients try again after this one, without a word to the application until their send times out.
+            // Clients retry this error silently until their send times out.
             return Err((ErrorCode::NotReady, LOG_FULL.to_owned()));
         }
         if let Some(reason) = self.rollover_error() {
@@ -125,7 +125,7 @@ impl Topic {
         self.takeovers.record_departure();
     }
 
-    /// The epoch is stored before the producer hears of it (Producers I3). Meanwhile it already holds its place.
+    /// The epoch is stored before the producer learns it (Producers I3). It already holds exclusive access meanwhile.
     fn admit_exclusive(&mut self, spec: ProducerSpec, epoch: u64, env: &mut TopicEnv<'_>) {
         if self.record.value.epoch == Some(epoch) {
             return self.admit(spec, Some(epoch), env);
@@ -171,7 +171,7 @@ impl Topic {
 
     fn send_ready(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) {
         if self.producers.get(spec.key).is_none() {
-            return; // It left while its epoch was being stored.
+            return; // It disconnected while its epoch was being stored.
         }
         let last = self.log.dedup.last_persisted(&spec.name).filter(|_| self.settings.policies.deduplication_enabled);
         let ready = ProducerReady {
@@ -184,7 +184,7 @@ impl Topic {
         self.send_producer_ready(spec.key, Box::new(ready), env);
     }
 
-    /// Welcomes a producer of this topic again; false when it is another topic's, or not admitted yet.
+    /// Resends the success response to a producer; false if it belongs to another topic or is not admitted yet.
     pub(crate) fn repeat_producer(
         &mut self,
         key: ProducerKey,
@@ -199,7 +199,7 @@ impl Topic {
         true
     }
 
-    /// The request of a producer that still waits for its place, or for its epoch to be stored.
+    /// The request id of a producer that still waits for admission or for its epoch to be stored.
     pub(crate) fn pending_request_id(&self, key: ProducerKey) -> Option<u64> {
         let storing = self.awaiting_epoch.list.iter().map(|(_, spec)| &**spec);
         let mut waiting = self
@@ -211,7 +211,7 @@ impl Topic {
         waiting.find(|spec| spec.key == key).map(|spec| spec.request_id)
     }
 
-    /// A producer closed or its connection is gone; the next waiter may come in.
+    /// Removes a producer that closed or lost its connection, and admits the next waiting one.
     pub(crate) fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
         self.drop_producer(key, env);
         self.forget_receipts_of(key, env);
@@ -231,7 +231,7 @@ impl Topic {
         }
     }
 
-    /// A client closes its producer: answered once everything that it sent before is answered.
+    /// Closes a producer at its client's request. The response follows those to its earlier messages.
     pub(crate) fn close_producer(&mut self, key: ProducerKey, request_id: u64, env: &mut TopicEnv<'_>) {
         self.remove_producer(key, env);
         let done = ClientEvent::Success { request_id };
@@ -240,7 +240,7 @@ impl Topic {
         }
     }
 
-    /// Producers that nobody has welcomed yet are not to come: those that wait for their place or for their epoch.
+    /// Turns down the producers that still wait for exclusive access or for their epoch.
     pub(crate) fn reject_unconfirmed(&mut self, text: &str, env: &mut TopicEnv<'_>) {
         self.reject_pending_producers(text, env);
         self.disconnect_waiting_producers(env);

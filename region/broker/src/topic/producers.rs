@@ -1,9 +1,9 @@
-//! Who produces on a topic: names, access modes, epochs.
+//! The producers of a topic: names, access modes and epochs.
 //!
 //! **Invariants**
 //! - I1  a name belongs to one producer at a time.
 //! - I2  while a producer is exclusive it is the only one; waiters are served in order.
-//! - I3  the topic epoch only grows; it is durable before the producer that owns it hears of it (the caller stores it).
+//! - I3  the topic epoch only grows; it is durable before its producer learns it (the caller stores it).
 
 use crate::event::ErrorCode;
 use crate::io::ConnId;
@@ -23,7 +23,7 @@ pub(crate) struct ProducerKey {
     pub producer_id: u64,
 }
 
-/// What a client said when it asked for a producer.
+/// The parameters of a create-producer request.
 #[derive(Clone, Debug)]
 pub(crate) struct ProducerSpec {
     pub key: ProducerKey,
@@ -48,16 +48,16 @@ pub(crate) struct Producer {
     pub spec: ProducerSpec,
     pub messages: RateMeter,
     pub bytes: RateMeter,
-    /// Messages that came in chunks, once there was one.
+    /// Rate of chunked messages; allocated at the first one.
     pub chunked: Option<Box<RateMeter>>,
-    /// Its own rate, where its tenant gives producers one.
+    /// Per-producer rate limiter, if the tenant sets such a limit.
     pub limiter: Option<Box<tenancy::RateLimiter>>,
 }
 
-/// What to do with a newcomer that no rule refuses.
+/// How a new producer that passed all checks is admitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Admission {
-    /// It may send at once; `fenced` producers lose their place first. `epoch` is the topic's epoch from now on.
+    /// It may send at once, after the `fenced` producers are closed. `epoch` is the topic's new epoch.
     Now { epoch: Option<u64>, fenced: Vec<ProducerKey> },
     /// It waits to become exclusive.
     Queued,
@@ -110,43 +110,43 @@ impl Producers {
         self.by_name.values().filter_map(|key| self.by_key.get(key).map(Box::as_ref))
     }
 
-    /// Those who wait to become exclusive.
+    /// The producers that wait for exclusive access.
     pub(crate) fn queued(&self) -> impl Iterator<Item = &ProducerSpec> + '_ {
         self.waiting.iter()
     }
 
-    /// What a connection has here, waiting ones included.
+    /// The producers of a connection, including waiting ones.
     pub(crate) fn keys_of(&self, conn: ConnId) -> Vec<ProducerKey> {
         let all = self.by_name.values().copied().chain(self.waiting.iter().map(|spec| spec.key));
         all.filter(|key| key.conn == conn).collect()
     }
 
-    /// The connections of everybody who produces or waits for it.
+    /// The connections of all active and waiting producers.
     fn holders(&self) -> impl Iterator<Item = ConnId> + '_ {
         self.by_name.values().map(|key| key.conn).chain(self.waiting.iter().map(|spec| spec.key.conn))
     }
 
-    /// The connections that a producer has pinged when it queues up. The keep-alive ends dead ones further back.
+    /// The connections to ping when a producer is queued. Keep-alive detects dead ones further back.
     pub(crate) fn holders_to_probe(&self) -> ConnSet {
         self.holders().take(PINGED_MAX).collect()
     }
 
-    /// The connection that holds a name, if it is another producer than `spec`.
+    /// The connection of a different producer that holds the name of `spec`.
     fn name_holder(&self, spec: &ProducerSpec) -> Option<ConnId> {
         self.by_name.get(&spec.name).filter(|key| !self.replaces(spec, **key)).map(|key| key.conn)
     }
 
-    /// The same producer id of the same connection with a larger epoch silently takes the place: the client
-    /// opened its producer anew.
+    /// Whether `spec` silently replaces `holder`: the same producer id and connection with a higher epoch means that the client
+    /// recreated its producer.
     fn replaces(&self, spec: &ProducerSpec, holder: ProducerKey) -> bool {
         holder == spec.key && self.by_key.get(&holder).is_some_and(|old| spec.epoch > old.spec.epoch)
     }
 
-    /// Decides about a newcomer without changing anything. A name matters only among producers that share the topic: an
-    /// exclusive one is alone, whatever it is called.
+    /// Checks a new producer without changing anything. Names must be unique only in Shared mode, since an exclusive producer is
+    /// alone anyway.
     ///
     /// # Errors
-    /// [`Conflict`] says why, and whose connections are in the way.
+    /// [`Conflict`] with the reason and the conflicting connections.
     pub(crate) fn check(&self, spec: &ProducerSpec) -> Result<Admission, Conflict> {
         let taken = |code, text: String| Err(Conflict { code, text, holders: self.holders().collect() });
         match spec.access {
@@ -183,13 +183,12 @@ impl Producers {
         }
     }
 
-    /// Of whoever becomes the only producer next.
+    /// The epoch of the next exclusive producer.
     pub(crate) fn next_epoch(&self) -> u64 {
         self.epoch.map_or(0, |epoch| epoch + 1).max(self.floor)
     }
 
-    /// Producers bring the epoch that they got in another region: those given here from now on are higher than any that were given
-    /// where the topic was served before.
+    /// Keeps new epochs above all those issued by the previous primary region, because producers bring their epoch with them.
     pub(crate) fn raise_epoch_floor(&mut self, floor: u64) {
         self.floor = self.floor.max(floor);
     }
@@ -205,7 +204,7 @@ impl Producers {
         }
     }
 
-    /// Lets a checked producer in.
+    /// Adds a producer that passed `check`.
     pub(crate) fn add(&mut self, spec: ProducerSpec, epoch: Option<u64>) {
         assert!(epoch.is_none_or(|new| self.epoch.is_none_or(|old| new >= old)), "Producers I3: epoch only grows");
         if let Some(epoch) = epoch {
@@ -217,17 +216,17 @@ impl Producers {
         self.by_key.insert(spec.key, Box::new(Producer { spec, messages, bytes, chunked: None, limiter: None }));
     }
 
-    /// A producer waits to become exclusive.
+    /// Queues a producer for exclusive access.
     pub(crate) fn enqueue(&mut self, spec: ProducerSpec) {
         self.waiting.push_back(spec);
     }
 
-    /// All who wait, because a fencing producer takes over.
+    /// Removes and returns all waiting producers.
     pub(crate) fn take_waiting(&mut self) -> Vec<ProducerSpec> {
         self.waiting.drain(..).collect()
     }
 
-    /// A producer or waiter is gone; answers whether it was there.
+    /// Removes an active or waiting producer; returns whether it was active.
     pub(crate) fn remove(&mut self, key: ProducerKey) -> bool {
         self.waiting.retain(|spec| spec.key != key);
         let Some(old) = self.by_key.remove(&key) else { return false };
@@ -245,7 +244,7 @@ impl Producers {
         if self.by_key.is_empty() { self.waiting.pop_front() } else { None }
     }
 
-    /// Everyone, leaving none.
+    /// Removes and returns all active producers.
     pub(crate) fn take_all(&mut self) -> Vec<ProducerKey> {
         let keys = self.by_name.values().copied().collect();
         self.by_key.clear();

@@ -1,16 +1,16 @@
-//! From a message that a client sent to its receipt.
+//! Publish path of a persistent topic, from the send command to the receipt.
 //!
-//! **What**  A message is checked, charged to quotas, decided by deduplication, handed to the log, and answered when the
-//! log says it is durable. Answers leave in the order of the sends, per topic; where the policy wants more than that, when other
-//! regions have confirmed enough (`regions`).
+//! A message is validated, charged to quotas, deduplicated and added to the log. Its receipt is sent once the log reports it
+//! durable and, if the policy requires it, other regions have confirmed it (`geo_durability`). Responses keep the send order per
+//! topic.
 //!
 //! **Invariants**
-//! - I1  `pending` is in the order of the adds; the log confirms in that order, so a confirmed entry is the first stored one.
-//! - I2  a receipt leaves only after the log confirmed the entry, or, for a duplicate, after everything before it; so does the
-//!   refusal of a message.
+//! - I1  `pending` is in add order and the log confirms in that order, so a confirmed entry is the first stored one.
+//! - I2  a receipt is sent only after the log confirmed the entry. The response to a duplicate or rejected message follows those
+//!   to all earlier ones.
 //! - I3  every byte charged to a connection is released once.
-//! - I4  no entry is stored with an earlier time than the one before it, whichever node's clock gave that: what is searched by
-//!   time is in order, and an entry never looks older than it is because its node's clock was slow.
+//! - I4  broker timestamps never decrease within a log, whichever node assigned them: searches by time see them in order, and a
+//!   slow clock never makes an entry look older than it is.
 
 mod admission;
 pub(super) mod geo_durability;
@@ -35,37 +35,37 @@ use wire::payload::body_bytes_max;
 use wire::payload::{self, PayloadHints};
 use wire::stored::{DedupKey, EntryFormat, Origin, StoredHead};
 
-/// What the head of an entry takes at most, in bytes.
+/// Maximum size of an entry's head, in bytes.
 const HEAD_BYTES: usize = 40;
 
-/// What a refused message counts at least while its producer waits to hear of it, in bytes.
+/// Minimum bytes charged for a rejected message while its error is queued.
 const REJECTED_BYTES_MIN: u64 = 256;
 
-/// How the producers of Pulsar's replicators are called.
+/// Name prefix of the producers of Pulsar's replicators.
 const REPLICATOR_PREFIX: &str = "pulsar.repl";
 
-/// Who waits for the outcome of an add.
+/// The party that waits for the outcome of an add.
 #[derive(Clone, Debug)]
 pub(crate) enum Source {
     Client {
         key: ProducerKey,
         sequence_id: u64,
         highest_sequence_id: Option<u64>,
-        /// The regions that get it, where the message names them and that matters.
+        /// The target regions, if the message names them and receipts wait for regions.
         only: Option<Box<[RegionName]>>,
     },
-    /// A client whose message is not taken: it hears so behind the answers to what it sent before.
+    /// A client whose message is rejected. The error follows the responses to its earlier messages.
     Rejected {
         key: ProducerKey,
         error: Box<ClientEvent>,
     },
     Link,
-    /// A client that got an error instead; the entry may still be stored.
+    /// A client that already got an error for an overdue add; the entry may still be stored.
     TimedOut,
 }
 
 impl Source {
-    /// The producer that waits for an answer.
+    /// The producer that waits for a response.
     fn producer(&self) -> Option<ProducerKey> {
         match self {
             Self::Client { key, .. } | Self::Rejected { key, .. } => Some(*key),
@@ -74,18 +74,18 @@ impl Source {
     }
 }
 
-/// One publish under way.
+/// An in-flight publish.
 #[derive(Debug)]
 struct PendingPublish {
     source: Source,
     bytes: u64,
     stored: Option<PendingEntry>,
     since: Mono,
-    /// The answer to the producer's close, which waits for this one.
+    /// The producer's close event, sent after this response.
     on_close: Option<Box<ClientEvent>>,
 }
 
-/// What the log state needs when the entry is durable; absent for a duplicate, which is not stored.
+/// Data for the log state once the entry is durable; absent for a duplicate, which is not stored.
 #[derive(Debug)]
 struct PendingEntry {
     ctx: u64,
@@ -101,7 +101,7 @@ pub(super) struct OwnedSequence {
     highest: u64,
     published_ms: u64,
     chunk: Option<(String, i32, i32)>,
-    /// The message does not say this of itself: the head of its entry has to.
+    /// The message's metadata has different values, so the entry's head must store these.
     differs_from_message: bool,
 }
 
@@ -116,7 +116,7 @@ impl OwnedSequence {
         }
     }
 
-    /// The same of a message that a client sent.
+    /// Like `new`, for a message from a client.
     fn of_send(sequence: Sequence<'_>, hints: &PayloadHints) -> Self {
         let own = sequence_of(hints);
         let differs_from_message = (own.producer, own.highest) != (sequence.producer, sequence.highest);
@@ -133,49 +133,49 @@ impl OwnedSequence {
     }
 }
 
-/// Publishes of one topic that are not answered yet.
+/// A topic's publishes that have no response yet.
 #[derive(Debug, Default)]
 pub(crate) struct PublishQueue {
     pending: VecDeque<PendingPublish>,
     next_ctx: u64,
     /// Message index after the last pending entry.
     next_index: u64,
-    /// When the last pending entry was taken, by this region's clocks.
+    /// Broker timestamp of the last pending entry.
     broker_ms: u64,
-    /// Of what is durable here, while other regions have not confirmed enough of it.
+    /// Receipts of locally durable messages that wait for other regions.
     receipts: Receipts<ProducerResponse>,
-    /// A producer closes behind its receipts, or did.
+    /// A producer's close is, or was, queued behind its receipts.
     has_closing_producers: bool,
-    /// The topic closes when these have left, and then at the latest.
+    /// Set while the topic waits for these receipts in order to close: the deadline for closing.
     close_by: Option<Mono>,
 }
 
 impl PublishQueue {
-    /// Goes on behind what is stored.
+    /// A queue that continues after the stored entries.
     pub(crate) fn after(next_index: u64, last: Option<LastEntry>) -> Self {
         Self { next_index, broker_ms: last.map_or(0, |last| last.broker_ms), ..Self::default() }
     }
 
-    /// Gives back the room of an empty queue.
+    /// Frees the capacity of an empty queue.
     pub(crate) fn shrink(&mut self) {
         base::release_if_empty(&mut self.pending);
     }
 
-    /// Messages of clients that are not answered yet.
+    /// Number of client messages without a response.
     pub(crate) fn unanswered(&self) -> u64 {
         self.pending.iter().filter(|pending| matches!(pending.source, Source::Client { .. })).count() as u64
     }
 
-    /// Whether a producer waits for an answer. Those that got an error instead are in front of all others.
+    /// Whether any producer waits for a response. Timed-out publishes precede all others.
     fn is_awaited(&self) -> bool {
         let mut from_clients = self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link));
         from_clients.next().is_some_and(|last| last.source.producer().is_some())
     }
 
-    /// Keeps an answer back until the last publish of this producer is answered.
+    /// Delays `response` until this producer's last publish has been responded to.
     ///
     /// # Errors
-    /// The answer: none is under way.
+    /// Returns `response` if no publish is in flight.
     pub(crate) fn close_after(&mut self, key: ProducerKey, response: ClientEvent) -> Result<(), ClientEvent> {
         self.has_closing_producers = true;
         match self.pending.iter_mut().rev().find(|pending| pending.source.producer() == Some(key)) {
@@ -197,7 +197,7 @@ impl PublishQueue {
         let index = self.next_index + u64::from(messages) - 1;
         let broker_ms = self.broker_ms.max(wall_ms); // I4
         let head = StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: broker_ms, index, messages, origin };
-        // Kept as long as the entry: of its own, and no larger than it is.
+        // It lives as long as the entry, so it gets a small allocation of its own.
         let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
         match sent {
             Some(sent) => head.encode_with_dedup_key(sent, &mut encoded),
@@ -207,8 +207,8 @@ impl PublishQueue {
     }
 }
 
-/// What deduplication looks at: the numbers of the command, under the name that the producer has here. A replicator of Pulsar
-/// passes on messages of many producers under its one name; theirs are in the messages.
+/// The deduplication key: the command's sequence ids and the producer's local name. A Pulsar replicator forwards messages of many
+/// producers under one name, so the message's own values are used for it.
 fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a PayloadHints) -> Sequence<'a> {
     let stored = sequence_of(hints);
     if producer.starts_with(REPLICATOR_PREFIX) {
@@ -218,7 +218,7 @@ fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a 
     Sequence { producer, highest, ..stored }
 }
 
-/// Checks a message and reads what the broker needs of it.
+/// Validates a message and extracts the metadata that the broker needs.
 pub(crate) fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<PayloadHints, BrokerError> {
     let body = &request.body;
     if let Some(highest) = request.highest_sequence_id
@@ -244,10 +244,10 @@ pub(crate) fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<
 }
 
 impl Topic {
-    /// A client sent a message. The session knows that the producer id belongs to this topic.
+    /// Handles a published message. The session has checked that the producer id belongs to this topic.
     ///
     /// # Errors
-    /// What it has to wait for.
+    /// The condition that the message must wait for.
     pub(crate) fn handle_publish(
         &mut self,
         key: ProducerKey,
@@ -255,7 +255,7 @@ impl Topic {
         charge: Charge,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), Throttle> {
-        // While closing: the client will be told by CloseProducer and sends again after it reconnects.
+        // While closing: the client will get CloseProducer, and resends after it reconnects.
         if !self.is_ready() || self.publishing.is_closing() || self.producers.get(key).is_none() {
             return Ok(());
         }
@@ -313,7 +313,7 @@ impl Topic {
         Ok(hints)
     }
 
-    /// An entry from another region, already found to be the exact successor.
+    /// Appends an entry from another region, already verified to be the exact successor.
     pub(crate) fn publish_replicated(&mut self, origin: Origin, body: Bytes, env: &mut TopicEnv<'_>) -> bool {
         let Ok(hints) = PayloadHints::scan(&body) else { return false };
         let stored = (batch_index(&hints), self.track_replicated(&hints, &body));
@@ -354,8 +354,8 @@ impl Topic {
             Source::Link | Source::Rejected { .. } | Source::TimedOut => EntryData::new(encoded, body),
         };
         if let Err(refused) = self.ledger.add(env.now, ctx, data, &mut self.ledger_fx) {
-            // The bounds of the log are above what clients and other regions may have pending, so this is a log that
-            // stopped. Clients reconnect and send again; nothing of theirs was answered.
+            // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
+            // and resend; none of these messages got a response.
             self.release(&source, bytes, env);
             self.abort(format!("the log takes no entry: {refused}"), env);
             return false;
@@ -372,7 +372,7 @@ impl Topic {
         true
     }
 
-    /// Clients look for the message of an error where their oldest one stands that has no answer: there it has to be.
+    /// Clients match an error to their oldest pending message, so it must be sent in order.
     fn reject_in_order(
         &mut self,
         key: ProducerKey,
@@ -393,7 +393,7 @@ impl Topic {
         self.respond_in_order(Source::Rejected { key, error }, bytes, env);
     }
 
-    /// Answers what is not stored (again) behind everything that was sent before it.
+    /// Queues the response to a duplicate or rejected message behind all earlier publishes.
     fn respond_in_order(&mut self, source: Source, bytes: u64, env: &mut TopicEnv<'_>) {
         let pending = PendingPublish { source, bytes, stored: None, since: env.now.mono, on_close: None };
         if self.publishing.pending.is_empty() {
@@ -414,7 +414,7 @@ impl Topic {
             let now = StoredEntry {
                 head: stored.head,
                 batch_index: stored.batch_index,
-                // Unless nobody looks at numbers any more.
+                // Skip if deduplication was disabled meanwhile.
                 sequence: stored.sequence.as_ref().filter(|_| is_dedup_on).map(OwnedSequence::as_ref),
             };
             self.log.observe_stored(position, &now);
@@ -440,8 +440,8 @@ impl Topic {
         self.settle_termination(env);
     }
 
-    /// Whether these adds are stored is unknown: nobody is answered; clients send again, links rewind. A producer that closes does
-    /// neither: it hears that it is closed.
+    /// The outcome of the pending adds is unknown, so they get no response: clients resend and links rewind. A closing producer
+    /// does neither and gets its close event.
     pub(crate) fn handle_adds_unknown(&mut self, env: &mut TopicEnv<'_>) {
         for pending in std::mem::take(&mut self.publishing.pending) {
             self.release(&pending.source, pending.bytes, env);
@@ -485,7 +485,7 @@ impl Topic {
     }
 }
 
-/// Refuses a message of a topic that stores nothing, and so answers at once.
+/// Rejects a message of a non-persistent topic immediately.
 pub(crate) fn reject(env: &mut TopicEnv<'_>, key: ProducerKey, request: &PublishRequest, error: BrokerError) {
     env.out.emit(key.conn, not_stored(key, request, error));
 }

@@ -1,17 +1,19 @@
-//! Which receipts of a topic may leave, by what other regions have confirmed.
+//! Receipt queue that enforces a topic's geo durability policy.
 //!
-//! **What**  A message that is durable here has earned its receipt; the policy may want more. [`Receipts`] keeps receipts back until
-//! other regions have confirmed enough, and says when publishing waits for them, and for whom.
+//! A locally durable message normally gets its receipt at once. If the policy requires more, [`Receipts`] holds receipts until
+//! other regions have confirmed enough, and reports when publishing is blocked and by which regions.
 //!
 //! **Invariants**
-//! - I1  receipts leave in the order in which they came.
-//! - I2  bounded: when a receipt leaves, each region that counts has that message and all before it, or lacks none that was
-//!   taken longer ago than the bound.
-//! - I3  sync: when a receipt leaves, as many regions as the policy wants have the message; where its producer named fewer, all of those.
-//! - I4  what is not known counts against: a region nobody has heard of lacks everything.
-//! - I5  ages take [`BUCKETS_MAX`] items, however long publishing waits.
+//! - I1  receipts are sent in arrival order.
+//! - I2  bounded: when a receipt is sent, each non-exempt region has that message and all before it, or lacks none that was
+//!   accepted longer ago than the bound.
+//! - I3  sync: when a receipt is sent, as many regions as the policy requires have the message, or all that its producer named if
+//!   fewer.
+//! - I4  a region whose state is unknown is assumed to lack everything.
+//! - I5  message ages take at most [`BUCKETS_MAX`] buckets, however long publishing is blocked.
 //!
-//! **Not here**  What a link has confirmed (`link`), telling clients and people (`publish::regions`), how many receipts may wait (`ingress`).
+//! **Out of scope**  Link state (`link`), responses and alarms (`publish::geo_durability`), the limit on waiting receipts
+//! (`ingress`).
 //!
 //! **Tests**  `receipts/tests.rs`.
 
@@ -23,21 +25,21 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tenancy::GeoDurability;
 
-/// Ages are known as exactly as this part of the bound …
+/// Resolution of message ages: this many buckets per bound.
 const BUCKETS_PER_BOUND: u32 = 32;
-/// … for twice the bound; what is taken later, while publishing waits, counts as taken then.
+/// Covers twice the bound. Messages accepted later, while publishing is blocked, join the last bucket.
 const BUCKETS_MAX: usize = 64;
-/// A receipt that waited for as long as this says that publishing is held.
+/// Publishing counts as blocked once a receipt has waited this long.
 pub(crate) const BLOCKED_AFTER: Duration = Duration::from_secs(1);
 
-/// What is known of another region. The default is that nothing is.
+/// The replication progress of a remote region. The default means unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Confirmed {
-    /// Up to here it has everything that it is to get.
+    /// The region has all entries meant for it up to this position.
     pub up_to: Position,
-    /// When the first entry behind that was taken, Unix milliseconds, as far as known.
+    /// Broker timestamp of the first entry after `up_to`, in Unix milliseconds, if known.
     pub waiting_since_ms: Option<u64>,
-    /// The bound does not count it: it has deleted the topic, or is new and still gets what was published before it was added.
+    /// The bound does not apply: the region has deleted the topic, or is new and still catching up.
     pub is_exempt: bool,
 }
 
@@ -47,28 +49,28 @@ impl Default for Confirmed {
     }
 }
 
-/// A receipt that waits.
+/// A waiting receipt.
 #[derive(Debug)]
 pub(crate) struct Receipt<T> {
     pub response: T,
-    /// What other regions must have.
+    /// The position that other regions must confirm.
     pub position: Position,
     /// The regions that the producer named; `None` for all.
     pub only: Option<Box<[RegionName]>>,
 }
 
-/// Why publishing waits.
+/// Why publishing is blocked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum BlockReason {
-    /// This region lacks a message for longer than the bound, if it is known for how long.
+    /// This region's lag exceeds the bound; `waited` is the lag, if known.
     Behind { region: RegionName, waited: Option<Duration> },
-    /// These have not confirmed the message whose receipt is next.
+    /// These regions have not confirmed the message of the next receipt.
     Unconfirmed { by: Vec<RegionName>, waited: Duration },
-    /// The topic is replicated to fewer regions than must have a message.
+    /// The topic is replicated to fewer regions than the policy requires.
     TooFew { regions: usize },
 }
 
-/// Entries taken one soon after the other.
+/// Consecutive entries accepted within a short time.
 #[derive(Clone, Copy, Debug)]
 struct AgeBucket {
     since: Mono,
@@ -76,7 +78,7 @@ struct AgeBucket {
     last: Position,
 }
 
-/// How long a region has lacked something.
+/// The age of the oldest entry that a region lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RegionLag {
     Zero,
@@ -84,18 +86,18 @@ enum RegionLag {
     Unknown,
 }
 
-/// The receipts of one topic. `T` is whatever leaves.
+/// The waiting receipts of one topic. `T` is the response to send.
 #[derive(Debug)]
 pub(crate) struct Receipts<T> {
     policy: GeoDurability,
     regions: BTreeMap<RegionName, Confirmed>,
     waiting: VecDeque<(Mono, Receipt<T>)>,
     buckets: VecDeque<AgeBucket>,
-    /// Of entries up to here no stretch is kept: they are from before this policy, or all regions that count had them …
+    /// Entries up to here have no bucket: they predate this policy, or all non-exempt regions had them.
     tracked_after: Position,
-    /// … and they were taken at this moment or before.
+    /// Entries up to `tracked_after` were accepted at or before this time.
     tracked_since: Mono,
-    /// Somebody was told that publishing is held.
+    /// The alarm that publishing is blocked has been raised.
     alarmed: bool,
 }
 
@@ -114,7 +116,7 @@ impl<T> Default for Receipts<T> {
 }
 
 impl<T> Receipts<T> {
-    /// What holds from now on. `last` is the newest durable entry.
+    /// Sets the policy. `last` is the newest durable entry.
     pub(crate) fn set_policy(
         &mut self,
         now: Mono,
@@ -135,7 +137,7 @@ impl<T> Receipts<T> {
         }
     }
 
-    /// Whether a receipt may leave without a look at anything.
+    /// Whether a receipt may be sent without any check.
     pub(crate) fn is_pass_through(&self) -> bool {
         self.policy == GeoDurability::Async && self.waiting.is_empty()
     }
@@ -144,7 +146,7 @@ impl<T> Receipts<T> {
         self.policy
     }
 
-    /// Takes over what regions have confirmed.
+    /// Updates what each region has confirmed.
     pub(crate) fn update_confirmed(&mut self, mut of: impl FnMut(&RegionName) -> Confirmed) {
         self.regions.iter_mut().for_each(|(region, confirmed)| *confirmed = of(region));
         let counted = self.regions.values().filter(|confirmed| !confirmed.is_exempt);
@@ -155,7 +157,7 @@ impl<T> Receipts<T> {
         }
     }
 
-    /// A message is durable here; it was taken at `taken`. Positions and times ascend.
+    /// Records a locally durable message that was accepted at `taken`. Positions and times must ascend.
     pub(crate) fn record_stored(&mut self, taken: Mono, position: Position) {
         let GeoDurability::Bounded { seconds } = self.policy else { return };
         let length = Duration::from_secs(u64::from(seconds)) / BUCKETS_PER_BOUND;
@@ -166,12 +168,12 @@ impl<T> Receipts<T> {
         }
     }
 
-    /// A receipt that its message has earned here.
+    /// Queues the receipt of a locally durable message.
     pub(crate) fn push(&mut self, now: Mono, receipt: Receipt<T>) {
         self.waiting.push_back((now, receipt));
     }
 
-    /// The next receipt that may leave.
+    /// The next receipt, if it may be sent.
     pub(crate) fn pop(&mut self, now: Now) -> Option<T> {
         let (_, next) = self.waiting.front()?;
         if !self.may_send(next, now) {
@@ -213,10 +215,10 @@ impl<T> Receipts<T> {
         }
     }
 
-    /// How long the region has lacked something that it is to get.
+    /// The age of the oldest entry that the region should have and lacks.
     fn lag_of(&self, confirmed: &Confirmed, now: Now) -> RegionLag {
         if confirmed.up_to < self.tracked_after {
-            // Perhaps another process took it: the clock of the wall tells when.
+            // Another process may have accepted it, so use the wall clock.
             let Some(since_ms) = confirmed.waiting_since_ms else { return RegionLag::Unknown };
             let time = Duration::from_millis(now.wall_ms.saturating_sub(since_ms));
             return RegionLag::For(time.max(now.mono.since(self.tracked_since)));
@@ -225,20 +227,20 @@ impl<T> Receipts<T> {
         first.map_or(RegionLag::Zero, |bucket| RegionLag::For(now.mono.since(bucket.since)))
     }
 
-    /// The next receipt, when it has waited for so long that publishing is held.
+    /// The next receipt, if it has waited long enough for publishing to count as blocked.
     fn blocked_receipt(&self, now: Now) -> Option<(Duration, &Receipt<T>)> {
         let (since, next) = self.waiting.front()?;
         Some((now.mono.since(*since), next)).filter(|(waited, _)| *waited >= BLOCKED_AFTER)
     }
 
-    /// Whether publishing waits for this region, or would wait if somebody published.
+    /// Whether this region blocks publishing, or would block the next publish.
     pub(crate) fn is_blocked_by(&self, region: &RegionName, now: Now) -> bool {
         let Some(confirmed) = self.regions.get(region) else { return false };
         match self.policy {
             GeoDurability::Async => false,
             GeoDurability::Bounded { .. } if confirmed.is_exempt => false,
             GeoDurability::Bounded { seconds } => match self.lag_of(confirmed, now) {
-                // Nobody is told of what will be known in a moment.
+                // Do not report a region whose state will be known in a moment.
                 RegionLag::Unknown => self.blocked_receipt(now).is_some(),
                 RegionLag::For(_) | RegionLag::Zero => self.exceeds_bound(confirmed, seconds, now),
             },
@@ -248,7 +250,7 @@ impl<T> Receipts<T> {
         }
     }
 
-    /// Why publishing waits, or would wait if somebody published.
+    /// Why publishing is blocked, or why the next publish would be.
     pub(crate) fn block_reason(&self, now: Now) -> Option<BlockReason> {
         let by = self.regions.iter().filter(|(region, _)| self.is_blocked_by(region, now));
         match self.policy {
@@ -271,13 +273,13 @@ impl<T> Receipts<T> {
         }
     }
 
-    /// When somebody is to be told that publishing is held.
+    /// When to raise the alarm that publishing is blocked.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let (since, _) = self.waiting.front().filter(|_| !self.alarmed)?;
         Some(*since + BLOCKED_AFTER)
     }
 
-    /// Why publishing is held, once for each time that it is.
+    /// Returns the reason for the alarm, once per blocked period.
     pub(crate) fn on_deadline(&mut self, now: Now) -> Option<BlockReason> {
         if self.next_deadline().is_none_or(|at| now.mono < at) {
             return None;
@@ -286,7 +288,7 @@ impl<T> Receipts<T> {
         self.block_reason(now)
     }
 
-    /// Whether publishing is held and somebody was told so.
+    /// Whether publishing is blocked and the alarm has been raised.
     pub(crate) fn is_alarmed(&self) -> bool {
         self.alarmed
     }
@@ -296,12 +298,12 @@ impl<T> Receipts<T> {
         self.waiting.len()
     }
 
-    /// What waits, in order.
+    /// The waiting responses, in order.
     pub(crate) fn responses_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut T> {
         self.waiting.iter_mut().map(|(_, receipt)| &mut receipt.response)
     }
 
-    /// Takes out what nobody waits for any more.
+    /// Removes and returns the responses that match `unwanted`.
     pub(crate) fn take_if(&mut self, unwanted: impl Fn(&T) -> bool) -> Vec<T> {
         let (taken, kept) = std::mem::take(&mut self.waiting)
             .into_iter()

@@ -1,8 +1,8 @@
-//! The topic's own metadata record: that it exists, which copy it is, its epoch, where it was terminated.
+//! The topic's metadata record: existence, incarnation, producer epoch and termination position.
 //!
 //! **Invariants**
-//! - I1  one write is under way at a time; what is changed meanwhile goes into the next.
-//! - I2  a waiter hears of its change only after the write that holds it was committed.
+//! - I1  at most one write is in flight; changes made meanwhile go into the next.
+//! - I2  a change is reported as stored only after the write that contains it has committed.
 
 use base::{OwnerId, Position, RegionName, RequestId};
 use bytes::Bytes;
@@ -14,12 +14,12 @@ use std::collections::BTreeMap;
 /// Requests of the topic itself, as opposed to those of its log, carry this bit in the owner.
 pub(crate) const TOPIC_RECORD_BIT: u64 = 1 << 63;
 
-/// What the metadata says about a topic.
+/// The stored metadata of a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct TopicRecord {
     pub created_ms: u64,
-    /// Tells this copy of the topic from one that was deleted before; remote regions compare it.
+    /// Distinguishes this topic from a deleted one of the same name; remote regions compare it.
     pub incarnation: u64,
     /// Epoch of the last exclusive producer.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -51,7 +51,7 @@ impl TopicRecord {
     }
 }
 
-/// What happened to the record.
+/// The outcome of a request for the record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RecordEvent {
     Loaded,
@@ -59,18 +59,18 @@ pub(crate) enum RecordEvent {
     Created {
         log_version: u64,
     },
-    /// A log of that name is there without its topic; nothing was created.
+    /// A log of that name exists without a topic record; nothing was created.
     LogExists,
     /// The changes up to this number are durable.
     Stored {
         change: u64,
     },
     Deleted,
-    /// Somebody else changed it, or it is gone.
+    /// Another writer changed the record, or it does not exist.
     Lost {
         reason: String,
     },
-    /// The metadata store does not take the new record.
+    /// The metadata store rejected the new record.
     Rejected {
         reason: String,
     },
@@ -85,7 +85,7 @@ enum Awaiting {
     Read,
     /// The topic and its log at once.
     Create,
-    /// The topic alone: there is a log of that name already.
+    /// Only the topic record, because a log of that name already exists.
     CreateAlone,
     /// A write that holds all changes up to this number.
     Write(u64),
@@ -103,7 +103,7 @@ pub(crate) struct RecordStore {
     seq: u64,
     changes: u64,
     stored: u64,
-    /// What the transaction writes besides that creates the topic.
+    /// Extra writes for the transaction that creates the topic.
     at_creation: Vec<Write>,
 }
 
@@ -134,12 +134,12 @@ impl RecordStore {
         self.request(Awaiting::Read, MetaRequest::Get { key })
     }
 
-    /// Has these written too when the topic is created.
+    /// Sets extra writes for the transaction that creates the topic.
     pub(crate) fn write_at_creation(&mut self, writes: Vec<Write>) {
         self.at_creation = writes;
     }
 
-    /// Creates the record, and with it what `log` says, only while `namespace_key` exists.
+    /// Creates the topic's and the log's record in one transaction, provided that `namespace_key` exists.
     pub(crate) fn create(
         &mut self,
         record: TopicRecord,
@@ -167,7 +167,7 @@ impl RecordStore {
         (compare, writes)
     }
 
-    /// The record was changed in memory; answers the number of the change and the write to send now, if none is under way.
+    /// Registers an in-memory change. Returns its number and, if no write is in flight, the write to send.
     pub(crate) fn changed(&mut self) -> (u64, Option<(RequestId, MetaRequest)>) {
         self.changes += 1;
         let request = if self.awaiting == Awaiting::Nothing { self.write() } else { None }; // I1
@@ -196,7 +196,7 @@ impl RecordStore {
         self.request(Awaiting::Delete, MetaRequest::Txn { compare: log.compare, writes })
     }
 
-    /// Takes in an answer; the second part is the next write to send.
+    /// Handles a metadata response. Returns the event and the next write to send.
     pub(crate) fn handle_response(
         &mut self,
         id: RequestId,

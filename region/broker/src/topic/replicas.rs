@@ -1,12 +1,12 @@
-//! What a topic knows about its replicas in other regions, and how they differ from the local one.
+//! The known state of a topic's replicas in other regions.
 //!
-//! **What**  The sender of a link learns the state of the remote replica from the responses to its `Open`: a refusal with its
-//! reason, or `Opened` followed by a [`ReplicaState`]. That is kept in memory only: every attempt refreshes it.
+//! The sender of a link learns the state of the remote replica from the responses to its `Open`: a rejection with its reason, or
+//! `Opened` followed by a [`ReplicaState`]. That is kept in memory only: every attempt refreshes it.
 //!
 //! **Invariants**
 //! - I1  a difference that replication does not repair is reported for as long as it lasts, and no longer.
 //!
-//! **Not here**  Descriptions and remedies (`parity::Divergence`), the links (`links`), lag (`lags`).
+//! **Out of scope**  Descriptions and remedies (`parity::Divergence`), the links (`links`), lag (`lags`).
 //!
 //! **Tests**  `topic/tests/divergence.rs`.
 
@@ -20,7 +20,7 @@ use link::{LinkPhase, link_number};
 use serde::{Deserialize, Serialize};
 use wire::region::RegionFrame;
 
-/// Prefix of the reason of a refusal that lasts until an operator acts.
+/// Prefix of a rejection reason that lasts until an operator acts.
 pub(crate) const CONFLICT: &str = "conflict: ";
 /// First byte of a `AckSyncReply` frame that carries a [`ReplicaState`]. Older versions ignore formats that they do not know.
 const STATE_FORMAT: u8 = 0x7f;
@@ -130,7 +130,7 @@ pub(super) fn report_state(topic: &Topic, wanted: impl Fn(&RegionName) -> bool, 
         let last = predecessor.and_then(|known| known.last_entries.get(region).copied());
         let state = ReplicaState {
             terminated: topic.is_terminated_durably(),
-            // A former owner with an empty log may have taken its successor's entries for old ones.
+            // A former owner with an empty log may have mistaken its successor's entries for old ones.
             deleted_up_to: last.filter(|last| !topic.ledger.contains(*last)),
         };
         if state != ReplicaState::default() {

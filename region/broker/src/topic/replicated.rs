@@ -1,17 +1,17 @@
-//! Subscriptions of a topic that are replicated: what is acknowledged here counts in other regions, and the other way round.
+//! Replicated subscriptions: acknowledgements in one region apply in all others.
 //!
-//! **What**  Glue between the cursors of this topic, the machines that merge acknowledgements (`cursors`) and the topic's links:
-//! what regions tell each other travels on the link that the topic has there, and ends with it. So does where they have the entries of
-//! others, whether a subscription is replicated or not: message ids are understood by that (`elsewhere`). Whether a subscription is
-//! replicated its cursor knows; where nobody said so, the policies do.
+//! Connects this topic's cursors, the ack merging state machines (`cursors`) and the topic's links. Ack sync messages travel on
+//! the topic's link to a region and end with it. So do reports of where a region stored replicated entries, which are sent even
+//! without replicated subscriptions to translate message ids (`foreign_ids`). A cursor property says whether a subscription is
+//! replicated; without it, the policies decide.
 //!
 //! **Invariants**
-//! - I1  what another region told is taken over before the entries that came with it are delivered.
-//! - I2  a region hears that something was heard only when it is durable here: it may forget the names of such entries.
+//! - I1  acks from another region are applied before the entries that came with them are delivered.
+//! - I2  an ack sync is confirmed only once it is durable here, because the sender may then forget those origin positions.
 //! - I3  acknowledgements that were stored when a link opened reach the other region before their entries (`ack_barrier`).
 //!
-//! **Not here**  Operations on cursors (`subscription::merge`), names (`cursors::OriginIndex`), creation and deletion (`lifecycle`,
-//! `forward`).
+//! **Out of scope**  Cursor operations (`subscription::merge`), origin positions (`cursors::OriginIndex`), creation and deletion
+//! (`lifecycle`, `forward`).
 
 mod ack_barrier;
 mod forward;
@@ -39,40 +39,40 @@ use std::collections::{BTreeMap, BTreeSet};
 use view::LocalCursor;
 use wire::region::RegionFrame;
 
-/// The properties of a cursor that say whether its subscription is replicated, as in Pulsar …
+/// Cursor property: whether the subscription is replicated, as in Pulsar.
 const REPLICATED: &str = "pulsar.replicated.subscription";
-/// … and since which seek.
+/// Cursor property: the current seek epoch and where it starts.
 const EPOCH_START: &str = "meridian.replicated.since";
 /// The regions that have not yet confirmed a subscription that was created here, separated by commas.
 const UNCONFIRMED: &str = "meridian.replicated.unconfirmed";
-/// What other regions told that waits for a cursor, of one topic.
+/// Maximum deferred ack syncs per topic.
 const WAITING_MAX: usize = 1_000;
 
-/// Something that was told of a subscription whose cursor is being created or moved.
+/// Ack syncs for subscriptions whose cursor is being created or reset.
 type DeferredSyncs = BTreeMap<(SubscriptionName, RegionName), (u64, AckSync)>;
 
-/// Whether a frame has waited for its cursor.
+/// Whether a frame was already deferred for its cursor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Attempt {
     First,
     Retry,
 }
 
-/// All of them.
+/// Replication state of all subscriptions of a topic.
 #[derive(Default)]
 pub(crate) struct ReplicatedSubs {
     pub(super) id_claims: super::id_claims::IdClaims,
     by_sub: BTreeMap<SubId, ReplicatedCursor<RegionName>>,
-    /// Those of them that may have something to do. The others cost nothing per input.
+    /// Subscriptions that may have work to do. The others cost nothing per input.
     pub(super) active: BTreeSet<SubId>,
     suspended: suspended::Suspended,
-    /// Links to other regions that are open, by the number in their frames.
+    /// The link number of each region with an open link.
     links: BTreeMap<RegionName, u64>,
     position_sync: BTreeMap<RegionName, PositionSender>,
     deferred: DeferredSyncs,
-    /// Subscriptions whose cursors are being moved.
+    /// Subscriptions whose cursors are being reset.
     resetting: BTreeSet<SubId>,
-    /// Answers to what is not durable yet.
+    /// Replies that wait until the merged acks are durable.
     pending_replies: BTreeMap<SubId, Vec<(RegionName, u64, AckSyncReply)>>,
     /// The regions that have deleted a subscription which exists here. They report it again on every new link.
     pub(super) deleted_in: BTreeMap<SubId, BTreeSet<RegionName>>,
@@ -90,12 +90,12 @@ impl ReplicatedSubs {
     }
 }
 
-/// Whether clients may see a property of a subscription: those above are Meridian's own.
+/// Whether the broker manages this subscription property, as opposed to a user property.
 pub(crate) fn is_own_property(name: &str) -> bool {
     name == REPLICATED || is_internal_property(name)
 }
 
-/// Those of them that no client or operator may set.
+/// Whether this is a broker property that no client or operator may set.
 pub(crate) fn is_internal_property(name: &str) -> bool {
     name == EPOCH_START || name == UNCONFIRMED || name == super::id_claims::FOLLOWS_CLAIM
 }
@@ -108,7 +108,7 @@ fn send_sync_reply(out: &mut Outbox, to: &RegionName, link: u64, payload: Vec<u8
     send(out, to, RegionFrame::AckSyncReply { link, payload: payload.into() });
 }
 
-/// The properties of a subscription that is created replicated.
+/// Marks the properties of a new subscription as replicated.
 pub fn mark_replicated(properties: &mut BTreeMap<String, String>) {
     properties.insert(REPLICATED.to_owned(), "1".to_owned());
 }
@@ -119,7 +119,7 @@ impl Topic {
         LocalCursor { ledger: &self.ledger, names: &self.log.origin_index, cursor }
     }
 
-    /// Runs `act` on the shared part of a subscription beside its cursor.
+    /// Runs `act` on a subscription's replication state and a view of its cursor.
     fn with_shared<R>(
         &mut self,
         id: SubId,
@@ -133,7 +133,7 @@ impl Topic {
         Some(act(shared, &view))
     }
 
-    /// Looks at the shared part of a subscription beside its cursor.
+    /// Read-only variant of `with_shared`.
     pub(super) fn inspect_shared<R>(
         &self,
         id: SubId,
@@ -148,7 +148,7 @@ impl Topic {
         self.replicated.by_sub.contains_key(&id)
     }
 
-    /// The subscriptions that are replicated, in order.
+    /// The sorted names of the replicated subscriptions.
     pub(super) fn replicated_names(&self) -> Vec<String> {
         let all = self.subs.by_name.iter().filter(|(_, id)| self.is_shared(**id));
         let mut names: Vec<String> = all.map(|(name, _)| name.to_string()).collect();
@@ -161,9 +161,9 @@ impl Topic {
         cursor.properties().get(name).map(String::as_str)
     }
 
-    // ---- which ----
+    // ---- enabling and disabling ----
 
-    /// The topic was opened, or its policies changed.
+    /// Called when the topic was opened or its policies changed.
     pub(crate) fn refresh_all_replicated(&mut self, env: &TopicEnv<'_>) {
         let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
         subs.into_iter().for_each(|id| self.refresh_replicated(id, env));
@@ -171,7 +171,7 @@ impl Topic {
         replicated.by_sub.retain(|id, _| self.subs.by_id.contains_key(id));
     }
 
-    /// Begins or ends replicating a subscription, as its cursor and the policies say.
+    /// Starts or stops replicating a subscription, according to its cursor and the policies.
     pub(crate) fn refresh_replicated(&mut self, id: SubId, env: &TopicEnv<'_>) {
         let policy = self.settings.policies.replicate_subscription_state == Some(true);
         let wanted = self.property(id, REPLICATED).map_or(policy, |payload| payload == "1");
@@ -196,7 +196,7 @@ impl Topic {
         }
     }
 
-    /// Replicates a subscription from now on, or not any more; the reply leaves when that is durable.
+    /// Enables or disables replication of a subscription. The reply is sent once that is durable.
     pub(crate) fn set_replicated(&mut self, id: SubId, on: bool, reply: MoveReply, env: &mut TopicEnv<'_>) {
         let mut changes = BTreeMap::from([(REPLICATED.to_owned(), if on { "1" } else { "0" }.to_owned())]);
         if on && !self.is_shared(id) && self.property(id, REPLICATED).is_none() {
@@ -207,7 +207,7 @@ impl Topic {
         self.apply_primary(env);
     }
 
-    /// A client wants its subscription replicated.
+    /// Enables replication of a durable subscription at a client's request.
     pub(crate) fn request_replication(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         let durable = self.subs.by_id.get(&id).is_some_and(|sub| sub.durability() == Durability::Durable);
         if durable && self.property(id, REPLICATED) != Some("1") {
@@ -215,9 +215,9 @@ impl Topic {
         }
     }
 
-    // ---- moving ----
+    // ---- seeks and resets ----
 
-    /// Moves a subscription by a seek or reset of this region: others follow a replicated one.
+    /// Records a local seek or reset, which other regions follow if the subscription is replicated.
     pub(crate) fn record_reset(&mut self, id: SubId, to: Position) {
         let names = &self.log.origin_index;
         if let Some(standing) = self.replicated.by_sub.get(&id).map(|shared| shared.state_after_seek(to, names)) {
@@ -233,15 +233,15 @@ impl Topic {
         self.replicated.resetting.insert(id);
     }
 
-    /// The mark-delete with which exactly what stands before the base is left out, as far as one position can say it.
+    /// The mark-delete position that skips the entries before the epoch's base, as exactly as one position can.
     fn mark_delete_before(&self, first: Option<Position>) -> Position {
         let mark = first.map_or_else(|| self.ledger.last_confirmed(), |first| self.ledger.previous_position(first));
         self.ledger.clamp_mark_delete(mark)
     }
 
-    // ---- hearing ----
+    // ---- receiving ----
 
-    /// Another region tells what is acknowledged there, on its link to this topic.
+    /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
     pub(crate) fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
         if !self.is_ready() {
             return;
@@ -276,7 +276,7 @@ impl Topic {
         }
     }
 
-    /// A region is gone: what only some have heard of it, all are told.
+    /// Resends all acks after a region disconnected, because only some regions may have received its last ones.
     pub(crate) fn resync_acks(&mut self, gone: &RegionName, now: Mono) {
         let Some(ReplicatedSubs { links, by_sub, active, .. }) = self.replicated.if_used() else { return };
         active.extend(by_sub.keys());
@@ -299,7 +299,7 @@ impl Topic {
 
     // ---- after every input ----
 
-    /// Takes over what was told, tells what is new. True when the log has something to do because of that.
+    /// Applies received acks and sends new ones. True if the log has effects to settle as a result.
     pub(crate) fn settle_replicated(&mut self, env: &mut TopicEnv<'_>) -> bool {
         let alone = self.links.out.is_empty() && self.replicated.links.is_empty();
         let is_idle = self.replicated.deferred.is_empty() && self.replicated.suspended.next_deadline().is_none();
@@ -330,7 +330,7 @@ impl Topic {
         !self.ledger_fx.is_empty()
     }
 
-    /// Which links are open now.
+    /// Updates the set of open links.
     fn refresh_open_links(&mut self, env: &TopicEnv<'_>) {
         let open = |region: &RegionName| self.links.out.get(region)?.sender.as_ref()?.streaming_link();
         let regions = self.links.out.keys().chain(self.replicated.links.keys());
@@ -358,7 +358,7 @@ impl Topic {
         }
     }
 
-    /// I2
+    /// Sends the replies whose acks have become durable (I2).
     fn send_pending_replies(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         if !self.replicated.pending_replies.contains_key(&id)
             || self.subs.by_id.get(&id).is_none_or(|sub| !sub.is_merged())
@@ -370,14 +370,14 @@ impl Topic {
         }
     }
 
-    /// Replicated subscriptions of whose acknowledgements a region lacks some.
+    /// Number of replicated subscriptions with acks that `region` lacks.
     pub(crate) fn unsynced_to(&self, region: &RegionName) -> u64 {
         let has_new_acks = |id| self.subs.by_id.get(id).is_some_and(|sub| sub.has_new_acks());
         let all = self.replicated.by_sub.iter();
         all.filter(|(id, shared)| has_new_acks(id) || !shared.is_confirmed_by(region)).count() as u64
     }
 
-    /// Forgets the names of entries that the log has lost, once all other regions know what became of them.
+    /// Drops the origin positions of trimmed entries, once all other regions have their acks.
     pub(crate) fn trim_origin_index(&mut self) {
         if !self.is_ready() {
             return; // Which subscriptions are replicated is not known yet.
@@ -401,12 +401,12 @@ impl Topic {
             let has_pending = shared.is_some_and(ReplicatedCursor::has_pending_acks);
             suspended.set(id, shared.and_then(ReplicatedCursor::next_deadline), has_pending);
             if is_caught_up || !has_pending {
-                self.replicated.active.remove(&id); // `with_sub` and `with_shared` bring it back.
+                self.replicated.active.remove(&id); // `with_sub` and `with_shared` reactivate it.
             }
         }
     }
 
-    /// True when everything that was told about entries in the log is applied.
+    /// True if all received acks for entries in the log are applied.
     fn settle_one(&mut self, id: SubId, env: &mut TopicEnv<'_>) -> bool {
         let Some(sub) = self.subs.by_id.get_mut(&id) else {
             self.replicated.by_sub.remove(&id);
@@ -450,7 +450,7 @@ impl Topic {
         !is_behind
     }
 
-    /// Tells other regions what is new, if it is time.
+    /// Sends new acks to other regions if they are due.
     fn send_acks(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         let now = env.now.mono;
         let due = self.replicated.by_sub.get(&id).and_then(ReplicatedCursor::next_deadline).is_some_and(|at| at <= now);

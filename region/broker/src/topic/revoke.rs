@@ -1,10 +1,10 @@
-//! Producers and consumers that must leave because their role has lost its right.
+//! Closing of producers and consumers whose role lost its permission.
 //!
 //! **Invariants**
-//! - I1  whatever a producer sent before is still answered before it is closed: those messages may be in the log.
-//! - I2  one that still waits for its place is refused: its client waits for the answer to that request.
+//! - I1  a producer's earlier messages get their responses before it is closed, because they may be in the log.
+//! - I2  a producer that is not admitted yet is rejected instead: its client still waits for the response to that request.
 //!
-//! **Not here**  Who has lost a right (`session::revoked`).
+//! **Out of scope**  Finding the affected clients (`session::revoked`).
 
 use crate::event::{ClientEvent, ErrorCode};
 use crate::io::ConnId;
@@ -14,7 +14,7 @@ use crate::topic::producers::ProducerKey;
 use crate::topic::{Topic, TopicEnv};
 use base::SubscriptionName;
 
-/// Clients log an error that answers nothing; that their producer or consumer is closed has no room for a reason.
+/// Sends the reason as an unsolicited error, which clients log. The close commands have no field for it.
 fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
     if let Some(reason) = reason {
         env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
@@ -22,7 +22,7 @@ fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>
 }
 
 impl Topic {
-    /// Closes a producer from the broker's side; false while the topic is not ready to.
+    /// Closes a producer from the broker's side; false if the topic is not ready.
     pub(crate) fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
         if !self.is_ready() {
             return false;

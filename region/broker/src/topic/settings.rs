@@ -1,4 +1,4 @@
-//! What the policies mean for one topic.
+//! The effective settings of a topic, derived from its policies.
 
 use crate::context::BrokerContext;
 use crate::event::{BrokerError, ErrorCode};
@@ -12,10 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tenancy::{EffectivePolicies, Rollover};
 
-/// Different options of logs that are remembered for sharing.
+/// Maximum distinct log options kept for sharing.
 const OPTIONS_MAX: usize = 32;
 
-/// The policies of one topic and what follows from them.
+/// The policies of one topic and the values derived from them.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct TopicSettings {
     pub policies: EffectivePolicies,
@@ -23,16 +23,16 @@ pub(crate) struct TopicSettings {
     pub remote_regions: BTreeSet<RegionName>,
 }
 
-/// One copy of the settings for all topics of a namespace that have no policies of their own.
+/// Shares one settings instance among the topics of a namespace that have no topic-level policies.
 #[derive(Debug, Default)]
 pub(crate) struct SharedSettings {
     by_namespace: BTreeMap<NamespaceName, Arc<TopicSettings>>,
-    /// The options that logs were opened with lately, the newest first.
+    /// Recently used log options, newest first.
     log_options: Vec<Arc<ManagedOptions>>,
 }
 
 impl SharedSettings {
-    /// The settings that hold now. They are resolved each time, so a copy that is out of date is never given.
+    /// The current settings. They are resolved on every call, so a stale instance is never returned.
     pub(crate) fn of(&mut self, name: &TopicName, core: &BrokerContext) -> Arc<TopicSettings> {
         let (settings, namespace) = (TopicSettings::resolve(name, core), name.namespace());
         if let Some(shared) = self.by_namespace.get(namespace).filter(|shared| ***shared == settings) {
@@ -45,7 +45,7 @@ impl SharedSettings {
         settings
     }
 
-    /// These options, in one copy with those of other logs that have the same.
+    /// Returns an instance shared with other logs that have equal options.
     pub(crate) fn intern_options(&mut self, options: ManagedOptions) -> Arc<ManagedOptions> {
         if let Some(shared) = self.log_options.iter().find(|shared| ***shared == options) {
             return Arc::clone(shared);
@@ -56,19 +56,19 @@ impl SharedSettings {
         options
     }
 
-    /// The namespace is deleted.
+    /// Called when the namespace is deleted.
     pub(crate) fn forget(&mut self, namespace: &NamespaceName) {
         self.by_namespace.remove(namespace);
     }
 }
 
 impl TopicSettings {
-    /// The settings that hold now. A namespace that is gone leaves the broker's defaults; its topics are closing anyway.
+    /// The current settings. A deleted namespace yields the broker's defaults; its topics are closing anyway.
     fn resolve(name: &TopicName, core: &BrokerContext) -> Self {
         let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
         let own = core.directory.cluster_name();
         let all = &policies.replication_clusters;
-        // A region that is none of them any more keeps what it has, and exchanges nothing.
+        // A region that was removed from the replication clusters keeps its data and exchanges nothing.
         let others = all.iter().filter(|region| all.contains(own) && *region != own);
         let remote_regions = others.cloned().collect();
         Self { policies, remote_regions }
@@ -79,7 +79,7 @@ impl TopicSettings {
         self.policies.deduplication_enabled || !self.remote_regions.is_empty()
     }
 
-    /// Whether entries of `region` are welcome here.
+    /// Whether entries from `region` are accepted.
     pub(crate) fn replicates_with(&self, region: &RegionName) -> bool {
         self.remote_regions.contains(region)
     }
@@ -93,7 +93,7 @@ impl TopicSettings {
         }
     }
 
-    /// Whether a message may ask to be delivered so long after it was published, both by its producer's clock.
+    /// Checks a delivery delay: the time from publish to delivery, both by the producer's clock.
     pub(crate) fn check_delay(&self, delay_ms: i64) -> Result<(), BrokerError> {
         let policy = self.policies.delayed_delivery;
         let most = policy.max_delivery_delay_in_millis;
@@ -118,7 +118,7 @@ impl TopicSettings {
         }
     }
 
-    /// How the topic's log is kept.
+    /// The options of the topic's managed ledger.
     pub(crate) fn managed_options(&self, name: &TopicName, core: &BrokerContext) -> ManagedOptions {
         let mut options = ManagedOptions::new(core.options.region, self.replication(core));
         options.guard = core.guard_of(name);
@@ -139,8 +139,8 @@ impl TopicSettings {
         options
     }
 
-    /// As many copies as the policies ask for and the region has nodes, whether they are up or down: a ledger that begins while
-    /// one is down has its seat vacant.
+    /// The replication that the policies require, capped by the region's nodes, whether up or down. A ledger created while a node
+    /// is down leaves that ensemble slot vacant.
     pub(crate) fn replication(&self, core: &BrokerContext) -> ReplicationConfig {
         replication_of(&self.policies.storage.persistence, core)
     }
@@ -157,7 +157,7 @@ fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
     }
 }
 
-/// These copies, as far as the region has nodes for them.
+/// The quorum sizes of `persistence`, capped by the number of nodes in the region.
 pub(crate) fn replication_of(persistence: &tenancy::Persistence, core: &BrokerContext) -> ReplicationConfig {
     let nodes = u32::try_from(core.nodes.max(core.bookies.len())).unwrap_or(u32::MAX).max(1);
     let write_quorum = persistence.bookkeeper_write_quorum.clamp(1, nodes);
@@ -167,7 +167,7 @@ pub(crate) fn replication_of(persistence: &tenancy::Persistence, core: &BrokerCo
 }
 
 impl crate::topic::Topic {
-    /// Other bookies take entries from now on: the next ledger, and copies that must be replaced, go to them.
+    /// Passes the new set of writable bookies to the log, for its next ledger and for ensemble changes.
     pub(crate) fn handle_bookies_changed(&mut self, env: &mut crate::topic::TopicEnv<'_>) {
         if self.is_gone() {
             return;
@@ -177,15 +177,15 @@ impl crate::topic::Topic {
         self.ledger.set_bookies(env.now, env.core.bookies.clone(), &mut self.ledger_fx);
     }
 
-    /// A policy that concerns this topic changed: rates, limits, retention and links follow at once.
+    /// Applies changed policies: rates, limits, retention and links follow at once.
     pub(crate) fn handle_policies_changed(&mut self, env: &mut crate::topic::TopicEnv<'_>) {
         self.apply_keys(env);
         let (derived, deduplicated) = (self.settings.derives_state(), self.settings.policies.deduplication_enabled);
         self.settings = env.settings.of(&self.name, env.core);
         env.limits.reconfigure(self.slot, &self.name, &self.settings.policies.rates, env.core);
         if self.is_ready() && !self.settings.remote_regions.is_empty() && !derived {
-            // What was stored so far must be replayed before replication can be exact. Until then the receipts of what is under way
-            // leave as before: there is no link that they could wait for.
+            // Reopen, because exact replication needs a replay of the stored entries. In-flight publishes get their receipts as
+            // before: there is no link to wait for yet.
             return self.begin_close(env);
         }
         self.apply_dedup_policy(deduplicated, env);

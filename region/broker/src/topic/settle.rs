@@ -1,9 +1,9 @@
-//! After every input: what the log wants is passed on, what it reports is handled, whoever can go on is woken.
+//! The settle loop after every input: forwards the log's effects, handles its events, and wakes subscriptions and links.
 //!
 //! **Invariants**
-//! - I1  the loop ends: each round handles effects that the round before produced, and waking stops when permits, windows,
+//! - I1  the loop terminates: each iteration handles the effects of the previous one, and waking stops when permits, windows,
 //!   limits or entries run out.
-//! - I2  effects of the log are passed on in the order in which the log gave them.
+//! - I2  the log's effects are forwarded in the order in which it emitted them.
 
 use crate::env::StorageRequests;
 use crate::env::SubId;
@@ -17,10 +17,10 @@ use managed::{Entry, ManagedEffect, ManagedEvent, ReadError, ReadId};
 use meta_api::MetaResponse;
 use wire::bookie::BookieResponse;
 
-/// Of entries that everybody has acknowledged so much stays in memory. The rest makes room for new ones while it is warm.
+/// Bytes of fully acknowledged entries that stay cached. The rest is freed for new entries while the memory is warm.
 const CONSUMED_BYTES_KEPT: u64 = 1 << 20;
 
-/// What settling leaves for the broker to do.
+/// Work that settling leaves to the broker.
 #[derive(Debug, Default)]
 pub(crate) struct Settled {
     /// Requests for a fresh ledger id.
@@ -28,7 +28,7 @@ pub(crate) struct Settled {
 }
 
 impl Topic {
-    /// Passes on effects and handles events of the log until nothing is left to do.
+    /// Forwards the log's effects and handles its events until nothing is left to do.
     pub(crate) fn settle(&mut self, env: &mut TopicEnv<'_>) -> Settled {
         let mut settled = Settled::default();
         if matches!(self.phase, Phase::Opening(Opening::Record { .. })) {
@@ -131,7 +131,7 @@ impl Topic {
         self.with_sub(id, env, |sub, sub_env| sub.handle_cursor_done(ctx, result, sub_env));
     }
 
-    /// New entries, a writable connection or a raised limit: everyone who can go on does.
+    /// Wakes subscriptions and links after new entries, a writable connection or a raised limit.
     pub(crate) fn wake_all(&mut self, env: &mut TopicEnv<'_>) {
         if self.subs.index.consumers() > 0 {
             self.subs.index.request_round(env.now.mono);
@@ -156,7 +156,7 @@ impl Topic {
         }
     }
 
-    /// An answer to a metadata request of the log.
+    /// Handles the response to a metadata request of the log.
     pub(crate) fn handle_log_meta(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
         if !self.is_gone() {
             self.ledger.handle_meta(env.now, id, response, &mut self.ledger_fx);
@@ -175,7 +175,7 @@ impl Topic {
             Phase::Opening(Opening::Subscriptions(ref adoption)) => {
                 return earliest(self.ledger.next_deadline(), Some(adoption.due));
             }
-            // What only a topic that serves does is no reason to wake up: it would not be done.
+            // Ignore the deadlines that only a Ready topic handles.
             Phase::Opening(_) | Phase::Closing => return self.ledger.next_deadline(),
             Phase::Deleting => return earliest(self.ledger.next_deadline(), self.account.next_deadline()),
             Phase::Ready => (),

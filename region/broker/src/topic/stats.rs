@@ -1,4 +1,4 @@
-//! A topic's statistics, put together from its parts.
+//! Stats and metrics of a topic, assembled from its parts.
 
 use crate::request::AccessMode;
 use crate::stats::{
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 const RANGES_LISTED_MAX: usize = 100_000;
 
 impl Topic {
-    /// All of them in one step.
+    /// Collects the full stats in one step.
     pub(crate) fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
         let subs = self.subs.by_id.values().map(|sub| (sub.name().to_string(), sub.stats(&self.ledger, env.now)));
         self.stats_with(subs.collect(), env)
@@ -73,7 +73,7 @@ impl Topic {
         }
     }
 
-    /// Only the figures that the namespace's counters need, which cost little per subscription.
+    /// Only the metrics that the namespace's counters need, which cost little per subscription.
     pub(crate) fn counters(&self, env: &TopicEnv<'_>) -> TopicMetrics {
         let now = env.now.mono;
         let traffic = self.meters.traffic(now, self.subs.by_id.values().map(|sub| sub.traffic(now)));
@@ -99,7 +99,7 @@ impl Topic {
         }
     }
 
-    /// Each remote region once.
+    /// Replication stats, one item per remote region.
     fn replication(&self, now: Now) -> Vec<(String, ReplicatorStats)> {
         let mut all: Vec<_> = self.links.declined.stats().collect();
         all.reserve_exact(self.links.out.len());

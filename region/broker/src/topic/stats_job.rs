@@ -1,8 +1,9 @@
-//! Collects the per-subscription part of `stats` and `internalStats`, over several steps for a topic with thousands of subscriptions.
+//! Incremental collection of the per-subscription part of `stats` and `internalStats`, for topics with thousands of
+//! subscriptions.
 //!
-//! **What**  A subscription that exists throughout is in the result, with its numbers as of the step that reached it.
+//! A subscription that exists throughout is in the result, with its stats as of the step that reached it.
 //!
-//! **Not here**  The other numbers (`snapshot`), the age of the backlog (`dating`).
+//! **Out of scope**  The other stats (`stats`), the age of the backlog (`backlog_age`).
 //!
 //! **Tests**  `tests/scale.rs`.
 
@@ -14,17 +15,17 @@ use base::Now;
 use managed::{CursorId, ManagedLedger};
 use std::collections::BTreeMap;
 
-/// Work units for the numbers of one subscription or consumer.
+/// Work units for the stats of one subscription or consumer.
 const ITEM_UNITS: u64 = 4;
 
-/// What has been collected, by subscription or cursor name.
+/// The stats collected so far, by subscription or cursor name.
 #[derive(Debug)]
 pub(super) enum Collected {
     Stats(Option<BacklogAgeScope>, BTreeMap<String, SubscriptionStats>),
     Internal(BTreeMap<String, CursorInternals>),
 }
 
-/// One request.
+/// One stats request in progress.
 #[derive(Debug)]
 pub(super) struct StatsJob {
     pub id: AdminId,

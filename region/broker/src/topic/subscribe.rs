@@ -1,11 +1,12 @@
-//! From a client's wish to subscribe to a consumer: finding the start, creating the cursor, handing over to the subscription.
+//! Subscribe path: resolving the start position, creating the cursor, and adding the consumer to the subscription.
 //!
 //! **States**  (by time: search →) cursor being created → subscription exists → consumer added.
 //!
 //! **Invariants**
-//! - I1  a durable subscription answers Success only after its cursor is durable.
-//! - I2  consumers that come while the cursor is being created wait for it and are served in order.
-//! - I3  consumers beyond a step's budget join in later steps, in order: all consumers of a topic reconnect at once when it moves.
+//! - I1  a durable subscription responds with Success only after its cursor is durable.
+//! - I2  consumers that arrive while the cursor is being created wait for it and are served in order.
+//! - I3  consumers beyond a step's budget join in later steps, in order: all consumers of a topic reconnect at once when it
+//!   moves.
 
 use crate::admin_command::{AdminFailure, AdminReply, FailureKind, StartAt};
 use crate::env::SubId;
@@ -25,7 +26,7 @@ use base::{ErrorClass, Position, SubscriptionName};
 use managed::{AckSet, CursorError, CursorId};
 use std::collections::BTreeMap;
 
-/// What a client said when it subscribed.
+/// The parameters of a subscribe request.
 #[derive(Clone, Debug)]
 pub(crate) struct SubscribeSpec {
     pub name: SubscriptionName,
@@ -34,11 +35,11 @@ pub(crate) struct SubscribeSpec {
     /// Where a new subscription starts.
     pub start: StartAt,
     pub properties: BTreeMap<String, String>,
-    /// What is acknowledged is to count in other regions too.
+    /// Whether acknowledgements are replicated to other regions.
     pub replicated: bool,
 }
 
-/// A subscription whose cursor is not durable yet, and who waits for it.
+/// A subscription whose cursor is not durable yet, with its waiters.
 #[derive(Debug)]
 pub(crate) struct PendingSubscription {
     pub(super) name: SubscriptionName,
@@ -60,7 +61,7 @@ impl PendingSubscription {
         self.reject_waiting(code, reason, out);
     }
 
-    /// Sends away who waits; the cursor is created all the same.
+    /// Rejects the waiters; the cursor is still created.
     pub(crate) fn reject_waiting(&mut self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         for waiter in std::mem::take(&mut self.waiting) {
             waiter.reject(code, reason, out);
@@ -81,7 +82,7 @@ impl CreationWaiter {
     }
 }
 
-/// Who waits for a start position found by time.
+/// The operation that waits for a start position found by time.
 #[derive(Debug)]
 pub(crate) enum StartTarget {
     /// The creation of this subscription.
@@ -132,7 +133,7 @@ impl Topic {
         self.subs.index.joins_due = (!self.waiters.is_empty()).then_some(env.now.mono);
     }
 
-    /// A client wants to consume.
+    /// Handles a subscribe request.
     pub(crate) fn handle_subscribe(&mut self, spec: SubscribeSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
         if self.redirect_new_consumer(&spec, env) {
             return;
@@ -204,7 +205,7 @@ impl Topic {
         Ok(())
     }
 
-    /// Whether so many subscriptions or consumers reach a limit. Those of backups, one of each, do not count.
+    /// Whether `count` subscriptions or consumers reach a limit. Those of backups, one of each, do not count.
     fn is_at_limit(&self, limit: Option<u32>, count: usize) -> bool {
         let backups = || self.subs.connected().filter(|sub| sub.is_backup()).count();
         limit.is_some_and(|max| count >= max as usize && count - backups() >= max as usize)
@@ -301,7 +302,7 @@ impl Topic {
         true
     }
 
-    /// A consumer that still waited for its cursor is gone; the subscription is created all the same.
+    /// Drops a consumer that closed while it waited for its cursor; the subscription is still created.
     pub(crate) fn forget_creating(&mut self, name: &SubscriptionName, key: ConsumerKey) {
         if let Some(creating) = self.subs.creating.if_used().and_then(|all| all.named(name)) {
             creating.waiting.retain(|waiter| match waiter {
@@ -377,7 +378,7 @@ impl Topic {
         Ok(())
     }
 
-    /// A consumer closed or its connection is gone.
+    /// Removes a consumer that closed or lost its connection.
     pub(crate) fn remove_consumer(&mut self, id: SubId, key: ConsumerKey, env: &mut TopicEnv<'_>) {
         self.with_sub(id, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
         self.drop_volatile_if_idle(id, env);
@@ -420,12 +421,12 @@ impl Topic {
         }
     }
 
-    /// Whether there is a subscription of this name, or will be.
+    /// Whether a subscription of this name exists or is being created.
     pub(super) fn has_subscription(&self, name: &SubscriptionName) -> bool {
         self.subs.by_name.contains_key(name) || self.subs.creating.contains(name)
     }
 
-    /// An operator creates a subscription.
+    /// Creates a subscription for an admin request.
     pub(crate) fn admin_create_subscription(
         &mut self,
         id: AdminId,
@@ -446,7 +447,7 @@ impl Topic {
         self.create_subscription(name, start, properties, CreationWaiter::Admin(id), env);
     }
 
-    /// Moves a subscription: by a client's seek or an operator's reset.
+    /// Resets a subscription's cursor, for a client's seek or an admin request.
     pub(crate) fn reset_subscription(
         &mut self,
         sub: SubId,
@@ -466,7 +467,7 @@ impl Topic {
         }
     }
 
-    /// What somebody asked of a subscription was begun, unless that was deleted meanwhile.
+    /// Responds with an error if an operation could not start because the subscription was deleted meanwhile.
     pub(crate) fn fail_if_deleted(&self, started: Option<()>, reply: MoveReply, env: &mut TopicEnv<'_>) {
         if started.is_none() {
             let text = format!("the subscription was deleted meanwhile from topic {}", self.name);
@@ -474,7 +475,7 @@ impl Topic {
         }
     }
 
-    /// A start by time is found; `None` means after the last entry.
+    /// Handles the result of a search by time; `None` means after the last entry.
     pub(crate) fn handle_start_found(
         &mut self,
         outcome: Result<Option<Position>, String>,
@@ -493,7 +494,7 @@ impl Topic {
                 }
             }
             (StartTarget::Volatile(spec), Ok(_)) if self.has_subscription(&spec.name) => {
-                self.handle_subscribe(*spec, &ConnSet::new(), env); // Somebody else made it meanwhile.
+                self.handle_subscribe(*spec, &ConnSet::new(), env); // Another request created it meanwhile.
             }
             (StartTarget::Volatile(spec), Ok(position)) => self.add_volatile(*spec, position, env),
             (StartTarget::Volatile(spec), Err(text)) => {

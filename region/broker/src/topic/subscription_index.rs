@@ -1,7 +1,7 @@
 //! Indexes over the subscriptions of a topic, so that those without consumers cost nothing per message.
 //!
-//! **What**  Tracks which subscriptions have consumers, their deadlines, and how far the current wake-up round has come. A round
-//! may take several steps; a wake-up that is requested during a round starts another one after it.
+//! Tracks which subscriptions have consumers, their deadlines, and the progress of the current wake-up round. A round may take
+//! several steps; a wake-up that is requested during a round starts another one after it.
 //!
 //! **Invariants**
 //! - I1  the index agrees with the subscriptions after every call into one of them (`Topic::with_sub`).
@@ -15,7 +15,7 @@ use crate::timers::Timers;
 use base::{Mono, earliest};
 use std::collections::BTreeSet;
 
-/// A wake-up round that is under way.
+/// A wake-up round in progress.
 #[derive(Clone, Copy, Debug)]
 struct WakeRound {
     since: Mono,
@@ -23,7 +23,7 @@ struct WakeRound {
     repeats: bool,
 }
 
-/// See the module.
+/// Connected subscriptions, their deadlines and the wake-up round of one topic.
 #[derive(Debug, Default)]
 pub(crate) struct SubscriptionIndex {
     connected: BTreeSet<SubId>,
@@ -41,7 +41,7 @@ pub(crate) struct SubscriptionIndex {
 untouched!(SubscriptionIndex);
 
 impl SubscriptionIndex {
-    /// Whether it holds nothing, so that its memory can be given back.
+    /// Whether it holds nothing, so that its memory can be freed.
     pub(super) fn is_empty(&self) -> bool {
         self.consumers + self.volatile + self.changed.len() == 0 && self.next_deadline().is_none()
     }

@@ -1,17 +1,18 @@
-//! Clients that want a place which others hold, while it is found out whether those still live.
+//! Pending takeovers: clients that want a producer name or exclusive access wait while the current holders are probed.
 //!
-//! **What**  A name, an exclusive subscription or exclusive access may belong to the newcomer's own former self, whose connection
-//! broke unnoticed. The holders are asked (`liveness`), and the newcomer waits: as soon as one of them answers it is refused,
-//! and when none is left it gets the place.
+//! A producer name, an exclusive subscription or exclusive access may be held by the same client's previous connection, which
+//! broke unnoticed. The holders are pinged (`liveness`). The new client is rejected as soon as one of them responds, and admitted
+//! when none is left.
 //!
-//! **States**  waiting → refused | admitted | gone, with its client or with the topic
+//! **States**  waiting → rejected | admitted | dropped with its client or the topic
 //!
 //! **Invariants**
-//! - I1  a call that waits is answered once: by what takes it off the list.
-//! - I2  at most [`TAKEOVERS_MAX`] calls wait; further ones are refused at once.
-//! - I3  a call waits only for connections that were silent since it came. One that took the place meanwhile has just spoken.
+//! - I1  a waiting call gets exactly one response, from the code that removes it from the list.
+//! - I2  at most [`TAKEOVERS_MAX`] calls wait; further ones are rejected at once.
+//! - I3  a call waits only for connections that have been silent since it arrived. A newer holder has just shown that it is
+//!   alive.
 //!
-//! **Not here**  The ping and its time (`liveness`), whose place it is (`producers`, `subscription`).
+//! **Out of scope**  The ping and its timeout (`liveness`), detecting conflicts (`producers`, `subscription`).
 
 use crate::event::ErrorCode;
 use crate::io::ConnId;
@@ -22,13 +23,13 @@ use crate::topic::{Topic, TopicEnv};
 use base::OwnerId;
 use std::collections::BTreeSet;
 
-/// Calls that may wait on one topic.
+/// Maximum pending takeovers per topic.
 const TAKEOVERS_MAX: usize = 1_000;
 
-/// Connections that hold a place and have been silent since they were asked.
+/// Connections of conflicting holders, which are or were probed for liveness.
 pub(crate) type ConnSet = BTreeSet<ConnId>;
 
-/// Why a newcomer cannot have its place now, and who holds it.
+/// Why a new producer or consumer cannot be admitted now, and the connections that it conflicts with.
 #[derive(Debug)]
 pub(crate) struct Conflict {
     pub code: ErrorCode,
@@ -42,21 +43,21 @@ struct PendingTakeover {
     conflict: Conflict,
 }
 
-/// All calls that wait.
+/// The pending takeovers of one topic.
 #[derive(Debug, Default)]
 pub(crate) struct PendingTakeovers {
     list: Vec<PendingTakeover>,
-    /// Somebody left: places may be free.
+    /// A producer or consumer has left, so conflicts may be resolved.
     changed: bool,
 }
 
 impl PendingTakeovers {
-    /// Somebody left the topic.
+    /// Called when a producer or consumer leaves the topic.
     pub(crate) fn record_departure(&mut self) {
         self.changed = !self.list.is_empty();
     }
 
-    /// Producers that wait.
+    /// The waiting producers.
     pub(crate) fn producers(&self) -> impl Iterator<Item = &ProducerSpec> + '_ {
         self.list.iter().filter_map(|takeover| match &takeover.call {
             TopicCall::Produce(spec) => Some(&**spec),
@@ -68,18 +69,18 @@ impl PendingTakeovers {
         })
     }
 
-    /// The client that waits is gone, or does not want it any more.
+    /// Drops the call of a client that disconnected or cancelled it.
     pub(crate) fn forget(&mut self, handle: ClientHandle) {
         self.list.retain(|takeover| takeover.call.handle() != Some(handle));
     }
 
-    /// Everything of a connection that has ended.
+    /// Drops all calls of a closed connection.
     pub(crate) fn forget_conn(&mut self, conn: ConnId) {
         self.list.retain(|takeover| takeover.call.handle().is_none_or(|handle| handle.conn() != conn));
     }
 
-    /// A place of the topic in `slot` is taken: asks the holders whether they live, or refuses at once where that is known. `asked`
-    /// are those that this call has waited for already.
+    /// Queues a conflicting call to the topic in `slot` and probes the holders, or rejects it at once if they are known to be
+    /// alive. `probed`: the connections that this call has already waited for.
     pub(crate) fn add(
         &mut self,
         slot: OwnerId,
@@ -101,14 +102,14 @@ impl PendingTakeovers {
         self.list.push(PendingTakeover { call, conflict });
     }
 
-    /// Pings connections; those that are dead lose what they hold within seconds.
+    /// Pings the connections; dead ones lose their producers and consumers within seconds.
     pub(crate) fn probe_holders(&self, slot: OwnerId, holders: &ConnSet, out: &mut Outbox) {
         for conn in holders {
             out.notify(TopicEvent::CheckLiveness { conn: *conn, slot });
         }
     }
 
-    /// A connection that was asked lives: whoever wanted its place is refused.
+    /// Rejects the calls that conflict with a connection that proved to be alive.
     pub(crate) fn reject_waiting_for(&mut self, conn: ConnId, out: &mut Outbox) {
         let (lost, rest) =
             std::mem::take(&mut self.list).into_iter().partition(|takeover| takeover.conflict.holders.contains(&conn));
@@ -118,7 +119,7 @@ impl PendingTakeovers {
         }
     }
 
-    /// The calls whose place may be free now, with whom they have waited for; `None` when nobody left.
+    /// Takes the calls to retry, each with the connections that it waited for; `None` if no holder has left.
     pub(crate) fn take_changed(&mut self) -> Option<Vec<(TopicCall, ConnSet)>> {
         let calls = |list: Vec<PendingTakeover>| {
             list.into_iter().map(|takeover| (takeover.call, takeover.conflict.holders)).collect()
@@ -126,7 +127,7 @@ impl PendingTakeovers {
         std::mem::take(&mut self.changed).then(|| calls(std::mem::take(&mut self.list)))
     }
 
-    /// The topic ends: whoever waits looks it up again.
+    /// Rejects all waiting calls because the topic ends; their clients repeat the lookup.
     pub(crate) fn end(&mut self, out: &mut Outbox) {
         for PendingTakeover { call, .. } in std::mem::take(&mut self.list) {
             call.reject(ErrorCode::NotReady, "the topic is closing; look it up again", out);
@@ -135,7 +136,7 @@ impl PendingTakeovers {
 }
 
 impl Topic {
-    /// A place is taken ([`PendingTakeovers::contest`]).
+    /// Handles a conflicting call ([`PendingTakeovers::add`]).
     pub(crate) fn try_takeover(&mut self, call: TopicCall, busy: Conflict, probed: &ConnSet, env: &mut TopicEnv<'_>) {
         self.takeovers.add(self.slot, call, busy, probed, env.out);
     }
@@ -144,12 +145,12 @@ impl Topic {
         self.takeovers.probe_holders(self.slot, holders, env.out);
     }
 
-    /// A connection that was asked lives: its places are taken.
+    /// A probed connection is alive: rejects the takeovers that wait for it.
     pub(crate) fn handle_conn_alive(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
         self.takeovers.reject_waiting_for(conn, env.out);
     }
 
-    /// A connection that was asked has ended. Whatever it held is free, also what its session knew nothing of.
+    /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
     pub(crate) fn handle_conn_ended(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
         self.takeovers.forget_conn(conn);
         for key in self.producers.keys_of(conn) {
@@ -162,14 +163,14 @@ impl Topic {
         self.takeovers.record_departure();
     }
 
-    /// Makes the calls again whose place may be free now; those that came first get it. False when nobody left.
+    /// Retries the waiting calls in arrival order; false if no holder has left.
     pub(crate) fn settle_takeovers(&mut self, env: &mut TopicEnv<'_>) -> bool {
         let Some(calls) = self.takeovers.take_changed() else { return false };
         for (call, probed) in calls {
             match call {
                 TopicCall::Produce(spec) => self.handle_produce(*spec, &probed, env),
                 TopicCall::Subscribe(spec) => self.handle_subscribe(*spec, &probed, env),
-                // They want no place.
+                // These calls never conflict.
                 TopicCall::AckFor { .. }
                 | TopicCall::LastMessage { .. }
                 | TopicCall::Admin { .. }
@@ -179,7 +180,7 @@ impl Topic {
         true
     }
 
-    /// The topic ends: whoever waits looks it up again.
+    /// Rejects all waiting calls because the topic ends; their clients repeat the lookup.
     pub(crate) fn end_takeovers(&mut self, env: &mut TopicEnv<'_>) {
         self.takeovers.end(env.out);
     }

@@ -1,20 +1,18 @@
-//! Finds the first entry that this region took at or after a time, by binary search over positions.
+//! Search by time: finds the first entry stored at or after a given time, by binary search over positions.
 //!
-//! **What**  The time of an entry is the one at which a broker of this region took it (`StoredHead`), as in Pulsar with broker entry
-//! metadata; not the publish time, which is the producer's word: one clock that runs wrong would move everybody's place and
-//! expire fresh messages of others. What came from another region counts from its arrival here. Each probe reads one entry; the
-//! outcome is handed to whoever asked.
+//! An entry's time is its broker timestamp in this region (`StoredHead`), as in Pulsar with broker entry metadata. The publish
+//! time is not used, because one producer with a wrong clock would shift every seek and expire other producers' fresh messages.
+//! Replicated entries count from their arrival here. Each probe reads one entry.
 //!
-//! Clients know publish times only, and a producer's clock may run a little ahead of ours. So for those who seek a place an entry
-//! counts from its publish time where that is later, by [`CLOCK_SKEW_MAX_MS`] at most. These times are not in order: the halving ends
-//! where the first such entry can be, and from there entries are looked at one by one.
+//! Clients know only publish times, and a producer's clock may be slightly ahead of ours. So for seeks an entry counts from its
+//! publish time if that is later, by at most [`CLOCK_SKEW_MAX_MS`]. These times are not ordered: the binary search ends at the
+//! first possible match, and a linear scan continues from there.
 //!
 //! **Invariants**
-//! - I1  while halving, every entry below `low` was taken too early; the entry at `high` (when there is one) was not. The times are
-//!   in order (PublishQueue I4).
-//! - I2  whoever seeks to the publish time of a message gets that message, perhaps after some earlier ones, if the clock of its
-//!   producer is ahead by no more than [`CLOCK_SKEW_MAX_MS`]: where too many entries would have to be looked at, the place is
-//!   the first that was not.
+//! - I1  during the binary search, every entry below `low` is too early and the entry at `high`, if any, is not. Broker
+//!   timestamps are ordered (PublishQueue I4).
+//! - I2  a seek to a message's publish time delivers that message, perhaps after some earlier ones, if its producer's clock is
+//!   ahead by at most [`CLOCK_SKEW_MAX_MS`]. If the scan limit is reached, the result is the first unscanned entry.
 
 use crate::subscription::ConsumerKey;
 use crate::topic::subscribe::StartTarget;
@@ -24,9 +22,9 @@ use managed::{Entry, Read, ReadError, ReadId};
 use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
-/// How far a producer's clock may be ahead of ours and still be believed.
+/// How far a producer's clock may be ahead of ours and still be trusted.
 const CLOCK_SKEW_MAX_MS: u64 = 1_000;
-/// Reads in which entries are looked at one by one, and the entries and bytes of each.
+/// Maximum reads of the linear scan, and the entries and bytes of each.
 const SCANS_MAX: u32 = 16;
 const SCAN_ENTRIES: u32 = 1_000;
 const SCAN_BYTES: u64 = 1 << 20;
@@ -36,26 +34,25 @@ const SCAN_BYTES: u64 = 1 << 20;
 pub(crate) enum SearchPurpose {
     /// Seek, rollback at subscribe, or reset by an operator.
     Start(StartTarget),
-    /// An operator expires what is older.
+    /// Expire all older entries.
     Expire(crate::topic::backlog::ExpiryTarget),
-    /// An operator asks for the message id.
+    /// Return the message id to an admin request.
     Report(crate::io::AdminId),
 }
 
-/// One search.
 #[derive(Debug)]
 struct Search {
     target_ms: u64,
     first: Position,
     low: u64,
     high: u64,
-    /// Reads that may still follow the halving; none for what goes by our clock alone.
+    /// Remaining reads of the linear scan; 0 for searches by broker timestamp only.
     scans: u32,
     reading: Option<ReadId>,
     purpose: SearchPurpose,
 }
 
-/// Searches under way.
+/// A topic's running searches.
 #[derive(Debug, Default)]
 pub(crate) struct TimeSearches {
     list: Vec<Search>,
@@ -66,7 +63,7 @@ impl TimeSearches {
         self.list.is_empty()
     }
 
-    /// A consumer that still waited for its place is gone.
+    /// Cancels the search of a consumer that has closed.
     pub(crate) fn forget(&mut self, key: ConsumerKey) {
         self.list.retain(|search| match &search.purpose {
             SearchPurpose::Start(StartTarget::Volatile(spec)) => spec.consumer.key != key,
@@ -75,11 +72,11 @@ impl TimeSearches {
     }
 }
 
-/// Searches under way on one topic.
+/// Maximum concurrent searches per topic.
 const SEARCHES_MAX: usize = 1_000;
 
 impl Topic {
-    /// Starts a search; its purpose is served at once or later. `None` means: after the last entry.
+    /// Starts a search, which completes now or later. A result of `None` means after the last entry.
     pub(crate) fn search_time(&mut self, target_ms: u64, purpose: SearchPurpose, env: &mut TopicEnv<'_>) {
         let first = self.ledger.first_position();
         let high = self.ledger.total_entries();
@@ -119,7 +116,7 @@ impl Topic {
         self.finish_search(Ok(position), search.purpose, env);
     }
 
-    /// A probe is answered; false when the read is no search's.
+    /// Handles a completed read; false if no search started it.
     pub(crate) fn handle_search_read(
         &mut self,
         id: ReadId,
@@ -154,12 +151,12 @@ impl Topic {
     }
 }
 
-/// When this region took an entry, by its own clocks.
+/// An entry's broker timestamp in this region.
 pub(crate) fn broker_ms(entry: &Entry) -> Option<u64> {
     StoredHead::decode(&entry.data.head).ok().map(|head| head.broker_timestamp_ms)
 }
 
-/// From when on an entry counts for those who seek a place.
+/// The time of an entry for seeks.
 fn seek_time_ms(entry: &Entry) -> Option<u64> {
     let taken_ms = broker_ms(entry)?;
     let published_ms = PayloadHints::scan(&entry.data.body).map_or(taken_ms, |hints| hints.publish_time_ms);
@@ -171,7 +168,7 @@ impl Search {
         self.low < self.high
     }
 
-    /// Entries and bytes of the next read, which starts at [`Search::probe`]; `None` when `low` is the place.
+    /// Entries and bytes of the next read, which starts at [`Search::probe`]; `None` if `low` is the result.
     fn next_read(&self) -> Option<(u32, u64)> {
         match self.is_bisecting() {
             true => Some((1, 1)),
@@ -183,7 +180,7 @@ impl Search {
         self.low + (self.high - self.low) / 2
     }
 
-    /// Takes what was read at the probe; nothing where the log ends.
+    /// Applies the entries read at the probe; empty at the end of the log.
     fn narrow(&mut self, entries: &[Entry]) {
         if self.is_bisecting() {
             let probe = self.probe();

@@ -1,11 +1,11 @@
-//! Deletes every message of a topic, whatever its retention; the topic, its subscriptions and its clients stay.
+//! Topic truncation: deletes all messages regardless of retention, and keeps the topic, its subscriptions and its clients.
 //!
-//! **States**  the newest ledger ends → subscriptions, compaction and checkpoint pass its end → the ledgers go. Which is next
-//! is read off the log every [`POLL_INTERVAL`], so that no message's path knows of it.
+//! **States**  roll the newest ledger over → subscriptions, compaction and checkpoint pass its end → the ledgers are deleted.
+//! Progress is polled every [`POLL_INTERVAL`], which keeps truncation out of the message path.
 //!
 //! **Invariants**
-//! - I1  the cursors of links are never moved: what another region lacks stays.
-//! - I2  success is answered only when the ledgers are durably gone.
+//! - I1  link cursors are never moved: entries that another region lacks are kept.
+//! - I2  success is reported only once the deletion of the ledgers is durable.
 
 use crate::admin_command::{AdminReply, CompactionStatus, FailureKind};
 use crate::env::SubId;
@@ -18,14 +18,14 @@ use base::{Mono, Position, RegionName};
 use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// Less than one node works on a question of another.
+/// Shorter than the timeout of a request forwarded between nodes.
 const TIMEOUT: Duration = Duration::from_secs(8);
 
-/// A truncation under way.
+/// A truncation in progress.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Truncation {
     pub id: AdminId,
-    /// The last entry when it began. Entries that were on their way into the same ledger go with it.
+    /// The last entry at the start. Entries that were in flight to the same ledger are deleted too.
     last: Position,
     pub due: Mono,
     until: Mono,
@@ -82,7 +82,7 @@ impl Topic {
         self.admin.truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
     }
 
-    /// Moves everything that holds the log back, but links (I1).
+    /// Advances everything that prevents trimming, except links (I1).
     fn advance_all_to(&mut self, end: Position, env: &mut TopicEnv<'_>) {
         let is_behind = |id| self.ledger.cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
         let behind = self.subs.by_id.values().filter(|sub| is_behind(sub.cursor()));

@@ -8,7 +8,7 @@ use crate::topic::consume::no_consumer;
 use crate::topic::{Topic, TopicEnv};
 
 impl Topic {
-    /// A client ends its subscription.
+    /// Handles a client's unsubscribe request.
     pub(crate) fn handle_unsubscribe(
         &mut self,
         id: SubId,
@@ -26,7 +26,7 @@ impl Topic {
         self.delete_subscription(id, MoveReply::Unsubscribe { key, request_id }, Some(key), env);
     }
 
-    /// Ends a subscription; the reply leaves when that is durable.
+    /// Deletes a subscription. The reply is sent once that is durable.
     pub(crate) fn delete_subscription(
         &mut self,
         id: SubId,

@@ -1,15 +1,15 @@
-//! When a ledger whose repair has failed is repaired again.
+//! Exponential backoff for failed ledger repairs.
 //!
 //! **Invariants**
-//! - I1  only ledgers that still lack copies are remembered, of those at most as many as the auditor has seen.
+//! - I1  only ledgers that are still under-replicated are tracked, at most as many as the auditor has seen.
 
 use base::{LedgerId, Mono, Now, earliest};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How soon a ledger is tried again; doubled each time …
+/// Initial retry delay; doubles with each failure.
 const RETRY: Duration = Duration::from_secs(2);
-/// … so often at most.
+/// Maximum doublings of `RETRY`.
 const DOUBLINGS_MAX: u32 = 8;
 
 #[derive(Clone, Copy, Debug)]
@@ -29,18 +29,18 @@ impl RepairBackoff {
         self.ledgers.get(&ledger).is_none_or(|state| state.retry_at <= now.mono)
     }
 
-    /// How often it has failed in a row.
+    /// Consecutive failures of this ledger's repair.
     pub(super) fn failures(&self, ledger: LedgerId) -> u32 {
         self.ledgers.get(&ledger).map_or(0, |state| state.failures)
     }
 
-    /// When the first of those that wait may be tried.
+    /// The earliest future retry time.
     pub(super) fn next(&self, now: Now) -> Option<Mono> {
         let later = self.ledgers.values().map(|state| state.retry_at).filter(|at| *at > now.mono);
         later.fold(None, |first, at| earliest(first, Some(at)))
     }
 
-    /// A repair failed. `unreadable`: no bookie has some of the entries. Whether that is new.
+    /// Records a failure. `unreadable`: some entries are on no bookie. Returns whether that is new.
     pub(super) fn failed(&mut self, now: Now, ledger: LedgerId, unreadable: bool) -> bool {
         let new = RetryState { retry_at: now.mono, failures: 0, unreadable: false };
         let state = self.ledgers.entry(ledger).or_insert(new);
@@ -50,17 +50,17 @@ impl RepairBackoff {
         unreadable && !before
     }
 
-    /// It was repaired.
+    /// Records a successful repair.
     pub(super) fn done(&mut self, ledger: LedgerId) {
         self.ledgers.remove(&ledger);
     }
 
-    /// Other nodes are there, or have space: what failed may be possible.
+    /// Resets all backoffs after nodes joined or gained space.
     pub(super) fn reset(&mut self) {
         self.ledgers.values_mut().for_each(|state| (state.retry_at, state.failures) = (Mono::default(), 0));
     }
 
-    /// These lack copies now; the others need no repair any more (I1).
+    /// Keeps only the ledgers that are still under-replicated (I1).
     pub(super) fn retain(&mut self, lacking: &BTreeSet<LedgerId>) {
         self.ledgers.retain(|ledger, _| lacking.contains(ledger));
     }

@@ -1,16 +1,16 @@
-//! Ledgers in limbo: a bookie that is up says that it may have lost entries of them.
+//! Tracking of ledgers in limbo: those of which a live bookie may have lost entries.
 //!
-//! **What**  Every [`POLL_INTERVAL`] all live bookies are asked for such ledgers. One after the other gets its entries back from other
-//! bookies. A repair that fails is tried again later; if no other bookie has the entries either, operators get one alarm.
+//! All live bookies are polled for such ledgers every [`POLL_INTERVAL`]. The ledgers are refilled one at a time from other
+//! bookies. A failed repair is retried later; if no other bookie has the entries either, one alarm is raised.
 //!
-//! **States**  of a ledger on a bookie: named by the bookie → being repaired → whole; or → failed → tried again later.
+//! **States**  of a ledger on a bookie: reported → being repaired → complete; or → failed → retried later.
 //!
 //! **Invariants**
-//! - I1  of one bookie at most [`LEDGERS_MAX`](super::LEDGERS_MAX) ledgers and one page are remembered; the others are named again
-//!   when these are lifted.
-//! - I2  nothing is remembered of a bookie that is down: it is asked again when it is back.
+//! - I1  at most [`LEDGERS_MAX`](super::LEDGERS_MAX) ledgers plus one page are tracked per bookie; the rest are reported again
+//!   once these leave limbo.
+//! - I2  no state is kept for a bookie that is down: it is polled again when it returns.
 //!
-//! **Not here**  The repair of one ledger (`refill`, `ledger::LedgerRepair`), what a bookie may have lost (`bookie`).
+//! **Out of scope**  Repairing one ledger (`refill`, `ledger::LedgerRepair`), detecting a loss (`bookie`).
 
 use super::{AuditorEffect, LEDGERS_MAX};
 use base::{Effects, LedgerId, Mono, NodeId, Now, RequestId, earliest};
@@ -19,16 +19,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::bookie::{BookieRequest, LimboLedger, LimboStatus};
 
-/// How often bookies are asked.
+/// How often bookies are polled.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
-/// How soon they are asked again while one does not know yet which ledgers its loss concerns.
+/// Poll interval while a bookie does not yet know which ledgers its loss affects.
 const REPOLL: Duration = Duration::from_secs(1);
-/// Pause before a failed repair is tried again; each further failure doubles it …
+/// Delay before a failed repair is retried; doubles with each further failure.
 const RETRY: Duration = Duration::from_secs(20);
-/// … at most so often.
+/// Maximum doublings of `RETRY`.
 const DOUBLINGS_MAX: u32 = 5;
 
-/// A repair that was tried.
+/// Retry state of one repair.
 #[derive(Clone, Copy, Debug)]
 struct RepairAttempt {
     since: Mono,
@@ -50,7 +50,7 @@ pub(super) struct Limbo {
 }
 
 impl Limbo {
-    /// Nothing is known; the first question goes out at `poll_at`.
+    /// Creates an empty tracker that first polls at `poll_at`.
     pub(super) fn new(poll_at: Mono) -> Self {
         Self { poll_at, ..Self::default() }
     }
@@ -69,7 +69,7 @@ impl Limbo {
         (self.reported.values().map(|ledgers| ledgers.len() as u64).sum(), unrecoverable as u64)
     }
 
-    /// Asks every live bookie, when it is time.
+    /// Polls every live bookie, if a poll is due.
     pub(super) fn poll(
         &mut self,
         now: Now,
@@ -116,7 +116,7 @@ impl Limbo {
         }
     }
 
-    /// Other nodes are up than before: they may have the entries that nobody had, and may themselves have lost some.
+    /// Handles a membership change: new nodes may have the missing entries, or may have lost some themselves.
     pub(super) fn handle_alive(&mut self, now: Now, alive: &BTreeSet<NodeId>) {
         self.reported.retain(|node, _| alive.contains(node)); // I2
         self.attempts.retain(|(node, _), _| alive.contains(node));
@@ -145,8 +145,8 @@ impl Limbo {
         self.update_due();
     }
 
-    /// The ledger was not repaired: that failed with `error`, or the ledger is still written, or its bookie did not answer. True
-    /// when it is new that no other bookie has the entries: operators hear of it once.
+    /// Records that the ledger was not repaired: `error` occurred, the ledger is still being written, or its bookie did not
+    /// respond. Returns true the first time that no other bookie has the entries, so the alarm is raised once.
     pub(super) fn failed(&mut self, now: Now, node: NodeId, ledger: LedgerId, error: Option<RepairError>) -> bool {
         let mut new = false;
         let unrecoverable = matches!(error, Some(RepairError::Unreadable { .. }));

@@ -1,12 +1,12 @@
-//! Finds out what one ledger lacks on a bookie that may lack something: its metadata, then a question to the bookie.
+//! Probe for the entries of one ledger that a bookie is missing: reads the metadata, then queries the bookie.
 //!
-//! **States**  reading the metadata → asking what is missing (range by range) → a verdict; of the last bookie of a ledger that
-//! a recovery closed: → noting in the metadata that it was checked.
+//! **States**  reading the metadata → querying missing entries (range by range) → result; for the last bookie of a recovered
+//! ledger: → marking the ledger as checked in the metadata.
 //!
 //! **Invariants**
-//! - I1  at most [`RANGES_MAX`] missing ranges are remembered; what is behind them counts as missing.
+//! - I1  at most [`RANGES_MAX`] missing ranges are kept; all later entries count as missing.
 //!
-//! **Not here**  The copying (`work`).
+//! **Out of scope**  Copying entries (`task`).
 
 use super::task::{LedgerTask, TaskOutcome};
 use super::unchecked::IsLastBookie;
@@ -20,10 +20,10 @@ use ledger::{MetadataOutcome, RepairError, RepairWork, RequestIds, VersionedMeta
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use wire::bookie::{BookieRequest, BookieResponse, EntryRange};
 
-/// Missing ranges remembered.
+/// Maximum missing ranges kept.
 const RANGES_MAX: usize = 100_000;
 
-/// Which bookie may lack something of which ledger.
+/// A bookie that may be missing entries of a ledger.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RefillTarget {
     pub(super) node: NodeId,
@@ -31,27 +31,26 @@ pub(super) struct RefillTarget {
     pub(super) reason: RefillReason,
 }
 
-/// Why it may.
+/// Why entries may be missing.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum RefillReason {
-    /// It says so, of this loss; this has been tried since then.
+    /// The bookie reported loss number `loss`; the repair was first attempted at `since`.
     Limbo { loss: u32, since: Mono },
     /// The ledger was closed by a recovery.
     Unchecked(IsLastBookie),
 }
 
-/// What is to be done.
+/// The result of a probe.
 #[derive(Debug)]
 pub(super) enum ProbeResult {
-    /// The ledger is deleted, and its bookie was told.
+    /// The ledger is deleted; a delete request was sent to the bookie.
     Deleted,
     /// The metadata says that the ledger was checked.
     Checked,
-    /// It is still written, or never was closed.
+    /// The ledger is still being written, or was never closed.
     Open(VersionedMetadata),
-    /// The bookie lacks these, if any.
+    /// The ranges that the bookie is missing, possibly none.
     Missing(VersionedMetadata, Vec<EntryRange>),
-    /// No answer.
     NoResponse,
 }
 
@@ -62,7 +61,7 @@ pub(super) struct Refill {
     pending: RequestId,
     pub(super) deadline: Mono,
     metadata: Option<VersionedMetadata>,
-    /// Of the range that was asked for last.
+    /// Start of the range requested last.
     first: EntryId,
     end: EntryId,
     ranges: Vec<EntryRange>,
@@ -75,7 +74,7 @@ impl Refill {
         Self { ids, target, pending, deadline, metadata: None, first, end, ranges: Vec::new() }
     }
 
-    /// The ledger is whole: notes it in the metadata, unless that has changed.
+    /// Marks the complete ledger as checked in the metadata, unless the metadata has changed.
     fn mark_checked(&mut self, now: Now, current: &VersionedMetadata, fx: &mut Effects<AuditorEffect>) {
         (self.pending, self.deadline) = (self.ids.allocate(), now.mono + REQUEST_TIMEOUT);
         let (key, value) = (self.target.ledger.key(), scan::encode(&current.metadata.checked()));
@@ -127,7 +126,7 @@ impl Refill {
             return None;
         }
         if until <= self.first && until < self.end {
-            return Some(ProbeResult::NoResponse); // It has met a loss that it cannot measure yet.
+            return Some(ProbeResult::NoResponse); // The bookie does not yet know the extent of its loss.
         }
         self.ranges.extend(ranges);
         if until < self.end && self.ranges.len() >= RANGES_MAX {
@@ -152,9 +151,9 @@ impl Refill {
 }
 
 impl Auditor {
-    /// What the last look found is repaired: bookies are asked what they lack, until the next look.
+    /// Runs when the repair queue is empty: probes bookies for missing entries until the next scan.
     pub(super) fn idle(&mut self, now: Now, fx: &mut Effects<AuditorEffect>) {
-        // Ledgers whose owner is gone are recovered, and then named, in the moments after.
+        // Ledgers of a dead owner are recovered, and then marked unchecked, shortly afterwards.
         let pause = match (self.progressed, self.stats.ledgers) {
             (true, _) => DEBOUNCE,
             (false, 0) if self.idle_scans == RESCAN_DOUBLINGS_MAX => self.options.scan_interval,
@@ -174,7 +173,7 @@ impl Auditor {
         self.wait_until(self.scan_at.unwrap_or_else(|| self.next_scan(now, pause)));
     }
 
-    /// A bookie that says that it has lost something, or one that may lack something without knowing it.
+    /// The next bookie to probe: one that reported a loss, or else one of a recovered ledger.
     fn next_target(&mut self, now: Now) -> Option<RefillTarget> {
         let named = self.limbo.next(now);
         let named = named.map(|(node, found, since)| RefillTarget {
@@ -188,7 +187,7 @@ impl Auditor {
         })
     }
 
-    /// It is known, or cannot be known now, what a ledger lacks on a bookie.
+    /// Acts on the result of a probe, if there is one.
     pub(super) fn refill(
         &mut self,
         now: Now,
@@ -222,7 +221,7 @@ impl Auditor {
             }
             ProbeResult::NoResponse => return self.end_refill(now, TaskOutcome::Failed(None), fx),
             ProbeResult::Open(current) => {
-                // I5: a loss that was marked fences its bookie, so a writer that lives has left it.
+                // I5: a recorded loss fences its bookie, so a live writer has already replaced it.
                 let named = current.metadata.last_fragment().bookies.contains(&node);
                 if loss == 0 || !named || now.mono < since + ABANDONED_AFTER {
                     return self.end_refill(now, TaskOutcome::Failed(None), fx);
@@ -240,12 +239,12 @@ impl Auditor {
         self.finish_work(now, outcome, fx);
     }
 
-    /// If the work was on what a bookie lacked: what became of it.
+    /// Records the outcome of the task if it was a refill.
     pub(super) fn end_refill(&mut self, now: Now, outcome: TaskOutcome, fx: &mut Effects<AuditorEffect>) {
         let Some(RefillTarget { node, ledger, reason }) = self.refill_target.take() else { return };
         match (outcome, reason) {
             (TaskOutcome::Repaired, RefillReason::Limbo { .. }) => self.limbo.lifted(node, ledger),
-            (TaskOutcome::Repaired, RefillReason::Unchecked(_)) => (), // It is asked once more.
+            (TaskOutcome::Repaired, RefillReason::Unchecked(_)) => (), // The bookie is probed once more.
             (TaskOutcome::Closed, _) => (),                            // Next time it can be refilled.
             (TaskOutcome::Failed(error), reason) => {
                 let unrecoverable = error.filter(|error| matches!(error, RepairError::Unreadable { .. }));

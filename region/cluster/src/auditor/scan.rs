@@ -1,4 +1,4 @@
-//! One page of the list of ledgers: which of them lack copies.
+//! Scan of one page of ledger metadata for under-replicated ledgers.
 
 use super::LostBookies;
 use base::{LedgerId, NodeId};
@@ -8,28 +8,28 @@ use meta_api::{MetaResponse, Versioned};
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::keys::Key;
 
-/// A ledger that lacks copies.
+/// An under-replicated ledger.
 #[derive(Debug)]
 pub(super) struct DegradedLedger {
     pub(super) key: String,
     pub(super) ledger: LedgerId,
     pub(super) metadata: VersionedMetadata,
-    /// Whose copies lack; [`VACANT`] for seats without a bookie.
+    /// The bookies whose replicas are missing; [`VACANT`] for empty ensemble slots.
     pub(super) bookies: BTreeSet<NodeId>,
     pub(super) replicas_left: u32,
-    /// It is to be ended first.
+    /// The ledger must be recovered (closed) before it is repaired.
     pub(super) needs_recovery: bool,
     fragments: Vec<UnderReplicatedFragment>,
 }
 
 impl DegradedLedger {
-    /// Whether a repair finds something to do: a settled fragment with a vacant seat, or with a bookie that is lost, and one
-    /// of the `open` bookies to take it.
+    /// Whether a repair can make progress: a settled fragment has a vacant slot or a lost bookie, and one of the `open` bookies
+    /// can replace it.
     pub(super) fn is_repairable(&self, lost: &LostBookies, open: &[NodeId]) -> bool {
         self.fragments.iter().any(|fragment| fragment.settled && self.has_spare(fragment, lost, open))
     }
 
-    /// Whether the same holds for the fragment that is still written.
+    /// Like `is_repairable`, for the fragment that is still being written.
     pub(super) fn is_unsettled(&self, lost: &LostBookies, open: &[NodeId]) -> bool {
         self.fragments.iter().any(|fragment| !fragment.settled && self.has_spare(fragment, lost, open))
     }
@@ -41,7 +41,7 @@ impl DegradedLedger {
     }
 }
 
-/// What a look has found so far.
+/// The accumulated result of a scan.
 #[derive(Debug, Default)]
 pub(super) struct ScanResult {
     /// The last key seen.
@@ -54,7 +54,7 @@ pub(super) struct ScanResult {
     pub(super) unchecked: BTreeMap<LedgerId, BTreeSet<NodeId>>,
 }
 
-/// Takes a page over. At most `ledgers_max` ledgers are kept; all are counted.
+/// Adds a page to the scan result. At most `ledgers_max` ledgers are kept; all are counted.
 pub(super) fn read_page(
     items: &[(String, Versioned)],
     alive: &BTreeSet<NodeId>,
@@ -101,7 +101,7 @@ pub(super) fn encode(metadata: &LedgerMetadata) -> Bytes {
     Bytes::from(serde_json::to_vec(&metadata.stored_form()).unwrap_or_default())
 }
 
-/// A metadata answer in the words of the ledger machines. Damaged metadata counts as unavailable: it proves nothing.
+/// Converts a metadata response for the ledger state machines. Corrupt metadata counts as unavailable.
 pub(super) fn outcome(response: MetaResponse) -> MetadataOutcome {
     let known = |value: Option<Versioned>| match value {
         None => Some(None),

@@ -1,6 +1,6 @@
-//! What the auditor does to one ledger: end it when nobody writes it any more, then repair it.
+//! The auditor's task on one ledger: recovery if it is abandoned, then repair.
 //!
-//! **Not here**  The protocols (`ledger`), which ledger comes next and at what pace (`auditor`).
+//! **Out of scope**  The protocols (`ledger`), ordering and pacing of ledgers (`auditor`).
 
 use super::AuditorEffect;
 use super::scan::encode;
@@ -19,16 +19,15 @@ enum Operation {
     Repairing(Box<LedgerRepair>),
 }
 
-/// How the work on one ledger ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TaskOutcome {
-    /// Nobody writes the ledger any more: its last fragment is settled.
+    /// The ledger was recovered: its last fragment is settled.
     Closed,
     Repaired,
     Failed(Option<RepairError>),
 }
 
-/// The work on one ledger.
+/// A recovery or repair of one ledger.
 #[derive(Debug)]
 pub(super) struct LedgerTask {
     key: String,
@@ -145,7 +144,7 @@ impl LedgerTask {
         }
     }
 
-    /// When what was read so far is paid for.
+    /// When the rate limit has covered the bytes read so far.
     pub(super) fn throttled_until(&self) -> Mono {
         match &self.operation {
             Operation::Recovering(_) => self.started,
@@ -153,7 +152,7 @@ impl LedgerTask {
         }
     }
 
-    /// Copies that became durable so far, and their bytes.
+    /// Entry replicas that became durable so far, and their bytes.
     pub(super) fn copied(&self) -> (u64, u64) {
         match &self.operation {
             Operation::Recovering(_) => (0, 0),
@@ -161,7 +160,7 @@ impl LedgerTask {
         }
     }
 
-    /// Passes a machine's requests on; its event, when it has ended.
+    /// Forwards the inner state machine's requests; returns its final event, if any.
     fn forward<E>(&self, mut inner: Effects<LedgerEffect<E>>, fx: &mut Effects<AuditorEffect>) -> Option<E> {
         let mut outcome = None;
         for effect in inner.drain() {

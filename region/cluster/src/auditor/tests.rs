@@ -25,9 +25,9 @@ struct World {
     auditor: Auditor,
     bookies: BTreeMap<NodeId, BTreeMap<(LedgerId, EntryId), EntryData>>,
     down: BTreeSet<NodeId>,
-    /// How many entries more a bookie takes, where there is a bound.
+    /// Remaining capacity in entries of the bookies that have a limit.
     space: BTreeMap<NodeId, usize>,
-    /// Which ledgers bookies may have lost something of, and at which loss.
+    /// Limbo marks: the loss number per bookie and ledger.
     marks: BTreeMap<(NodeId, LedgerId), u32>,
     alarms: Vec<String>,
     effects: VecDeque<AuditorEffect>,
@@ -109,7 +109,7 @@ impl World {
         serde_json::from_slice(&value.value).unwrap()
     }
 
-    /// Plays `seconds` of a world in which bookies and store answer at once.
+    /// Simulates `seconds` in which the bookies and the store respond instantly.
     fn run(&mut self, seconds: u64) {
         let end = self.now.mono + Duration::from_secs(seconds);
         while let Some(at) = self.auditor.next_deadline().filter(|at| *at <= end) {
@@ -153,7 +153,7 @@ impl World {
     }
 }
 
-/// `None`: the bookie is down, and its node says so.
+/// `held` is `None` if the bookie is down; its node then responds with `Unknown`.
 fn bookie_response(
     held: Option<&mut BTreeMap<(LedgerId, EntryId), EntryData>>,
     request: BookieRequest,

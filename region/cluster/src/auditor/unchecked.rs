@@ -1,14 +1,14 @@
-//! Ledgers that a recovery closed: their bookies may lack entries of which only the dead writer knew.
+//! Verification of ledgers closed by a recovery: their bookies may be missing entries known only to the dead writer.
 //!
-//! **What**  Each bookie is asked what it lacks and gets it from the others. When all lack nothing, the metadata says so.
+//! Each bookie is probed and refilled from the others. When all are complete, the metadata is marked as checked.
 //!
-//! **States**  of a ledger: found → its bookies asked one by one → cleared. Of a bookie: to be asked → complete; or failed → later.
+//! **States**  of a ledger: found → bookies probed one by one → cleared. Of a bookie: pending → complete; or failed → retried.
 //!
 //! **Invariants**
-//! - I1  a bookie counts as complete only by its own answer that it lacks nothing.
-//! - I2  at most [`LEDGERS_MAX`](super::LEDGERS_MAX) ledgers are remembered; the others are found by a later look.
+//! - I1  a bookie counts as complete only when it reports no missing entries itself.
+//! - I2  at most [`LEDGERS_MAX`](super::LEDGERS_MAX) ledgers are tracked; a later scan finds the rest.
 //!
-//! **Not here**  The questions and the copying (`refill`).
+//! **Out of scope**  Probing and copying (`refill`).
 
 use super::LEDGERS_MAX;
 use base::{LedgerId, Mono, NodeId, Now, earliest};
@@ -16,16 +16,16 @@ use ledger::RepairError;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How soon a ledger is tried again; doubled each time …
+/// Initial retry delay; doubles with each failure.
 const RETRY: Duration = Duration::from_secs(5);
-/// … so often at most.
+/// Maximum doublings of `RETRY`.
 const DOUBLINGS_MAX: u32 = 6;
 
 #[derive(Clone, Copy, Debug)]
 struct PendingProbe {
     at: Mono,
     failures: u32,
-    /// No other bookie has what this one lacks.
+    /// No other bookie has the entries that this one is missing.
     unrecoverable: bool,
 }
 
@@ -37,32 +37,32 @@ impl PendingProbe {
 
 #[derive(Debug, Default)]
 struct Check {
-    /// Who is still to be asked, and when.
+    /// The bookies still to be probed, and when.
     bookies: BTreeMap<NodeId, PendingProbe>,
     complete: BTreeSet<NodeId>,
 }
 
-/// The ledgers, as looks have found them.
+/// The unchecked ledgers found by scans.
 #[derive(Debug, Default)]
 pub(super) struct Unchecked {
     ledgers: BTreeMap<LedgerId, Check>,
-    /// Where the next turn is looked for first: those before it wait for bookies that are down.
+    /// Where the search for the next probe starts: earlier ledgers wait for bookies that are down.
     from: LedgerId,
-    /// When something can be asked of a bookie that takes copies, as found last.
+    /// Cached time of the earliest probe of a writable bookie.
     due: Option<Mono>,
-    /// Ledgers of which a bookie lacks what no other one has, as counted last.
+    /// Cached count of ledgers with entries that no bookie has.
     unrecoverable: u64,
 }
 
 impl Unchecked {
-    /// What a look has found: these ledgers, and who their bookies are now.
+    /// Applies a scan result: the unchecked ledgers and their current bookies.
     pub(super) fn apply_scan(&mut self, now: Now, found: BTreeMap<LedgerId, BTreeSet<NodeId>>) {
         self.ledgers.retain(|ledger, _| found.contains_key(ledger));
         for (ledger, bookies) in found {
             let check = self.ledgers.entry(ledger).or_default();
             check.bookies.retain(|node, _| bookies.contains(node));
             if bookies.is_subset(&check.complete) {
-                // Who was still to be asked has no place any more; the mark is taken away with an answer.
+                // The pending bookies left the ensemble. Probe again, because only a response clears the mark.
                 check.complete.clear();
             }
             for node in bookies.difference(&check.complete) {
@@ -72,17 +72,17 @@ impl Unchecked {
         assert!(self.ledgers.len() <= LEDGERS_MAX, "Unchecked I2: {} ledgers", self.ledgers.len());
     }
 
-    /// All of them, and those of which some bookie lacks what no other has.
+    /// The number of unchecked ledgers, and of those with entries that no bookie has.
     pub(super) fn counts(&self) -> (u64, u64) {
         (self.ledgers.len() as u64, self.unrecoverable)
     }
 
-    /// When something can be asked of a bookie that takes copies, as it was when nothing could be asked.
+    /// The time of the earliest probe, as of the last time that none was due.
     pub(super) fn due(&self) -> Option<Mono> {
         self.due
     }
 
-    /// Whom to ask about which ledger, and whether nobody else is to be asked about it.
+    /// The next bookie and ledger to probe, and whether it is the ledger's last pending bookie.
     pub(super) fn next(&mut self, now: Now, writable: &BTreeSet<NodeId>) -> Option<(NodeId, LedgerId, IsLastBookie)> {
         let probe = |(ledger, check): (&LedgerId, &Check)| {
             let mut probes = check.bookies.iter();
@@ -106,7 +106,7 @@ impl Unchecked {
         self.due = probes.fold(None, |first, (_, probe)| earliest(first, Some(probe.at)));
     }
 
-    /// The bookie lacks nothing of the ledger (I1).
+    /// Records that the bookie has all entries of the ledger (I1).
     pub(super) fn complete(&mut self, ledger: LedgerId, node: NodeId) {
         if let Some(check) = self.ledgers.get_mut(&ledger) {
             check.bookies.remove(&node);
@@ -119,7 +119,7 @@ impl Unchecked {
         self.ledgers.remove(&ledger);
     }
 
-    /// It could not be done now: the bookie is asked again later. Whether it is new that no other one has what lacks.
+    /// Schedules a retry. Returns true the first time that no other bookie has the missing entries.
     pub(super) fn failed(&mut self, now: Now, ledger: LedgerId, node: NodeId, error: Option<RepairError>) -> bool {
         let Some(check) = self.ledgers.get_mut(&ledger) else { return false };
         check.complete.remove(&node);
@@ -130,7 +130,7 @@ impl Unchecked {
         probe.unrecoverable && !before
     }
 
-    /// Other nodes take copies: what failed may be possible.
+    /// Resets all backoffs after the set of writable nodes changed.
     pub(super) fn handle_writable(&mut self, now: Now, writable: &BTreeSet<NodeId>) {
         let probes = self.ledgers.values_mut().flat_map(|check| check.bookies.values_mut());
         probes.for_each(|probe| (probe.at, probe.failures) = (now.mono, 0));
@@ -138,7 +138,7 @@ impl Unchecked {
     }
 }
 
-/// Whether a bookie is the last one of its ledger that is to be asked.
+/// Whether a bookie is the last one of its ledger to be probed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum IsLastBookie {
     Yes,

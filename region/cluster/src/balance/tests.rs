@@ -1,4 +1,4 @@
-//! A leader's balancer on a store in memory, and owners that hand over what they are asked to.
+//! Tests of the balancer on an in-memory store, with owners that always complete a handover.
 
 mod rules;
 
@@ -29,7 +29,7 @@ fn bundle(index: usize) -> BundleId {
 }
 
 impl World {
-    /// Nodes from 1 on, with bundles that carry so much each.
+    /// Nodes numbered from 1, each with bundles of the given traffic.
     fn new(nodes: &[&[u64]]) -> Self {
         let mut world = Self {
             store: MetaState::new(),
@@ -103,7 +103,7 @@ impl World {
         self.view.set_load(NodeId(node), NodeLoad { units: self.units(node), read_only, bundles });
     }
 
-    /// Everybody says what it serves, the leader decides, and the owner does as it is asked.
+    /// All nodes report their load, the leader decides, and the owner performs the handover.
     fn round(&mut self) {
         for node in self.view.live_nodes().map(|node| node.0).collect::<Vec<_>>() {
             self.report_load(node);
@@ -234,7 +234,7 @@ fn i1_a_follower_or_disabled_balancer_moves_nothing() {
     }
 }
 
-/// What an operator says of `a/b`, where all bundles of these tests are, and of another namespace.
+/// Varies the exclusion of `a/b`, which holds all test bundles, and of another namespace.
 #[test]
 fn i5_bundles_of_an_excluded_namespace_stay_until_it_is_excluded_no_more() {
     for (nodes, moves) in [(&[&[3_000; 4][..], &[100], &[100]][..], 2), (&[&[0; 4][..], &[0], &[]][..], 2)] {
@@ -282,7 +282,7 @@ fn i5_excluded_bundles_count_and_others_make_way_for_them() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Any bundles on any nodes with steady traffic: it comes to rest soon, and stays there.
+    /// For any placement with steady traffic, the balancer converges quickly and stays stable.
     #[test]
     fn steady_traffic_converges(seed in any::<u64>()) {
         let mut rng = Rng::new(seed);
@@ -301,7 +301,7 @@ proptest! {
         prop_assert!(moves as u64 <= 2 * bundles, "{moves} moves of {bundles} bundles: {:?}", world.moves);
         world.rounds(100);
         prop_assert_eq!(world.moves.len(), moves, "it rests");
-        // At rest no move makes a hot node cooler.
+        // After convergence no move would cool a hot node.
         let units: Vec<u64> = (1..=nodes).map(|node| world.units(node)).collect();
         let (total, coolest) = (units.iter().sum::<u64>(), *units.iter().min().unwrap());
         for (node, units) in (1..).zip(&units) {

@@ -1,4 +1,4 @@
-//! Controllers on one store: what they declare, and that two at once do no harm.
+//! Tests of controllers on one store: liveness decisions, and safety with two leaders.
 
 use super::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT, OBSERVED_MIN, TICK};
 use crate::{NodeRecord, OwnerRecord, View};
@@ -65,7 +65,7 @@ impl World {
         self.nodes[index].requests.extend(fx.take());
     }
 
-    /// One request of a seat reaches the store, and its answer the seat.
+    /// Applies one request of a node to the store and delivers the response.
     fn respond(&mut self, index: usize) -> bool {
         let Some(ControllerEffect { id, request }) = self.nodes[index].requests.pop_front() else { return false };
         let response = self.apply(&request);
@@ -80,7 +80,7 @@ impl World {
         true
     }
 
-    /// Time passes, and nobody stands still.
+    /// Advances time without a stall.
     fn tick(&mut self, by: Duration) {
         let mut left = by;
         while left > TICK {
@@ -90,7 +90,7 @@ impl World {
         self.jump(left);
     }
 
-    /// Time passes, and everybody stands still meanwhile.
+    /// Advances time with all nodes stalled.
     fn jump(&mut self, by: Duration) {
         self.now.mono = self.now.mono + by;
         for index in 0..self.nodes.len() {
@@ -183,7 +183,7 @@ fn i2_silence_observed_as_a_follower_counts_after_the_election() {
     for peer in [1, 3] {
         world.send(1, ControllerInput::PeerUp { node: NodeId(peer), incarnation: 1 });
     }
-    // Node 1 is frozen, and an election is over after as long as a node may be silent.
+    // Node 1 freezes, and the election takes as long as the failure timeout.
     world.send(0, ControllerInput::Leadership { leader: Some(NodeId(2)), term: 2 });
     world.tick(FAILURE_TIMEOUT);
     world.send(1, ControllerInput::PeerActivity { node: NodeId(3) });
@@ -244,7 +244,7 @@ fn a_node_that_started_again_is_replaced() {
 }
 
 proptest! {
-    /// Two nodes that both believe to lead, a third that comes and goes, answers and events in any order.
+    /// Two nodes that both consider themselves leader, a third that flaps, and responses and events in any order.
     #[test]
     fn two_controllers_at_once_never_move_a_bundle_of_a_living_owner(seed in any::<u64>()) {
         let (mut world, mut rng) = (World::new(3), Rng::new(seed));
@@ -272,7 +272,7 @@ proptest! {
             let stays = owners.windows(2).all(|pair| pair[0].node == NodeId(3));
             prop_assert!(stays, "I3: {key} moved from a living owner: {owners:?}");
         }
-        // Both lead on, and the region comes to rest: every bundle has a living owner.
+        // Both keep leading, and the region converges: every bundle has a live owner.
         for index in 0..2 {
             world.send(index, ControllerInput::PeerUp { node: NodeId(3), incarnation: 1 });
         }
@@ -297,7 +297,7 @@ fn i2_a_stalled_leader_observes_before_declaring_nodes_down() {
     world.deliver_all();
     world.assign_all(6);
     let before = world.owners.clone();
-    // It wakes up, and the clock is first.
+    // The leader wakes up, and its timer fires before it reads its sockets.
     world.jump(FAILURE_TIMEOUT * 5);
     world.deliver_all();
     world.tick(OBSERVED_MIN - Duration::from_millis(1));

@@ -1,13 +1,13 @@
-//! Which node gets a bundle: the one choice behind assignments, hand-overs, divisions and the balance.
+//! Bundle placement: the node selection shared by assignments, handovers, splits and load balancing.
 //!
-//! **What**  Of the nodes that isolation allows, those with room on their disks; of these, the ones furthest from the other
-//! namespaces of the anti-affinity group, by failure domains and then by nodes; of these, the one that serves the least. A
-//! namespace of a group keeps to its share of the domains and nodes, so that those who come later find theirs free.
+//! Filters in order: nodes that isolation allows; nodes with disk space; nodes furthest from the other namespaces of the
+//! anti-affinity group, by failure domain and then by node; the least loaded. A namespace in a group stays within its share of
+//! domains and nodes, so that later namespaces find theirs free.
 //!
-//! A bundle that moves because its node does not fit has fewer rivals beside it afterwards, or as many and more of its own. So
-//! such moves come to an end.
+//! Moving a misplaced bundle leaves it beside fewer bundles of the group's other namespaces, or as many and more of its own
+//! namespace, so such moves terminate.
 //!
-//! **Not here**  When a bundle moves (`balance`, `controller`).
+//! **Out of scope**  When a bundle moves (`balance`, `controller`).
 
 use super::rules::Group;
 use super::{BundleId, View};
@@ -16,15 +16,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Counts = BTreeMap<NodeId, usize>;
 
-/// What the nodes serve, counted once for many choices.
+/// Bundle counts per node, computed once for many placements.
 #[derive(Debug)]
 pub(crate) struct Chooser<'a> {
     view: &'a View,
-    /// Bundles of each open node, by their weights.
+    /// Weighted bundle count of each open node.
     weights: Counts,
-    /// Bundles of each namespace that is in a group …
+    /// Bundle counts of each namespace that is in an anti-affinity group.
     own: BTreeMap<&'a NamespaceName, Counts>,
-    /// … and of each group.
+    /// Bundle counts of each anti-affinity group.
     groups: BTreeMap<&'a Group, Counts>,
 }
 
@@ -40,12 +40,12 @@ impl<'a> Chooser<'a> {
         chooser
     }
 
-    /// A node gets a bundle.
+    /// Counts a bundle on a node.
     pub(crate) fn add(&mut self, bundle: &BundleId, node: NodeId) {
         self.count(bundle, node, usize::saturating_add);
     }
 
-    /// A node gives one away.
+    /// Stops counting a bundle on a node.
     pub(crate) fn remove(&mut self, bundle: &BundleId, node: NodeId) {
         self.count(bundle, node, usize::saturating_sub);
     }
@@ -60,12 +60,12 @@ impl<'a> Chooser<'a> {
         }
     }
 
-    /// The bundles of a node, by their weights.
+    /// The weighted bundle count of a node.
     pub(crate) fn weight_of(&self, node: NodeId) -> usize {
         self.weights.get(&node).copied().unwrap_or(0)
     }
 
-    /// The node for a bundle of this namespace that is counted nowhere.
+    /// The best node for a not yet counted bundle of this namespace.
     pub(crate) fn choose(&self, namespace: &NamespaceName) -> Option<NodeId> {
         self.least_loaded(self.candidates(namespace, None))
     }
@@ -74,7 +74,7 @@ impl<'a> Chooser<'a> {
         self.view.least_loaded(nodes.into_iter().map(|node| (node, self.weight_of(node))))
     }
 
-    /// The nodes that the rules like best for a bundle of this namespace; `from` is where it is counted now.
+    /// The nodes that the rules rank best for a bundle of this namespace; `from` is where it is counted now.
     pub(crate) fn candidates(&self, namespace: &NamespaceName, from: Option<NodeId>) -> Vec<NodeId> {
         let (mut nodes, rules) = (self.view.allowed(namespace), &self.view.rules);
         keep_least(&mut nodes, |node| self.view.is_full(node));
@@ -95,15 +95,15 @@ impl<'a> Chooser<'a> {
     }
 }
 
-/// Bundles in one place: of the other namespaces of the group, and of the namespace itself.
+/// Bundles in one domain or node: of the group's other namespaces, and of the namespace itself.
 #[derive(Clone, Copy, Debug, Default)]
 struct Colocated {
     others: usize,
     own: usize,
 }
 
-/// For each of the nodes, the rivals in its place, and whether the place is beyond the namespace's share: as many others have more
-/// of it.
+/// For each node: the bundles of other namespaces in its location, and whether the location is outside the namespace's share,
+/// i.e. enough other locations hold more of its bundles.
 fn crowding<P: Ord>(
     nodes: &[NodeId],
     colocated: &[(NodeId, Colocated)],

@@ -1,6 +1,6 @@
-//! Requests that move bundles or divide them, made from the picture.
+//! Metadata requests that move or split bundles, built from the view.
 //!
-//! **Not here**  Closing topics, which the owner does before it lets go of a bundle (`broker`); when to move (`balance`).
+//! **Out of scope**  Closing topics before the owner releases a bundle (`broker`); when to move (`balance`).
 
 use super::{BundleId, Chooser, Owner, VersionedRecord, View};
 use crate::OwnerRecord;
@@ -18,8 +18,8 @@ pub struct OwnerChange {
 }
 
 impl View {
-    /// Asks the owners of a namespace's bundles, whoever they are, to close their topics and hand each bundle to the node that
-    /// then fits it best. `None` when nothing of the namespace is served.
+    /// Requests that the owners of a namespace's bundles close their topics and hand each bundle to the best node. `None` if no
+    /// bundle of the namespace is served.
     pub fn unload(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
         self.hand_over(namespace, None, |_| true)
     }
@@ -29,7 +29,7 @@ impl View {
         self.hand_over(namespace, Some(self.me), |node| node != self.me)
     }
 
-    /// Asks the owners that isolation keeps a namespace away from to hand its bundles over. `None` when there are none.
+    /// Requests a handover of the namespace's bundles on nodes that isolation forbids. `None` if there are none.
     pub fn move_misplaced(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
         self.hand_over(namespace, None, |node| self.is_misplaced(namespace, node))
     }
@@ -46,7 +46,7 @@ impl View {
         !allowed.is_empty() && !allowed.contains(&node) && !self.may_stay(namespace, node)
     }
 
-    /// A bundle that no node may be given is handed to the one that has it.
+    /// A bundle that no node may take is handed back to its current owner.
     fn hand_over(
         &self,
         namespace: &NamespaceName,
@@ -85,8 +85,8 @@ impl View {
         moves && self.owner(bundle) != Owner::Unowned
     }
 
-    /// Asks the owner of a bundle to hand it to a node that is alive and not draining. `None` when it cannot move there: nobody
-    /// serves it, it moves already, or it is there.
+    /// Requests that a bundle's owner hand it to `to`. `None` if `to` is down or draining, or the bundle is unowned, already
+    /// moving, or already there.
     pub fn move_bundle(&self, bundle: &BundleId, to: NodeId) -> Option<MetaRequest> {
         let held = self.owners.get(bundle).filter(|held| held.record.moving_to.is_none() && held.record.node != to)?;
         if self.owner(bundle) == Owner::Unowned || !self.open_nodes().any(|node| node == to) {
@@ -98,9 +98,9 @@ impl View {
         Some(MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: record.encode() }] })
     }
 
-    /// What becomes of a bundle's owner record when the bundle is divided into `parts` by the same transaction (I5). This node
-    /// serves it and keeps the first part, and the others too unless `spread`: then each goes to the node that fits it
-    /// best. A bundle without a record has parts without one. `None` while it moves, or when it is not ours.
+    /// The owner record changes for splitting a bundle into `parts` in the same transaction (I5). This node keeps the first part,
+    /// and the others too unless `spread`, which places each on the best node. A bundle without a record yields parts without
+    /// one. `None` while the bundle is moving, or if this node does not own it.
     pub fn split(&self, bundle: &BundleId, parts: &[BundleRange], spread: bool) -> Option<OwnerChange> {
         let key = keys::owner_key(&bundle.0, bundle.1);
         let Some(held) = self.owners.get(bundle) else {

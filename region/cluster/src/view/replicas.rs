@@ -1,9 +1,9 @@
-//! Where the copies of entries go: over which zones, and to which groups of bookies first.
+//! Replica placement: zones and preferred bookie groups.
 //!
-//! **What**  A bookie affinity is a preference. Where its groups have too few bookies, others take copies: no entry has fewer
-//! for its sake.
+//! A bookie affinity is only a preference. If its groups have too few bookies, other bookies take replicas: it never causes
+//! under-replication.
 //!
-//! **Not here**  The choice itself (`ledger::Placement`).
+//! **Out of scope**  Choosing the ensemble (`ledger::Placement`).
 
 use super::View;
 use base::{NamespaceName, NodeId};
@@ -14,7 +14,7 @@ const PRIMARY: u8 = 2;
 const SECONDARY: u8 = 1;
 
 impl View {
-    /// The zones of those nodes that have a rack or name one.
+    /// The zone of each node that has a rack or declares a zone.
     pub fn zones(&self) -> impl Iterator<Item = (NodeId, String)> {
         self.rules.placements.iter().filter_map(|(node, site)| Some((*node, site.zone.clone()?)))
     }
@@ -24,8 +24,8 @@ impl View {
         self.rules.affinities.get(namespace).map(|affinity| self.ranked_zones(affinity))
     }
 
-    /// The zones for new copies of a ledger on these bookies. A ledger does not say whose it is: one that lies within the
-    /// groups of an affinity stays within them.
+    /// The zones for new replicas of a ledger on these bookies. A ledger does not record its namespace, so one that lies within
+    /// the groups of an affinity stays within them.
     pub(crate) fn zones_for_repair(&self, bookies: impl IntoIterator<Item = NodeId>) -> Zones {
         let known: Vec<NodeId> = bookies.into_iter().filter(|node| self.node(*node).is_some()).collect();
         let fit = |affinity: &BookieAffinity| -> Option<usize> {

@@ -1,10 +1,10 @@
-//! What operators said about placement, and what it means for the nodes that there are.
+//! Operator placement rules, resolved against the current nodes.
 //!
 //! **Invariants** (numbers of `view`)
-//! - I6  a namespace with an isolation policy is given to its primary nodes, and to its secondary ones only while too few of those
-//!   are there; any other namespace is given to no primary node. Where that leaves no node, nobody gets it.
+//! - I6  a namespace with an isolation policy is assigned to its primary nodes, and to its secondary ones only while too few
+//!   primaries are available; no other namespace is assigned to a primary node. If no node is left, it stays unassigned.
 //!
-//! **Not here**  Which of the allowed nodes is taken (`chooser`), where copies go (`copies`).
+//! **Out of scope**  Choosing among the allowed nodes (`chooser`), replica placement (`replicas`).
 
 use super::{BundleId, View};
 use crate::{CompiledPolicy, Isolation, IsolationRole};
@@ -12,10 +12,10 @@ use base::{NamespaceName, NodeId, TenantName};
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{BookieAffinity, BundleRange, FailureDomains, LocalPolicies, Racks, ResourceQuota, UnloadScope};
 
-/// An anti-affinity group, in small letters. It is a tenant's own: nobody pushes another's namespaces around.
+/// A lowercased anti-affinity group, scoped to a tenant so that it cannot affect other tenants' namespaces.
 pub(super) type Group = (TenantName, String);
 
-/// A record of the whole region that says where things go.
+/// A region-wide placement record.
 #[derive(Clone, Debug)]
 pub enum PlacementRule {
     Isolation(Isolation),
@@ -38,20 +38,20 @@ pub(super) struct Rules {
     pub(super) placements: BTreeMap<NodeId, NodePlacement>,
 }
 
-/// What the rules say of one node.
+/// The placement attributes of one node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodePlacement {
-    /// By the names of isolation policies.
+    /// Keyed by isolation policy name.
     roles: BTreeMap<String, IsolationRole>,
     /// Its failure domain, or else its zone, or nothing.
     pub(super) domain: String,
-    /// Its rack, or else the zone that it names itself.
+    /// Its rack, or else the zone that it declares.
     pub(super) zone: Option<String>,
     pub(super) bookie_group: Option<String>,
 }
 
 impl View {
-    /// Takes a record of the region over.
+    /// Applies a region-wide placement record.
     pub fn set_rule(&mut self, rule: PlacementRule) {
         match rule {
             PlacementRule::Isolation(isolation) => self.rules.isolation = isolation,
@@ -64,7 +64,7 @@ impl View {
         }
     }
 
-    /// Takes over what a namespace says; true when its copies go to other bookies from now on.
+    /// Applies a namespace's local policies; returns whether its bookie affinity changed.
     pub fn set_namespace(&mut self, namespace: &NamespaceName, local: &LocalPolicies) -> bool {
         let rules = &mut self.rules;
         if let Some(left) = rules.groups.remove(namespace)
@@ -88,7 +88,7 @@ impl View {
         before != local.bookie_affinity
     }
 
-    /// The node's record changed, or a rule.
+    /// Recomputes a node's placement after its record or a rule changed.
     pub(super) fn update_placement(&mut self, node: NodeId) {
         self.rules.placements.remove(&node);
         let Some(record) = self.node(node) else { return };
@@ -109,7 +109,7 @@ impl View {
         self.rules.placements.insert(node, placement);
     }
 
-    /// Whether any bundle is told where to be.
+    /// Whether any isolation policy or anti-affinity group exists.
     pub(crate) fn has_rules(&self) -> bool {
         self.rules.isolation.policies().next().is_some() || !self.rules.groups.is_empty()
     }
@@ -145,7 +145,7 @@ impl View {
         pool.is_some_and(|(_, pool)| pool.policy.unload_scope == Some(UnloadScope::None))
     }
 
-    /// For how many bundles one counts, by its resource quota.
+    /// A bundle's weight, derived from its resource quota; 1 by default.
     pub(crate) fn weight(&self, bundle: &BundleId) -> usize {
         let Some(quota) = self.rules.quotas.get(&bundle.0).and_then(|quotas| quotas.get(&bundle.1)) else { return 1 };
         let load = self.served_by(bundle).and_then(|node| self.load(node));

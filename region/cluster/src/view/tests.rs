@@ -1,4 +1,4 @@
-//! A view fed by a store in memory.
+//! Tests of the view, fed by an in-memory store.
 
 use super::{BundleId, Owner, View, ViewChange};
 use crate::{AliveRecord, NodeLoad, NodeRecord, OwnerRecord};
@@ -62,7 +62,7 @@ fn an_assignment_from_a_stale_view_conflicts() {
     let (left, right) = (one.assign_to(&bundle(0), NodeId(1)).unwrap(), two.assign_to(&bundle(0), NodeId(2)).unwrap());
     assert!(matches!(apply(&mut store, &mut [&mut one], &left.request), MetaResponse::Committed { .. }));
     assert!(matches!(apply(&mut store, &mut [&mut one], &right.request), MetaResponse::Conflict { index: 0, .. }));
-    // Its own answer goes in before the event: the event then changes nothing (I2).
+    // The node applies its own write before the event, which then changes nothing (I2).
     let version = one.guard(&bundle(0)).unwrap();
     assert!(matches!(version, meta_api::Compare::Version { .. }));
     let key = keys::owner_key(&bundle(0).0, bundle(0).1);

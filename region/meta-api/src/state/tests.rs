@@ -172,7 +172,7 @@ fn requests_over_a_limit_are_refused_and_say_which() {
 #[test]
 fn a_full_store_refuses_puts_and_still_deletes() {
     let mut state = state_of(&[("a", "1")]);
-    // As if the rest of the gibibyte stood in other keys.
+    // Pretend that other keys fill the rest of the gibibyte.
     state.bytes = STATE_BYTES_MAX - 1;
     assert!(matches!(state.apply(&txn(vec![], vec![put("b", "2")])).0, MetaResponse::Refused { .. }));
     assert_eq!(state.apply(&txn(vec![], vec![delete("a")])).0, MetaResponse::Committed { revision: 2 });
@@ -313,7 +313,7 @@ proptest! {
             prop_assert_eq!(&shadow, &state);
             let stands: Vec<_> = state.items.iter().map(|(k, i)| (k.clone(), i.value.to_vec(), i.version)).collect();
             prop_assert_eq!(&stands, &model.items);
-            // Whoever applies all events holds the same keys and values.
+            // Replaying all events yields the same keys and values.
             let followed: Vec<_> = from_events.iter().map(|(k, v)| (k.clone(), v.to_vec())).collect();
             prop_assert_eq!(followed, stands.into_iter().map(|(k, v, _)| (k, v)).collect::<Vec<_>>());
             let bytes: usize = state.items.iter().map(|(k, i)| k.len() + i.value.len()).sum();

@@ -1,4 +1,4 @@
-//! What a watcher is told when a snapshot replaces the state, and who decides alone.
+//! Tests of watch events after a snapshot install, and of the sole-leader check.
 
 use super::*;
 use bytes::Bytes;

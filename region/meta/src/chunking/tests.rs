@@ -1,4 +1,4 @@
-//! Pieces in order, and those that are not.
+//! Tests of chunk reassembly, in and out of order.
 
 use super::*;
 

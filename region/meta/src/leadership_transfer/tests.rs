@@ -1,4 +1,4 @@
-//! Three voters, some of whose logs have an end.
+//! Tests with three voters, some with size-limited logs.
 
 use crate::wal::FileOptions;
 use crate::{
@@ -27,7 +27,7 @@ const MOVES: u32 = 3;
 #[derive(Default)]
 struct TestNetwork {
     nodes: Mutex<BTreeMap<NodeId, MetaHandle>>,
-    /// Writes on their way to another node stay there while this is set.
+    /// While set, forwarded writes are held in transit.
     hold: watch::Sender<bool>,
     held: watch::Sender<usize>,
 }
@@ -96,7 +96,7 @@ impl Region {
         self.stores[&node].handle()
     }
 
-    /// Tells `node` that the others are there, except for those that are gone.
+    /// Reports to `node` that all other nodes are connected, except those in `gone`.
     fn set_exited(&self, node: u64, gone: &[u64]) {
         let nodes =
             |is_gone| (1..=3).filter(move |other| *other != node && gone.contains(other) == is_gone).map(NodeId);
@@ -104,7 +104,7 @@ impl Region {
             .set_connectivity(Connectivity { connected: nodes(false).collect(), exited: nodes(true).collect() });
     }
 
-    /// Returns when `node` knows such a leader.
+    /// Waits until `node` knows a matching leader.
     async fn wait_for_leader(&self, node: u64, is_awaited: impl Fn(NodeId) -> bool) {
         let mut leadership = self.node(node).leadership();
         leadership.wait_for(|known| known.leader.is_some_and(&is_awaited)).await.unwrap();
@@ -124,7 +124,7 @@ async fn put(handle: &MetaHandle, number: u64) -> MetaResponse {
     handle.request(write(number)).await
 }
 
-/// Reads until there is an answer.
+/// Whether the key exists; retries while unavailable.
 async fn has(handle: &MetaHandle, number: u64) -> bool {
     loop {
         match handle.request(MetaRequest::Get { key: format!("/k/{number}") }).await {
@@ -135,7 +135,7 @@ async fn has(handle: &MetaHandle, number: u64) -> bool {
     }
 }
 
-/// All writes at all nodes and many at a time, and at some nodes reads between them.
+/// Issues all writes concurrently across all nodes, with reads in between on the `readers`.
 async fn write_everywhere(region: &Region, readers: RangeInclusive<u64>) {
     let mut writers = JoinSet::new();
     for first in 0..WRITERS {
@@ -146,7 +146,7 @@ async fn write_everywhere(region: &Region, readers: RangeInclusive<u64>) {
                 let mut response = put(&handle, number).await;
                 while matches!(&response, MetaResponse::Unavailable { reason } if reason.contains("lost its leadership"))
                 {
-                    response = put(&handle, number).await; // It was under way when its leader lost the lead.
+                    response = put(&handle, number).await; // The write was in flight during the leader change.
                 }
                 assert!(matches!(response, MetaResponse::Committed { .. }), "write {number}: {response:?}");
                 if reads {
@@ -181,10 +181,10 @@ async fn the_lead_moves_under_load_and_no_request_is_refused() {
     let moves = async {
         for round in 0..MOVES {
             let leader = region.leadership(2).leader.unwrap().0;
-            // It stays when the others do not agree on one in time; then it is asked again.
+            // The leader stays if the others do not elect one in time; retry then.
             while !region.node(leader).parts.transfer.step_down().await {}
             region.wait_for_leader(2, |now| now.0 != leader).await;
-            // Not before the last move was good for something: no write waits for a leader for ever.
+            // Commit a write between moves, so that no write starves.
             let response = put(&region.node(2), WRITES + u64::from(round)).await;
             assert!(matches!(response, MetaResponse::Committed { .. }), "after move {round}: {response:?}");
         }
@@ -288,8 +288,8 @@ async fn if_all_logs_are_full_the_leader_stays_and_serves_reads() {
     assert!(!has(&region.node(1), number).await);
 }
 
-/// The leader's last heartbeat is at most 100 ms old when it stops, and raft's own timer takes 900 ms at least. A machine that
-/// stands still may spoil a round, but not five.
+/// The leader's last heartbeat is at most 100 ms old when it stops, and Raft's own timer takes at least 900 ms. A stalled test
+/// host may spoil one round, but not five.
 #[tokio::test]
 async fn an_exited_leader_is_replaced_before_the_election_timeout() {
     let mut rounds = Vec::new();
@@ -309,7 +309,7 @@ async fn an_exited_leader_is_replaced_before_the_election_timeout() {
     }
 }
 
-/// As where a firewall refuses connections in one direction: terms must not rise.
+/// Simulates a firewall that refuses connections in one direction: the term must not rise.
 #[tokio::test]
 async fn a_leader_that_refuses_connections_but_sends_heartbeats_stays() {
     let region = Region::new([LARGE; 3]).await;

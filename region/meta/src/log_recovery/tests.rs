@@ -1,4 +1,4 @@
-//! Folders of processes that purged their log for a snapshot which they did not get to disk: versions before did so.
+//! Tests with directories from older versions, which purged the log before the snapshot was durable.
 
 use super::*;
 use crate::directory::{LOG_FILE, open_directory};
@@ -15,7 +15,7 @@ use openraft::storage::RaftLogStorage as _;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-/// More than a leader keeps for its peers behind a snapshot.
+/// More entries than a leader keeps after a snapshot.
 const WRITES: u64 = 300;
 
 fn no_fatal() -> FatalSwitch {
@@ -77,7 +77,7 @@ async fn a_voter_that_lost_a_snapshot_while_it_installed_it_gets_the_metadata_fr
         seed.handle().add_learner(NodeId(node)).await.unwrap();
         seed.handle().promote(NodeId(node)).await.unwrap();
     }
-    // The founder has a snapshot, and a log that begins behind it.
+    // The seed node has a snapshot, and a log that starts after it.
     for number in 0..WRITES {
         put(&seed.handle(), number).await;
     }
@@ -99,7 +99,7 @@ async fn a_voter_that_lost_a_snapshot_while_it_installed_it_gets_the_metadata_fr
         |last_log_id| PeerRequest::Vote(VoteRequest { vote: Vote::new(99, 2), last_log_id: Some(last_log_id) });
     let refused = lost.handle().handle_peer_request(vote_request(shorter)).await.unwrap_err();
     assert!(refused.reason.contains("waits for the metadata that it had"), "Debt I1: {refused}");
-    // It is the same after another start.
+    // The vote floor survives a restart.
     stop(&nodes, 3, lost).await;
     let lost = start(dir.path(), &nodes, 3, Start::Join).await;
     assert!(lost.handle().parts.vote_floor.is_active(), "Debt I2");
@@ -111,7 +111,7 @@ async fn a_voter_that_lost_a_snapshot_while_it_installed_it_gets_the_metadata_fr
         assert!(matches!(read, MetaResponse::Value(Some(_))), "{read:?}");
     }
     assert!(!lost.handle().parts.vote_floor.is_active());
-    // Its vote counts like any other's: without it the founder could not have led.
+    // Its vote counted: without it the seed node could not have become leader.
     stop(&nodes, 3, lost).await;
     stop(&nodes, 1, seed).await;
 }

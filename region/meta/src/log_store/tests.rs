@@ -22,14 +22,14 @@ pub(super) fn no_fatal() -> FatalSwitch {
     FatalSwitch::new(|cause| panic!("unexpected: {cause}"))
 }
 
-/// A log that is purged when it is asked to, whether a snapshot covers it or not.
+/// Opens a log that purges on request, whether or not a snapshot covers the entries.
 pub(super) fn open(dir: &Path, options: FileOptions) -> (LogStore, StateMachine) {
     let (mut log, machine) = open_directory(dir, 1, options, Peers::None, &no_fatal()).unwrap();
     log.covered = SnapshotCoverage::everything();
     (log, machine)
 }
 
-/// The same for the log alone.
+/// Like `open`, without the state machine.
 pub(super) fn open_log(path: &Path, options: FileOptions, fatal: FatalSwitch) -> LogStore {
     LogStore::start(RecoveredLog::read(path, options).unwrap(), SnapshotCoverage::everything(), fatal).unwrap()
 }
@@ -76,7 +76,7 @@ async fn a_failed_write_is_fatal_and_nothing_after_it_is_confirmed() {
     let fatal = FatalSwitch::new(move |cause| drop(tripped.send(cause)));
     let options = FileOptions { file_bytes_max: 8192, ..SMALL };
     let mut log = open_log(&log_path(&dir), options, fatal);
-    // What raft writes unasked has no way to be refused, so here a full file must be fatal.
+    // Raft's own writes cannot be rejected, so a full file must be fatal here.
     let refused = log.blocking_append([entry(1, 0, 10_000)]).await;
     assert!(refused.is_err());
     assert!(cause.try_recv().unwrap().to_string().contains("grow"));
@@ -99,7 +99,7 @@ async fn a_failed_fsync_is_fatal_for_any_error_and_is_never_retried() {
     let mut log = open_log(&log_path(&dir), FileOptions { sync: sync_or_fail, ..SMALL }, fatal);
     log.save_vote(&Vote::new(1, 1)).await.unwrap();
     DISK_FAILS.store(true, Ordering::Relaxed);
-    // A full disk is no reason to end while the file grows; a sync that failed for it is: the next one would succeed.
+    // A full disk is tolerated while the file grows, but not in an fsync: the next one would falsely succeed.
     assert!(!log.room().ensure(100_000).await);
     DISK_FAILS.store(false, Ordering::Relaxed);
     assert!(log.save_vote(&Vote::new(2, 1)).await.is_err(), "Wal I3: nothing is confirmed after a failure");

@@ -12,7 +12,7 @@ use std::fs::File;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// What node 2 sends, which leads since long.
+/// A snapshot from node 2, the leader of a much later term.
 fn snapshot(index: u64, data: Vec<u8>) -> PeerRequest {
     let last_log_id = Some(LogId::new(CommittedLeaderId::new(99, 2), index));
     let meta =
@@ -36,7 +36,7 @@ async fn a_node_whose_raft_ends_says_why_and_ends() {
     let (tripped, cause) = oneshot::channel();
     let store = MetaStore::open(dir.path(), MetaOptions::single(NodeId(1)), |cause| drop(tripped.send(cause))).await;
     let store = store.unwrap();
-    // Nobody writes here, so nobody else would notice.
+    // There are no writes here that would notice the failure.
     let response = store.handle().handle_peer_request(snapshot(1000, b"no state".to_vec())).await;
     assert!(response.is_err());
     let cause = cause.await.unwrap().to_string();
@@ -67,7 +67,7 @@ async fn snapshots_wait_for_space_and_the_node_lives() {
     let handle = store.handle();
     DISK_IS_FULL.store(true, Ordering::Relaxed);
     handle.request(put("/a")).await;
-    // Its own: the log is kept instead.
+    // A local snapshot is deferred and the log is kept.
     handle.parts.raft.trigger().snapshot().await.unwrap();
     while !handle.parts.snapshots.lacks_space() {
         assert!(matches!(handle.request(put("/a")).await, MetaResponse::Committed { .. }));
@@ -75,7 +75,7 @@ async fn snapshots_wait_for_space_and_the_node_lives() {
     assert!(is_running(&handle) && handle.parts.snapshots.current().is_none());
     store.close().await;
 
-    // Another voter's: it is asked to come again.
+    // A received snapshot is rejected, so the sender retries.
     let (dir, mut state) = (tempfile::tempdir().unwrap(), MetaState::new());
     state.apply(&put("/b"));
     let state = state.to_snapshot().to_vec();

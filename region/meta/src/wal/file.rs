@@ -1,7 +1,7 @@
-//! The log file on disk: opening, appending, growing ahead, replacing.
+//! The WAL file: open, append, preallocate, rewrite.
 //!
-//! **What**  Blocking and single-owner: the writer thread has it. Every error is final for the file, but for a full disk where
-//! the file grows or is replaced: nothing that was written before depends on that. A failed sync always is.
+//! Blocking, and owned by the writer thread. Every error is final for the file, except a full disk while it grows or is
+//! rewritten, because no earlier write depends on those. A failed fsync is always final.
 
 use super::group::{FILE_HEADER_LEN, FileHeader, GroupHead, group_len};
 use super::record::LogRecord;
@@ -15,21 +15,21 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Extension of a file that does not have its name yet.
+/// Extension of a temporary file before its rename.
 pub(crate) const NEW: &str = "new";
 
-/// How the files grow and shrink, and what does it.
+/// Preallocation and rewrite thresholds, and injectable file operations.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FileOptions {
-    /// Zeros written ahead at a time, in bytes. What is left of them serves small writes while the disk is full.
+    /// Preallocation step in bytes, written as zeros. The unused part serves small writes while the disk is full.
     pub(crate) ahead_bytes: u64,
     /// Below this many bytes of groups the file is not rewritten, however little of it is live.
     pub(crate) rewrite_bytes_min: u64,
     /// The file grows no further than this, in bytes; then it behaves as on a full disk.
     pub(crate) file_bytes_max: u64,
-    /// Makes what was written durable, and the length of the file.
+    /// Makes the written data and the file length durable.
     pub(crate) sync: fn(&File) -> io::Result<()>,
-    /// Takes space for a snapshot of so many bytes.
+    /// Preallocates space for a snapshot of the given size.
     pub(crate) allocate: fn(&File, u64) -> io::Result<()>,
 }
 
@@ -76,7 +76,7 @@ pub(crate) struct OpenedLog {
     pub(crate) torn_bytes: u64,
 }
 
-/// A record as it stands in the file.
+/// A record with its position in the file.
 #[derive(Debug)]
 pub(crate) struct StoredRecord {
     pub(crate) record: LogRecord,
@@ -85,7 +85,7 @@ pub(crate) struct StoredRecord {
 }
 
 impl LogFile {
-    /// Creates the log of a new node. The file gets its name once its header is durable.
+    /// Creates the log of a new node. The file is renamed into place once its header is durable.
     pub(crate) fn create(path: &Path, node: u64, stream: u64, options: FileOptions) -> Result<Self, IoFailure> {
         let header = FileHeader { node, stream, first_seq: 1, preallocated: true };
         let mut file = Self::create_temp(path, header, options)?;
@@ -94,10 +94,10 @@ impl LogFile {
         Ok(file)
     }
 
-    /// Opens a log, cuts a torn tail, and makes what is left durable before anybody relies on it.
+    /// Opens a log, discards a torn tail, and makes the rest durable before it is used.
     ///
     /// # Errors
-    /// [`OpenError::Damaged`] when durable bytes do not read; the file is then left as it was found.
+    /// [`OpenError::Damaged`] if durable data is unreadable; the file is then left unchanged.
     pub(crate) fn open(path: &Path, options: FileOptions) -> Result<OpenedLog, OpenError> {
         let failed = |what| move |source| IoFailure { what, path: path.to_owned(), source };
         let file = OpenOptions::new().read(true).write(true).open(path).map_err(failed("open"))?;
@@ -112,8 +112,8 @@ impl LogFile {
         check_length(&bytes, &found, step).map_err(damaged)?;
         let records = read_records(&bytes, &found).map_err(damaged)?;
         let torn_bytes = to_u64(found.torn.len());
-        // A process before may have ended because a sync failed: then these groups read well and are not on the disk, and
-        // no sync would bring them there unless they are written again.
+        // The previous process may have exited on a failed fsync. These groups would then be readable from the page cache but not
+        // on disk, and no fsync would persist them unless they are rewritten.
         let unproven = found.unwitnessed();
         let again = bytes.get(unproven.clone()).unwrap_or_default();
         file.write_all_at(again, to_u64(unproven.start)).map_err(failed("write the last groups again of"))?;
@@ -141,7 +141,7 @@ impl LogFile {
         Ok(OpenedLog { file, records, torn_bytes })
     }
 
-    /// Writes one group per body behind the tail. They are durable after the next [`LogFile::sync`].
+    /// Appends one group per body. They are durable after the next [`LogFile::sync`].
     pub(crate) fn append(&mut self, bodies: &[Bytes]) -> Result<(), IoFailure> {
         let mut bytes = Vec::with_capacity(bodies.iter().map(|body| group_len(body.len())).sum());
         for body in bodies {
@@ -177,22 +177,22 @@ impl LogFile {
         Ok(())
     }
 
-    /// Writes an empty group that bears witness that all groups before it are durable. It waits for no fsync itself.
+    /// Appends an empty witness group, which records that all earlier groups are durable. Not fsynced itself.
     pub(crate) fn append_witness(&mut self) -> Result<(), IoFailure> {
         assert!(self.durable_seq + 1 == self.next_seq, "Wal I2: a witness stands behind durable groups only");
         self.append(&[Bytes::new()])
     }
 
-    /// Writes zeros ahead when less than `free_min` bytes are left.
+    /// Preallocates when fewer than `free_min` bytes are left.
     ///
     /// # Errors
-    /// Also when the disk is full, which harms nothing: see [`IoFailure::is_full`].
+    /// Also when the disk is full, which is harmless: see [`IoFailure::is_full`].
     pub(crate) fn grow_ahead(&mut self, free_min: u64) -> Result<(), IoFailure> {
         if self.free_bytes() >= free_min {
             return Ok(());
         }
         self.grow_to(self.tail + free_min + 1)?;
-        // The new length is a change of the inode; paid here, it is not paid by the next write that somebody awaits.
+        // The new length changes the inode: fsync it now, off the path of the next write.
         self.sync_length()
     }
 
@@ -204,7 +204,7 @@ impl LogFile {
         let header = FileHeader { first_seq: self.next_seq, preallocated: true, ..self.header };
         let new = Self::create_temp(&self.path, header, self.options).and_then(|new| new.filled(bodies));
         let mut new = new.inspect_err(|_| {
-            // What was written of it holds space that the old file may need. A leftover is harmless: nothing opens it.
+            // Free the partial file's space, which the old file may need. A leftover is harmless: nothing opens it.
             let _ = std::fs::remove_file(self.path.with_extension(NEW));
         })?;
         new.rename_to(&self.path)?;
@@ -212,8 +212,8 @@ impl LogFile {
         Ok(())
     }
 
-    /// Bytes that the file should be ahead of its tail: small writes have small needs, large ones must not wait while it grows.
-    /// Bounded, because whoever comes meanwhile waits for the zeros.
+    /// Target preallocation, scaled to the last write so that large writes do not wait for growth. Bounded, because writes that
+    /// arrive meanwhile wait for the zeros.
     pub(crate) fn ahead(&self) -> u64 {
         self.options.ahead_bytes.max((4 * self.last_write).min(AHEAD_BYTES_MAX))
     }
@@ -272,7 +272,7 @@ impl LogFile {
         Ok(self)
     }
 
-    /// Gives a durable file its name and makes the name durable.
+    /// Renames a durable file into place and fsyncs the directory.
     fn rename_to(&mut self, name: &Path) -> Result<(), IoFailure> {
         std::fs::rename(&self.path, name).map_err(|source| self.failed("rename", source))?;
         self.path = name.to_owned();
@@ -297,7 +297,7 @@ impl LogFile {
         Ok(())
     }
 
-    /// After this the file has its present length whatever happens.
+    /// Makes the file's current length durable.
     fn sync_length(&mut self) -> Result<(), IoFailure> {
         (self.options.sync)(&self.file).map_err(|source| IoFailure::fsync_failed("sync", self.path.clone(), source))?;
         self.durable_len = self.allocated;
@@ -309,7 +309,7 @@ impl LogFile {
     }
 }
 
-/// Takes space for the file. Where the file system cannot, writing has to show whether there is any.
+/// Preallocates space. If the file system does not support that, a full disk shows up on write.
 fn allocate(file: &File, bytes: u64) -> io::Result<()> {
     loop {
         return match fallocate(file, FallocateFlags::empty(), 0, bytes) {
@@ -320,7 +320,7 @@ fn allocate(file: &File, bytes: u64) -> io::Result<()> {
     }
 }
 
-/// Makes the names in a directory durable.
+/// Fsyncs a directory.
 pub(crate) fn sync_dir(dir: &Path) -> Result<(), IoFailure> {
     files::sync_dir(dir).map_err(|source| IoFailure::fsync_failed("sync the directory", dir.to_owned(), source))
 }

@@ -1,4 +1,4 @@
-//! The bytes of the file header and of a group.
+//! Encoding of the WAL file header and of record groups.
 
 /// Length of the file header.
 pub(crate) const FILE_HEADER_LEN: usize = 64;
@@ -15,8 +15,7 @@ const PREALLOCATED_AT: usize = 32;
 const FILE_CRC_AT: usize = 60;
 const GROUP_CRC_AT: usize = 44;
 
-/// Whose log this is. The stream number is drawn when the log is created: what a client stores as a value cannot pass
-/// for a group, because it cannot know the number.
+/// Identifies the log. The stream id is random per log, so a client cannot store a value that passes for a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FileHeader {
     pub(crate) node: u64,
@@ -58,7 +57,7 @@ impl FileHeader {
     }
 }
 
-/// What stands before a group's body.
+/// The header of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct GroupHead {
     pub(crate) seq: u64,
@@ -69,7 +68,7 @@ pub(crate) struct GroupHead {
     pub(crate) prev_crc: u32,
 }
 
-/// A group that reads well.
+/// A valid, decoded group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Group<'a> {
     pub(crate) head: GroupHead,
@@ -98,7 +97,7 @@ impl GroupHead {
 }
 
 impl<'a> Group<'a> {
-    /// The group at `offset`; `None` when what stands there does not read as a whole group of this place.
+    /// The group at `offset`; `None` unless a complete group written for this offset is there.
     pub(crate) fn decode(file: &'a [u8], offset: usize) -> Option<Self> {
         let rest = file.get(offset..)?;
         let head = rest.get(..GROUP_HEAD_LEN)?;
@@ -129,8 +128,8 @@ impl<'a> Group<'a> {
     }
 }
 
-/// Whether `rest`, which is what follows the last whole group up to the end of the file, is less than was there once: room for
-/// a group, and all of the group whose first bytes stand there.
+/// Whether `rest`, the bytes after the last complete group, shows that the file was truncated: too short for a group header, or
+/// for the group that starts there.
 pub(crate) fn is_truncated(rest: &[u8]) -> bool {
     match (u32_at(rest, 0), u32_at(rest, 4)) {
         (Some(GROUP_MAGIC), Some(len)) => {

@@ -1,4 +1,4 @@
-//! The records inside a group: what openraft wants kept.
+//! The records inside a group: the state that openraft persists.
 
 use crate::raft_types::{Entry, LogId, RaftTypes, Vote, WriteBatch};
 use bytes::{Buf, BufMut, BytesMut};
@@ -30,7 +30,7 @@ pub(crate) enum LogRecord {
     Entry(Entry),
 }
 
-/// A record that passed its checksum and still makes no sense: written by another version, or by a bug.
+/// A record with a valid checksum that cannot be decoded: written by another version, or by a bug.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("record {index} of the group does not read: {reason}")]
 pub(crate) struct RecordError {
@@ -109,7 +109,7 @@ fn encode_batch(batch: &WriteBatch, out: &mut BytesMut) {
     }
 }
 
-/// Appends what `put` appends, behind its length.
+/// Appends what `put` writes, prefixed with its length.
 fn put_with_len(out: &mut BytesMut, put: impl FnOnce(&mut BytesMut)) {
     let at = out.len();
     put_len(out, 0);

@@ -1,15 +1,15 @@
-//! Reads a log file as it was found: which groups are whole, where they end, and whether what follows is torn or damaged.
+//! WAL scan at startup: finds the complete groups, and distinguishes a torn tail from corruption.
 //!
-//! **What**  A pure function of the file's bytes; the rule is told in [`super`].
+//! A pure function of the file's bytes; [`super`] states the rule.
 
 use super::group::{ALIGN, FILE_HEADER_LEN, FileHeader, GROUP_HEAD_LEN, Group, is_truncated};
 use std::ops::Range;
 
-/// A log that may be used.
+/// The result of scanning a usable log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Scan {
     pub(crate) header: FileHeader,
-    /// Where the bodies of the whole groups stand, in order.
+    /// The byte ranges of the complete groups' bodies, in order.
     pub(crate) bodies: Vec<Range<usize>>,
     /// Where the next group goes.
     pub(crate) tail: usize,
@@ -17,7 +17,7 @@ pub(crate) struct Scan {
     pub(crate) prev_crc: u32,
     /// The last group that a later one says had been durable; one less than the first if there is none.
     pub(crate) durable_seq: u64,
-    /// Bytes of an unfinished write behind the tail; they were never reported durable and are to be zeroed.
+    /// Bytes of an unfinished write after the tail; never reported durable, and to be zeroed.
     pub(crate) torn: Range<usize>,
 }
 
@@ -29,7 +29,7 @@ pub(crate) struct Damage {
 }
 
 impl Scan {
-    /// Where the groups stand of which no later one says that they had been durable.
+    /// The byte range of the groups that no later group witnesses as durable.
     pub(crate) fn unwitnessed(&self) -> Range<usize> {
         let proven = (self.durable_seq + 1).checked_sub(self.header.first_seq);
         let first = proven.and_then(|count| usize::try_from(count).ok()).and_then(|index| self.bodies.get(index));
@@ -37,10 +37,10 @@ impl Scan {
     }
 }
 
-/// Reads the whole file.
+/// Scans the whole file.
 ///
 /// # Errors
-/// [`Damage`] when the header or a group that had been durable does not read.
+/// [`Damage`] if the header or a previously durable group is unreadable.
 pub(crate) fn scan(file: &[u8]) -> Result<Scan, Damage> {
     let Some((header, header_crc)) = FileHeader::decode(file) else {
         let what = "its header does not read, though the file only gets its name once the header is durable".to_owned();
@@ -74,10 +74,9 @@ pub(crate) fn scan(file: &[u8]) -> Result<Scan, Damage> {
     Ok(scan)
 }
 
-/// Whether the end of the file was taken away. Then groups that were promised may have gone with it, though nothing behind
-/// them bears witness.
+/// Checks whether the file was truncated, which may have removed acknowledged groups along with their witnesses.
 ///
-/// A crash may leave a step half grown; no group stands in it then (I6).
+/// A crash may leave a step half grown; it then contains no group (I6).
 ///
 /// # Errors
 /// [`Damage`] at the file's end.
@@ -92,8 +91,8 @@ pub(crate) fn check_length(file: &[u8], scan: &Scan, step: usize) -> Result<(), 
     Err(Damage { offset: file.len(), what })
 }
 
-/// The same for a file of an older version: it grew by whole steps of `step` bytes (I5), but a crash could leave groups without
-/// the room that they stood in. A cut exactly between two steps is not told from that.
+/// The check for files of older versions: they grew by whole steps of `step` bytes (I5), but a crash could persist groups without
+/// their preallocation. A truncation exactly at a step boundary is indistinguishable from that.
 fn check_steps(scan: &Scan, len: usize, step: usize) -> Result<(), Damage> {
     let whole = len - len % step.max(1);
     let durable = scan.durable_seq.checked_sub(scan.header.first_seq).and_then(|index| usize::try_from(index).ok());
@@ -113,7 +112,7 @@ fn next_group<'a>(file: &'a [u8], scan: &Scan) -> Option<Group<'a>> {
     belongs.then_some(group)
 }
 
-/// A readable group behind the tail that was written when the group missing at the tail was already durable.
+/// A readable group after the tail that was written when the group missing at the tail was already durable.
 fn find_witness<'a>(file: &'a [u8], scan: &Scan) -> Option<Group<'a>> {
     let offsets = scan.torn.clone().step_by(ALIGN);
     offsets

@@ -1,4 +1,4 @@
-//! The file format: golden bytes, and what a start makes of every cut, every flipped bit and every torn write.
+//! Tests of the WAL format: golden bytes, and recovery from every truncation, flipped bit and torn write.
 
 use super::file::{AHEAD_BYTES_MAX, LogFile};
 use super::group::{FILE_HEADER_LEN, FileHeader, Group, GroupHead};
@@ -57,7 +57,7 @@ struct Written {
     starts: Vec<usize>,
 }
 
-/// Writes one synced group per body, each with its witness behind it, as the writer thread does.
+/// Writes one fsynced group per body, each followed by its witness, as the writer thread does.
 fn write_log(bodies: &[&[u8]]) -> Written {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("log");
@@ -180,7 +180,7 @@ fn a_flipped_bit_in_a_durable_group_is_damage_and_names_the_group() {
     for bit in last_durable_end * 8..whole.tail * 8 {
         let mut file = bytes.clone();
         file[bit / 8] ^= 1 << (bit % 8);
-        // The last witness itself was never promised to anybody.
+        // The last witness itself was never acknowledged.
         assert_eq!(scan(&file).unwrap().bodies.len(), 5, "bit {bit}");
     }
 }
@@ -219,7 +219,7 @@ fn a_group_lost_before_a_later_one_of_the_same_fsync_is_a_torn_tail() {
     assert_eq!((found.tail, found.torn.start), (start, start), "Wal I2: no later group says that these were durable");
     std::fs::write(&path, &bytes).unwrap();
     let opened = LogFile::open(&path, SMALL);
-    // The bodies of this test are no records; the group that stands is the first that does not decode.
+    // The test's bodies are not records, so the surviving group is the first that fails to decode.
     assert!(matches!(opened, Err(OpenError::Damaged { offset: 112, .. })), "{opened:?}");
 }
 
@@ -306,7 +306,7 @@ fn a_file_of_an_older_version_that_was_cut_short_is_refused_unless_it_ends_betwe
                 assert_eq!(std::fs::read(&written.path).unwrap(), bytes[..cut], "it is left as it was found");
                 refused += 1;
             }
-            // So much may be left by a crash in the middle of growing: no group in the last step has a witness.
+            // A crash during growth can leave this much: no group in the last step has a witness.
             Ok(found) => {
                 let next = cut.next_multiple_of(step);
                 assert!(found.file.used() <= (cut / step * step + 2 * whole.bodies[0].end) as u64, "cut at {cut}");

@@ -1,7 +1,7 @@
-//! The one thread that writes the log.
+//! The WAL writer thread, with group commit.
 //!
-//! **What**  Takes everything that was handed to it meanwhile, writes it, and lets one fdatasync answer for all of it.
-//! While it waits for the disk, the raft node goes on reading and talking.
+//! Takes all queued jobs, writes them, and covers them with one fdatasync. The Raft node keeps running while it waits for the
+//! disk.
 
 use super::file::LogFile;
 use super::record::LogRecord;
@@ -23,7 +23,7 @@ const JOBS_MAX: usize = 256;
 
 /// A group's body is closed when it has this many bytes; larger entries get a group of their own.
 pub(crate) const BODY_BYTES: usize = 4 << 20;
-/// Kept free for what raft writes unasked: votes, blank entries, purges, witnesses.
+/// Reserved for Raft's own writes: votes, blank entries, purges, witnesses.
 const RAFT_RESERVE_BYTES: u64 = 64 << 10;
 
 enum Job {
@@ -31,13 +31,13 @@ enum Job {
     Append { bodies: Vec<Bytes>, durable: Option<OnDurable> },
     /// The file becomes just these records.
     Replace { records: Vec<LogRecord> },
-    /// Room for this many bytes, please; answers whether there is.
+    /// Preallocate this many bytes; responds whether they are available.
     Grow { free_min: u64, done: oneshot::Sender<bool> },
     /// No more jobs follow.
     Close,
 }
 
-/// What the thread tells about its file; read without asking it.
+/// File stats that the writer thread publishes.
 #[derive(Debug, Default)]
 pub(crate) struct WalCounters {
     pub(crate) used_bytes: AtomicU64,
@@ -68,17 +68,17 @@ impl WalWriter {
         Ok(Self { jobs, thread: Some(thread), counters })
     }
 
-    /// Writes the bodies in order behind everything before; calls `durable` when they are safe.
+    /// Appends the bodies in order; calls `durable` after the fsync.
     pub(crate) fn append(&self, bodies: Vec<Bytes>, durable: OnDurable) {
         self.submit(Job::Append { bodies, durable: Some(durable) });
     }
 
-    /// Writes a body that may be lost as long as nothing behind it has become durable.
+    /// Appends a body without an fsync; it may be lost until a later write is durable.
     pub(crate) fn append_unsynced(&self, body: Bytes) {
         self.submit(Job::Append { bodies: vec![body], durable: None });
     }
 
-    /// Replaces all that was written before by these records, which must say the same.
+    /// Rewrites the file with these records, which must be equivalent to its content.
     pub(crate) fn replace(&self, records: Vec<LogRecord>) {
         self.submit(Job::Replace { records });
     }
@@ -87,7 +87,7 @@ impl WalWriter {
         Arc::clone(&self.counters)
     }
 
-    /// For whoever must know, before it proposes a write, that the log has room for it.
+    /// A handle for checking free log space before a write is proposed.
     pub(crate) fn space(&self) -> WalSpace {
         WalSpace { jobs: self.jobs.clone(), counters: self.counters() }
     }
@@ -100,7 +100,7 @@ impl WalWriter {
 
 impl Drop for WalWriter {
     fn drop(&mut self) {
-        // Said in so many words, because a `WalSpace` may keep the channel open.
+        // Close explicitly, because a `WalSpace` may keep the channel open.
         self.submit(Job::Close);
         if let Some(thread) = self.thread.take() {
             // A panic of the thread has already been reported by the runtime.
@@ -109,8 +109,8 @@ impl Drop for WalWriter {
     }
 }
 
-/// Makes sure of room in the log ahead of a write. Behind a proposal there is no way back: a log that cannot take an
-/// entry that raft has accepted must stop the process, so a full disk has to be noticed before.
+/// Ensures log space before a write. A proposal cannot be undone: failing to append an entry that Raft has accepted is fatal, so
+/// a full disk must be detected first.
 #[derive(Clone, Debug)]
 pub(crate) struct WalSpace {
     jobs: SyncSender<Job>,
@@ -162,7 +162,7 @@ impl WriterThread {
             match self.perform(&mut jobs, &mut waiting) {
                 Ok(Next::Wait) => (),
                 Ok(Next::Close) => return,
-                // Wal I3: who waits and what is left are dropped uncalled, after the cause has been told.
+                // Wal I3: report the cause first, then drop the pending callbacks uncalled.
                 Err(failure) => return fatal.trip(failure.into()),
             }
         }
@@ -195,7 +195,7 @@ impl WriterThread {
         Ok(next)
     }
 
-    /// One fdatasync for all who wait, then what nobody waits for.
+    /// One fdatasync for all pending callbacks, then the witness and preallocation.
     fn sync_and_notify(&mut self, waiting: &mut Vec<OnDurable>) -> Result<(), IoFailure> {
         if waiting.is_empty() {
             return Ok(());
@@ -206,7 +206,7 @@ impl WriterThread {
         for durable in waiting.drain(..) {
             durable();
         }
-        let ahead = self.file.ahead(); // As those need who were served, not as the witness does.
+        let ahead = self.file.ahead(); // Size it by the last real write, not by the witness.
         self.file.append_witness()?;
         let grown = if self.file.free_bytes() < ahead / 2 { self.file.grow_ahead(ahead) } else { Ok(()) };
         self.tolerate_full_disk(grown)

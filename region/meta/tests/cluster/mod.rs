@@ -1,4 +1,4 @@
-//! Metadata nodes in one process, joined by a transport that can be cut, can be slow and can lose answers.
+//! Test fixture: metadata nodes in one process, on a network with partitions, slow links and lost responses.
 
 #![allow(dead_code, reason = "each test file uses its part")]
 
@@ -22,26 +22,26 @@ use tokio::time::Instant;
 pub(crate) struct TestNetwork {
     nodes: Mutex<BTreeMap<NodeId, MetaHandle>>,
     cut: Mutex<BTreeSet<NodeId>>,
-    /// It reaches the others, and they do not reach it.
+    /// A node that can send requests but receives none.
     unreachable: Mutex<Option<NodeId>>,
     pub(crate) sent_by_unreachable: watch::Sender<u64>,
     /// A node of a version that cannot decode [`PeerRequest::SupportsAdmitted`].
     pub(crate) older: Mutex<Option<NodeId>>,
-    /// Every so many forwarded writes lose their answer; 0 for none.
+    /// Every n-th forwarded write loses its response; 0 for none.
     lose_every: Mutex<u64>,
     writes_sent: Mutex<u64>,
     responses_lost: Mutex<u64>,
-    /// Ways to nodes that take so many bytes a second, and when each has sent what it was given.
+    /// Slow links by destination: bytes per second, and when the link becomes idle.
     slow: Mutex<BTreeMap<NodeId, (usize, Instant)>>,
 }
 
 impl TestNetwork {
-    /// What is sent to the node takes its time from now on.
+    /// Limits the bandwidth to the node from now on.
     pub(crate) fn slow_down(&self, node: NodeId, bytes_per_second: usize) {
         self.slow.lock().unwrap().insert(node, (bytes_per_second, Instant::now()));
     }
 
-    /// When a message of so many bytes arrives that is sent now; one behind the other, whoever still waits for them.
+    /// The arrival time of a message sent now. Messages queue in order, even if their sender has given up.
     fn arrival(&self, to: NodeId, bytes: usize) -> Instant {
         let now = Instant::now();
         let mut slow = self.slow.lock().unwrap();
@@ -71,7 +71,7 @@ impl TestNetwork {
         *self.responses_lost.lock().unwrap()
     }
 
-    /// Nobody reaches the node any more.
+    /// Partitions the node from all others.
     pub(crate) fn cut(&self, node: NodeId) {
         self.cut.lock().unwrap().insert(node);
     }
@@ -85,18 +85,17 @@ impl TestNetwork {
     }
 }
 
-/// Nodes that hear nothing of each other for so long break the connection, as those of `peer` do: a message that takes longer
-/// keeps their pings back.
+/// Connection timeout, as in `peer`: a message that takes longer blocks the pings.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 
-/// One node's side of the switchboard.
+/// One node's end of the test network.
 struct TestTransport {
     from: NodeId,
     network: Arc<TestNetwork>,
 }
 
 impl PeerTransport for TestTransport {
-    /// Whom a test calls gone is believed to be, also when it speaks.
+    /// A node that a test reports as exited counts as such, even if it still sends.
     fn has_hung_up(&self, _node: NodeId) -> bool {
         true
     }
@@ -142,7 +141,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Node 1, which has founded the region.
+    /// A region with only the seed node 1.
     pub(crate) async fn bootstrap() -> Self {
         let (network, admission) = (Arc::default(), Admission::default());
         let mut cluster = Self { dir: tempfile::tempdir().unwrap(), network, stores: BTreeMap::new(), admission };
@@ -150,7 +149,7 @@ impl Cluster {
         cluster
     }
 
-    /// A founder and two that joined; all vote.
+    /// A seed node and two joiners, all voters.
     pub(crate) async fn of_three() -> Self {
         let mut cluster = Self::bootstrap().await;
         for node in [2, 3] {
@@ -203,7 +202,7 @@ pub(crate) fn put(key: &str, value: &str) -> MetaRequest {
     MetaRequest::Txn { compare: vec![], writes: vec![write] }
 }
 
-/// Puts until an answer says that it is done: a put may be made twice without harm.
+/// Retries the put, which is idempotent, until it commits.
 pub(crate) async fn must_put(handle: &MetaHandle, key: &str, value: &str) {
     loop {
         match handle.request(put(key, value)).await {

@@ -1,14 +1,14 @@
 //! The HTTP/1.1 client for all outgoing requests: admin calls, object stores, token issuers and trace collectors.
 //!
-//! **What**  [`Client::send`] sends one request and returns the whole response. Connections are polled by the request that uses
-//! them, so the client spawns no tasks, and dropping a request closes its connection.
+//! [`Client::send`] sends one request and returns the whole response. Connections are polled by the request that uses them, so
+//! the client spawns no tasks, and dropping a request closes its connection.
 //!
 //! **Invariants**
 //! - I1  connecting, waiting for a response and the size of a response are bounded.
 //! - I2  no error contains a path, a query, a header or a proxy's password: they may hold secrets.
 //! - I3  only a GET is ever sent twice, and only when a pooled connection turns out to be closed.
 //!
-//! **Not here**  Redirects, retries and authentication (the callers); which certificates to trust (`tls`).
+//! **Out of scope**  Redirects, retries and authentication (the callers); which certificates to trust (`tls`).
 
 mod connect;
 mod connection;

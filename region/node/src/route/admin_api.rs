@@ -1,4 +1,4 @@
-//! The way between the admin API, the broker, and the admin APIs of the region's other nodes.
+//! Routing between the admin API, the broker, and the admin APIs of the region's other nodes.
 
 use super::balance::parse_load;
 use super::{ADMIN_OWNER, Node, Output, Step};
@@ -32,7 +32,7 @@ impl Node {
         }
     }
 
-    /// A frame of another node: what it serves, what an operator wants, or something about other regions.
+    /// Handles a frame from another node: a load or usage report, an admin request or response, or gateway traffic.
     pub(super) fn handle_cluster_frame(&mut self, now: Now, from: NodeId, frame: ClusterFrame) {
         match frame {
             ClusterFrame::Load { units, read_only, bundles } => {
@@ -45,7 +45,7 @@ impl Node {
                 self.with_admin(|admin, broker, fx| admin.handle_peer_request(now, requester, &content, broker, fx));
             }
             ClusterFrame::AdminResponse { incarnation, id, content } => {
-                // Nobody waits for what an earlier process under this number has asked.
+                // Ignore responses to requests of an earlier incarnation.
                 if incarnation == self.broker.core().options.incarnation {
                     self.with_admin(|admin, broker, fx| {
                         admin.handle_peer_response(now, from, id, &content, broker, fx)
@@ -56,7 +56,7 @@ impl Node {
         }
     }
 
-    /// Whether what could not be sent was a question of the admin API, which is answered then.
+    /// Fails an unsent request if it is the admin API's; returns whether it was.
     pub(super) fn handle_unsent_admin(&mut self, now: Now, to: NodeId, id: RequestId) -> bool {
         if id.owner == ADMIN_OWNER {
             self.with_admin(|admin, broker, fx| admin.handle_unsent(now, to, id.seq, broker, fx));

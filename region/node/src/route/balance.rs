@@ -1,4 +1,4 @@
-//! What the leader of a region decides about its nodes, and what every node tells the others for that.
+//! Routing for the leader's controller and balancer, and the load and usage reports that nodes exchange.
 
 use super::{Node, Output, Step};
 use base::{Effects, Now};
@@ -7,12 +7,12 @@ use tenancy::BundleRange;
 use wire::cluster::{BundleUnits, ClusterFrame, QUOTAS_MAX};
 
 impl Node {
-    /// Whether and how fast bundles move; before the first input.
+    /// Configures whether and how fast bundles move; call before the first input.
     pub fn set_balance_options(&mut self, options: BalanceOptions) {
         self.balancer.set_options(options);
     }
 
-    /// Says what this node uses of rates that all share, when it is time to.
+    /// Reports this node's usage of shared quotas when due.
     pub(super) fn report_usage(&mut self, now: Now) {
         if self.broker.usage_report_due().is_some_and(|at| at <= now.mono) {
             for quotas in self.broker.take_usage_report(now).chunks(QUOTAS_MAX) {
@@ -23,7 +23,7 @@ impl Node {
         }
     }
 
-    /// The metadata answered the balancer.
+    /// Handles a metadata response for the balancer.
     pub(super) fn handle_balancer_meta(&mut self, id: base::RequestId, response: &meta_api::MetaResponse) {
         self.balancer.handle_meta(id, response);
         self.broker.count_move(response);
@@ -46,7 +46,7 @@ impl Node {
         }
     }
 
-    /// Says what this node serves, when it is time to.
+    /// Reports this node's load and runs the balancer when due.
     pub(super) fn report_load(&mut self, now: Now, out: &mut Vec<Output>) {
         if self.view().is_none() || self.balancer.next_deadline().is_none_or(|at| at > now.mono) {
             return;
@@ -84,7 +84,7 @@ fn load_frame(load: NodeLoad) -> ClusterFrame {
     ClusterFrame::Load { units: load.units, read_only: load.read_only, bundles }
 }
 
-/// What another node said.
+/// The load in another node's report.
 pub(super) fn parse_load(units: u64, read_only: bool, bundles: Vec<BundleUnits>) -> NodeLoad {
     let range = |bundle: &BundleUnits| BundleRange { lower: bundle.lower, upper: bundle.upper };
     let bundles =

@@ -1,8 +1,8 @@
-//! The way between the machines that ask bookies, the broker and the auditor, and this node's bookie and the others.
+//! Routing between bookie clients (the broker and the auditor) and the bookies of this and other nodes.
 //!
 //! **Invariants**
-//! - I1  an answer of another node's bookie reaches a machine only if this life of this node has asked for it: machines number
-//!   their requests alike in every life, and a slow bookie may answer the life before.
+//! - I1  a response from another node's bookie is delivered only if this incarnation sent the request: request ids repeat across
+//!   incarnations, and a slow bookie may respond to the previous one.
 
 use super::{AUDITOR_OWNER, BOOKIE_OWNER, Node, Output};
 use base::{Effects, LedgerId, NodeId, Now, OwnerId, RequestId};
@@ -14,7 +14,7 @@ use meta_api::{MetaRequest, MetaResponse};
 use tenancy::keys;
 use wire::bookie::{BookieRequest, BookieResponse};
 
-/// The only node of a region, as its auditor sees it.
+/// The auditor's view of a single-node region.
 pub(super) fn single_node_view(me: NodeId) -> View {
     let mut view = View::new(me, 1);
     let node = NodeRecord { incarnation: 1, ..NodeRecord::default() };
@@ -23,10 +23,10 @@ pub(super) fn single_node_view(me: NodeId) -> View {
     view
 }
 
-/// Where the name of a request to another node says which life has asked (I1); owners leave these bits free.
+/// The owner id bits that carry the incarnation in requests to other nodes (I1); owners leave them free.
 const INCARNATION_MASK: u64 = 0x7fff_ffff << 32;
 
-/// Appends whose answers the broker takes at once: few enough that what they cause stays in the processor's cache.
+/// Append responses passed to the broker at once; few enough that their work stays in the CPU cache.
 const BATCH_APPENDS_MAX: usize = 128;
 
 impl Node {
@@ -34,14 +34,14 @@ impl Node {
         (self.broker.core().options.incarnation << 32) & INCARNATION_MASK
     }
 
-    /// What this node calls a request that another node knows by this name; `None`: an earlier life has asked.
+    /// The local id of a request sent to another node; `None` if an earlier incarnation sent it.
     pub(super) fn untag_id(&self, id: RequestId) -> Option<RequestId> {
         let OwnerId(owner) = id.owner;
         (owner & INCARNATION_MASK == self.incarnation_tag())
             .then_some(RequestId { owner: OwnerId(owner & !INCARNATION_MASK), ..id })
     }
 
-    /// Bookies of other nodes have answered.
+    /// Handles responses from other nodes' bookies.
     pub(super) fn handle_peer_responses(&mut self, now: Now, mut responses: Vec<(NodeId, BookieResponse)>) {
         responses.retain_mut(|(from, response)| {
             let Some(id) = self.untag_id(response.id()) else { return false }; // I1
@@ -52,7 +52,7 @@ impl Node {
         self.route_bookie_responses(now, responses);
     }
 
-    /// A group is durable on this node's disk.
+    /// Handles a group of appends that is durable on this node's disk.
     pub(super) fn handle_appended(&mut self, now: Now, done: &[(AppendId, Placement)], out: &mut Vec<Output>) {
         for batch in done.chunks(BATCH_APPENDS_MAX) {
             self.bookie.handle_disk(now, DiskEvent::Appended { done: batch.to_vec() }, &mut self.bookie_fx);
@@ -86,7 +86,7 @@ impl Node {
         self.broker.set_audit(self.auditor.stats());
     }
 
-    /// To whoever asked.
+    /// Routes a response to the auditor or the broker.
     pub(super) fn route_bookie_response(&mut self, now: Now, from: NodeId, response: BookieResponse) {
         if response.id().owner == AUDITOR_OWNER {
             self.audit(|auditor, view, fx| auditor.handle_bookie(now, from, response, view, fx));
@@ -131,7 +131,7 @@ impl Node {
         }
     }
 
-    /// What the metadata says of a ledger that the bookie has asked for.
+    /// Passes the metadata's answer on whether a ledger exists to the bookie.
     pub(super) fn handle_ledger_check(&mut self, id: RequestId, response: &MetaResponse) {
         let proof = match response {
             MetaResponse::Value(Some(_)) => LedgerExistence::Exists,

@@ -1,4 +1,4 @@
-//! Where the reads and the writes of metadata of several tenants' topics take turns.
+//! Fair scheduling of bookie reads and metadata writes across tenants.
 
 use super::{Node, Output};
 use crate::fair_limiter::{FairLimiter, Ticket};
@@ -7,11 +7,11 @@ use meta_api::MetaRequest;
 use std::time::Duration;
 use wire::bookie::BookieRequest;
 
-/// Bytes that are being read: a little more than one catch-up asks for.
+/// Bytes of reads in flight: a little more than one catch-up read requests.
 const READ_WINDOW_BYTES: u64 = 4 << 20;
-/// A read costs a disk at least as much as so many bytes.
+/// The minimum cost of a read, in bytes.
 const READ_BYTES_MIN: u32 = 64 << 10;
-/// With half as much on top, less than a reader waits before it asks another copy as well.
+/// 1.5 times this is still below the delay before a reader tries another replica as well.
 const READ_WAIT_MAX: Duration = Duration::from_millis(30);
 const WRITES_MAX: u64 = 256;
 const WRITE_WAIT_MAX: Duration = Duration::from_secs(1);
@@ -34,7 +34,7 @@ impl Limiters {
 }
 
 impl Node {
-    /// A recovery never waits: it fences.
+    /// Sends a bookie request, with reads going through the limiter. Fencing (recovery) reads never wait.
     pub(super) fn schedule_bookie(&mut self, now: Now, to: NodeId, request: BookieRequest, out: &mut Vec<Output>) {
         if let BookieRequest::Read { id, bytes_max, fence: false, .. } = request
             && let Some(share) = self.broker.share_of_request(now.mono, id.owner)
@@ -59,7 +59,7 @@ impl Node {
         out.extend(admitted.map(|(id, request)| Output::Meta { id, request }));
     }
 
-    /// Sends what answers have made room for; true if that may have caused more steps.
+    /// Sends the requests that now fit the windows; returns true if that may have queued more steps.
     pub(super) fn drain_limiters(&mut self, now: Now, out: &mut Vec<Output>) -> bool {
         while let Some((id, request)) = self.limiters.writes.next(now.mono) {
             out.push(Output::Meta { id, request });

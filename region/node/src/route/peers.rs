@@ -1,4 +1,4 @@
-//! What comes from the other nodes of this region, and from other regions through whichever node is their gateway.
+//! Routing of inputs from the region's other nodes, and from other regions through the gateway.
 
 use super::{Input, Node, Output, Step};
 use crate::gateway::GatewayEffect;
@@ -7,7 +7,7 @@ use broker::io::{BrokerInput, RegionEvent};
 use cluster::{ControllerInput, Owner};
 
 impl Node {
-    /// What comes from other regions: to the broker of a node that is alone, else to the gateway's machine.
+    /// Passes a region event to the broker on a sole node, otherwise to the gateway state machine.
     pub(super) fn handle_region(&mut self, now: Now, event: RegionEvent) {
         if self.view().is_none() {
             self.send_to_broker(now, BrokerInput::Region(event));
@@ -23,7 +23,7 @@ impl Node {
         self.steps.extend(effects.into_iter().map(Step::Gateway));
     }
 
-    /// What other nodes of this region do.
+    /// Handles an input concerning other nodes of this region.
     pub(super) fn handle_peer(&mut self, now: Now, input: Input) {
         match input {
             Input::PeerUnsent { to, id } => {
@@ -34,7 +34,7 @@ impl Node {
                 }
             }
             Input::Leadership { leader, term, isolated } if self.view().is_some() => {
-                // Whoever led before this node was cut off may lead no more, this node itself among them.
+                // An isolated node cannot trust its last known leader, even if that is itself.
                 let leader = leader.filter(|_| !isolated);
                 self.broker.set_leader(leader);
                 self.broker.set_isolated(now, isolated);

@@ -1,5 +1,5 @@
-//! Between this node's own connections to other regions and everybody here who speaks with regions: those that are not connected
-//! are reached through others (`link::Transit`).
+//! Routing on this node's own inter-region connections: regions without a direct connection are reached through relays
+//! (`link::Transit`).
 
 use super::{Node, Output};
 use base::{Now, RegionName};
@@ -8,7 +8,7 @@ use link::{RelayEffect, entry_cost};
 use wire::region::RegionFrame;
 
 impl Node {
-    /// Something was heard over a connection.
+    /// Handles an event on an inter-region connection.
     pub(super) fn handle_connection(&mut self, now: Now, event: RegionEvent, out: &mut Vec<Output>) {
         let mut fx = Vec::new();
         match event {
@@ -33,12 +33,12 @@ impl Node {
         }
     }
 
-    /// A frame found no room on its way to a region. Of what is not sent again whoever published it hears.
+    /// Handles a frame that the transport could not accept. Non-persistent messages are not resent, so their topic is notified.
     pub(super) fn handle_unsent(&mut self, now: Now, to: RegionName, frame: RegionFrame) {
         let own = &self.broker.core().options.region_name;
         let (to, frame) = match frame {
             RegionFrame::Relay { from, to, frame, .. } if from == *own => (to, *frame),
-            // Others' messages are theirs to count.
+            // Relayed messages of other regions are counted there.
             RegionFrame::Relay { .. } => return,
             frame => (to, frame),
         };
@@ -47,7 +47,7 @@ impl Node {
         }
     }
 
-    /// Sends a frame to a region, or to the next one on the way there.
+    /// Sends a frame to a region, or to the next hop on its route.
     pub(super) fn send_region(
         &mut self,
         now: Now,
@@ -67,14 +67,14 @@ impl Node {
             return;
         };
         if let (RegionFrame::Relay { .. }, Some((link, bytes))) = (&frame, entry) {
-            // Who sends it hears at once that it has left: the connection tells that only of links of its own.
+            // Tell the sender at once that the entry has left; the connection reports that only for its own links.
             self.handle_region(now, RegionEvent::Frame { from: to, frame: RegionFrame::Dequeued { link, bytes } });
         }
         out.push(Output::Region { to: next, group, frame });
     }
 }
 
-/// What is said of a message that is not sent again, when it could not be sent.
+/// The `Dropped` frame that reports an unsent non-persistent message.
 fn missed(frame: &RegionFrame) -> Option<RegionFrame> {
     match frame {
         RegionFrame::NonPersistent { topic, messages, .. } => {

@@ -1,4 +1,4 @@
-//! Names with several addresses, on loopback.
+//! Dialing names with several addresses, on loopback.
 
 use super::{ConnectionKind, NEXT_ADDRESS_AFTER, Shared, connect_any, dial, handshake_request, interleave_families};
 use crate::config::{Hello, PeerConfig, PeerLimits};
@@ -40,7 +40,7 @@ fn pair(limits: PeerLimits) -> (Shared, PeerEndpoint) {
     (Shared::new(config(&identity, 1, limits), Arc::new(Echo), Box::new(|_| ())).unwrap(), listener)
 }
 
-/// The system takes its connections, and nobody says a word on them.
+/// A listener whose connections the kernel accepts, but that never responds.
 fn silent_listener(at: &str) -> (TcpListener, SocketAddr) {
     let listener = TcpListener::bind((at, 0)).unwrap();
     let address = listener.local_addr().unwrap();
@@ -49,7 +49,7 @@ fn silent_listener(at: &str) -> (TcpListener, SocketAddr) {
 
 #[tokio::test]
 async fn addresses_that_never_answer_do_not_hide_the_one_that_does() {
-    // Each of the silent ones has all the time that there was for everybody, and the test ends long before that is over.
+    // Each silent address gets the whole handshake timeout, and the test must finish long before that.
     let limits = PeerLimits { handshake_timeout: Duration::from_secs(600), ..PeerLimits::standard() };
     let (shared, listener) = pair(limits);
     let ((_one, first), (_two, second)) = (silent_listener("127.0.0.2"), silent_listener("127.0.0.3"));

@@ -21,7 +21,7 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct Region {
     pub(crate) name: RegionName,
     pub(crate) identity: Identity,
-    /// Of nodes that are started from now on.
+    /// Applies to nodes started from now on.
     pub(crate) encrypt_bulk: bool,
     _dir: TempDir,
 }
@@ -64,7 +64,7 @@ impl Region {
         Node { endpoint, events }
     }
 
-    /// Nodes 1 and 2, each with a way to the other.
+    /// Nodes 1 and 2, connected to each other.
     pub(crate) async fn pair(&self) -> (Node, Node) {
         let (mut a, mut b) = (self.start(1), self.start(2));
         a.dial(&[(2, b.address())]);
@@ -80,12 +80,12 @@ pub(crate) fn limits() -> PeerLimits {
     PeerLimits { silence_max: Duration::from_secs(10), ..PeerLimits::standard() }
 }
 
-/// An address where nobody listens.
+/// A loopback address with no listener.
 pub(crate) fn closed_port() -> SocketAddr {
     std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
 }
 
-/// Answers with the question; `fail…` fails, `who` says who asks.
+/// Echoes the request; `fail` returns an error, and `who` returns the caller.
 pub(crate) struct Echo;
 
 impl CallHandler for Echo {
@@ -157,7 +157,7 @@ impl Node {
 /// Forwards connections to one address until stalled; then bytes stay where they are and connections stay open.
 pub(crate) struct Relay {
     pub(crate) address: SocketAddr,
-    /// What has come by, of all connections and both directions.
+    /// All forwarded bytes, of all connections and both directions.
     pub(crate) seen: Arc<Mutex<Vec<u8>>>,
     stalled: watch::Sender<bool>,
     _task: JoinSet<()>,

@@ -1,7 +1,7 @@
-//! Applies the aliases of a reader to the writer's definition.
+//! Application of a reader's aliases to the writer's definition.
 //!
-//! **What**  Before it compares two definitions, Java Avro renames every type and field of the writer for which the reader has an alias.
-//! The alias of a field applies only in the record of the same full name, after that record was renamed.
+//! Before it compares two definitions, Java Avro renames every type and field of the writer for which the reader has an alias. A
+//! field alias applies only in the record of the same full name, after that record was renamed.
 
 use super::{Definition, Name, NameId, Shape, Union};
 use std::collections::BTreeMap;

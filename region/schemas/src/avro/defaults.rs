@@ -1,11 +1,11 @@
-//! Checks the default values of fields against their types.
+//! Validation of field defaults against their types.
 //!
-//! **What**  Java Avro has two tests, and they disagree on some values. When it fills in a field that the writer lacks, it encodes the
+//! Java Avro has two tests, and they disagree on some values. When it fills in a field that the writer lacks, it encodes the
 //! default. When it applies a reader's aliases, it validates every default of the writer.
 //!
 //! **Invariants**
-//! - I1  the work is linear in the size of the definition, although a default of a record type draws on the defaults of that record.
-//!   Defaults that remain when the work is used up count as good.
+//! - I1  the work is linear in the size of the definition, although a default of a record type draws on the defaults of that
+//!   record. Defaults that remain when the work budget is spent count as valid.
 
 use super::{Definition, FieldDefault, Shape, TypeIx};
 use crate::hash;
@@ -24,7 +24,7 @@ pub(super) struct RecordSource<'a> {
     pub(super) end: Option<TypeIx>,
 }
 
-/// Sets what `definition` records about defaults.
+/// Checks all defaults and records the results in `definition`.
 pub(super) fn check(definition: &mut Definition, records: &BTreeMap<TypeIx, RecordSource<'_>>) {
     let number = Json::Number(0.into());
     let mut defaults = BTreeMap::new();

@@ -1,7 +1,7 @@
-//! Checks that depend on each other, possibly in cycles.
+//! Failure propagation between checks that depend on each other, possibly in cycles.
 //!
-//! **What**  A check holds until it fails, or a check that it depends on does. Failures spread one step at a time, each dependency is
-//! followed once, and so the result for recursive types needs no second pass.
+//! A check holds until it, or a check that it depends on, fails. Failures propagate one step at a time and each dependency is
+//! followed once, so recursive types need no second pass.
 
 /// Checks, numbered from 0. `C` is the cause of a failure.
 #[derive(Debug)]

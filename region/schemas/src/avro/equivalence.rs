@@ -1,7 +1,7 @@
-//! Whether two unions are equal except for namespaces, defaults and properties.
+//! Structural equivalence of two unions, ignoring namespaces, defaults and properties.
 //!
-//! **What**  Java Avro accepts such unions without choosing branches. That is how an optional enum can move to another namespace: as a
-//! branch of any other union it is found only by its full name. Results are kept, so each pair of types is compared once.
+//! Java Avro accepts such unions without choosing branches. That is how an optional enum can move to another namespace: in any
+//! other union it is found only by its full name. Results are memoized, so each pair of types is compared once.
 
 use super::dependencies::Dependencies;
 use super::{Definition, Pair, Shape};

@@ -1,15 +1,15 @@
 //! Avro definitions as a table of types.
 //!
-//! **What**  [`Definition::read`] reads the JSON of a definition; named types are resolved, so that a type is the same wherever it is
-//! defined. What does not matter for resolution (documentation, logical types, order) is left out. The reference for this module and
-//! its children is Java Avro 1.12.0 as Pulsar 4.2.4 calls it, also where that departs from Avro's specification.
+//! [`Definition::read`] parses the JSON of a definition and resolves named types, so that a type is the same wherever it is
+//! defined. Anything irrelevant to resolution (documentation, logical types, order) is dropped. The reference for this module and
+//! its children is Java Avro 1.12.0 as Pulsar 4.2.4 calls it, even where that departs from the Avro specification.
 //!
 //! **Invariants**
-//! - I1  every number in the table names one of its types.
-//! - I2  time and memory are linear in the size of the JSON. Names are compared by a 64-bit hash, so a long namespace is not copied
-//!   into each name that inherits it, and messages quote at most 100 characters of a name.
+//! - I1  every index in the table refers to one of its types.
+//! - I2  time and memory are linear in the size of the JSON. Names are compared by a 64-bit hash, so a long namespace is not
+//!   copied into each name that inherits it, and messages quote at most 100 characters of a name.
 //!
-//! **Not here**  Which definitions go together (`resolution`).
+//! **Out of scope**  Compatibility of two definitions (`resolution`).
 
 mod aliases;
 mod defaults;
@@ -24,7 +24,7 @@ pub(crate) use resolution::Resolution;
 use crate::json::Json;
 use aliases::Aliases;
 
-/// Place of a type in the table.
+/// Index of a type in the table.
 type TypeIx = usize;
 /// A type of the reader and a type of the writer.
 type Pair = (TypeIx, TypeIx);

@@ -1,8 +1,8 @@
-//! Builds the table of types from the JSON of a definition.
+//! Parser from the JSON of an Avro definition to the table of types.
 //!
-//! **What**  One pass in the order of the text, with its stack on the heap, and a second one for names that are used before they are
-//! defined. A definition without a clear meaning is an error. One that only Java's parser refuses gets a warning, because clients in
-//! other languages register and use such definitions.
+//! One pass in text order, with an explicit stack, and a second one for forward references. A definition without a clear meaning
+//! is an error. One that only Java's parser rejects gets a warning, because clients in other languages register and use such
+//! definitions.
 
 use super::defaults::RecordSource;
 use super::names::{Namespace, is_identifier};

@@ -1,10 +1,11 @@
-//! Whether what one definition has written, another can read.
+//! Avro schema resolution: whether a reader's definition can read data of a writer's definition.
 //!
-//! **What**  Schema resolution as in Java Avro's `Resolver`: numbers widen, text and bytes are one, a field that the writer lacks needs a
-//! usable default, and of a union every branch must find a reader. In the reader's union one branch is chosen, and it alone decides.
+//! Follows Java Avro's `Resolver`: numbers widen, string and bytes are interchangeable, a field that the writer lacks needs a
+//! usable default, and every branch of a writer's union must be readable. In the reader's union one branch is chosen, and it
+//! alone decides.
 //!
-//! Records can refer to each other in chains of any length, so the depth-first search keeps its stack on the heap. That also lets it
-//! pause when its budget is spent.
+//! Records can refer to each other in chains of any length, so the depth-first search keeps its stack on the heap. That also lets
+//! it pause when its budget is spent.
 //!
 //! **Invariants**
 //! - I1  each pair of records is resolved once. It fails if a pair that it contains does, whichever of them finishes first.
@@ -377,7 +378,7 @@ fn reads(reader: &Shape, writer: &Shape) -> bool {
         (Shape::Fixed { name, size }, Shape::Fixed { name: theirs, size: written }) => {
             name.simple == theirs.simple && size == written
         }
-        // A symbol that the reader lacks is found only when it comes: Pulsar lets it pass, and so do we.
+        // A symbol that the reader lacks fails only when it is read. Pulsar accepts that, and so do we.
         (Shape::Enum(read), Shape::Enum(written)) => read.name.simple == written.name.simple,
         _ => discriminant(reader) == discriminant(writer) || is_promotion(reader, writer),
     }

@@ -1,4 +1,4 @@
-//! Who is let in, and what the others are told.
+//! Accepted and rejected connections.
 
 use super::*;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ fn fixture(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tls/fixtures").join(name)
 }
 
-/// A port that asks clients for certificates of the authority of the fixtures.
+/// A TLS configuration that requests client certificates issued by the fixture CA.
 fn secure() -> ServerTls {
     let options = ServerTlsOptions {
         certificate: fixture("broker.pem"),
@@ -38,7 +38,7 @@ fn acceptor_with_timeout(
     Acceptor { protocol, port: 1, tls, other_port, handshake_permits, timeout, log_limiter, clock }
 }
 
-/// What somebody who shows this certificate speaks.
+/// A TLS client that presents this certificate.
 fn client(certificate: Option<&str>) -> TlsSide {
     let path = |end: &str| certificate.map(|name| fixture(&format!("{name}.{end}")));
     let trust = Some(fixture("ca.pem"));
@@ -46,7 +46,7 @@ fn client(certificate: Option<&str>) -> TlsSide {
     TlsSide::client(client_config(&options, &mut Vec::new()).unwrap(), "localhost".try_into().unwrap()).unwrap()
 }
 
-/// A client's socket, and what becomes of it at the door.
+/// A client's socket, and the task that accepts it.
 async fn connect(acceptor: &Arc<Acceptor>) -> (TcpStream, tokio::task::JoinHandle<Option<AcceptedConn>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let near = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
@@ -62,7 +62,7 @@ pub(crate) async fn secure_pair() -> (SocketReader, SocketReader) {
     (near, accepted.await.unwrap().unwrap().reader)
 }
 
-/// Everything that somebody is told who says this first.
+/// The complete response to a client that sends these bytes first.
 async fn response_to(acceptor: &Arc<Acceptor>, request: &[u8]) -> Vec<u8> {
     let (mut near, accepted) = connect(acceptor).await;
     near.write_all(request).await.unwrap();
@@ -90,7 +90,7 @@ async fn an_untrusted_client_gets_an_unknown_ca_alert() {
     let door = acceptor(Protocol::Pulsar, Some(secure()), None);
     let (near, accepted) = connect(&door).await;
     let mut near = Socket::open(near, client(Some("curve")), BUFFER_LIMITS).await.unwrap();
-    // It believes that it is welcome, and begins.
+    // The client's handshake has finished, so it starts sending.
     let _ = near.socket().write(&mut VecDeque::from([Bytes::from(vec![0; 100_000])])).await;
     let error = near.read(&mut bytes::BytesMut::with_capacity(100), 100).await.unwrap_err();
     assert!(tls_error(&error).is_some_and(|error| error.to_string().contains("UnknownCA")), "{error}");

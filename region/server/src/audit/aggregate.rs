@@ -1,14 +1,14 @@
-//! Refusals that are all alike become one line a second.
+//! Aggregation of repeated denials into one audit line per second.
 //!
-//! **States**  The first refusal of its kind from an address is written at once and opens a window. Its like are counted until
-//! the window ends; then one line tells how many they were, and the window begins anew. One that counted nothing closes.
+//! **States**  The first denial of its kind from an address is written immediately and opens a window. Similar denials are
+//! counted until the window ends; then one line reports the count and a new window starts. A window without denials closes.
 //!
 //! **Invariants**
-//! - I1  changes pass as they are, each as its own line.
-//! - I2  at most [`WINDOWS_MAX`] windows tell addresses apart; what differs beyond that is counted together.
-//! - I3  every refusal is told: by its own line, or in the `repeated` of another.
+//! - I1  changes are never aggregated: each gets its own line.
+//! - I2  at most [`WINDOWS_MAX`] windows have distinct keys; all further denials are counted together.
+//! - I3  every denial is reported: in its own line, or in the `repeated` count of another.
 //!
-//! **Not here**  Writing lines. Time is an argument.
+//! **Out of scope**  Writing lines and reading the clock.
 
 use auth::{AuditCaller, AuditEvent, AuditKind};
 use base::{Mono, Now};
@@ -16,21 +16,21 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-/// How long refusals are counted before a line says how many they were.
+/// How long denials are counted before a line reports them.
 const WINDOW: Duration = Duration::from_secs(1);
-/// Windows at once; with two lines a window and second it bounds how fast refusals fill their files.
+/// Maximum open windows. At two lines per window and second, it limits how fast denials fill their files.
 const WINDOWS_MAX: usize = 100;
 
-/// One line to be.
+/// The contents of one audit line.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct AuditRecord {
     pub wall_ms: u64,
     pub event: Box<AuditEvent>,
-    /// The line stands for so many.
+    /// The number of events that the line represents.
     pub repeated: Option<u64>,
 }
 
-/// What makes refusals alike: of logins the address alone, whatever they claim; of rights also who, what and which.
+/// Groups denials: failed authentications by address only, denied requests also by caller, operation and object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum GroupKey {
     Authentication { address: String },
@@ -41,7 +41,7 @@ enum GroupKey {
 #[derive(Debug)]
 struct Window {
     ends: Mono,
-    /// How many no line has told yet, and the latest of them.
+    /// The number of unreported denials, and the latest of them.
     pending: Option<(u64, AuditRecord)>,
 }
 
@@ -52,7 +52,7 @@ pub(super) struct Aggregator {
 }
 
 impl Aggregator {
-    /// Takes an event; what is to be written at once comes back.
+    /// Adds an event. Returns the record to write immediately, if any.
     pub(super) fn push(&mut self, now: Now, wall_ms: u64, event: Box<AuditEvent>) -> Option<AuditRecord> {
         let mut record = AuditRecord { wall_ms, event, repeated: None };
         let Some(mut key) = GroupKey::of(&record.event) else { return Some(record) }; // I1
@@ -78,7 +78,7 @@ impl Aggregator {
         self.windows.values().map(|window| window.ends).min()
     }
 
-    /// What the windows counted that have ended by now.
+    /// Returns the records of the windows that have ended.
     pub(super) fn on_deadline(&mut self, now: Now) -> Vec<AuditRecord> {
         let mut lines = Vec::new();
         self.windows.retain(|_, window| {
@@ -93,7 +93,7 @@ impl Aggregator {
         lines
     }
 
-    /// What all windows have counted, at the end.
+    /// Flushes all windows at shutdown.
     pub(super) fn finish(&mut self) -> Vec<AuditRecord> {
         std::mem::take(&mut self.windows).into_values().filter_map(|window| window.pending).map(counted).collect()
     }
@@ -104,7 +104,7 @@ fn counted((count, record): (u64, AuditRecord)) -> AuditRecord {
 }
 
 impl GroupKey {
-    /// `None` for what is never folded.
+    /// `None` for events that are never aggregated.
     fn of(event: &AuditEvent) -> Option<Self> {
         let address = address_of(&event.peer);
         match event.kind {
@@ -118,7 +118,7 @@ impl GroupKey {
     }
 }
 
-/// Who made a connection, without its port. An IPv6 customer has a whole /64, which counts as one.
+/// The peer's IP address without the port. IPv6 addresses are grouped by /64, which one customer usually owns.
 fn address_of(peer: &str) -> String {
     match peer.parse::<SocketAddr>().map(|address| address.ip().to_canonical()) {
         Ok(IpAddr::V4(address)) => address.to_string(),
@@ -130,7 +130,7 @@ fn address_of(peer: &str) -> String {
     }
 }
 
-/// What is said in place of refusals that are too many and too different.
+/// The placeholder event for denials beyond [`WINDOWS_MAX`] distinct keys.
 fn overflow_event(event: &AuditEvent) -> AuditEvent {
     AuditEvent {
         kind: event.kind,

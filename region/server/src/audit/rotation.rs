@@ -1,21 +1,21 @@
-//! A file that grows, is put aside, and of which so many are kept.
+//! Size-based rotation of audit files.
 //!
-//! **What**  Lines go to `NAME.jsonl`. Before one would make it larger than the limit, it becomes `NAME.1.jsonl`, that becomes
+//! Lines go to `NAME.jsonl`. Before a line would exceed the size limit, the file is renamed to `NAME.1.jsonl`, that to
 //! `NAME.2.jsonl`, and so on; the oldest is deleted.
 //!
 //! **Invariants**
-//! - I1  the files of one name have together at most `files_max` × `file_bytes_max` bytes, up to one line.
+//! - I1  the files of one name total at most `files_max` × `file_bytes_max` bytes, up to one line.
 //! - I2  a line never continues the torn end of an earlier one.
-//! - I3  only the owner of the process may read what is in them.
+//! - I3  only the owner of the process may read the files.
 //!
-//! **Not here**  What is written; what happens when it cannot be.
+//! **Out of scope**  The contents of lines; handling of write errors.
 
 use std::fs::{File, OpenOptions, Permissions};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// The files of one name.
+/// The current file of one name and its rotated predecessors.
 #[derive(Debug)]
 pub(super) struct RotatingFile {
     dir: PathBuf,
@@ -38,10 +38,10 @@ impl RotatingFile {
         Self { dir: dir.to_owned(), name, file_bytes_max, files_max, current: None }
     }
 
-    /// Appends one line, which has its end.
+    /// Appends one line, which must end with a newline.
     ///
     /// # Errors
-    /// When it could not be written whole; the next one may be.
+    /// When the line was not written completely; later appends may still succeed.
     pub(super) fn append(&mut self, line: &str) -> io::Result<()> {
         let more = line.len() as u64;
         if self.current.as_ref().is_some_and(|own| own.bytes > 0 && own.bytes + more > self.file_bytes_max) {
@@ -55,7 +55,7 @@ impl RotatingFile {
         self.current.as_mut().map_or(Ok(()), |current| current.append(line))
     }
 
-    /// `0` is the file that grows.
+    /// `0` is the current file.
     fn path(&self, number: u32) -> PathBuf {
         self.dir.join(match number {
             0 => format!("{}.jsonl", self.name),
@@ -103,7 +103,7 @@ impl<W: Write> OpenFile<W> {
     }
 }
 
-/// Makes the folder, for its owner alone, unless it is there.
+/// Creates the directory with mode 0700, unless it exists.
 pub(super) fn create_dir(dir: &Path) -> io::Result<()> {
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)
 }
@@ -176,7 +176,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let mut files = files(dir.path(), 10, 3);
         for n in 1..=9 {
-            files.append(&format!("line{n}\n")).unwrap(); // Six bytes: one a file.
+            files.append(&format!("line{n}\n")).unwrap(); // Six bytes: one line per file.
         }
         assert_eq!(names(dir.path()), ["changes.1.jsonl", "changes.2.jsonl", "changes.jsonl"]);
         let read = |name: &str| std::fs::read_to_string(dir.path().join(name)).unwrap();

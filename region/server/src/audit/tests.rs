@@ -1,4 +1,4 @@
-//! The thread, its queue, and disks that do not take what they are given.
+//! The audit writer thread, its queue, and full disks.
 
 use super::{Aggregator, AuditLog, DENIALS_MAX, DROPPED, QUEUE_MAX, QueueItem, Sink, Writer};
 use crate::ServerConfig;
@@ -62,7 +62,7 @@ fn everything_is_in_its_file_when_the_log_has_ended() {
         log.write(auth_failure("10.0.0.7:1"));
     }
     thread.finish();
-    log.write(change("after the end")); // Goes to the log; nobody waits.
+    log.write(change("after the end")); // Goes to the server log without blocking.
     let read = |name: &str| std::fs::read_to_string(dir.path().join("audit").join(name)).unwrap();
     let changes = read("changes.jsonl");
     assert_eq!(changes.lines().count(), 100);
@@ -100,7 +100,7 @@ fn a_full_queue_drops_refusals_first_and_counts_them() {
     assert_eq!(dropped(&metrics), "10", "changes are not counted as lost: the server's log has them");
 }
 
-/// A disk with so much room.
+/// A disk with this many free bytes.
 fn disk(room: &Arc<Mutex<usize>>) -> impl FnMut(&str) -> io::Result<()> + Send + use<> {
     let room = Arc::clone(room);
     move |line| {

@@ -1,15 +1,15 @@
-//! Whether the folders of a data folder still belong together, looked at before anything is opened or made.
+//! Consistency checks of the data directory, run before anything is opened or created.
 //!
-//! **What**  A voter that forgot its votes may vote twice, and a bookie that forgot its entries may say that there never were
-//! any: both break what the region has promised. So a folder that was in use and is empty now ends the start.
+//! A voter that lost its votes may vote twice, and a bookie that lost its entries may deny that they existed. Both break the
+//! region's guarantees, so startup fails if a subdirectory that was in use is now empty.
 //!
 //! **Invariants**
-//! - I1  a node that has taken an incarnation starts only with something in `meta/` and `log/`: it cannot have voted or
-//!   kept an entry before it took one.
-//! - I2  a node that is alone starts only when its metadata and its log agree on whether there are ledgers.
-//! - I3  a start that is refused leaves nothing behind that the next one would take for the missing folder.
+//! - I1  a node that has taken an incarnation starts only with data in `meta/` and `log/`: it cannot have voted or
+//!   stored an entry before it took one.
+//! - I2  a standalone node starts only when its metadata and its log agree on whether there are ledgers.
+//! - I3  a rejected start leaves nothing behind that the next one would mistake for the missing directory.
 //!
-//! **Not here**  Damage inside the files (`meta`, `disk`), a disk that is old as a whole (`cluster::passport`).
+//! **Out of scope**  Corruption inside files (`meta`, `disk`), a stale copy of the whole disk (`cluster::node_identity`).
 
 use super::{BootError, io_error};
 use crate::cluster::node_identity::NodeIdentity;
@@ -19,16 +19,16 @@ use bookie::RecoveredLog;
 use std::io;
 use std::path::Path;
 
-/// What stood in the data folder before this start.
+/// The contents of the data directory before this start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DataDirState {
-    /// Something of a metadata store.
+    /// `meta/` contains metadata store files.
     pub(crate) meta: bool,
-    /// Files of a log.
+    /// `log/` contains log files.
     pub(crate) log: bool,
 }
 
-/// Why folders do not belong together. Each says what to do.
+/// An inconsistent data directory. Each message includes the remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 enum Inconsistency {
     #[error(
@@ -66,26 +66,26 @@ enum Inconsistency {
 }
 
 impl DataDirState {
-    /// Looks.
+    /// Inspects the data directory.
     ///
     /// # Errors
-    /// When a folder cannot be read.
+    /// When a directory cannot be read.
     pub(crate) fn inspect(data: &Path) -> Result<Self, BootError> {
         let any = |name: &str, counts: fn(&str) -> bool| {
             let dir = data.join(name);
             contains_file(&dir, counts).map_err(io_error(format!("read the folder {}", dir.display())))
         };
-        // I3: what a refused start may have made, a draft or an empty folder, is nothing.
+        // I3: ignore temporary files and empty directories, which a rejected start may leave.
         Ok(Self {
             meta: any("meta", |name| !name.ends_with(".new"))?,
             log: any("log", |name| name.starts_with("log-"))?,
         })
     }
 
-    /// Checks what can be told before anything is opened (I1).
+    /// Runs the checks that are possible before anything is opened (I1).
     ///
     /// # Errors
-    /// [`BootError::Config`], which names the folder, the rule and the remedy.
+    /// [`BootError::Config`], which names the directory, the rule and the remedy.
     pub(crate) fn check(self, config: &ServerConfig) -> Result<(), BootError> {
         let identity = NodeIdentity::load(&config.data).map_err(io_error("read node.json"))?;
         let multi_node = config.node.is_multi_node();
@@ -103,7 +103,7 @@ impl DataDirState {
         is_first_seed: bool,
     ) -> Option<(&'static str, Inconsistency)> {
         let Some(identity) = identity else {
-            // The first founder may have been alone before.
+            // The first seed node may have been standalone before.
             let foreign = multi_node && !is_first_seed && (self.meta || self.log);
             return foreign.then_some(("node.json", Inconsistency::NodeFileMissing));
         };
@@ -119,10 +119,10 @@ impl DataDirState {
         }
     }
 
-    /// Checks what a node that is alone finds in its log, before metadata is made beside it (I2).
+    /// Checks that a standalone node with ledgers in its log has metadata, before any is created (I2).
     ///
     /// # Errors
-    /// [`BootError::Config`], which names the folder, the rule and the remedy.
+    /// [`BootError::Config`], which names the directory, the rule and the remedy.
     pub(super) fn check_meta_present(self, config: &ServerConfig, kept: usize) -> Result<(), BootError> {
         if self.meta || kept == 0 {
             Ok(())
@@ -131,11 +131,11 @@ impl DataDirState {
         }
     }
 
-    /// Checks what a node that is alone finds in its metadata, before anything is written to the log beside it (I2). A file of
-    /// the log exists from the first entry on.
+    /// Checks that a standalone node with ledgers in its metadata has a log, before anything is written to it (I2). A log file
+    /// exists from the first entry on.
     ///
     /// # Errors
-    /// [`BootError::Config`], which names the folder, the rule and the remedy.
+    /// [`BootError::Config`], which names the directory, the rule and the remedy.
     pub(super) fn check_log_present(self, config: &ServerConfig, known: usize) -> Result<(), BootError> {
         if self.log || known == 0 {
             Ok(())
@@ -144,13 +144,13 @@ impl DataDirState {
         }
     }
 
-    /// The metadata of another node stands here, and this one is to get a new number.
+    /// Fails if a node that is about to get a new id has the metadata of another node.
     pub(crate) fn check_no_metadata(self, config: &ServerConfig) -> Result<(), BootError> {
         if self.meta { Err(config_error(config, "node.json", &Inconsistency::NodeFileMissing)) } else { Ok(()) }
     }
 }
 
-/// Ledgers of which the log holds something, deleted or not.
+/// The number of ledgers with data in the log, excluding deleted ones.
 pub(super) fn count_ledgers(log: &RecoveredLog) -> usize {
     let deleted = |ledger| log.files.iter().any(|file| file.index.deleted.contains(ledger));
     let mut kept: Vec<_> = log.files.iter().flat_map(|file| file.index.ledgers.keys()).collect();

@@ -1,11 +1,11 @@
-//! Which format a data folder has: `format.json`, looked at before anything else in it.
+//! The data directory's format version, `format.json`, checked before anything else in it.
 //!
-//! **What**  Every file and record carries its own version too, but is met only when it is used, perhaps days after a start. This file
-//! lets a program that is too old say so at once. A folder without it is of no later format than 3.
+//! Every file and record has its own version too, but that is only seen on use, perhaps days after startup. This file lets a
+//! binary that is too old fail immediately. A directory without it has format 3 or earlier.
 //!
 //! **Invariants**
-//! - I1  a folder of a later format than [`FORMAT`] is refused, and stays as it is.
-//! - I2  the file is replaced whole or not at all, and a full disk keeps no server from starting.
+//! - I1  a directory of a later format than [`FORMAT`] is rejected and left unchanged.
+//! - I2  the file is replaced atomically, and a full disk does not prevent startup.
 
 use super::{BootError, io_error};
 use crate::config::ConfigError;
@@ -19,11 +19,11 @@ const FILE: &str = "format.json";
 /// are rare, older versions refuse each of them, and a higher number would prevent every rollback.
 const FORMAT: u32 = 3;
 
-/// The file's content. Later versions may say more.
+/// The file's contents. Later versions may add fields.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct FormatFile {
     format: u32,
-    /// Of the last program that opened the folder and knew this file.
+    /// Version of the last binary that opened the directory and knew this file.
     #[serde(default)]
     version: String,
 }
@@ -34,7 +34,7 @@ impl FormatFile {
     }
 }
 
-/// Sees that this program can read the folder (I1).
+/// Checks that this binary can read the directory (I1).
 ///
 /// # Errors
 /// [`BootError::Config`], which names both formats and the remedy.
@@ -63,7 +63,7 @@ fn incompatibility(bytes: &[u8]) -> Option<String> {
     }
 }
 
-/// Writes down that this program uses the folder, unless the file says so already (I2).
+/// Records this binary's format and version, unless the file already has them (I2).
 ///
 /// # Errors
 /// When the disk has failed.
@@ -76,7 +76,7 @@ pub(super) fn update(data: &Path) -> Result<(), BootError> {
     let draft = path.with_extension("new");
     match write(&draft).and_then(|()| fs::rename(&draft, &path)).and_then(|()| files::sync_dir(data)) {
         Err(error) if files::is_full(&error) => {
-            // There may be none.
+            // The temporary file may not exist.
             let _ = fs::remove_file(draft);
             tracing::info!("{} is written at the next start with space", path.display());
             Ok(())

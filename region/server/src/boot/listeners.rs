@@ -1,4 +1,4 @@
-//! The TCP ports for clients: bound before anything else starts, served once everything has.
+//! TCP listeners for clients: bound before anything else starts, served once startup is complete.
 
 use super::{BootError, io_error};
 use crate::acceptor::{Acceptor, CONCURRENT_KEY_EXCHANGES, HANDSHAKE_TIME_MAX, Protocol};
@@ -22,7 +22,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
-/// Connections before the handshake; more than a restart makes of all its clients at once.
+/// Limits on unauthenticated connections; high enough for all clients reconnecting after a restart.
 const PULSAR_HANDSHAKE_LIMITS: HandshakeLimits = HandshakeLimits { total_max: 4096, per_address_max: 1024 };
 
 /// Where this process listens; `None` for a port that is off.
@@ -35,7 +35,7 @@ pub struct Ports {
 }
 
 impl fmt::Display for Ports {
-    /// As the ready line has them.
+    /// The format of the ready line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { pulsar, pulsar_tls, http, https } = self;
         for (name, address) in [("pulsar", pulsar), ("http", http), ("pulsar_tls", pulsar_tls), ("https", https)] {
@@ -58,10 +58,10 @@ pub(super) struct Listeners {
 }
 
 impl Listeners {
-    /// Binds every port that is on.
+    /// Binds every enabled port.
     ///
     /// # Errors
-    /// Names the port that is taken, and its flag.
+    /// Names the port that is in use, and its flag.
     pub(super) async fn open(config: &ServerConfig, pages: Option<Arc<dyn Pages>>) -> Result<Self, BootError> {
         let bind = |port: Option<u16>, what: &'static str| async move {
             let Some(port) = port else { return Ok((None, None)) };
@@ -80,7 +80,7 @@ impl Listeners {
         Ok(Self { pulsar: for_pulsar, pulsar_tls: for_pulsar_tls, http: for_http, https: for_https, ports, pages })
     }
 
-    /// Serves every port as long as the process runs. `tls` is there if a port needs it.
+    /// Serves every port for the life of the process. `tls` is set if any port needs it.
     pub(super) fn serve(
         self,
         tls: Option<&ServerTls>,
@@ -134,10 +134,10 @@ impl Listeners {
     }
 }
 
-/// What both ports for Pulsar clients share.
+/// State shared by the plaintext and TLS Pulsar listeners.
 struct PulsarShared {
     limiter: Arc<HandshakeLimiter>,
-    /// Connections are numbered, with the clients over HTTP.
+    /// Connection id counter, shared with HTTP clients.
     last_conn_id: Arc<AtomicU64>,
 }
 
@@ -157,7 +157,7 @@ async fn serve(
     }
 }
 
-/// The next connection of a port for which there is a place.
+/// Accepts the next connection that fits within the file descriptor budget.
 pub(crate) async fn accept(listener: &TcpListener, budget: &FdBudget) -> (TcpStream, SocketAddr) {
     loop {
         match listener.accept().await {

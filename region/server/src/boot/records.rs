@@ -1,7 +1,7 @@
-//! The metadata records that a start reads and writes: the region's number, its defaults, where it is reached, its ledgers.
+//! Metadata records read and written at startup: the region's number, defaults, URLs and ledger list.
 //!
 //! **Invariants**
-//! - I1  what stands there already is only read: a start must not need room in a metadata log that a full disk keeps from growing.
+//! - I1  existing records are only read: startup must not need space in the metadata log when the disk is full.
 
 use super::BootError;
 use super::urls::Urls;
@@ -18,16 +18,16 @@ use std::time::Duration;
 use tenancy::keys::{self, Key};
 use tenancy::{ClusterData, Policies, PolicyRecord, TenantInfo};
 
-/// Most attempts to write the cluster record: as many nodes may start at once.
+/// Attempts to write the cluster record: this many nodes may start at once.
 const PUBLISH_TRIES: usize = 20;
-/// Most attempts at one request; each waits for a leader by itself.
+/// Attempts per request; each attempt also waits for a leader.
 const REQUEST_TRIES: usize = 12;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Keys read at once.
 const PAGE: u32 = 1000;
 
-/// Asks the metadata, and again while its nodes look for a leader: they may all be starting. Every request here may be made
-/// twice.
+/// Sends a metadata request and retries while there is no leader, as when all nodes are starting. All requests in this module are
+/// idempotent.
 async fn request_with_retry(meta: &MetaHandle, request: MetaRequest) -> MetaResponse {
     for _ in 1..REQUEST_TRIES {
         match meta.request(request.clone()).await {
@@ -73,7 +73,7 @@ pub(super) async fn put_if_absent<T: serde::Serialize>(
     }
 }
 
-/// The number of this region: what was agreed at the first start, or chosen now.
+/// The region's number: the one stored at the first start, or a newly assigned one.
 pub(super) async fn region_number(
     meta: &MetaHandle,
     config: &ServerConfig,
@@ -100,7 +100,7 @@ pub(super) async fn region_number(
     Ok(number)
 }
 
-/// 1 to 255 from the name, the same on every machine.
+/// A number from 1 to 255, derived deterministically from the name.
 fn number_from_name(region: &RegionName) -> RegionId {
     let hash = region
         .as_str()
@@ -124,7 +124,7 @@ pub(super) async fn create_defaults(meta: &MetaHandle, region: &RegionName) -> R
     Ok(())
 }
 
-/// Writes down where this region is reached now: at this process, or at every node that has ever started.
+/// Stores the region's current URLs: those of this process, or of every node that has ever started.
 ///
 /// `snapshot` was read before this write and is updated too, so that the first request already sees the addresses.
 pub(super) async fn publish_own_cluster(
@@ -145,7 +145,7 @@ pub(super) async fn publish_own_cluster(
         data.service_url = all(urls.http_url(), |node| node.plain_http_url().map(str::to_owned));
         data.broker_service_url = all(urls.broker().plain, |node| node.broker_urls().plain);
         data.replicator_url = all(Some(urls.quic_url()), |node| Some(node.quic_url.clone()));
-        // Without an encrypted port, what an operator wrote stays: something before this region may decrypt.
+        // Without a TLS port, keep the URL that an operator set: a proxy may terminate TLS.
         let kept = |written: Option<String>| written.filter(|written| !urls.is_ours(written));
         let tls = all(urls.https_url(), |node| node.https_url.clone());
         data.service_url_tls = tls.or_else(|| kept(data.service_url_tls.take()));
@@ -193,9 +193,9 @@ fn join_urls(urls: impl Iterator<Item = String>) -> Option<String> {
     })
 }
 
-/// Every ledger that the metadata has, below the id that is reserved next: older ids were all reserved before the list is read.
+/// Lists all ledgers in the metadata, with the next id to reserve as upper bound: all lower ids were reserved before.
 pub(super) async fn list_ledgers(meta: &MetaHandle, region: RegionId) -> Result<LedgerListing, BootError> {
-    // I1: not by a reservation.
+    // I1: read the counter instead of reserving an id.
     let counter = read(meta, keys::LEDGER_COUNTER).await?.map_or(Some(0), |found| decimal(&found));
     let Some(next) = counter else {
         return Err(BootError::Storage(format!(

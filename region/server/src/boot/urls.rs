@@ -1,6 +1,6 @@
-//! Where this process is reached, and what clients, other nodes and other regions are told of it.
+//! The URLs that this process advertises to clients, other nodes and other regions.
 //!
-//! **What**  One host for all of them, and for each protocol the port that is open. Encrypted ports stand beside the plain ones or
+//! All URLs have the same host, with the bound port of each protocol. TLS ports may exist in addition to the plaintext ports or
 //! instead of them.
 
 use super::Ports;
@@ -10,7 +10,7 @@ use wire::commands::BrokerUrls;
 
 /// Addresses that are known once the listeners are open.
 pub(crate) struct Urls {
-    /// As it stands in URLs.
+    /// In URL form (IPv6 in brackets).
     host: String,
     ports: Ports,
     pub(super) quic: SocketAddr,
@@ -25,7 +25,7 @@ impl Urls {
         port.map(|address| format!("{scheme}://{}:{}", self.host, address.port()))
     }
 
-    /// Where clients speak the binary protocol.
+    /// The URLs of the binary protocol.
     pub(crate) fn broker(&self) -> BrokerUrls {
         BrokerUrls { plain: self.url("pulsar", self.ports.pulsar), tls: self.url("pulsar+ssl", self.ports.pulsar_tls) }
     }
@@ -38,7 +38,7 @@ impl Urls {
         self.url("https", self.ports.https)
     }
 
-    /// The URL that names this node: the plain one unless that port is off.
+    /// The URL that identifies this node: plaintext, unless that port is disabled.
     pub(crate) fn web_url(&self) -> String {
         self.http_url().or_else(|| self.https_url()).unwrap_or_default()
     }

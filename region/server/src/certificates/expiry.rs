@@ -1,18 +1,17 @@
-//! When to warn that a certificate ends, and with which words.
+//! Rate-limited warnings about certificate expiry.
 
-/// A day in seconds.
 const DAY_S: u64 = 24 * 3600;
-/// An operator is warned so long before the end.
+/// Warnings start this long before expiry.
 const WARN_BEFORE_S: u64 = 30 * DAY_S;
 
-/// One set of certificate files.
+/// Warning state for one certificate.
 #[derive(Debug)]
 pub(super) struct ExpiryWarning {
     /// Its label in the metrics.
     pub(super) certificate: &'static str,
     description: &'static str,
     remedy: String,
-    /// The end that was warned of, and when.
+    /// The expiry time last warned about, and the time of that warning.
     last_warning: Option<(u64, u64)>,
 }
 
@@ -21,7 +20,7 @@ impl ExpiryWarning {
         Self { certificate, description, remedy, last_warning: None }
     }
 
-    /// The warning that is due: once a day in the last thirty, and at once for a new end.
+    /// The warning to log now, if any: daily during the last 30 days, and immediately for a new expiry time.
     pub(super) fn due(&mut self, ends_s: u64, now_s: u64) -> Option<String> {
         let left_s = ends_s.saturating_sub(now_s);
         let is_recent = self.last_warning.is_some_and(|(end_s, at_s)| end_s == ends_s && now_s < at_s + DAY_S);

@@ -1,29 +1,29 @@
-//! What a node without a number does: found the region, join it, or wait.
+//! Bootstrap decision for a node without an id: create the region, join it, or wait.
 //!
-//! **What**  Pure decisions on what the other addresses answered (ADR 0009 §2).
+//! A pure function of the responses from the other configured addresses (ADR 0009 §2).
 //!
 //! **Invariants**
-//! - I1  a region is founded only by the first of the founders, and only when every other founder has answered that it is
-//!   empty: a founder whose disk was wiped meets the members and joins them as a new node.
+//! - I1  only the first seed node creates a region, and only after every other seed node has reported that it is
+//!   empty: a seed node whose disk was wiped finds the members and joins them as a new node.
 
 use base::RegionName;
 use serde::{Deserialize, Serialize};
 
-/// What a node says when it is asked how it stands.
+/// Whether a node has joined a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum JoinStatus {
-    /// It has no number yet.
+    /// The node has no id yet.
     Empty,
     /// It belongs to the region.
     Member,
 }
 
-/// Why an address did not answer.
+/// A failed call to a configured address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ProbeError {
     pub(crate) reason: String,
-    /// Its certificates and this node's are not of one region: waiting changes nothing.
+    /// Its certificates belong to a different region, so retrying cannot help.
     pub(crate) untrusted: bool,
 }
 
@@ -33,23 +33,22 @@ impl From<String> for ProbeError {
     }
 }
 
-/// What one address answered, or why it did not.
+/// An address and its response or error.
 pub(crate) type ProbeResult = (String, Result<(RegionName, JoinStatus), ProbeError>);
 
-/// What to do now.
+/// The next step of a node without an id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum BootstrapAction {
     Create,
-    /// Ask this member for a number.
+    /// Request a node id from this member.
     Join(String),
-    /// Ask again; the text says whom the region waits for.
+    /// Retry; the text names the nodes being waited for.
     Wait(String),
-    /// This can never work; the text says what to change.
+    /// A permanent error; the text gives the remedy.
     Fail(String),
 }
 
-/// Decides. `first` says whether this node is the first of the configured founders; `others` are all other configured
-/// addresses.
+/// `first`: this node is the first configured seed node. `others`: the results for all other configured addresses.
 pub(crate) fn decide(region: &RegionName, first: bool, others: &[ProbeResult]) -> BootstrapAction {
     for (address, response) in others {
         match response {

@@ -1,6 +1,6 @@
-//! What nodes ask each other beside metadata messages and frames: how they stand, and for a number.
+//! Encoding of node-to-node calls: metadata messages, join status and node id requests.
 //!
-//! **What**  A call is one byte that says whose it is, and its content: a metadata message as `meta` encodes it, or JSON.
+//! A call is a tag byte followed by either a metadata message as `meta` encodes it, or JSON.
 
 use super::bootstrap::JoinStatus;
 use base::{NodeId, RegionName};
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 const META: u8 = 1;
 const CLUSTER: u8 = 2;
 
-/// A call, told apart.
+/// A decoded call.
 #[derive(Debug)]
 pub(crate) enum Call {
     /// For the metadata store.
@@ -20,27 +20,27 @@ pub(crate) enum Call {
     Cluster(ClusterCall),
 }
 
-/// A question of a node that founds, joins, or wants something of a member.
+/// A request from a node that is bootstrapping, joining or restarting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ClusterCall {
     Standing,
     Join(JoinRequest),
-    /// What the region knows of a number: asked before a disk takes part, so that an old one casts no vote.
+    /// Looks up a node id. Sent before a node participates, so that a stale disk never votes.
     Known(NodeId),
 }
 
-/// A node that wants a number.
+/// A request for a node id.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct JoinRequest {
-    /// Drawn by the joining node; the same one gets the same number again.
+    /// Chosen randomly by the joining node; the same cookie always gets the same id.
     pub(crate) cookie: u64,
     /// Where the other nodes reach it.
     pub(crate) peer_address: String,
     pub(crate) zone: Option<String>,
 }
 
-/// The answer to the call of the same name.
+/// The response to the corresponding [`ClusterCall`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ClusterResponse {
@@ -56,13 +56,13 @@ pub(crate) enum ClusterResponse {
     Known(Option<RegisteredNode>),
 }
 
-/// What the region knows of a number.
+/// The region's record for a node id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RegisteredNode {
     pub(crate) cookie: u64,
     pub(crate) incarnation: u64,
     pub(crate) stamp: u64,
-    /// Whether a process counts as alive under it.
+    /// Whether a process with this id counts as alive.
     pub(crate) alive: bool,
 }
 
@@ -71,7 +71,7 @@ pub(crate) fn encode_meta(message: &[u8]) -> Bytes {
 }
 
 pub(crate) fn encode(call: &ClusterCall) -> Bytes {
-    // Names, numbers and texts always have a JSON form.
+    // Serializing these types cannot fail.
     with_tag(CLUSTER, &serde_json::to_vec(call).unwrap_or_default())
 }
 
@@ -82,10 +82,10 @@ fn with_tag(tag: u8, content: &[u8]) -> Bytes {
     bytes.freeze()
 }
 
-/// Reads a call.
+/// Decodes a call.
 ///
 /// # Errors
-/// A sentence for the caller.
+/// A message for the caller.
 pub(crate) fn decode(mut bytes: Bytes) -> Result<Call, String> {
     let content = bytes.split_off(bytes.len().min(1));
     match bytes.first() {
@@ -101,10 +101,10 @@ pub(crate) fn encode_response(response: &ClusterResponse) -> Bytes {
     serde_json::to_vec(response).unwrap_or_default().into()
 }
 
-/// Reads an answer.
+/// Decodes a response.
 ///
 /// # Errors
-/// A sentence for the log.
+/// A message for the log.
 pub(crate) fn decode_response(bytes: &[u8]) -> Result<ClusterResponse, String> {
     serde_json::from_slice(bytes).map_err(|error| format!("its answer cannot be read: {error}"))
 }

@@ -1,4 +1,4 @@
-//! What comes from other nodes, decoded and passed to the node thread.
+//! Decoding and forwarding of peer events to the node thread.
 
 use crate::shard::{NodeHandle, ShardInput};
 use base::NodeId;
@@ -9,26 +9,26 @@ use peer::{FrameKind, FramePermit, PeerEvent};
 use tokio::sync::mpsc;
 use wire::PeerFrameError;
 
-/// Bytes of a frame's own length.
+/// Size of a frame's inner length prefix.
 const LENGTH_BYTES: usize = 4;
 
-/// Events that wait to be passed on. Frames hold permits of at least 1 KiB each, and the other events are paced by the
-/// endpoint: more than these come only from a node thread that hangs.
+/// Channel capacity. Each frame holds a permit of at least 1 KiB and the endpoint rate-limits other events, so the channel only
+/// fills if the node thread hangs.
 const EVENTS_MAX: usize = 1 << 18;
 
-/// An event on its way.
+/// A decoded peer event.
 pub(crate) enum DecodedEvent {
     Up { node: NodeId, incarnation: u64 },
     Down { node: NodeId, reason: String, refused: bool },
     Input(Box<ShardInput>),
 }
 
-/// Events on their way.
+/// The channel from the endpoint to [`forward`].
 pub(crate) fn channel() -> (mpsc::Sender<DecodedEvent>, mpsc::Receiver<DecodedEvent>) {
     mpsc::channel(EVENTS_MAX)
 }
 
-/// Takes an event of the endpoint, which never waits, and decodes it on the thread that read it.
+/// Decodes an endpoint event on the thread that read it, and queues it without blocking.
 pub(crate) fn enqueue(events: &mpsc::Sender<DecodedEvent>, event: PeerEvent) {
     let decoded = match event {
         PeerEvent::Up { node, hello } => DecodedEvent::Up { node, incarnation: hello.incarnation },
@@ -39,13 +39,13 @@ pub(crate) fn enqueue(events: &mpsc::Sender<DecodedEvent>, event: PeerEvent) {
             Err(error) => return tracing::warn!("a frame of node {} is dropped: {error}", from.0),
         },
     };
-    // A closed channel means that the process is ending.
+    // A closed channel means that the process is exiting.
     if matches!(events.try_send(decoded), Err(mpsc::error::TrySendError::Full(_))) {
         tracing::warn!("an event of another node is lost: the node thread does not keep up");
     }
 }
 
-/// Works as long as the endpoint does; on the node's thread, so that what is read there wakes no other.
+/// Forwards events while the endpoint exists. Runs on the node thread, so that frames read there wake no other thread.
 pub(crate) async fn forward(mut events: mpsc::Receiver<DecodedEvent>, node: NodeHandle, meta: MetaHandle) {
     let mut reached = Connectivity::default();
     while let Some(event) = events.recv().await {
@@ -95,7 +95,7 @@ fn decode_frame(
     Ok(ShardInput::Peer(input, permit))
 }
 
-/// Tells the node thread who leads the metadata, as long as the store runs.
+/// Notifies the node thread of metadata leader changes while the store runs.
 pub(crate) async fn forward_leadership(meta: MetaHandle, node: NodeHandle) {
     let mut leadership = meta.leadership();
     loop {

@@ -1,8 +1,8 @@
-//! What this node answers other nodes: metadata messages to its store, how it stands, numbers for those that join.
+//! Handler for calls from other nodes: metadata messages, join status and node id assignment.
 //!
 //! **Invariants**
-//! - I1  a cookie gets one number, however often it asks and whichever member it asks: the record of a number is written
-//!   only together with the key of its cookie.
+//! - I1  a cookie gets exactly one node id, regardless of retries and of the member asked: a node record is written
+//!   only in the same transaction as its cookie key.
 
 use super::bootstrap::JoinStatus;
 use super::calls::{Call, ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode, encode_response};
@@ -19,12 +19,12 @@ use tenancy::keys::{self, Key};
 
 const META_UNAVAILABLE: &str = "the region's metadata does not answer now; ask again";
 
-/// Answers once the metadata store is open; before that, only how the node stands.
+/// Handles peer calls. Until the metadata store is open, only the join status is available.
 #[derive(Debug)]
 pub(crate) struct ClusterHandler {
     region: RegionName,
     meta: OnceLock<MetaHandle>,
-    /// Whether the node has a number.
+    /// Set once the node has an id.
     member: OnceLock<()>,
 }
 
@@ -33,7 +33,7 @@ impl ClusterHandler {
         Self { region, meta: OnceLock::new(), member: OnceLock::new() }
     }
 
-    /// The node has a number: nobody may found a region with it any more.
+    /// Marks this node as a member, which stops other nodes from bootstrapping a new region with it.
     pub(crate) fn set_member(&self) {
         let _ = self.member.set(());
     }
@@ -75,7 +75,7 @@ impl CallHandler for ClusterHandler {
     }
 }
 
-/// What the region knows of a number. Whoever asks waits with its start: without a leader it hears so at once.
+/// Looks up a node id. The caller's startup waits for this, so it fails immediately without a leader.
 async fn lookup_node(meta: &MetaHandle, node: NodeId) -> Result<Option<RegisteredNode>, String> {
     if meta.status().leader.is_none() {
         return Err(META_UNAVAILABLE.to_owned());
@@ -104,7 +104,7 @@ pub(super) async fn list_alive(meta: &MetaHandle) -> Result<BTreeSet<NodeId>, St
     list(meta, keys::ALIVE, read).await
 }
 
-/// All records below a prefix that can be read.
+/// All parsable records under a prefix.
 async fn list<T, C: Default + Extend<T>>(
     meta: &MetaHandle,
     prefix: &str,
@@ -124,7 +124,7 @@ async fn list<T, C: Default + Extend<T>>(
     }
 }
 
-/// Gives a number to a node, or the one that it has.
+/// Assigns a node id, or returns the one that the cookie already has.
 async fn assign_node_id(meta: &MetaHandle, request: JoinRequest) -> Result<(NodeId, BTreeMap<NodeId, String>), String> {
     let cookie = keys::cookie_key(request.cookie);
     let known = meta.request(MetaRequest::Get { key: cookie.clone() }).await;
@@ -156,13 +156,13 @@ async fn create_node(meta: &MetaHandle, cookie: String, request: &JoinRequest) -
     };
     match meta.request(create_node_txn(node, cookie, &record, Vec::new())).await {
         MetaResponse::Committed { .. } => Ok(node),
-        // I1: the same node has asked twice at once.
+        // I1: a concurrent request from the same node won.
         MetaResponse::Conflict { actual: Some(found), .. } => parse_node(&found.value),
         other => Err(format!("the node could not be written down: {other:?}")),
     }
 }
 
-/// The transaction that makes a node known.
+/// The transaction that registers a node.
 pub(super) fn create_node_txn(node: NodeId, cookie: String, record: &NodeRecord, more: Vec<Write>) -> MetaRequest {
     let key = keys::node_key(node);
     let value = record.encode();

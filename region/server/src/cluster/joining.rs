@@ -1,8 +1,8 @@
-//! How a process becomes a node of its region: founding, joining, and taking the next incarnation.
+//! The join procedure: bootstrapping or joining a region, and taking the next incarnation.
 //!
-//! **States**  no passport → drawn cookie → (founding | asking members) → numbered → incarnation taken
+//! **States**  no `node.json` → cookie chosen → (bootstrapping | requesting an id) → id assigned → incarnation taken
 //!
-//! **Not here**  Who may found (`founding`), which disk may take part (`passport`).
+//! **Out of scope**  Which node may bootstrap (`bootstrap`), which disk may participate (`node_identity`).
 
 use super::bootstrap::{BootstrapAction, JoinStatus, ProbeError, ProbeResult, decide};
 use super::calls::{ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode_response, encode};
@@ -26,29 +26,28 @@ use tenancy::keys;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// The number of the node that founds a region.
+/// The id of the node that bootstraps a region.
 const FIRST_NODE: NodeId = NodeId(1);
-/// Pause between rounds of questions.
+/// Delay between rounds of calls.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
-/// Longest wait for one answer.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);
-/// Longest wait for what the region knows of this node: a region with a leader says it in milliseconds.
+/// Timeout for looking up this node's record: a region with a leader responds in milliseconds.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long the region may take to see that the last process of this node has ended: an election, silence, a write.
+/// How long the region may take to detect that this node's previous process exited: an election, a timeout and a write.
 const EXIT_DETECTION_MAX: Duration = Duration::from_secs(10);
-/// While nothing changes, the log says this often what is waited for.
+/// An unchanged reason for waiting is logged again after this many rounds.
 const LOG_EVERY_ROUNDS: u32 = 50;
 
-/// A place in the region.
+/// This node's id and identity, and the members known so far.
 #[derive(Debug)]
 pub(crate) struct Membership {
     pub(crate) node: NodeId,
     pub(crate) identity: NodeIdentity,
-    /// Where the members known so far are reached.
+    /// The members' peer addresses.
     pub(crate) members: BTreeMap<NodeId, String>,
 }
 
-/// Says what is waited for, when that changes and now and then.
+/// Delays a retry, and logs the reason when it changes and periodically.
 #[derive(Default)]
 struct RetryLogger {
     last_reason: String,
@@ -71,10 +70,10 @@ fn node_file_error(error: &std::io::Error) -> BootError {
     BootError::Storage(format!("node.json: {error}"))
 }
 
-/// Reads the passport, or gets one. Waits as long as it takes.
+/// Loads the node identity, or obtains one. Waits as long as necessary.
 ///
 /// # Errors
-/// [`BootError`] when the disk is another region's, or the configuration can never work.
+/// [`BootError`] when the disk belongs to another region, or the configuration can never work.
 pub(crate) async fn load_or_join(
     config: &ServerConfig,
     peers: &Arc<PeerEndpoint>,
@@ -140,7 +139,7 @@ async fn obtain_node_id(
                 match join(peers, &address, JoinRequest { cookie, peer_address: own.clone(), zone }).await {
                     Ok(membership) => return Ok(membership),
                     Err(error) => {
-                        // It may be cut off from those that could say it: the next round asks another member first.
+                        // This member may be partitioned from the majority, so try another one first in the next round.
                         others.sort_by_key(|other| **other == address);
                         format!("{address} gives no number: {}", error.reason)
                     }
@@ -151,8 +150,8 @@ async fn obtain_node_id(
     }
 }
 
-/// Asks the other nodes whether this disk may still take part, before it casts a vote. When nobody can say it now, as in a
-/// start of all nodes, the metadata says it when the incarnation is taken.
+/// Asks the other nodes whether this disk may still participate, before it votes. If none can respond, as when all nodes are
+/// starting, the check happens when the incarnation is taken.
 async fn verify_disk(
     config: &ServerConfig,
     peers: &Arc<PeerEndpoint>,
@@ -167,7 +166,8 @@ async fn verify_disk(
         let seen = known.map(|known| (known.cookie, age(known)));
         let alive = known.is_some_and(|known| known.alive);
         match identity.next_incarnation(node, seen) {
-            // The region takes a moment to see that the last process has ended; one that runs makes copies of its disk old.
+            // Detecting that the previous process exited takes a moment. A process that still runs makes copies of its disk
+            // stale.
             Ok(_) | Err(IdentityMismatch::StaleCopy { .. }) if alive => {
                 if since.elapsed() >= EXIT_DETECTION_MAX {
                     return Err(identity_error(IdentityMismatch::Running(node)));
@@ -180,7 +180,7 @@ async fn verify_disk(
     }
 }
 
-/// What the first of the other nodes that can say it knows of the number; `None`: none can.
+/// The first successful lookup of the node id on another node; `None` if all lookups fail.
 async fn lookup_on_any_peer(
     config: &ServerConfig,
     peers: &Arc<PeerEndpoint>,
@@ -255,10 +255,10 @@ async fn join(
     }
 }
 
-/// Writes the founder into the metadata that it has just founded.
+/// Registers the first node in the metadata that it has just bootstrapped.
 ///
 /// # Errors
-/// When that fails: nobody else can have written there.
+/// When the write fails; there can be no other writer yet.
 pub(crate) async fn register_first_node(
     meta: &MetaHandle,
     config: &ServerConfig,
@@ -273,7 +273,7 @@ pub(crate) async fn register_first_node(
     let counter = Write::Put { key: keys::NODE_COUNTER.to_owned(), value: Bytes::from(FIRST_NODE.0.to_string()) };
     let cookie = keys::cookie_key(membership.identity.cookie);
     match meta.request(create_node_txn(membership.node, cookie, &record, vec![counter])).await {
-        // A conflict: an earlier start came so far.
+        // A conflict means that an earlier start already wrote the record.
         MetaResponse::Committed { .. } | MetaResponse::Conflict { .. } => (),
         other => return Err(BootError::Storage(format!("the region cannot be founded: {other:?}"))),
     }
@@ -281,10 +281,10 @@ pub(crate) async fn register_first_node(
     membership.identity.store(&config.data).map_err(|error| node_file_error(&error))
 }
 
-/// Takes the next incarnation and writes down where this process is reached; waits for the metadata as long as it takes.
+/// Takes the next incarnation and publishes this process's addresses. Waits for the metadata as long as necessary.
 ///
 /// # Errors
-/// [`BootError`] when this disk may not take part.
+/// [`BootError`] when this disk may not participate.
 pub(crate) async fn take_incarnation(
     meta: &MetaHandle,
     data: &Path,
@@ -332,7 +332,7 @@ pub(crate) async fn take_incarnation(
                 return Ok(record);
             }
             MetaResponse::Unavailable { reason } => retry.wait(reason).await,
-            // Somebody else wrote the record: a leader's drain, or another process with this disk.
+            // A concurrent write: the leader draining this node, or another process with this disk.
             MetaResponse::Conflict { .. } => (),
             other => return Err(BootError::Storage(format!("{key} cannot be written: {other:?}"))),
         }

@@ -1,18 +1,17 @@
-//! Who this node is, on its own disk: `node.json` in the data folder.
+//! The node's persistent identity: `node.json` in the data directory.
 //!
-//! **What**  The number that the region's metadata gave this node, the cookie that the metadata holds as well, the
-//! incarnation, which each start raises by one in both places, and the stamp, which a running node raises in both (`stamps`).
-//! A data folder that was restored from a copy, or copied to a second machine, carries numbers that the metadata has left
-//! behind.
+//! Holds the node id, the cookie, the incarnation (incremented at each start) and the stamp (incremented while running, see
+//! `stamps`). The metadata holds the same values. A data directory that was restored from a copy, or copied to a second machine,
+//! has lower counters than the metadata.
 //!
 //! **Invariants**
-//! - I1  the file says which incarnation or stamp is being taken before the metadata is asked for it, so that a crash
-//!   between the two is told from a copied disk.
-//! - I2  a file is replaced whole or not at all, durably.
-//! - I3  a node that has started once needs no free byte to start again: beside the file lies a spare one of its size. What is
-//!   new is written over the spare, made durable, and then the two change names in one step. So it is where a file system
-//!   writes in place and knows such a step; elsewhere the spare is made anew each time.
-//! - I4  the spare is written over only while the disk knows it as the spare.
+//! - I1  the file records a pending incarnation or stamp before it is written to the metadata, so that a crash
+//!   between the two can be distinguished from a copied disk.
+//! - I2  the file is replaced atomically and durably.
+//! - I3  a node that has started once needs no free space to restart: a spare file of the same size is overwritten,
+//!   fsynced and atomically exchanged with the file. This needs a file system that writes in place and supports
+//!   `RENAME_EXCHANGE`; elsewhere the spare is recreated each time.
+//! - I4  the spare is overwritten only once its name as the spare is durable.
 
 use base::{NodeId, RegionName};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
@@ -25,9 +24,9 @@ use std::io::{self, Write};
 use std::path::Path;
 
 const FILE: &str = "node.json";
-/// The file before this one, or what a crash left of the next: never read.
+/// The previous version of the file, or a partial next one after a crash; never read.
 const SPARE: &str = "node.json.spare";
-/// Both files have a multiple of this many bytes, so that a number that grows takes no space.
+/// Both files are padded to a multiple of this size, so that growing numbers need no new space.
 const BLOCK: usize = 4096;
 
 /// The content of `node.json`.
@@ -35,29 +34,29 @@ const BLOCK: usize = 4096;
 #[serde(deny_unknown_fields)]
 pub(crate) struct NodeIdentity {
     pub(crate) region: RegionName,
-    /// `None` until the region has given it one.
+    /// `None` until the region has assigned an id.
     pub(crate) node: Option<NodeId>,
-    /// This node founds the region, and the region does not know it yet.
+    /// This node bootstraps the region and is not yet registered in its metadata.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) founding: bool,
-    /// Drawn once, before the node joined; equal in the metadata.
+    /// Chosen randomly before the node joined; also stored in the metadata.
     pub(crate) cookie: u64,
-    /// Of the last start that finished taking it; 0 before the first.
+    /// The last committed incarnation; 0 before the first start.
     pub(crate) incarnation: u64,
-    /// The incarnation that a start is taking or was taking when it ended.
+    /// The pending incarnation of a start that is in progress or was interrupted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) taking: Option<u64>,
-    /// The last stamp that is known to be in the metadata, and the one that may be.
+    /// The last stamp known to be in the metadata; `stamping` is the pending one.
     #[serde(default)]
     pub(crate) stamp: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) stamping: Option<u64>,
-    /// Where the other members were at the last start or stamp, to begin with.
+    /// The other members' addresses at the last start or stamp, used as initial contacts.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) members: BTreeMap<NodeId, String>,
 }
 
-/// How far the life of a node's disk has come.
+/// The counters that reveal a stale copy of a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DiskVersion {
     pub(crate) incarnation: u64,
@@ -70,7 +69,7 @@ impl fmt::Display for DiskVersion {
     }
 }
 
-/// Why a node may not take part with this disk. Each says what to do.
+/// The reason why a node may not participate with this disk. Each message includes the remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum IdentityMismatch {
     #[error(
@@ -101,10 +100,10 @@ pub(crate) enum IdentityMismatch {
 }
 
 impl NodeIdentity {
-    /// Reads the file; `None` when there is none: the node has not joined yet.
+    /// Reads the file; `None` if it does not exist, because the node has not joined yet.
     ///
     /// # Errors
-    /// When it cannot be read or holds something else.
+    /// When it cannot be read or parsed.
     pub(crate) fn load(data: &Path) -> io::Result<Option<Self>> {
         let path = data.join(FILE);
         match fs::read(&path) {
@@ -120,21 +119,21 @@ impl NodeIdentity {
     /// Writes the file (I2, I3).
     ///
     /// # Errors
-    /// Of the files; the one before stays then.
+    /// I/O errors; the previous version then remains.
     pub(crate) fn store(&self, data: &Path) -> io::Result<()> {
         let (dir, spare) = (File::open(data)?, data.join(SPARE));
-        // A process that ended before it could make the names durable: on disk, what is the spare now may still be the file.
+        // If a process exited before it fsynced the exchange, the current spare may still be `node.json` on disk.
         dir.sync_all()?; // I4
         let mut file = File::options().write(true).create(true).truncate(false).open(&spare)?;
         let mut text = serde_json::to_vec_pretty(self)?;
-        // Never shorter than it was: what is given back may not be had again.
+        // Never shrink the file: freed blocks may not be available again.
         let len = usize::try_from(file.metadata()?.len()).unwrap_or(0).max(text.len() + 1).next_multiple_of(BLOCK);
         text.resize(len - 1, b' ');
         text.push(b'\n');
         file.write_all(&text)?;
         file.sync_all()?;
         swap(&spare, &data.join(FILE))?;
-        // Never taken for a full disk: nobody knows which file has which name now.
+        // Never report this as a full disk: it is now unknown which file has which name.
         dir.sync_all().map_err(io::Error::other)
     }
 
@@ -158,11 +157,10 @@ impl NodeIdentity {
         self.incarnation > 0 || self.taking.is_some()
     }
 
-    /// The incarnation that this start of `node` takes, given the cookie and the age that the metadata holds for
-    /// its number.
+    /// The incarnation for this start of `node`, given the cookie and disk version that the metadata holds for its id.
     ///
     /// # Errors
-    /// [`IdentityMismatch`] when the disk is not the one that the region knows, or older.
+    /// [`IdentityMismatch`] when the disk is not the one that the region knows, or is stale.
     pub(crate) fn next_incarnation(
         &self,
         node: NodeId,
@@ -180,7 +178,7 @@ impl NodeIdentity {
         Ok(version.incarnation + 1)
     }
 
-    /// Begins to take the stamp after the one that the metadata holds; to be stored before it is asked for it (I1).
+    /// Marks the stamp after `held` as pending. Store the file before writing that stamp to the metadata (I1).
     pub(crate) fn next_stamp(&mut self, held: u64) -> u64 {
         let next = held + 1;
         (self.stamp, self.stamping) = (held, Some(next));
@@ -188,11 +186,11 @@ impl NodeIdentity {
     }
 }
 
-/// Gives each file the other's name; where that cannot be, `new` takes the name of `old`, and `old` is gone.
+/// Exchanges the two files atomically; if that is not possible, renames `new` over `old`.
 fn swap(new: &Path, old: &Path) -> io::Result<()> {
     match renameat_with(CWD, new, CWD, old, RenameFlags::EXCHANGE) {
         Ok(()) => Ok(()),
-        // There is no `old` yet, or the system does not know this.
+        // `old` does not exist yet, or the exchange is not supported.
         Err(Errno::NOENT | Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => fs::rename(new, old),
         Err(error) => Err(error.into()),
     }

@@ -1,10 +1,10 @@
-//! Stamps: every few seconds a running node raises a number in the metadata and in `node.json`.
+//! Stamps: a counter that a running node increments periodically in the metadata and in `node.json`.
 //!
-//! **What**  A copy of a data folder lacks what was promised after it was made. From before the last start it is told by its
-//! incarnation; from within the life that ended last, by its stamp, if it is older than two stamps. With each stamp the file
-//! gets the addresses of the members, which the next start begins with.
+//! A copy of a data directory lacks the writes acknowledged after it was made. The incarnation reveals a copy from before the
+//! last start; the stamp reveals a copy from the last incarnation, if it is more than two stamps old. Each stamp also saves the
+//! members' addresses for the next start.
 //!
-//! **Not here**  The comparison (`passport`).
+//! **Out of scope**  The comparison (`node_identity`).
 
 use super::node_identity::NodeIdentity;
 use super::startup::AddressBook;
@@ -18,25 +18,25 @@ use std::path::PathBuf;
 use std::time::Duration;
 use tenancy::keys;
 
-/// Between two stamps: three small syncs here and one entry of the metadata.
+/// Each stamp costs three small local fsyncs and one metadata log entry.
 const STAMP_INTERVAL: Duration = Duration::from_secs(10);
 
-/// What the metadata holds, as it answers.
+/// Reads a node's stamp record from the metadata.
 pub(super) async fn fetch(meta: &MetaHandle, node: NodeId) -> MetaResponse {
     meta.request(MetaRequest::Get { key: keys::stamp_key(node) }).await
 }
 
-/// The number in it.
+/// Parses a stamp record.
 pub(super) fn parse(held: &Versioned) -> u64 {
     std::str::from_utf8(&held.value).ok().and_then(|text| text.parse().ok()).unwrap_or_default()
 }
 
-/// A full disk, or a want of descriptors, keeps a node from writing, not from serving.
+/// A full disk or exhausted file descriptors prevent stamping, but the node keeps serving.
 fn is_transient(error: &io::Error) -> bool {
     files::is_full(error) || files::is_out_of_files(error)
 }
 
-/// Stamps until the process ends.
+/// Writes stamps until the process exits.
 pub(crate) async fn run(meta: MetaHandle, data: PathBuf, address_book: AddressBook, mut identity: NodeIdentity) {
     let node = address_book.own();
     let mut ticks = tokio::time::interval(STAMP_INTERVAL);
@@ -48,7 +48,7 @@ pub(crate) async fn run(meta: MetaHandle, data: PathBuf, address_book: AddressBo
         identity.members = address_book.addresses();
         match tokio::task::block_in_place(|| identity.store(&data)) {
             Ok(()) => (),
-            // The file is as it was, and the metadata was not asked.
+            // The file is unchanged, and the metadata was not written.
             Err(error) if is_transient(&error) => {
                 tracing::warn!(
                     "no room for a stamp in node.json: {}; copies of this disk are not told from it meanwhile",
@@ -64,7 +64,7 @@ pub(crate) async fn run(meta: MetaHandle, data: PathBuf, address_book: AddressBo
             None => Compare::Absent { key: key.clone() },
         };
         let writes = vec![Write::Put { key, value: Bytes::from(next.to_string()) }];
-        // Whatever becomes of it, the next round sees.
+        // The next round reads the outcome.
         let _ = meta.request(MetaRequest::Txn { compare: vec![compare], writes }).await;
     }
 }

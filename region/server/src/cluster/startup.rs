@@ -1,4 +1,4 @@
-//! Entering the region at the start of a process: the endpoint, the place, the metadata, the way to the others.
+//! Cluster startup: opens the peer endpoint, obtains a node id, waits for the metadata and registers the node.
 
 use super::calls::{ClusterCall, encode};
 use super::events;
@@ -22,11 +22,11 @@ use std::time::Duration;
 use tenancy::keys;
 use tokio::sync::mpsc;
 
-/// Pause between looks for members and for the metadata.
+/// Delay between attempts to discover members and reach the metadata.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Whom the endpoint dials: what the metadata says, and until then what was found.
+/// The peer addresses that the endpoint dials: from the metadata, and before that from discovery.
 #[derive(Clone)]
 pub(crate) struct AddressBook {
     endpoint: Arc<PeerEndpoint>,
@@ -41,7 +41,7 @@ impl AddressBook {
         book
     }
 
-    /// The address of a node, or that it is gone.
+    /// Sets a node's address; `None` removes the node.
     pub(crate) fn set(&self, node: NodeId, address: Option<String>) {
         if node == self.own {
             return;
@@ -60,7 +60,7 @@ impl AddressBook {
         self.own
     }
 
-    /// A node with another cookie is another disk that claims the number.
+    /// Rejects any disk that claims this node id with a different cookie.
     pub(crate) fn expect_cookie(&self, node: NodeId, cookie: u64) {
         self.endpoint.expect_cookie(node, cookie);
     }
@@ -70,16 +70,16 @@ impl AddressBook {
     }
 }
 
-/// Who this process is in its region.
+/// This process's node id and incarnation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LocalNode {
     pub(crate) node: NodeId,
     pub(crate) incarnation: u64,
-    /// Whether there may be others.
+    /// Whether the region may have other nodes.
     pub(crate) shared: bool,
 }
 
-/// What a process holds of its region before its machines start.
+/// Cluster state of a process before its state machines start.
 pub(crate) struct ClusterStartup {
     pub(crate) endpoint: Arc<PeerEndpoint>,
     pub(crate) events: mpsc::Receiver<events::DecodedEvent>,
@@ -90,10 +90,10 @@ pub(crate) struct ClusterStartup {
 }
 
 impl ClusterStartup {
-    /// Opens the endpoint and finds a place, however long it takes.
+    /// Opens the endpoint and obtains a node id, waiting as long as necessary.
     ///
     /// # Errors
-    /// [`BootError`] when the port is taken, the disk is not this region's, or the configuration can never work.
+    /// [`BootError`] when the port is in use, the disk belongs to another region, or the configuration can never work.
     pub(crate) async fn start(
         config: &ServerConfig,
         identity: &Identity,
@@ -116,7 +116,7 @@ impl ClusterStartup {
         let endpoint = PeerEndpoint::open(peers, call_handler, move |event| events::enqueue(&sender, event));
         let endpoint = Arc::new(endpoint.map_err(|error| BootError::Storage(error.to_string()))?);
         let membership = joining::load_or_join(config, &endpoint, &handler, cookie, folders).await?;
-        // The incarnation that will be taken, as far as this disk can know.
+        // The expected next incarnation, according to this disk.
         let before = membership.identity.taking.unwrap_or(0).max(membership.identity.incarnation);
         let hello =
             Hello { node: Some(membership.node), incarnation: before + 1, cookie: membership.identity.cookie, ..hello };
@@ -127,7 +127,7 @@ impl ClusterStartup {
         Ok(Self { endpoint, events, address_book, membership, handler, hello })
     }
 
-    /// How the metadata store is to be opened.
+    /// The options for opening the metadata store.
     pub(crate) fn meta_options(&self) -> MetaOptions {
         MetaOptions {
             start: if self.membership.identity.founding { Start::Bootstrap } else { Start::Join },
@@ -136,10 +136,10 @@ impl ClusterStartup {
         }
     }
 
-    /// Makes the metadata answer: founds it, or waits until this node is a member and a leader is found.
+    /// Bootstraps the metadata, or waits until this node is a member and there is a leader.
     ///
     /// # Errors
-    /// [`BootError`] when it cannot be founded, or this node was removed.
+    /// [`BootError`] when the bootstrap fails, or this node was removed.
     pub(crate) async fn wait_for_metadata(
         &mut self,
         config: &ServerConfig,
@@ -178,10 +178,10 @@ impl ClusterStartup {
         Ok(())
     }
 
-    /// Takes the next incarnation and says where this process is reached.
+    /// Takes the next incarnation and publishes this process's addresses.
     ///
     /// # Errors
-    /// [`BootError`] when this disk may not take part.
+    /// [`BootError`] when this disk may not participate.
     pub(crate) async fn register(
         &mut self,
         meta: &MetaHandle,
@@ -205,7 +205,7 @@ impl ClusterStartup {
         Ok(me)
     }
 
-    /// Asks the metadata for this node's record, and looks for members meanwhile: they may be what the answer waits for.
+    /// Reads this node's record, and discovers members meanwhile, since the read may depend on reaching them.
     async fn read_own_record(&self, config: &ServerConfig, meta: &MetaHandle) -> MetaResponse {
         let mut request = Box::pin(meta.request(MetaRequest::Get { key: keys::node_key(self.membership.node) }));
         loop {
@@ -216,8 +216,8 @@ impl ClusterStartup {
         }
     }
 
-    /// Takes note of the nodes that dial this one, which may have joined since it was here last, and asks the configured
-    /// addresses who they are: after a start of all nodes nobody else can say it.
+    /// Records the inbound peers, which may have joined while this node was down, and asks the configured addresses for their
+    /// node ids: after a restart of all nodes there is no other source.
     async fn discover_members(&self, config: &ServerConfig) {
         let inbound = self.endpoint.inbound_peers();
         inbound.iter().for_each(|(node, address)| self.address_book.set(*node, Some(address.clone())));
@@ -226,7 +226,7 @@ impl ClusterStartup {
         for address in configured.filter(|address| **address != own && !known.values().any(|k| k == *address)) {
             let request = self.endpoint.call_address(address, encode(&ClusterCall::Standing), CALL_TIMEOUT).await;
             match request {
-                // It says itself where it listens.
+                // Its advertised address takes precedence.
                 Ok((Hello { node: Some(node), .. }, _)) if inbound.contains_key(&node) => (),
                 Ok((Hello { node: Some(node), .. }, _)) => self.address_book.set(node, Some(address.clone())),
                 Ok((Hello { node: None, .. }, _)) | Err(_) => (),

@@ -1,13 +1,12 @@
-//! What the leader of the metadata does about its members: nodes become learners, learners that have caught up voters, and
-//! what was removed leaves.
+//! Raft membership management on the metadata leader: adds learners, promotes them and removes former nodes.
 //!
 //! **Invariants**
-//! - I1  voters are an odd number of nodes, at most [`VOTERS_MAX`]: an even one more would bear no further loss.
-//! - I2  only a node that has taken an incarnation gets a vote: a disk that may have voted says so.
-//! - I3  a voter that is down keeps its vote until its grace is over and another node has got one. Of too many voters one that
-//!   is down goes first: its vote counts for nothing now.
+//! - I1  the number of voters is odd and at most [`VOTERS_MAX`]: one more would tolerate no further failure.
+//! - I2  only a node that has taken an incarnation becomes a voter, so a disk that may have voted records that.
+//! - I3  a voter that is down stays a voter until its grace period is over and a replacement was promoted. If there are
+//!   too many voters, one that is down is demoted first.
 //!
-//! **Not here**  Who counts as alive (`cluster`), how a membership is changed (`meta`).
+//! **Out of scope**  Liveness (`cluster`), the membership change protocol (`meta`).
 
 use super::handler::{list_alive, list_nodes};
 use crate::shard::{NodeHandle, ShardInput};
@@ -18,11 +17,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// More voters make every write slower and bear no more than two losses in practice.
+/// Five voters tolerate two failures, which is enough in practice; more would slow every write.
 const VOTERS_MAX: usize = 5;
-/// The number of voters from which an even one is worth correcting: of two voters neither can be spared.
+/// The smallest even voter count that is reduced: with two voters, neither can be spared.
 const VOTERS_EVEN: usize = 4;
-/// How often the leader looks.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// One change of the membership.
@@ -34,13 +32,13 @@ enum Change {
     Remove(NodeId),
 }
 
-/// What the leader knows of a node that the region knows.
+/// The leader's view of a registered node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct NodeHealth {
     /// It has taken an incarnation.
     started: bool,
     alive: bool,
-    /// It has been down for longer than a voter may be.
+    /// It has been down for longer than the voter grace period.
     lost: bool,
 }
 
@@ -53,13 +51,13 @@ struct Members {
     learners: BTreeSet<NodeId>,
 }
 
-/// How many of so many nodes vote (I1).
+/// The number of voters for a region of this many nodes (I1).
 fn target_voters(nodes: usize) -> usize {
     let most = nodes.min(VOTERS_MAX);
     if most.is_multiple_of(2) { most.saturating_sub(1) } else { most }
 }
 
-/// Waits until a region of so many founders bears the losses that it is meant to bear: before that it is not ready.
+/// Waits until the region has the voters that its number of seed nodes calls for; it is not ready before that.
 pub(crate) async fn wait_for_voters(meta: &MetaHandle, seed_nodes: usize) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL / 6);
     while meta.status().voters.len() < target_voters(seed_nodes) {
@@ -68,7 +66,7 @@ pub(crate) async fn wait_for_voters(meta: &MetaHandle, seed_nodes: usize) {
 }
 
 impl Members {
-    /// The next change towards what the nodes allow; `None` when there is nothing to do.
+    /// The next change toward the target membership; `None` when there is nothing to do.
     fn next_change(&self) -> Option<Change> {
         self.unregistered_member()
             .map(Change::Remove)
@@ -76,7 +74,7 @@ impl Members {
             .or_else(|| self.next_voter_change())
     }
 
-    /// A member that the region does not know any more.
+    /// A Raft member that is no longer registered in the region.
     fn unregistered_member(&self) -> Option<NodeId> {
         let gone = |node: &&NodeId| !self.nodes.contains_key(node);
         let learner = self.learners.iter().find(gone);
@@ -105,7 +103,7 @@ impl Members {
     }
 }
 
-/// Since when this leader has seen nodes down.
+/// When this leader first saw each node down.
 #[derive(Debug, Default)]
 struct DownSince(BTreeMap<NodeId, Instant>);
 
@@ -122,7 +120,7 @@ impl DownSince {
     }
 }
 
-/// Works as long as the store does, and tells the node thread who the members are.
+/// Reconciles the membership while the store runs, and notifies the node thread of changes.
 pub(crate) async fn manage_voters(meta: MetaHandle, node: NodeHandle, grace: Duration) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -152,7 +150,7 @@ pub(crate) async fn manage_voters(meta: MetaHandle, node: NodeHandle, grace: Dur
     }
 }
 
-/// What the metadata says of the nodes; `None` when it does not answer.
+/// Reads the nodes and their liveness; `None` when the metadata is unavailable.
 async fn read_members(
     meta: &MetaHandle,
     downs: &mut DownSince,

@@ -1,12 +1,11 @@
-//! Under which name others reach this machine, when no setting says it.
+//! Detection of the advertised address when none is configured.
 //!
-//! **What**  Pulsar's rule: the host's name, fully qualified where the machine knows it. A name that resolves to nothing here is
-//! no help elsewhere: then the first address that is not loopback. A server that listens on one address is reached there,
-//! and nobody is asked.
+//! As in Pulsar, it is the host name, fully qualified if possible. If that name does not resolve locally, the first non-loopback
+//! address is used. A server bound to a specific address advertises that address without any lookup.
 //!
 //! **Invariants**
-//! - I1  the machine is asked once, at the start, and at most for [`LOOKUP_TIMEOUT`]: whatever is told to others names one host.
-//! - I2  every name is asked for by itself: one whose answer stays away hides no other.
+//! - I1  detection runs once, at startup, for at most [`LOOKUP_TIMEOUT`], so all advertised URLs name the same host.
+//! - I2  each name is resolved independently: a lookup that hangs does not block the others.
 
 use super::ServerConfig;
 use std::collections::BTreeMap;
@@ -16,29 +15,29 @@ use tokio::runtime::Runtime;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout_at};
 
-/// A resolver that does not answer keeps nobody from starting.
+/// An unresponsive resolver must not block startup.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// What the machine says of itself.
+/// The names and addresses of this host.
 #[derive(Clone, Debug, Default)]
 struct HostInfo {
     name: String,
-    /// What its name resolves to here.
+    /// The addresses that its name resolves to locally.
     addresses: Vec<IpAddr>,
-    /// The name that the first of them has.
+    /// The reverse lookup of the first address.
     full_name: Option<String>,
-    /// Of its network interfaces.
+    /// The addresses of its network interfaces.
     interfaces: Vec<IpAddr>,
-    /// What the hosts of the founders resolve to here.
+    /// The addresses that the seed nodes' hosts resolve to locally.
     seed_addresses: BTreeMap<String, Vec<IpAddr>>,
 }
 
-/// A host as it stands in URLs and before a port: an IPv6 address has brackets.
+/// Formats a host for a URL or `host:port`: an IPv6 address gets brackets.
 pub(crate) fn url_host(host: &str) -> String {
     if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_owned() }
 }
 
-/// `host:port` of a node with the brackets that an IPv6 address may lack.
+/// Normalizes a node's `host:port` by adding missing IPv6 brackets.
 pub(super) fn node_address(text: String) -> String {
     match text.rsplit_once(':') {
         Some((host, port)) => format!("{}:{port}", url_host(host)),
@@ -52,17 +51,17 @@ fn host_of(address: &str) -> &str {
 }
 
 impl ServerConfig {
-    /// Whether others cannot be told where this process listens before the machine was asked for its name.
+    /// Whether the advertised host must be detected.
     pub(super) fn needs_host_detection(&self) -> bool {
         self.advertised.is_none() && self.bind.is_unspecified()
     }
 
-    /// Name or address that others are told, as it stands in URLs.
+    /// The advertised host, in URL form.
     pub(crate) fn host(&self) -> String {
         url_host(&self.advertised.clone().unwrap_or_else(|| self.bind.to_string()))
     }
 
-    /// Finds the name of a server that listens on all addresses and was given none (I1). False when it needs none.
+    /// Detects the host of a server that binds all addresses and has none configured (I1). Returns whether it ran.
     pub(crate) fn detect_host(&mut self, pool: &Runtime) -> bool {
         if !self.needs_host_detection() {
             return false;
@@ -83,13 +82,13 @@ impl ServerConfig {
     }
 }
 
-/// Who knows which names belong to which addresses. An answer may take long.
+/// Forward and reverse name resolution. Calls may block for a long time.
 trait Resolver: Clone + Send + 'static {
     fn addresses(&self, host: &str) -> Vec<IpAddr>;
     fn name(&self, address: IpAddr) -> Option<String>;
 }
 
-/// The system, which may ask a name server.
+/// The system resolver, which may query DNS.
 #[derive(Clone)]
 struct SystemResolver;
 
@@ -104,13 +103,13 @@ impl Resolver for SystemResolver {
     }
 }
 
-/// An answer that is there in time.
+/// The lookup's result, if it completes before `until`.
 async fn result_by<T>(lookup: JoinHandle<T>, until: Instant) -> Option<T> {
     timeout_at(until, lookup).await.ok()?.ok()
 }
 
 impl HostInfo {
-    /// Asks for all names at once and keeps what is known when the time is over (I2).
+    /// Resolves all names concurrently and keeps the results that arrive in time (I2).
     async fn detect(name: String, seeds: Vec<String>, resolver: impl Resolver, time: Duration) -> Self {
         let until = Instant::now() + time;
         let resolve = |host: &str| {
@@ -130,7 +129,7 @@ impl HostInfo {
         Self { name, addresses, full_name, interfaces: interfaces(), seed_addresses: known }
     }
 
-    /// The host to name, and what speaks against it.
+    /// The host to advertise, and a warning if it is a fallback.
     fn host(&self, bind: IpAddr) -> (String, Option<String>) {
         let reached = |address: &&IpAddr| bind.is_ipv6() || address.is_ipv4();
         let is_local = self.name.is_empty() || self.name == "localhost" || self.name.starts_with("localhost.");
@@ -149,7 +148,7 @@ impl HostInfo {
         (found.unwrap_or(only_here).to_string(), Some(warning))
     }
 
-    /// This node's entry among the founders, however it names the machine: all of them must write the same list.
+    /// Finds this node in the seed node list under any of its names, since all nodes must use the same list.
     fn own_seed_entry(&self, seeds: &[String], port: u16, host: &str, bind: IpAddr) -> Option<String> {
         let is_this_node = |entry: &&String| {
             let Some((name, entry_port)) = entry.rsplit_once(':') else { return false };
@@ -162,7 +161,7 @@ impl HostInfo {
     }
 }
 
-/// Addresses that others may use: those of a link alone need its name beside them.
+/// The interface addresses, except link-local ones, which need a scope id.
 fn interfaces() -> Vec<IpAddr> {
     let of_link = |address: &IpAddr| match address {
         IpAddr::V4(address) => address.is_link_local(),
@@ -192,7 +191,7 @@ mod tests {
         }
     }
 
-    /// Names of a test; some are never answered while it runs.
+    /// A resolver whose `silent` names hang until the test ends.
     #[derive(Clone)]
     struct FakeResolver {
         silent: &'static [&'static str],
@@ -226,7 +225,7 @@ mod tests {
         for silent in [&["m-1.m"][..], &["m-1.m", "10.0.0.7"], &["m-0"]] {
             let (end, ended) = sync_channel(1);
             let resolver = FakeResolver { silent, end: Arc::new(Mutex::new(ended)) };
-            // Only what is silent needs it.
+            // Only hanging lookups run into this timeout.
             let time = Duration::from_secs(1);
             let found = pool.block_on(HostInfo::detect("m-0".to_owned(), seeds.to_vec(), resolver, time));
             drop(end);

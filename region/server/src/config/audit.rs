@@ -1,33 +1,33 @@
-//! Where the audit log goes and how much of it is kept.
+//! Audit log settings: destination and retention.
 
 use super::{ConfigError, ServerConfig};
 use std::path::PathBuf;
 
-/// Smallest file that is worth its rotation.
+/// Minimum file size for rotation.
 const FILE_BYTES_MIN: u64 = 64 * 1024;
-/// Most files of one kind: they are numbered, and each rotation renames all of them.
+/// Maximum files per kind; each rotation renames all of them.
 const FILES_MAX: u32 = 1000;
 
-/// Where lines go.
+/// The destination of audit lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum AuditTarget {
     /// `DATA/audit`.
     #[default]
     DataDir,
     Dir(PathBuf),
-    /// Standard error, between the lines of the log.
+    /// Standard error, interleaved with the server log.
     Stderr,
 }
 
-/// What is told of refusals and changes.
+/// Audit log settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuditConfig {
-    /// `None`: as soon as somebody is asked who they are.
+    /// `None`: enabled whenever authentication is.
     pub enabled: Option<bool>,
     pub target: AuditTarget,
-    /// A file that has grown beyond it is put aside.
+    /// The size at which a file is rotated.
     pub file_bytes_max: u64,
-    /// So many files of changes are kept, and as many of refusals.
+    /// The number of files kept for changes, and likewise for denials.
     pub files_max: u32,
 }
 
@@ -38,7 +38,7 @@ impl Default for AuditConfig {
 }
 
 impl AuditTarget {
-    /// A folder, or the word `stderr`. A folder of that name is written `./stderr`.
+    /// Parses a directory path or `stderr`. A directory of that name is written `./stderr`.
     pub(super) fn parse(text: &str) -> Self {
         match text {
             "" => Self::DataDir,
@@ -49,7 +49,7 @@ impl AuditTarget {
 }
 
 impl ServerConfig {
-    /// Whether there is an audit log.
+    /// Whether the audit log is enabled.
     pub fn is_audited(&self) -> bool {
         self.audit.enabled.unwrap_or(self.auth.authentication_enabled)
     }

@@ -1,9 +1,9 @@
-//! Who may connect and do what, and what that makes of the settings.
+//! Authentication and authorization settings, and the authenticator built from them.
 //!
 //! **Invariants**
-//! - A1  `authenticationProviders` decides which ways to log in are offered; without it all that are configured.
-//! - A2  a way that is named there and lacks something stops the start, and the error names what is missing; for tokens and
-//!   passwords it is a warning as long as somebody can log in otherwise.
+//! - A1  `authenticationProviders` selects the enabled providers; without it, all configured providers are enabled.
+//! - A2  a listed provider that is not fully configured fails startup, and the error names the missing setting; for tokens
+//!   and passwords it is only a warning if clients can authenticate in another way.
 
 use super::{ConfigError, ServerConfig};
 use ::auth::{
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use tenancy::{Authorization, ProxyRules};
 
-/// A way to log in that `authenticationProviders` can name.
+/// An authentication provider that `authenticationProviders` can list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AuthProvider {
     Token,
@@ -23,21 +23,21 @@ pub enum AuthProvider {
     Tls,
 }
 
-/// Who may connect and do what.
+/// Authentication and authorization settings.
 #[derive(Clone, Debug, Default)]
 pub struct AuthConfig {
     pub authentication_enabled: bool,
     pub authorization_enabled: bool,
     /// Whether all roles of a token count, as under Pulsar's `MultiRolesTokenAuthorizationProvider`.
     pub multi_roles: bool,
-    /// Whether `/metrics` asks who is reading.
+    /// Whether `/metrics` requires authentication.
     pub authenticate_metrics: bool,
     /// The roles that may then read all of it, besides super users.
     pub metrics_roles: BTreeSet<String>,
-    /// Empty: every way that is configured (A1).
+    /// Empty: every configured provider (A1).
     pub providers: BTreeSet<AuthProvider>,
     pub super_user_roles: BTreeSet<String>,
-    /// Who may connect for others.
+    /// The proxies that may connect on behalf of other principals.
     pub proxies: ProxyRules,
     pub anonymous_user_role: Option<String>,
     /// Keys that verify tokens.
@@ -45,24 +45,24 @@ pub struct AuthConfig {
     pub token_auth_claim: Option<String>,
     pub token_audience_claim: Option<String>,
     pub token_audience: Option<String>,
-    /// How much clocks may differ, in seconds.
+    /// Allowed clock skew.
     pub token_clock_skew_s: u64,
     pub issuers: IssuersConfig,
     /// Content of an htpasswd file.
     pub basic_users: Option<String>,
 }
 
-/// OpenID Connect: whose tokens are believed, and how their keys are fetched.
+/// OpenID Connect: the trusted issuers, and how their keys are fetched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IssuersConfig {
     pub rules: OpenIdConfig,
-    /// Who vouches for the issuers' servers; the authorities that this machine trusts when `None`.
+    /// CA file for the issuers' servers; `None` uses the system trust store.
     pub trust: Option<PathBuf>,
-    /// Keys are fetched anew after so many seconds.
+    /// Interval between key refreshes.
     pub refresh_s: u64,
-    /// Longest that a connection may take, milliseconds.
+    /// Connect timeout.
     pub connect_ms: u64,
-    /// Longest that an answer may take, milliseconds.
+    /// Response timeout.
     pub read_ms: u64,
 }
 
@@ -75,7 +75,7 @@ impl Default for IssuersConfig {
 }
 
 impl AuthConfig {
-    /// Whether a way is offered (A1, A2). `missing` says what a way needs that is not `configured`.
+    /// Whether a provider is enabled (A1, A2). `missing` is the message for a listed provider that is not `configured`.
     fn is_enabled(&self, provider: AuthProvider, configured: bool, missing: &str) -> Result<bool, ConfigError> {
         if self.providers.is_empty() {
             return Ok(configured);
@@ -119,7 +119,7 @@ impl AuthConfig {
         verifier.map(Some).map_err(|error| ConfigError::new("tokenSecretKey/tokenPublicKey", error.to_string()))
     }
 
-    /// Whether tokens of issuers are accepted.
+    /// Whether OpenID Connect tokens are accepted.
     pub(crate) fn is_open_id_enabled(&self) -> Result<bool, ConfigError> {
         let rules = &self.issuers.rules;
         let configured = !rules.issuers.is_empty() || !rules.audiences.is_empty();

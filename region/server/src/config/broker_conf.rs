@@ -1,7 +1,7 @@
-//! The syntax of a Pulsar `broker.conf`, which is that of `java.util.Properties`.
+//! Parser for Pulsar's `broker.conf`, which has the syntax of `java.util.Properties`.
 //!
-//! **What**  A key ends at the first unescaped `=`, `:` or whitespace. A line that ends in an odd number of backslashes continues on
-//! the next. `#` and `!` start a comment line. Backslash escapes work in keys and values. Unlike in Java, UTF-8, UTF-16 with a byte
+//! A key ends at the first unescaped `=`, `:` or whitespace. A line that ends in an odd number of backslashes continues on the
+//! next. `#` and `!` start a comment line. Backslash escapes work in keys and values. Unlike in Java, UTF-8, UTF-16 with a byte
 //! order mark and Unicode whitespace are recognized too.
 
 /// One setting.

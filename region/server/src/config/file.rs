@@ -1,4 +1,4 @@
-//! The TOML file: every key must be known; errors name file, line and what was probably meant.
+//! The TOML configuration file. Unknown keys are errors that name the file, the line and the likely intended key.
 
 use super::ConfigError;
 use super::settings::{self, Setting};
@@ -14,17 +14,17 @@ pub(super) struct TomlEntry {
     pub(super) location: String,
 }
 
-/// Sections whose keys may also stand at the top of a file.
+/// The section whose keys may also appear at the top level.
 const TOP: &str = "server";
 
-/// The row of a setting; `section` may be empty for the settings of the server itself. Dashes count as underscores.
+/// Looks up a setting; `section` may be empty for `[server]`. Dashes count as underscores.
 pub(super) fn find(section: &str, key: &str) -> Option<&'static Setting> {
     let section = if section.is_empty() { TOP } else { section };
     let key = key.replace('-', "_");
     settings::all().find(|setting| setting.section == section && setting.key == key)
 }
 
-/// What to say about a name that is in no row.
+/// The error message for an unknown key, with a suggestion if one is close.
 pub(super) fn unknown_key_message(section: &str, key: &str) -> String {
     let wanted = if section.is_empty() { key.to_owned() } else { format!("{section}.{key}") }.replace('-', "_");
     let names = settings::all().map(|setting| {
@@ -41,7 +41,7 @@ pub(super) fn unknown_key_message(section: &str, key: &str) -> String {
     }
 }
 
-/// Reads a file.
+/// Parses a file.
 pub(super) fn entries(source: &str, content: &str) -> Result<Vec<TomlEntry>, ConfigError> {
     let root = DeTable::parse(content).map_err(|error| {
         let line = error.span().map_or(1, |span| line_of(content, span.start));
@@ -107,7 +107,7 @@ fn line_of(content: &str, offset: usize) -> usize {
     content.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1
 }
 
-/// Single letters to insert, remove or replace to make `b` of `a`.
+/// The Levenshtein distance between `a` and `b`.
 pub(super) fn edit_distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();

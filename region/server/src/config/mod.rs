@@ -1,7 +1,7 @@
-//! What a server is told.
+//! Server configuration.
 //!
-//! **What**  [`ServerConfig`] is the checked result; [`Settings`] puts it together from a Pulsar `broker.conf`, a TOML file,
-//! the environment and flags, the later ones winning. The one list of setting names is in `settings`.
+//! [`ServerConfig`] is the validated result; [`Settings`] builds it from a Pulsar `broker.conf`, a TOML file, the environment and
+//! flags, in increasing precedence. All setting names are listed in `settings`.
 
 mod address;
 mod audit;
@@ -33,7 +33,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use tenancy::BrokerDefaults;
 
-/// Largest message that every part of its way takes: a consumer's connection holds one beside what its client has not read.
+/// The largest message that every component accepts: a consumer's write buffer holds one on top of its unread window.
 pub(crate) const MESSAGE_BYTES_MAX: u32 = 11 << 20;
 
 /// Everything that a server needs to start.
@@ -44,62 +44,62 @@ pub struct ServerConfig {
     /// `None`: derived from the region's name at the first start, and kept.
     pub region_number: Option<RegionId>,
     pub bind: IpAddr,
-    /// Name or address that others are told. `None`: the bind address, or the host's name when that is all addresses.
+    /// The advertised name or address. `None`: the bind address, or the host name when binding all addresses.
     pub advertised: Option<String>,
-    /// `None`: no port for Pulsar clients in clear.
+    /// `None`: no plaintext Pulsar port.
     pub pulsar_port: Option<u16>,
-    /// `None`: no port for HTTP in clear.
+    /// `None`: no plaintext HTTP port.
     pub http_port: Option<u16>,
     pub quic_port: u16,
-    /// Listen on other addresses than loopback although nobody is asked who they are.
+    /// Allow a non-loopback address without authentication.
     pub insecure: bool,
-    /// Tenant `public` and its like at the first start.
+    /// Create the default tenants and namespaces, such as `public/default`, at the first start.
     pub create_defaults: bool,
     pub auth: AuthConfig,
     pub tls: TlsConfig,
     pub encryption: EncryptionConfig,
     pub message_bytes_max: u32,
-    /// The region's settings, such as what holds for topics and namespaces without policies of their own.
+    /// Region-wide settings, such as the defaults for topics and namespaces without their own policies.
     pub topics: BrokerDefaults,
-    /// Credentials are looked at this often, seconds.
+    /// Interval between rechecks of client credentials.
     pub auth_check_s: u64,
     pub keep_alive_s: u64,
-    /// Clients hear that a key keeps its order through a negative acknowledgement.
+    /// Announce to clients that negative acknowledgements preserve per-key order.
     pub ordered_negative_ack: bool,
-    /// Topics that hold messages are loaded although no client asks for them.
+    /// Load topics that have a backlog even if no client uses them.
     pub load_backlogs: bool,
     pub node: NodeConfig,
     pub replication: ReplicationConfig,
     pub deduplication: DeduplicationConfig,
     pub audit: AuditConfig,
     pub metrics: broker::stats::MetricsOptions,
-    /// The speed of the network, in place of what its interfaces say.
+    /// Overrides the network speed that the interfaces report.
     pub network_gbps: Option<f64>,
-    /// `None`: no spans are made.
+    /// `None`: tracing is disabled.
     pub traces: Option<TracesConfig>,
-    /// Which of OpenTelemetry's variables are not followed, and why.
+    /// A warning about OpenTelemetry variables that are ignored.
     pub traces_warning: Option<String>,
 }
 
-/// What holds for topics whose policies do not say anything else.
+/// Deduplication defaults for topics whose policies do not override them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeduplicationConfig {
     pub enabled: bool,
-    /// 0: after so many entries alone.
+    /// 0: take snapshots only by `entries_interval`.
     pub snapshot_interval_s: u32,
     pub entries_interval: u32,
     pub inactivity_minutes: u32,
 }
 
-/// The line to other regions.
+/// Settings of the links to other regions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicationConfig {
     pub congestion: quic::Congestion,
-    /// What producers did not compress is compressed on its way.
+    /// Compress messages in transit that producers did not compress.
     pub compression: bool,
 }
 
-/// A setting that cannot be used: which one, why, what to do.
+/// An invalid setting, with the rule that it breaks and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{setting}: {rule}")]
 pub struct ConfigError {
@@ -162,7 +162,7 @@ impl ServerConfig {
         }
     }
 
-    /// Checks what the settings say together.
+    /// Validates the combination of settings.
     ///
     /// # Errors
     /// The first rule that is broken.
@@ -186,7 +186,7 @@ impl ServerConfig {
         self.check_node()
     }
 
-    /// Announces to clients no more than can be delivered: they cut what is larger, or refuse it.
+    /// Caps the announced message size at what can be delivered; clients chunk or reject larger messages.
     pub(crate) fn clamp_message_size(&mut self) {
         if self.message_bytes_max > MESSAGE_BYTES_MAX {
             tracing::warn!(

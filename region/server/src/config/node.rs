@@ -1,37 +1,37 @@
-//! What makes this process one node of several.
+//! `[node]` settings for multi-node regions.
 
 use super::{ConfigError, ServerConfig};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-/// What makes this process one node of several.
+/// Settings of one node in a multi-node region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeConfig {
-    /// Node-to-node addresses (`host:port`) of the nodes that found the region together, the same list on each of them.
+    /// Peer addresses (`host:port`) of the nodes that bootstrap the region (`founders`); the same list on each of them.
     pub seed_nodes: Vec<String>,
     /// Node-to-node addresses of nodes to join, for a node that comes later.
     pub join: Vec<String>,
     /// TCP port for the other nodes of the region.
     pub peer_port: u16,
-    /// How the founders' list names this node, where that is another name than the one it found for itself at the start.
+    /// This node's entry in the seed node list, if that differs from its detected name.
     pub own_address: Option<String>,
-    /// Rack or availability zone: the copies of an entry are spread over as many as there are.
+    /// Rack or availability zone: the replicas of an entry are spread over as many zones as possible.
     pub zone: Option<String>,
-    /// How long a voter of the metadata may be down before a node that is not down takes its vote, in seconds.
+    /// How long a metadata voter may be down before a live node replaces it.
     pub voter_grace_s: u64,
-    /// The folder of the region's certificate authority, the same on every node; `DATA/identity` when `None`.
+    /// The directory of the region's CA, with the same contents on every node; `DATA/identity` when `None`.
     pub identity: Option<PathBuf>,
     /// Whether entries travel encrypted between the nodes of the region.
     pub encrypt_entries: bool,
-    /// How long a node may be down before others take the places of its bookie, seconds.
+    /// How long a node may be down before its bookie's ledgers are re-replicated.
     pub lost_after_s: u64,
-    /// How fast lost copies are made again, bytes per second.
+    /// Rate limit for re-replication.
     pub repair_bytes_per_s: u64,
-    /// After how long a process that stands still is killed, milliseconds; 0: never.
+    /// How long the process may be stalled before the watchdog kills it; 0: never.
     pub watchdog_ms: u64,
     /// Whether the only node of a region has a watchdog too, so that its clients reconnect to another region.
     pub watchdog_single_node: bool,
-    /// How often nodes compare what they serve, seconds.
+    /// Interval of the load balancer.
     pub balance_interval_s: u64,
 }
 

@@ -1,7 +1,7 @@
-//! Mistakes in a `broker.conf` that would silently turn a security setting off.
+//! Detection of `broker.conf` mistakes that would silently turn a security setting off.
 //!
-//! **What**  Unknown keys are normally ignored, because Pulsar has hundreds that Meridian does not need. An unknown key that
-//! resembles a security setting stops the start instead.
+//! Unknown keys are normally ignored, because Pulsar has hundreds that Meridian does not need. An unknown key that resembles a
+//! security setting fails startup instead.
 //!
 //! **Tests**  `broker_conf/tests.rs`.
 

@@ -1,8 +1,8 @@
-//! The tables of settings, one a section: their names in TOML, in the environment and in Pulsar's files, and what each sets.
+//! Setting tables, one per section: each setting's name in TOML, the environment and Pulsar's files, and its setter.
 //!
 //! **Invariants**
-//! - I1  a name that is in no row is refused (TOML, environment) or listed (Pulsar's files), never dropped silently.
-//! - I2  a value is applied in one place, whatever it was written in.
+//! - I1  an unknown name is rejected (TOML, environment) or reported (Pulsar's files), never dropped silently.
+//! - I2  a value is applied by the same code, whatever its source.
 //! - I3  an error about a line of a Pulsar file never quotes its value, which may be a secret on the wrong line.
 
 mod audit;
@@ -27,7 +27,7 @@ use tenancy::{RegionSetting, SettingScope};
 /// Prefix of environment variables: `MERIDIAN_SECTION__KEY`.
 const ENV_PREFIX: &str = "MERIDIAN_";
 
-/// A server's configuration while it is put together. Call the sources in order of rising precedence.
+/// Builder for a server's configuration. Apply the sources in order of increasing precedence.
 #[derive(Debug)]
 pub struct Settings {
     pub(super) config: ServerConfig,
@@ -36,7 +36,7 @@ pub struct Settings {
     ignored: Vec<String>,
 }
 
-/// Places of keys and files, read once everything is known.
+/// Locations of keys and password files, which are read after all sources are applied.
 #[derive(Debug, Default)]
 pub(super) struct KeySources {
     secret: Option<String>,
@@ -45,7 +45,7 @@ pub(super) struct KeySources {
     basic: Option<String>,
 }
 
-/// What some editors put in front of a text, also of one that becomes an environment variable.
+/// Some editors prepend this to a file, from where it can also reach an environment variable.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A value that no setting with a rule accepts.
@@ -102,7 +102,7 @@ impl Settings {
         self.properties(&path.display().to_string(), &read_text(path, broker_conf::decode)?)
     }
 
-    /// Takes the decoded content of such a file.
+    /// Applies the decoded contents of a `broker.conf`.
     pub(super) fn properties(&mut self, source: &str, content: &str) -> Result<(), ConfigError> {
         let entries = broker_conf::entries(content).map_err(|broker_conf::BadEscape(line)| {
             let rule = r"\u must be followed by four hexadecimal digits; write \\ for a backslash";
@@ -126,7 +126,7 @@ impl Settings {
                 self.ignored.extend(entry.label()); // I1
                 continue;
             };
-            // An empty value is how Pulsar's file writes "the default", and for a port that there is none.
+            // In Pulsar's files an empty value means the default, except for a port, which it disables.
             if !entry.value.trim().is_empty() || setting.key.ends_with("_port") {
                 self.apply_without_quoting(setting, entry.value.trim(), &format!("{location}: {}", entry.key))?;
             }
@@ -180,17 +180,17 @@ impl Settings {
         Ok(())
     }
 
-    /// Takes one value by its name in TOML, for flags. `place` is how the user knows the setting.
+    /// Applies one value by its TOML name, for flags. `location` names the setting in errors.
     ///
     /// # Errors
-    /// [`ConfigError`] for a value that cannot be used.
+    /// [`ConfigError`] for an invalid value.
     pub fn set(&mut self, section: &str, key: &str, value: &str, location: &str) -> Result<(), ConfigError> {
         let setting = file::find(section, key)
             .ok_or_else(|| ConfigError::new(location, file::unknown_key_message(section, key)))?;
         self.apply(setting, value, location)
     }
 
-    /// The one place (I2).
+    /// Applies a value from any source (I2).
     fn apply(&mut self, setting: &Setting, value: &str, location: &str) -> Result<(), ConfigError> {
         let value = value.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK);
         let applied = match setting.apply {
@@ -200,7 +200,7 @@ impl Settings {
         applied.map_err(|rule| ConfigError::new(location, rule))
     }
 
-    /// Reads keys and files, checks everything together. The second part are keys of Pulsar's file that mean nothing here.
+    /// Reads key files and validates the result. Also returns the ignored keys of Pulsar's file.
     ///
     /// # Errors
     /// [`ConfigError`] for a key that cannot be read or settings that contradict each other.
@@ -239,7 +239,7 @@ pub fn read_key(setting: &str, source: &str) -> Result<Vec<u8>, ConfigError> {
     let parsed = KeySource::parse(source).map_err(|error| ConfigError::new(setting, error.to_string()))?;
     let path = match parsed {
         KeySource::Inline(content) => return Ok(content),
-        // A random key begins with no folder of this machine; the path of a missing file does.
+        // A random Base64 key does not start with an existing directory, but the path of a missing file does.
         KeySource::FileOrInline { path, content } if !has_existing_prefix(Path::new(&path)) => return Ok(content),
         KeySource::FileOrInline { path, .. } | KeySource::File(path) => path,
     };
@@ -248,12 +248,12 @@ pub fn read_key(setting: &str, source: &str) -> Result<Vec<u8>, ConfigError> {
     })
 }
 
-/// Whether a path, or a folder on its way, exists.
+/// Whether a path or one of its parent directories exists.
 fn has_existing_prefix(path: &Path) -> bool {
     path.ancestors().any(|part| part.as_os_str().len() > 1 && part.exists())
 }
 
-/// The one place that reads text files: byte-order marks and the line ends of other systems end here.
+/// Reads a configuration file, normalizing byte order marks and line endings.
 fn read_text(path: &Path, decode: fn(&[u8]) -> Option<String>) -> Result<String, ConfigError> {
     let location = path.display().to_string();
     let bytes =

@@ -1,4 +1,4 @@
-//! How settings are read, and what is said about those that cannot be.
+//! Loading of settings, and errors for invalid ones.
 
 use super::file::edit_distance;
 use super::{DeduplicationConfig, ReplicationConfig, ServerConfig, Settings};
@@ -289,7 +289,7 @@ fn the_largest_message_fits_every_component_limit() {
     let mut config = with_seed_nodes(&[]);
     config.message_bytes_max = 50 << 20;
     config.clamp_message_size();
-    // What stands around a body: the stored head, and the fields of a frame.
+    // Add the overhead: the stored header and the frame fields.
     let entry = u64::from(wire::frame::body_bytes_max(config.message_bytes_max)) + 1024;
     let limits = [
         ("the log of a bookie", u64::from(bookie::BookieOptions::standard().entry_bytes_max)),

@@ -1,34 +1,34 @@
-//! The encrypted ports: what they are told, and what that makes together with the other settings.
+//! TLS port settings and their validation.
 
 use super::{ConfigError, ServerConfig};
 use ::tls::{ClientAuth, FileError, ProtocolSettings, ServerTlsOptions};
 use std::path::PathBuf;
 
-/// Ports that clients of Apache Pulsar expect behind TLS.
+/// Pulsar's default TLS port for the binary protocol.
 pub(super) const PULSAR_TLS_PORT: u16 = 6651;
-/// The usual port for the admin API behind TLS.
+/// The default HTTPS port of the admin API.
 pub(super) const HTTPS_PORT: u16 = 8443;
 
-/// The encrypted ports.
+/// Settings of the TLS ports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TlsConfig {
     /// `None`: no such port.
     pub pulsar_port: Option<u16>,
     pub https_port: Option<u16>,
-    /// Make an authority and a certificate in the data folder; the usual ports unless others are given.
+    /// Generate a CA and a certificate in the data directory, and use the default ports unless others are set.
     pub automatic: bool,
     pub certificate: Option<PathBuf>,
     pub key: Option<PathBuf>,
-    /// Who vouches for clients.
+    /// CA file for client certificates.
     pub client_trust: Option<PathBuf>,
-    /// Who vouches for the HTTPS ports of other nodes and regions, which the console asks.
+    /// CA file for the HTTPS ports of other nodes and regions, which the console calls.
     pub server_trust: Option<PathBuf>,
     pub client_auth: ClientAuth,
     pub pulsar_rules: ProtocolSettings,
     pub web_rules: ProtocolSettings,
-    /// Versions and suites that were asked for and are not spoken here.
+    /// Configured versions and cipher suites that are not supported.
     pub ignored: Vec<String>,
-    /// A change of the files is noticed within so many seconds at the latest.
+    /// Maximum delay until changed certificate files are noticed.
     pub refresh_check_s: u64,
 }
 
@@ -38,7 +38,7 @@ impl TlsConfig {
         self.pulsar_port.is_some() || self.https_port.is_some()
     }
 
-    /// What the files are read with; `None` while no port needs them.
+    /// The options for loading the certificate files; `None` if no port needs them.
     pub fn options(&self) -> Option<ServerTlsOptions> {
         let (Some(certificate), true) = (&self.certificate, self.is_enabled()) else { return None };
         Some(ServerTlsOptions {
@@ -52,7 +52,7 @@ impl TlsConfig {
         })
     }
 
-    /// Names the setting that a file came from.
+    /// Converts a file error into an error that names the file's setting.
     pub fn config_error(&self, error: &FileError) -> ConfigError {
         let is = |path: &Option<PathBuf>| path.as_ref() == Some(&error.path);
         let setting = if is(&self.certificate) {
@@ -67,7 +67,7 @@ impl TlsConfig {
 }
 
 impl ServerConfig {
-    /// The ports that follow from `--tls`.
+    /// Sets the default ports that `--tls` implies.
     pub(super) fn apply_tls_defaults(&mut self) {
         let tls = &mut self.tls;
         if tls.automatic {
@@ -76,13 +76,13 @@ impl ServerConfig {
         }
     }
 
-    /// The folder of the certificates that `--tls` makes, if it does.
+    /// The directory of the certificates that `--tls` generates, if any.
     pub fn generated_certificate_dir(&self) -> Option<PathBuf> {
         let makes = self.tls.automatic && self.tls.certificate.is_none() && self.tls.is_enabled();
         makes.then(|| self.data.join("tls"))
     }
 
-    /// What is permitted and probably not meant, one line each.
+    /// Warnings about settings that are valid but probably unintended, one line each.
     pub fn warnings(&self) -> Vec<String> {
         let mut doubts = Vec::from_iter(self.traces_warning.clone());
         let tls = &self.tls;

@@ -1,10 +1,10 @@
-//! Where spans go, if anywhere.
+//! OpenTelemetry trace exporter settings.
 //!
-//! **What**  `[tracing]` says it; OpenTelemetry's usual variables fill in what that leaves open.
+//! `[tracing]` takes precedence; the standard `OTEL_*` variables supply what it leaves unset.
 //!
 //! **Invariants**
-//! - I1  what `[tracing]` gets wrong ends the start. The variables may be meant for other programs: what cannot be used of them
-//!   is told, and turns tracing off if the collector cannot be reached without it.
+//! - I1  an error in `[tracing]` fails startup. The variables may be meant for other programs, so an invalid one only
+//!   causes a warning, and disables tracing if the collector cannot be reached without it.
 //! - I2  no message quotes an address or a header: both may hold a secret.
 
 use super::ConfigError;
@@ -38,7 +38,7 @@ pub struct TracesConfig {
     pub(crate) timeout: Duration,
 }
 
-/// The settings as they are written.
+/// The unparsed settings.
 #[derive(Debug, Default)]
 pub(super) struct RawTracesConfig {
     /// Empty: off, whatever the variables say.

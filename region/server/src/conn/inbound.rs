@@ -1,11 +1,11 @@
-//! The reader of one connection, on the pool or on the node's thread.
+//! The reader of one connection, running on the pool or on the node thread.
 //!
-//! **States**  reading on the pool ⇄ visiting the node's thread; over (closed, cut, or what came was garbage): reads no more.
+//! **States**  on the pool ⇄ on the node thread; finished (closed, aborted, or a protocol error).
 //!
 //! **Invariants**
-//! - I1  the node's thread reads only from peers that it knows, in pieces of at most [`NODE_READ_BYTES`].
-//! - I2  whoever is silent holds no memory for reading.
-//! - I3  a reader that moves takes along what has arrived (`transport`).
+//! - I1  the node thread reads only from authenticated peers, at most [`NODE_READ_BYTES`] at a time.
+//! - I2  an idle connection holds no read buffer.
+//! - I3  a migrating reader keeps its buffered data (`transport`).
 
 use super::{ConnContext, NewConn, peer_not_reading};
 use crate::acceptor::is_tls;
@@ -23,45 +23,43 @@ use tokio::sync::Semaphore;
 use transport::{Socket, SocketReader};
 use wire::frame::{FrameLimits, FrameSplitter, RawFrame};
 
-/// Bytes asked of the socket at once, when no frame has begun.
+/// Maximum read size between frames.
 const READ_BYTES: usize = 256 * 1024;
 const READ_BYTES_MIN: usize = 16 * 1024;
-/// The same behind a frame of at least [`LARGE_BYTES`]: another one probably follows, and only its beginning is copied to
-/// where it will lie alone.
+/// Read size after a frame of at least [`LARGE_BYTES`]: another probably follows, and only its beginning has to be copied to its
+/// own buffer.
 const READ_BYTES_LARGE: usize = 4 * 1024;
 const LARGE_BYTES: usize = 32 * 1024;
-/// Bytes asked of the socket at once on the node's thread.
+/// Read size on the node thread.
 const NODE_READ_BYTES: usize = 32 * 1024;
-/// Frames handed to the node together.
+/// Maximum frames per input to the node.
 const FRAMES_MAX: usize = 256;
-/// So many lots of them may wait for the node.
+/// Maximum inputs of one connection that wait for the node.
 const QUEUED_INPUTS_MAX: usize = 32;
 /// A payload up to this size is always copied out of the read buffer, so that small messages that stay in memory do not
 /// keep whole buffers alive.
 const COPY_BYTES_MAX: usize = 8 * 1024;
 /// The same for a payload that shares its buffer with other frames or unused space.
 const SHARED_COPY_BYTES_MAX: usize = READ_BYTES / 2;
-/// What the command of a usual SEND takes at most.
+/// Upper bound on the size of a typical SEND command.
 const SEND_BYTES_MAX: usize = 64;
 
 thread_local! {
-    /// Where a visitor's bytes arrive before it is known how many there are.
+    /// Scratch buffer for reads on the node thread, whose size is not known in advance.
     static ARRIVALS: RefCell<Vec<u8>> = RefCell::new(vec![0; NODE_READ_BYTES]);
 }
 
 /// Why a reader stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StopReason {
-    /// It is to go on at the other place.
+    /// Reading should continue on the other thread.
     Migrate,
-    /// Nothing more comes.
     Closed,
 }
 
-/// What became of bytes that were read.
+/// The result of forwarding frames to the node.
 enum ForwardOutcome {
     Continue,
-    /// What came was garbage.
     ProtocolError,
     NodeGone,
 }
@@ -76,7 +74,7 @@ pub(super) struct Inbound {
     load: Load,
     message_bytes_max: u32,
     splitter: FrameSplitter,
-    /// The peer is known and may send large frames.
+    /// The peer is authenticated and may send large frames.
     authenticated: bool,
     buffer: BytesMut,
     read_size: usize,
@@ -115,7 +113,7 @@ impl Inbound {
     /// Reads on the pool.
     ///
     /// # Errors
-    /// Of the socket.
+    /// Socket errors.
     pub(super) async fn read(&mut self) -> io::Result<StopReason> {
         loop {
             while self.write_buffer.is_paused() && !self.should_close() {
@@ -126,9 +124,9 @@ impl Inbound {
                 return self.linger().await;
             }
             let room = self.buffer.capacity() - self.buffer.len();
-            // The splitter has made room for a frame that has begun.
+            // For a partial frame, the splitter has already reserved space.
             if self.buffer.is_empty() && room < self.read_size / 2 {
-                self.buffer = BytesMut::with_capacity(self.read_size); // One that grows is as large as it ever was.
+                self.buffer = BytesMut::with_capacity(self.read_size); // `reserve` would restore the buffer's largest size so far.
             } else if room == 0 {
                 self.buffer.reserve(self.read_size);
             }
@@ -154,18 +152,18 @@ impl Inbound {
         }
     }
 
-    /// The same connection, in the runtime of the caller.
+    /// Moves the connection to the caller's runtime.
     ///
     /// # Errors
-    /// Of the socket.
+    /// Socket errors.
     pub(super) fn migrate(self) -> io::Result<Self> {
         Ok(Self { reader: self.reader.migrate()?, ..self }) // I3
     }
 
-    /// Reads on the node's thread, which writes to the socket meanwhile.
+    /// Reads on the node thread, which also writes to the socket meanwhile.
     ///
     /// # Errors
-    /// Of the socket.
+    /// Socket errors.
     pub(super) async fn read_on_node(self) -> io::Result<(Self, StopReason)> {
         let mut migrated = self.migrate()?;
         if !migrated.write_buffer.lend(migrated.reader.socket()) {
@@ -224,14 +222,14 @@ impl Inbound {
         self.failed || self.write_buffer.is_closing() || self.write_buffer.is_aborted()
     }
 
-    /// I2: called when nothing is left to be read.
+    /// I2: called when the socket has no more data.
     fn release_buffer(&mut self) {
         if self.buffer.is_empty() {
             self.buffer = BytesMut::new();
         }
     }
 
-    /// Gives the node all frames that are complete.
+    /// Forwards all complete frames to the node.
     async fn forward_frames(&mut self, read: usize) -> ForwardOutcome {
         self.flow.record_read(read);
         if !self.authenticated && self.write_buffer.is_authenticated() {
@@ -266,7 +264,7 @@ impl Inbound {
         }
     }
 
-    /// Whoever speaks TLS where that is not spoken is told so.
+    /// Replaces the parse error with a clearer one if the client sent TLS to a plaintext port.
     fn explain(&self, parse_error: String) -> String {
         if self.authenticated || !is_tls(&self.buffer) {
             return parse_error;
@@ -277,7 +275,7 @@ impl Inbound {
         reason
     }
 
-    /// Reads no more; the writer ends the connection when it has written what waits.
+    /// Stops reading; the writer closes the connection after flushing.
     async fn linger(&self) -> io::Result<StopReason> {
         if self.write_buffer.is_aborted() {
             return Err(peer_not_reading());
@@ -286,12 +284,12 @@ impl Inbound {
     }
 }
 
-/// Clients leave without a word, under TLS too: frames say themselves whether they are whole.
+/// Clients often close without close_notify. That is safe, because truncated frames are detectable.
 fn closed_if_eof(error: io::Error) -> io::Result<StopReason> {
     if error.kind() == io::ErrorKind::UnexpectedEof { Ok(StopReason::Closed) } else { Err(error) }
 }
 
-/// Appends what has arrived, at most [`NODE_READ_BYTES`] (I1).
+/// Appends the available bytes, at most [`NODE_READ_BYTES`] (I1).
 fn receive(reader: &mut SocketReader, buffer: &mut BytesMut) -> io::Result<usize> {
     ARRIVALS.with_borrow_mut(|scratch| {
         let read = reader.try_read(&mut scratch.as_mut_slice())?;
@@ -317,7 +315,7 @@ fn split(splitter: &mut FrameSplitter, buffer: &mut BytesMut, frames: &mut Vec<R
 
 fn detach(frame: RawFrame, copy_bytes_max: usize) -> RawFrame {
     match &frame.payload {
-        // With the command in the copy, no other thread holds the read buffer: it is used again while it is warm.
+        // Copy the command too, so that no other thread holds the read buffer and it can be reused while in the CPU cache.
         Some(payload) if payload.len() <= copy_bytes_max && frame.command.len() <= SEND_BYTES_MAX => {
             let mut own = Bytes::from([&frame.command[..], payload].concat());
             RawFrame { command: own.split_to(frame.command.len()), payload: Some(own) }
@@ -343,7 +341,7 @@ mod tests {
     use tokio::runtime::Handle;
     use tokio::sync::mpsc;
 
-    /// The reader of a plain connection, its peer, and what the node hears.
+    /// The reader of a plaintext connection, its peer, and the node's input channel.
     async fn pair() -> (Inbound, TcpStream, mpsc::Receiver<ShardInput>) {
         let limiter = HandshakeLimiter::new("test", HandshakeLimits { total_max: 1, per_address_max: 1 });
         let write_buffer = WriteBuffer::new(limiter.admit(IpAddr::from([127, 0, 0, 1])));

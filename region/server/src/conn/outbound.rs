@@ -1,7 +1,7 @@
-//! The writer of one connection, on the pool.
+//! The writer of one connection, running on the pool.
 //!
 //! **Invariants**
-//! - I1  it may stop at any time and go on later: what it took from the outlet and has not written or told is kept.
+//! - I1  it is cancel-safe: bytes taken from the write buffer are kept until they are written and reported.
 
 use crate::shard::{NodeHandle, ShardInput};
 use crate::write_buffer::WriteBuffer;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use transport::{Gather, Socket, WriteStatus};
 
-/// A peer that takes longer for one window of messages is slow: what waits for it is copied out of the buffers it was read into.
+/// A peer that takes longer for one window of messages is slow: its queued payloads are copied out of their read buffers.
 const SLOW_AFTER: Duration = Duration::from_millis(250);
 
 /// The outbound half of a connection.
@@ -22,9 +22,9 @@ pub(super) struct Outbound {
     conn: ConnId,
     write_buffer: Arc<WriteBuffer>,
     node: NodeHandle,
-    /// I1: taken and not written.
+    /// I1: taken from the write buffer but not yet written.
     chunks: VecDeque<Bytes>,
-    /// I1: taken, and the node was not told yet that they left.
+    /// I1: taken but not yet reported to the node as written.
     unreported_bytes: u64,
 }
 
@@ -33,11 +33,11 @@ impl Outbound {
         Self { conn, write_buffer, node, chunks: VecDeque::new(), unreported_bytes: 0 }
     }
 
-    /// Writes what the outlet holds, until the connection is closed or cut from this side. The socket is lent while there is
-    /// nothing to write: whoever drops this takes it back.
+    /// Drains the write buffer until this side closes or aborts the connection. The socket is lent while idle, so a caller that
+    /// drops this future must reclaim it.
     ///
     /// # Errors
-    /// Of the socket.
+    /// Socket errors.
     pub(super) async fn write(&mut self, socket: &Arc<Socket>) -> io::Result<()> {
         loop {
             self.write_chunks(socket).await?;
@@ -66,7 +66,7 @@ impl Outbound {
         }
     }
 
-    /// Also what the session holds of earlier ones.
+    /// Writes the pending chunks, and any earlier data that the TLS session still buffers.
     async fn write_chunks(&mut self, socket: &Socket) -> io::Result<()> {
         let (mut slow_at, mut is_slow) = (None, false);
         loop {
@@ -83,7 +83,7 @@ impl Outbound {
                     self.write_buffer.mark_slow();
                 }
             }
-            // A peer that takes everything at once must not keep others from their turns.
+            // An always writable socket must not starve other tasks.
             tokio::task::consume_budget().await;
             if wrote == WriteStatus::All {
                 return Ok(());

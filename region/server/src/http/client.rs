@@ -1,4 +1,4 @@
-//! One client that publishes or reads over HTTP: its session, and the way between that and the node.
+//! Driver for one HTTP or WebSocket client: runs its session and connects it to the node.
 
 use super::inbox::{Inbox, InboxItem};
 use super::relay::{RelayCommand, Relays};
@@ -16,26 +16,26 @@ use tokio::time::timeout;
 use web::{Effect, Request, RequestParams, Session, SessionEnd};
 use wire::frame::FrameLimits;
 
-/// Longest that a client may take for its last message, and that it may wait for this.
+/// Timeout for releasing a client's resources before the close message, and for sending that message.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// So long is gone on, at most, with what a client wanted that has left: as long as a topic may be away that moves.
+/// How long a disconnected client's requests are still processed: as long as a moving topic may be unavailable.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// RFC 6455 §7.4.1.
 const TOO_LARGE: u16 = 1009;
 
-/// What goes to a client that was let in.
+/// A message to an established client.
 #[derive(Debug)]
 pub(super) enum OutMessage {
     Text(String),
-    /// The end; the code is a WebSocket's.
+    /// Closes the stream with a WebSocket close code.
     Close {
         code: u16,
         reason: String,
     },
 }
 
-/// What a client says that was let in.
+/// A message from an established client.
 #[derive(Debug)]
 pub(super) enum InMessage {
     Message(Bytes),
@@ -43,7 +43,7 @@ pub(super) enum InMessage {
     Invalid(String),
 }
 
-/// What a session wants of its listener.
+/// An action that the session requests from the HTTP layer.
 #[derive(Debug)]
 pub(super) enum SessionEvent {
     Begin,
@@ -51,7 +51,7 @@ pub(super) enum SessionEvent {
     End(SessionEnd),
 }
 
-/// One client.
+/// A client's session and its channels to the nodes.
 #[derive(Debug)]
 pub(super) struct Client {
     conn: ConnId,
@@ -60,13 +60,13 @@ pub(super) struct Client {
     inbox: Arc<Inbox>,
     session: Session,
     fx: Effects<Effect>,
-    /// For this node, which takes none while the client is paused.
+    /// Requests for this node, held back while the client is paused.
     requests: Vec<ClientRequest>,
     consumed_bytes: u64,
     relays: Relays,
     is_paused: bool,
     event: Option<SessionEvent>,
-    /// The node was told that this client is gone.
+    /// `ConnClosed` was sent to the node.
     is_disconnected: bool,
 }
 
@@ -101,20 +101,20 @@ impl Client {
         })
     }
 
-    /// Ends what is left of the client here and on other nodes, which have done by then what it wanted.
+    /// Releases the client's resources on this and other nodes, after they have processed its requests.
     pub(super) async fn close(mut self) {
         let _ = timeout(DRAIN_TIMEOUT, self.disconnect()).await;
     }
 
-    /// Gives back what the client has: messages that it did not acknowledge, its name, its place. A client that is still there
-    /// hears of the end after this, so that it finds them free, but does not wait for ever.
+    /// Releases the client's unacknowledged messages, name and slot. A connected client gets the close message afterwards, so
+    /// that it finds them free when it reconnects. The wait is limited.
     pub(super) async fn disconnect_before_close(&mut self) {
         let _ = timeout(CLOSE_TIMEOUT, self.disconnect()).await;
     }
 
     async fn disconnect(&mut self) {
         if !self.is_disconnected {
-            // The node is gone only when the process ends.
+            // The node is gone only when the process exits.
             let _ = self.node.send(ShardInput::ConnClosed { conn: self.conn }).await;
             self.is_disconnected = true;
         }
@@ -125,7 +125,7 @@ impl Client {
         self.session.handle_body(self.clock.now(), body, &mut self.fx);
     }
 
-    /// Goes on until the session wants something of its listener.
+    /// Runs the session until it requests an action from the HTTP layer.
     pub(super) async fn next_event(&mut self) -> Result<SessionEvent, NodeGone> {
         loop {
             self.flush().await?;
@@ -140,7 +140,7 @@ impl Client {
         }
     }
 
-    /// Serves a client that was let in, to its end. `said` ends when the client has left.
+    /// Serves an established client until it closes. `incoming` ends when the client disconnects.
     pub(super) async fn serve(
         &mut self,
         to: mpsc::Sender<OutMessage>,
@@ -154,7 +154,7 @@ impl Client {
         Ok(())
     }
 
-    /// Answers what the client is to be told at the end, if it is still there.
+    /// Returns the close code and reason, if the client is still connected.
     async fn run(
         &mut self,
         to: &mpsc::Sender<OutMessage>,
@@ -179,7 +179,7 @@ impl Client {
                     if let Some(text) = text {
                         permit.send(OutMessage::Text(text));
                     }
-                    // A client that takes everything at once must not keep others from their turns.
+                    // A fast client must not starve other tasks.
                     tokio::task::consume_budget().await;
                 }
                 incoming = incoming.recv(), if !self.is_paused && self.session.may_read() => match incoming {
@@ -191,18 +191,18 @@ impl Client {
                 () = clock.sleep_until(deadline) => self.session.on_deadline(clock.now(), &mut self.fx),
             }
         };
-        // Behind garbage nothing counts.
+        // Ignore any input after an invalid message.
         let incoming = Some(incoming).filter(|_| end.is_none());
         timeout(DRAIN_TIMEOUT, self.drain(incoming)).await.unwrap_or(Ok(()))?;
         Ok(end)
     }
 
-    /// What a client has said before it left counts, however it left: acknowledgements above all.
+    /// Processes what a client sent before it disconnected, above all acknowledgements.
     async fn drain(&mut self, mut incoming: Option<mpsc::Receiver<InMessage>>) -> Result<(), NodeGone> {
         self.session.handle_disconnect();
         loop {
             self.flush().await?;
-            // Answers are for nobody, and make room for more of what it said.
+            // Discard responses, which makes room for more input.
             while self.session.has_text() && self.session.next_text(self.clock.now(), &mut self.fx).is_some() {}
             let is_done = incoming.is_none() && !self.is_paused && self.session.is_drained();
             if self.event.is_some() || is_done {
@@ -232,7 +232,7 @@ impl Client {
         }
     }
 
-    /// Tells the node what the session wants of it.
+    /// Executes the session's effects.
     async fn flush(&mut self) -> Result<(), NodeGone> {
         for effect in self.fx.take() {
             match effect {
@@ -259,7 +259,7 @@ impl Client {
     }
 }
 
-/// What a client says next, if it says anything more.
+/// The client's next message; pending forever without a receiver.
 async fn next_incoming(incoming: &mut Option<mpsc::Receiver<InMessage>>) -> Option<InMessage> {
     match incoming {
         Some(incoming) => incoming.recv().await,

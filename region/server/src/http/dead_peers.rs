@@ -1,12 +1,12 @@
-//! Clients whose machine has vanished, or can no longer be reached.
+//! Detection of clients whose host is down or unreachable.
 //!
-//! **What**  The system asks a silent peer whether it is there (`desk::enable_keepalive`), and sends again what is not confirmed. It gives
-//! up late, because readers that take nothing for a while must not be cut off. But those have a system that answers, and so the
-//! questions without an answer tell both apart. The system's table of connections counts them.
+//! The kernel sends keepalive probes (`sessions::enable_keepalive`) and retransmissions, but its timeout is long so that slow
+//! readers are not disconnected. A slow reader's kernel still responds, so the count of unanswered probes in `/proc/net/tcp`
+//! distinguishes the two.
 //!
 //! **Invariants**
-//! - I1  a peer that answers is not taken for vanished, however slow its program is.
-//! - I2  the table is read at most once in [`POLL_INTERVAL`], and only while somebody is served at length.
+//! - I1  a peer whose kernel responds is never considered dead, however slow its application is.
+//! - I2  the table is read at most once per [`POLL_INTERVAL`], and only while there are long-lived sessions.
 
 use crate::clock::Clock;
 use base::Mono;
@@ -21,27 +21,27 @@ use tokio::task::spawn_blocking;
 const POLL_INTERVAL: Duration = Duration::from_secs(15);
 const TABLES: [&str; 2] = ["/proc/self/net/tcp", "/proc/self/net/tcp6"];
 
-/// So many questions to a silent peer without an answer: they come at an even pace.
+/// Limit on unanswered keepalive probes, which are sent at a fixed interval.
 const PROBES_MAX: u32 = 3;
-/// The same for what is sent again and again: each time after twice as long, together about a minute.
+/// Limit on retransmissions, which back off exponentially: about a minute in total.
 const RETRANSMITS_MAX: u32 = 8;
 
-/// A connection: the address here, and that of the peer.
+/// A connection's local and peer addresses.
 pub(super) type AddressPair = (SocketAddr, SocketAddr);
 
-/// What the table said last.
+/// The result of the last table scan.
 #[derive(Debug, Default)]
 struct Snapshot {
     read_at: Option<Mono>,
     dead: BTreeSet<AddressPair>,
 }
 
-/// Shared by all who wait.
+/// Shared by all sessions.
 #[derive(Debug, Default)]
 pub(super) struct DeadPeerDetector(Mutex<Snapshot>);
 
 impl DeadPeerDetector {
-    /// Waits until the peer has vanished.
+    /// Waits until the peer is dead.
     pub(super) async fn wait(&self, clock: Clock, (local, peer): AddressPair) {
         let ends = (canonical(local), canonical(peer));
         loop {
@@ -49,7 +49,7 @@ impl DeadPeerDetector {
             let mut snapshot = self.0.lock().await;
             let now = clock.now().mono;
             if snapshot.read_at.is_none_or(|at| at + POLL_INTERVAL <= now) {
-                // Without a table the system's own limit holds.
+                // Without the table, the kernel's own timeout applies.
                 snapshot.dead = spawn_blocking(read_tables).await.unwrap_or_default();
                 snapshot.read_at = Some(now); // I2
             }
@@ -70,7 +70,7 @@ fn read_tables() -> BTreeSet<AddressPair> {
     lines.filter_map(|line| parse_dead_peer(&line)).collect()
 }
 
-/// The connection of a line, if its peer does not answer.
+/// The connection of a table line, if its peer is unresponsive.
 fn parse_dead_peer(line: &str) -> Option<AddressPair> {
     let mut fields = line.split_ascii_whitespace().skip(1);
     let (local, peer, _state, _queues) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
@@ -80,14 +80,14 @@ fn parse_dead_peer(line: &str) -> Option<AddressPair> {
     let is_gone = match timer.split(':').next()? {
         "01" => retransmits >= RETRANSMITS_MAX,
         "02" => probes >= PROBES_MAX,
-        // Whether it takes more again: a peer that answers no sets the count back (I1).
+        // Zero-window probes: any response resets the count (I1).
         "04" => probes >= RETRANSMITS_MAX,
         _ => false,
     };
     if is_gone { Some((address(local)?, address(peer)?)) } else { None }
 }
 
-/// An address as the table has it: words of 32 bits as this machine would read them from memory.
+/// Parses an address in the table's format: native-endian 32-bit words in hexadecimal.
 fn address(text: &str) -> Option<SocketAddr> {
     let (ip, port) = text.split_once(':')?;
     let port = u16::from_str_radix(port, 16).ok()?;

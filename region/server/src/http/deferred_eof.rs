@@ -1,7 +1,7 @@
-//! A connection whose end is told a moment late.
+//! A stream wrapper that delays EOF by one poll.
 //!
-//! **What**  Hyper drops a request when it sees the end of its connection behind it, and when both have arrived together that is before
-//! anybody has looked at the request. So the end is told when it is read for the second time, and the request has been begun by then.
+//! Hyper drops a request when it sees EOF after it. If both arrive together, that happens before the handler starts. Reporting
+//! EOF only on the second read lets the handler start first.
 
 use std::io;
 use std::pin::Pin;

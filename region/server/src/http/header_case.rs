@@ -1,8 +1,7 @@
-//! The one header whose letter case matters: Pulsar's Java admin client finds the properties of a message only under
-//! [`PROPERTY`], spelled exactly so.
+//! Letter case of one response header: Pulsar's Java admin client finds a message's properties only under exactly [`PROPERTY`].
 //!
-//! hyper writes names in lower case, unless an answer carries the extension in which it has noted the spelling of a message
-//! that it read, as for a proxy. Nobody else can make that extension, so hyper is given one answer to read, in memory.
+//! hyper writes header names in lower case, unless the response carries the private extension in which hyper records the case of
+//! a message that it parsed. To obtain that extension, hyper is given one response to parse in memory.
 
 use axum::body::Body;
 use axum::http::{Extensions, Request};
@@ -16,7 +15,7 @@ const PROPERTY: &str = "X-Pulsar-PROPERTY";
 /// Holds the whole exchange.
 const PIPE_BYTES: usize = 256;
 
-/// The same answer, to be written with Pulsar's spelling.
+/// Makes hyper write the header in Pulsar's letter case.
 pub(super) async fn apply(mut response: Response) -> Response {
     static SPELLING: OnceCell<Option<Extensions>> = OnceCell::const_new();
     if response.headers().contains_key(PROPERTY)

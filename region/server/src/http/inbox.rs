@@ -1,7 +1,7 @@
-//! What the node tells one client over HTTP, until its session hears it.
+//! The queue of events from the nodes to one HTTP client's session.
 //!
 //! **Invariants**
-//! - I1  what waits is bounded by [`QUEUED_BYTES_MAX`]: a session that lets more pile up ends.
+//! - I1  queued events are limited to [`QUEUED_BYTES_MAX`]; a session that exceeds it is closed.
 
 use crate::write_buffer::QUEUED_BYTES_MAX;
 use broker::event::ClientEvent;
@@ -9,18 +9,18 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Notify;
 
-/// One thing that the node tells.
+/// An item for the session.
 #[derive(Debug)]
 pub(crate) enum InboxItem {
-    /// Which node it is that tells: [`web::LOCAL_NODE`], or another.
+    /// An event and the index of its node: [`web::LOCAL_NODE`], or a relay.
     Event(usize, ClientEvent),
-    /// Nothing more is taken from this client for now …
+    /// The node has paused this client's requests.
     Paused,
-    /// … and again.
+    /// The node accepts requests again.
     Resumed,
     /// The connection to another node is gone.
     NodeLost(usize, String),
-    /// The broker ended it.
+    /// The broker closed the connection.
     Closed(String),
 }
 
@@ -62,7 +62,7 @@ impl Inbox {
         self.filled.notify_one();
     }
 
-    /// For one listener.
+    /// Waits for the next item; supports a single consumer.
     pub(super) async fn next(&self) -> InboxItem {
         loop {
             if let Some(item) = self.take() {

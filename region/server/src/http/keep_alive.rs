@@ -1,7 +1,7 @@
-//! How long an idle HTTP connection stays open.
+//! Idle timeout for HTTP keep-alive connections.
 //!
-//! **What**  Hyper has one timeout for the head of every request, which also runs while a connection is idle. [`HeadTimer`] extends it
-//! to [`IDLE_TIME_MAX`] after the first request, so that load balancers and client pools close their idle connections first.
+//! Hyper has one timeout for the head of every request, which also runs while a connection is idle. [`HeadTimer`] extends it to
+//! [`IDLE_TIME_MAX`] after the first request, so that load balancers and client pools close their idle connections first.
 //!
 //! **Invariants**
 //! - I1  the timeout is extended only while at least [`FREE_CONNECTIONS_MIN`] more connections can be accepted.

@@ -1,4 +1,4 @@
-//! A client that reads lines of JSON as the body of one answer.
+//! Streaming of messages as newline-delimited JSON in one response body.
 
 use super::client::{Client, InMessage, OutMessage};
 use crate::shard::NodeGone;
@@ -17,7 +17,7 @@ const LINES_AHEAD: usize = 1;
 
 struct NdjsonBody {
     messages: mpsc::Receiver<OutMessage>,
-    /// The client says nothing, and has left when this is dropped.
+    /// Never sends; dropping it signals that the client disconnected.
     _silent: mpsc::Sender<InMessage>,
 }
 
@@ -32,7 +32,7 @@ impl hyper::body::Body for NdjsonBody {
                 Some(Ok(Frame::data(line.into())))
             }
             Some(OutMessage::Close { code: 1000, .. }) => None,
-            // It did not end where the client wanted it to.
+            // The stream ended before the requested position.
             Some(OutMessage::Close { reason, .. }) => Some(Err(io::Error::other(reason))),
             None => Some(Err(io::ErrorKind::UnexpectedEof.into())),
         })

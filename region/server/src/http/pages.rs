@@ -1,4 +1,4 @@
-//! What lies under `/ui` is answered by the program that runs the server: its console.
+//! Extension point for the console under `/ui`, which the embedding binary provides.
 
 use crate::metrics::{Encoding, ServerMetrics};
 use crate::shard::NodeHandle;
@@ -8,12 +8,12 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
-/// Answers under `/ui`. Nobody was asked who they are: what needs a right has to go by the admin API.
+/// Handles requests under `/ui`. They are not authenticated: anything that needs a permission must use the admin API.
 pub trait Pages: Send + Sync {
     fn handle(&self, visit: PageRequest) -> BoxFuture<'_, Response>;
 }
 
-/// One request for [`Pages`], and the way to this node's admin API in its client's name.
+/// A request for [`Pages`], with access to this node's admin API under the client's credentials.
 #[derive(Debug)]
 pub struct PageRequest {
     pub headers: HeaderMap,
@@ -53,7 +53,7 @@ impl PageRequest {
         &self.request.body
     }
 
-    /// What this node's admin API answers to the same client.
+    /// Sends a GET to this node's admin API on behalf of the same client.
     pub async fn get(&self, path: &str) -> Response {
         let (path, query, body) = (path.to_owned(), String::new(), Bytes::new());
         let request = HttpRequest { method: Method::Get, path, query, body, ..self.request.clone() };

@@ -1,12 +1,12 @@
-//! Connections to other nodes, in the name of one client, for topics that they serve.
+//! Relay connections on behalf of one client, to the other nodes that own its topics.
 //!
 //! **Invariants**
-//! - I1  what another node has sent and the client has not taken is bounded by [`WINDOW_BYTES`] and one frame: then nothing more
-//!   is read from there.
-//! - I2  a client leaves another node when that has been told all that the client wanted, and has read it: until then its
-//!   connection is neither cut nor left with something unread, which would make the system drop what is on its way.
+//! - I1  data received from a node but not consumed by the client is limited to [`WINDOW_BYTES`] plus one frame; then
+//!   reading pauses.
+//! - I2  a relay closes only after the other node has read all of the client's requests. Until then it is neither aborted
+//!   nor closed with unread data, which would make the kernel discard data in flight.
 //!
-//! **Not here**  What is said (`web::Relay`).
+//! **Out of scope**  Protocol translation (`web::Relay`).
 
 use super::inbox::{Inbox, InboxItem};
 use super::sessions::enable_keepalive;
@@ -26,27 +26,27 @@ use tokio::time::timeout;
 use web::Relay;
 use wire::frame::{FrameLimits, FrameSplitter, RawFrame, decode_command};
 
-/// Asks that may wait for another node.
+/// Requests that may be queued for another node.
 const QUEUED_REQUESTS_MAX: usize = 64;
 const WINDOW_BYTES: u64 = 1 << 20;
-/// Bytes asked of the socket at once.
+/// Socket read size.
 const READ_BYTES: usize = 64 * 1024;
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
-/// How often the other node is asked whether it is there, and hears that this one is: while a slow client has nothing read, the
-/// other's own question would wait too long.
+/// Pings check the other node and prove this one alive: while a slow client blocks reading, the other node's own pings would go
+/// unanswered for too long.
 const PING_INTERVAL: Duration = Duration::from_secs(15);
-/// It is lost when it has said nothing for so many of these while it was listened to.
+/// The node is lost after this many ping intervals without data while reading was enabled.
 const MISSED_PINGS_MAX: u32 = 4;
 
-/// What another node is told.
+/// A command for a relay task.
 #[derive(Debug)]
 pub(super) enum RelayCommand {
     Request(ClientRequest),
-    /// So many bytes of what it told are dealt with.
+    /// The client has consumed this many bytes of the node's events.
     Consumed(u64),
 }
 
-/// One client's connections to other nodes; they end with it, or are cut when it is dropped.
+/// One client's connections to other nodes; dropping it aborts them.
 #[derive(Debug)]
 pub(super) struct Relays {
     inbox: Arc<Inbox>,
@@ -77,11 +77,11 @@ impl Relays {
 
     pub(super) async fn send(&self, node: usize, commands: RelayCommand) {
         if let Some(conn) = self.senders.get(&node) {
-            let _ = conn.send(commands).await; // Whoever ended has told why.
+            let _ = conn.send(commands).await; // A relay that ended has already reported why.
         }
     }
 
-    /// Nothing more is said. Waits until the other nodes have heard what was said before (I2); may be given up and called again.
+    /// Stops sending and waits until the other nodes have read all requests (I2). Cancel-safe.
     pub(super) async fn finish(&mut self) {
         self.senders.clear();
         while self.tasks.join_next().await.is_some() {}
@@ -93,11 +93,11 @@ struct RelayConn<'a> {
     node: usize,
     inbox: &'a Inbox,
     relay: Relay,
-    /// For the other node.
+    /// Frames to write to the other node.
     out: Vec<Bytes>,
-    /// Bytes that the client was told and has not taken.
+    /// Bytes delivered to the inbox that the client has not consumed.
     unconsumed_bytes: u64,
-    /// The client has left: what it wanted is still said, and what comes is for nobody.
+    /// The client has disconnected: its requests are still sent, and events are discarded.
     is_draining: bool,
 }
 

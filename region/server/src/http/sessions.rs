@@ -1,10 +1,10 @@
-//! Who publishes and reads over HTTP: requests are given to sessions, each with a number of its own for the broker.
+//! Session registry for publishing and consuming over HTTP: each request gets a session and a broker connection id.
 //!
 //! **Invariants**
-//! - I1  a tenant has at most [`TENANT_CLIENTS_MAX`] clients that read or publish, so that there are connections left for others.
-//! - I2  the bodies that a tenant has under way take at most [`TENANT_BODY_BYTES_MAX`].
+//! - I1  a tenant has at most [`TENANT_CLIENTS_MAX`] clients that read or publish, so that connections remain for others.
+//! - I2  a tenant's in-flight request bodies take at most [`TENANT_BODY_BYTES_MAX`].
 //!
-//! **Not here**  What clients want and are told (`web`).
+//! **Out of scope**  The HTTP and WebSocket protocols themselves (`web`).
 
 use super::client::{Client, SessionEvent};
 use super::dead_peers::{AddressPair, DeadPeerDetector};
@@ -39,23 +39,22 @@ use wire::frame::FrameLimits;
 const TENANT_CLIENTS_MAX: u64 = 4096;
 /// Bytes of one tenant's bodies that are being read or published. All tenants together may have 1.5 times as many.
 const TENANT_BODY_BYTES_MAX: u64 = 64 << 20;
-/// What a message has around it: properties, and other fields.
+/// Allowance for a message's properties and other fields.
 const METADATA_BYTES_MAX: usize = 64 * 1024;
-/// A peer that is silent for so long is asked by the system whether it is there, again and again; the last word is
-/// [`USER_TIMEOUT`], which Linux puts above the number of these questions.
+/// Idle time before TCP keepalive probes start. On Linux, [`USER_TIMEOUT`] overrides the probe count.
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEPALIVE_PROBES: u32 = 3;
-/// A peer that takes nothing of what waits for it is given up after so long; one that is not there any more, sooner (`vanished`).
+/// `TCP_USER_TIMEOUT`: closes a peer that reads nothing for this long. `dead_peers` detects unreachable ones sooner.
 const USER_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// What all such clients share.
+/// State shared by all HTTP and WebSocket sessions.
 #[derive(Clone, Debug)]
 pub(super) struct SessionRegistry {
     node: NodeHandle,
     pool: Handle,
     clock: Clock,
-    /// Clients are numbered, with the connections of Pulsar's protocol.
+    /// Connection id counter, shared with Pulsar connections.
     conns: Arc<AtomicU64>,
     message_bytes_max: usize,
     clients: Arc<Shares>,
@@ -63,7 +62,7 @@ pub(super) struct SessionRegistry {
     dead_peers: Arc<DeadPeerDetector>,
 }
 
-/// A request that a session answers.
+/// A request that a session handles.
 struct SessionRequest {
     conn: ConnId,
     info: ConnInfo,
@@ -75,7 +74,7 @@ struct SessionRequest {
     reply: oneshot::Sender<Response>,
 }
 
-/// Has the system notice when a client that says nothing, and is told nothing, has died.
+/// Enables TCP keepalive, to detect a dead client on an idle connection.
 pub(super) fn enable_keepalive(stream: &TcpStream) -> io::Result<()> {
     sockopt::set_socket_keepalive(stream, true)?;
     sockopt::set_tcp_keepidle(stream, KEEPALIVE_IDLE)?;
@@ -99,7 +98,7 @@ impl SessionRegistry {
         }
     }
 
-    /// Answers a request that publishes or reads; gives others back.
+    /// Handles a request that publishes or consumes; returns any other request.
     pub(super) async fn try_handle(&self, peer: &ConnState, request: Request) -> Result<Response, Request> {
         let conn = ConnId(self.conns.fetch_add(1, Ordering::Relaxed) + 1);
         let head = read_head(peer, conn, &request);
@@ -130,17 +129,17 @@ impl SessionRegistry {
             upgrade,
             reply,
         };
-        // A task of its own: it has to tidy up when this connection ends.
+        // A separate task, because it must clean up after this connection closes.
         let (registry, pending) = (self.clone(), Arc::clone(&peer.pending));
         task::spawn(&self.pool, "http-client", async move {
             let on_ready = || drop(pending.lock().unwrap_or_else(PoisonError::into_inner).take());
-            // The node is gone only when the process ends.
+            // The node is gone only when the process exits.
             let _ = registry.serve(session_request, on_ready).await;
         });
         Ok(result.await.unwrap_or_else(|_| error_response(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping")))
     }
 
-    /// The way from HTTP to a WebSocket, if the client wants one.
+    /// The WebSocket upgrade, if the request needs one.
     async fn upgrade(&self, params: &RequestParams, parts: &mut Parts) -> Result<Option<WebSocketUpgrade>, Response> {
         if !params.is_socket() {
             return Ok(None);
@@ -149,17 +148,17 @@ impl SessionRegistry {
         let upgrade = upgrade.map_err(|rejection| {
             error_response(rejection.into_response().status(), "this is no handshake of a WebSocket, version 13")
         })?;
-        // Whoever sends somewhat too much is told so; beyond that the connection breaks.
+        // A slightly oversized message gets an error; a much larger one breaks the connection.
         let bytes_max = 2 * self.body_bytes_max();
         Ok(Some(upgrade.max_message_size(bytes_max).max_frame_size(bytes_max)))
     }
 
-    /// Of frames from other nodes.
+    /// Limits for frames from other nodes.
     fn limits(&self) -> FrameLimits {
         FrameLimits::connected(u32::try_from(self.message_bytes_max).unwrap_or(u32::MAX))
     }
 
-    /// A message of the greatest size, in Base64.
+    /// The size of the largest message in Base64, with its metadata.
     fn body_bytes_max(&self) -> usize {
         self.message_bytes_max.div_ceil(3) * 4 + METADATA_BYTES_MAX
     }
@@ -206,8 +205,8 @@ impl SessionRegistry {
         Ok(())
     }
 
-    /// Serves a client that wants one answer to what it brings. That counts once it is here as a whole, though its client may
-    /// have gone without waiting for the answer.
+    /// Serves a request with a body and one response. A complete body is processed even if the client disconnects without
+    /// waiting.
     async fn serve_post(
         &self,
         client: &mut Client,
@@ -232,7 +231,7 @@ impl SessionRegistry {
         }
     }
 
-    /// A whole body, with the room that it takes (I2).
+    /// Reads the whole body, and returns it with its memory permit (I2).
     async fn read_body(&self, tenant: &TenantName, body: Body) -> Result<(Bytes, Permit), Response> {
         let bytes_max = self.body_bytes_max();
         let announced = hyper::body::Body::size_hint(&body).upper().and_then(|bytes| usize::try_from(bytes).ok());

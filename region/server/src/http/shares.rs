@@ -1,4 +1,4 @@
-//! Tenants' shares of what the HTTP tasks of a node have in common: clients served at once, and bytes of request bodies.
+//! Per-tenant shares of a node's HTTP resources: concurrent clients, and bytes of request bodies.
 
 use base::TenantName;
 use broker::budget::TenantBudget;

@@ -1,4 +1,4 @@
-//! A client with a WebSocket: what it says goes to its session, what the session says goes out, at the same time.
+//! Full-duplex WebSocket transport for a session.
 
 use super::client::{Client, InMessage, OutMessage};
 use crate::shard::NodeGone;
@@ -10,11 +10,11 @@ use futures_util::{SinkExt, StreamExt};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
-/// One message waits while another is written, or looked at.
+/// One message is buffered while another is written or processed.
 const MESSAGES_AHEAD: usize = 1;
-/// Longest that a client may take for its last word, once it was told that this is the end.
+/// How long a client may take to respond to the close frame.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Longest reason of an end, in bytes: a frame that says so has room for no more.
+/// The longest reason that fits in a close frame.
 const REASON_BYTES_MAX: usize = 123;
 pub(super) async fn serve(
     client: &mut Client,
@@ -24,7 +24,7 @@ pub(super) async fn serve(
 ) -> Result<(), NodeGone> {
     let (socket_tx, socket) = oneshot::channel();
     let response = upgrade.on_upgrade(|socket| async {
-        let _ = socket_tx.send(socket); // Whoever waits for it is here until it comes.
+        let _ = socket_tx.send(socket); // The receiver waits until the socket arrives.
     });
     if reply.send(response).is_err() {
         return Ok(());
@@ -50,7 +50,7 @@ pub(super) async fn serve(
     served
 }
 
-/// Nobody waits longer for a client that was told that this is the end.
+/// Completes [`CLOSE_TIMEOUT`] after the session has ended.
 async fn close_timeout(is_over: oneshot::Receiver<()>) {
     let _ = is_over.await;
     tokio::time::sleep(CLOSE_TIMEOUT).await;
@@ -70,7 +70,7 @@ async fn write(mut sink: SplitSink<WebSocket, Message>, mut outgoing: mpsc::Rece
     }
 }
 
-/// Passes on what the client says until it leaves.
+/// Forwards the client's messages until it disconnects.
 async fn read(mut stream: SplitStream<WebSocket>, bytes_max: usize, to: mpsc::Sender<InMessage>) {
     while let Some(message) = stream.next().await {
         let incoming = match message {
@@ -79,16 +79,16 @@ async fn read(mut stream: SplitStream<WebSocket>, bytes_max: usize, to: mpsc::Se
             Ok(Message::Ping(_) | Message::Pong(_)) => continue,
             Ok(Message::Close(_)) => break,
             Err(error) => {
-                // Nothing more can be read, and it may still hear why.
+                // Nothing more can be read, but the client may still receive the reason.
                 let _ = to.send(InMessage::Invalid(error.to_string())).await;
                 return;
             }
         };
-        // After the end nobody listens: what it said meanwhile is passed over.
+        // After the session has ended, messages are discarded.
         let _ = to.send(incoming).await;
     }
     drop(to);
-    let _ = stream.next().await; // This says goodbye.
+    let _ = stream.next().await; // Polling once more sends the close reply.
 }
 
 fn message_of(bytes: Bytes, bytes_max: usize) -> InMessage {
@@ -101,7 +101,7 @@ fn message_of(bytes: Bytes, bytes_max: usize) -> InMessage {
     ))
 }
 
-/// As much of a reason as fits, in whole characters.
+/// Truncates a close reason at a character boundary.
 fn truncate(reason: &str) -> String {
     reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].to_owned()
 }

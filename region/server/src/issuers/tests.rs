@@ -1,4 +1,4 @@
-//! A small issuer on this machine, and what becomes of it when it is slow, gone, or talks nonsense.
+//! Key fetching from a local test issuer that may be slow, down or malformed.
 
 use super::{DOCUMENT_BYTES_MAX, IssuerClient, Issuers, fetch};
 use crate::config::IssuersConfig;
@@ -19,14 +19,14 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 const KEYS: &str = r#"{"keys": [{"kty": "EC", "crv": "P-256", "kid": "a", "x": "D5BJ4jK9VeaR_kgUWq1YlqxjzKX5F8OR8Xxlw41mML8",
     "y": "lJulCK_ezUTdSbDStwqko9zRxfWVCfwysM15vwR5-oo"}]}"#;
 
-/// What the issuer says to a request for `path`, the `count`th of all.
+/// The issuer's response to the `count`th request, for `path`.
 type Responder = fn(own: &str, path: &str, count: usize) -> Option<String>;
 
 fn json(body: &str) -> Option<String> {
     Some(format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len()))
 }
 
-/// What a good issuer says.
+/// The responses of a working issuer.
 fn good(own: &str, path: &str, _count: usize) -> Option<String> {
     match path {
         "/.well-known/openid-configuration" => {
@@ -91,7 +91,7 @@ async fn serve_request<S: AsyncRead + AsyncWrite + Unpin>(
     let is_unacceptable = path == "/openid/v1/jwks" && !request.contains("application/jwk-set+json");
     let refusal = || "HTTP/1.1 406 Not Acceptable\r\nContent-Length: 0\r\n\r\n".to_owned();
     match is_unacceptable.then(refusal).or_else(|| responder(own, path, count)) {
-        // The client may have heard enough before the end.
+        // The client may close before the end.
         Some(text) => drop(stream.write_all(text.as_bytes()).await),
         None => drop(stream.read_buf(&mut Vec::new()).await),
     }
@@ -207,7 +207,7 @@ async fn a_silent_or_unreachable_issuer_fails_the_fetch() {
     let silent = TestIssuer::start(|_, _, _| None, None).await;
     let refused = error_text(fetch(&client(None, 50), &silent.url).await);
     assert!(refused.contains("no whole answer within 50 ms"), "{refused}");
-    // Nobody listens on a port that was given back.
+    // A port that was just released has no listener.
     let port = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port();
     let refused = error_text(fetch(&client(None, 10_000), &format!("http://127.0.0.1:{port}")).await);
     assert!(refused.contains("refused"), "{refused}");

@@ -1,4 +1,4 @@
-//! What the process uses of its machine or container, as Linux tells it. What cannot be read has no limit, and is not shown.
+//! Resource usage of the process, from `/proc` and `/sys`. An unreadable resource has no limit and is not reported.
 
 use crate::clock::Clock;
 use admin::{ProcessUsage, ResourceUsage};
@@ -7,9 +7,9 @@ use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// `/proc` counts time in these, whatever the kernel's own tick is.
+/// The time unit of `/proc` (`USER_HZ`), regardless of the kernel's tick rate.
 const TICKS_PER_SECOND: f64 = 100.0;
-/// Rates are taken over this long at least, but for the first.
+/// Minimum interval for computing rates, except for the first sample.
 const SPAN_S_MIN: f64 = 1.0;
 const SMOOTHING_S: f64 = 60.0;
 
@@ -32,7 +32,7 @@ struct Totals {
     cpu_s: Option<f64>,
     bits_in: f64,
     bits_out: f64,
-    /// Of the interfaces that say it.
+    /// Total speed of the interfaces that report one.
     bits_per_s: f64,
 }
 
@@ -41,7 +41,7 @@ impl Process {
         Self(Some((clock, Arc::new(Mutex::new(Meter::new(Path::new("/"), clock.now().mono, network_gbps))))))
     }
 
-    /// Since somebody last asked. Reads files.
+    /// Usage since the previous call. Does blocking file reads.
     pub(super) fn usage(&self) -> ProcessUsage {
         let Some((clock, meter)) = &self.0 else { return ProcessUsage::default() };
         meter.lock().unwrap_or_else(PoisonError::into_inner).usage(clock.now().mono)
@@ -80,7 +80,7 @@ fn totals(root: &Path) -> Totals {
     let mut totals = Totals { cpu_s: cpu_s(root), ..Totals::default() };
     let listed = root.join("sys/class/net").read_dir().into_iter().flatten().flatten();
     let mut interfaces: Vec<PathBuf> = listed.map(|entry| entry.path()).filter(|path| !path.ends_with("lo")).collect();
-    // What passes a bridge or a bond passes a device too. A container has no devices.
+    // Count only devices, since traffic on a bridge or bond also passes one. A container has no devices.
     if interfaces.iter().any(|path| path.join("device").exists()) {
         interfaces.retain(|path| path.join("device").exists());
     }
@@ -95,7 +95,7 @@ fn totals(root: &Path) -> Totals {
 
 fn cpu_s(root: &Path) -> Option<f64> {
     let stat = read_to_string(root.join("proc/self/stat")).ok()?;
-    // Time in the program and in the kernel, counted from behind the name, which may hold anything.
+    // User and system time. Fields are counted after the command name, which may contain any character.
     let ticks = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
     ticks.map(|ticks| Some(ticks.parse::<f64>().ok()? / TICKS_PER_SECOND)).sum()
 }

@@ -1,11 +1,11 @@
-//! The page of metrics on its way to whoever reads it.
+//! Streaming of the `/metrics` response.
 //!
-//! **What**  Series are chosen on a thread aside. Text is made and compressed on the socket pool, piece by piece, as fast as the reader takes it:
-//! the whole is never in memory.
+//! Series are selected on a blocking thread. The text is generated and compressed on the socket pool, chunk by chunk, as fast as
+//! the client reads, so it is never in memory as a whole.
 //!
 //! **Invariants**
-//! - I1  at most [`SCRAPES_MAX`] pages are read at once, and one that nobody takes a piece of for [`CHUNK_TIMEOUT`] is given up.
-//! - I2  a page that was given up ends in an error, never as if it were complete.
+//! - I1  at most [`SCRAPES_MAX`] scrapes run at once, and one that reads no chunk for [`CHUNK_TIMEOUT`] is aborted.
+//! - I2  an aborted response ends with an error, so it never looks complete.
 
 use super::Encoding;
 use super::process::Process;
@@ -23,13 +23,12 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 
-/// Each holds the numbers of all topics.
+/// Each scrape holds the metrics of all topics.
 const SCRAPES_MAX: usize = 4;
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
-/// Pieces that wait for the socket.
 const BUFFERED_CHUNKS: usize = 2;
 
-/// Places for readers.
+/// Limits concurrent scrapes.
 #[derive(Clone, Debug)]
 pub(super) struct ScrapeLimiter(Arc<Semaphore>);
 
@@ -39,7 +38,7 @@ impl Default for ScrapeLimiter {
     }
 }
 
-/// `None` ends the page.
+/// The response body; `None` marks its end.
 struct ChunkBody(mpsc::Receiver<Option<Bytes>>);
 
 impl hyper::body::Body for ChunkBody {
@@ -56,7 +55,7 @@ impl hyper::body::Body for ChunkBody {
 }
 
 impl ScrapeLimiter {
-    /// The page with `rest` behind it; `None` when too many are being read (I1).
+    /// Streams the page followed by `rest`; `None` when there are too many scrapes (I1).
     pub(super) fn body(
         &self,
         page: Box<MetricsPage>,
@@ -86,9 +85,9 @@ async fn send(
     let Some(chunks) = task::run_blocking(prepare).await else { return };
     let chunks = encoding.encode(chunks.chain([rest])).map(Some);
     for chunk in chunks.chain([None]) {
-        // The reader has gone, or takes nothing.
+        // The client has disconnected or stalled.
         let Ok(Ok(())) = timeout(CHUNK_TIMEOUT, to.send(chunk)).await else { return };
-        tokio::task::yield_now().await; // Other sockets of this thread have their turn.
+        tokio::task::yield_now().await; // Let this thread's other sockets run.
     }
 }
 

@@ -1,4 +1,4 @@
-//! How much room the volume of the data folder has.
+//! Metrics for the size and free space of the data volume.
 
 use super::ServerMetrics;
 use crate::task;
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Keeps the numbers up to date. A disk that hangs holds up no page of metrics.
+/// Updates the gauges in the background, so that a hung disk cannot block a scrape.
 pub(crate) async fn watch(data: PathBuf, metrics: ServerMetrics) {
     loop {
         let dir = data.clone();

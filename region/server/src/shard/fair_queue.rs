@@ -1,10 +1,10 @@
-//! Inputs of clients that wait for their tenant's turn on the node's thread.
+//! Fair scheduling of client inputs across tenants on the node thread.
 //!
-//! **What**  While several tenants are at work, each pays with the time that its inputs take: commands, acknowledgements, and the
-//! dispatch that permits and free sockets set off. Answers of disks, metadata and other nodes never wait here.
+//! While several tenants are active, each is charged the time that its inputs take: commands, acknowledgements, and the dispatch
+//! that permits and writable sockets trigger. Responses from disks, metadata and other nodes bypass this queue.
 //!
 //! **Invariants**
-//! - I1  the inputs of one connection keep their order: it changes its payer only while none of them waits.
+//! - I1  the inputs of one connection stay in order: its scheduling class changes only while none of them is queued.
 
 use super::ShardInput;
 use base::FixedMap;
@@ -14,20 +14,20 @@ use node::Input;
 use std::time::Duration;
 use tenancy::DeficitRoundRobin;
 
-/// What a tenant of weight 1 has in a round, in nanoseconds.
+/// The time per round for a tenant of weight 1.
 const QUANTUM_NS: u32 = 50_000;
-/// What takes longer was probably interrupted by another thread, which is not its tenant's fault.
+/// Maximum charge per input: a longer one was probably preempted, which is not the tenant's fault.
 const COST_MAX: Duration = Duration::from_millis(1);
-/// Frames that are handled without a look at other tenants.
+/// Frames handled before another tenant may run.
 const CHUNK_FRAMES: usize = 32;
-/// From so many on, however they are cut, further inputs stay in the channel.
+/// With this many inputs queued (not counting their chunks), further inputs stay in the channel.
 const QUEUED_MAX: usize = 8192;
 
 pub(super) struct FairQueue {
     round_robin: DeficitRoundRobin<SchedulingClass, ShardInput>,
-    /// Who pays for the inputs of a connection that wait, and how many they are.
+    /// The scheduling class and number of each connection's queued inputs.
     by_conn: FixedMap<ConnId, (Share, usize)>,
-    /// What waits and is not the end of its input.
+    /// Queued chunks other than the last of each input.
     extra_chunks: usize,
 }
 
@@ -56,7 +56,7 @@ impl FairQueue {
         self.round_robin.len() - self.extra_chunks >= QUEUED_MAX
     }
 
-    /// Gives back what has no payer.
+    /// Queues an input, or returns it if it has no scheduling class.
     pub(super) fn offer(&mut self, input: ShardInput, share_of: impl FnOnce(ConnId) -> Share) -> Option<ShardInput> {
         if matches!(input, ShardInput::Http { .. }) {
             self.round_robin.push(SchedulingClass::ADMIN, 1, input);
@@ -83,7 +83,7 @@ impl FairQueue {
         None
     }
 
-    /// The next input; its payer is to be charged.
+    /// The next input and the class to charge for it.
     pub(super) fn pop(&mut self) -> Option<(SchedulingClass, ShardInput)> {
         let (class, input) = self.round_robin.pop()?;
         self.extra_chunks -= usize::from(matches!(input, ShardInput::Node(Input::Client(ClientInput::Frames { .. }))));
@@ -118,7 +118,7 @@ mod tests {
         ShardInput::Frames { conn: ConnId(conn), frames, permit: Arc::clone(permits).try_acquire_owned().unwrap() }
     }
 
-    /// Connection and number of its first frame; `None` for its end.
+    /// The next input's connection and first frame number; `None` as the number for a close.
     fn serve(queue: &mut FairQueue) -> Option<(u64, Option<u8>)> {
         let (class, input) = queue.pop()?;
         queue.charge(class, COST_MAX);

@@ -1,8 +1,8 @@
-//! Measures the steps of the node's thread: exports the longest, and logs slow ones with their tenant.
+//! Step timing on the node thread: exports the longest step, and logs slow ones with their tenant.
 //!
-//! **What**  A step is one input, one round of deadlines or one round of effects; no other tenant is served while it runs. Steps are
-//! timed with the clock readings that the shard takes anyway. Only for a step that seems long is the thread's CPU time read, so
-//! that time spent preempted is not blamed on a tenant.
+//! A step is one input, one round of deadlines or one round of effects; no other tenant is served while it runs. Steps are timed
+//! with the clock readings that the shard takes anyway. Only for a step that seems long is the thread's CPU time read, so that
+//! time spent preempted is not blamed on a tenant.
 //!
 //! **Invariants**
 //! - I1  short steps read the CPU time at most once per [`SAMPLE_EVERY`], however many there are.
@@ -118,10 +118,10 @@ pub(super) fn thread_cpu_time() -> Option<Duration> {
     Some(Duration::from_nanos(nanos))
 }
 
-/// See the module.
+/// Times consecutive steps and exports the results.
 pub(super) struct StepMonitor {
     metrics: ServerMetrics,
-    /// Where it gives `None`, elapsed time counts.
+    /// If it returns `None`, elapsed time is used.
     cpu_time: fn() -> Option<Duration>,
     /// The last reading of the CPU time, and when the next one is due.
     sample: (Option<Duration>, Mono),

@@ -1,4 +1,4 @@
-//! Requests to a collector, on a connection that is reused. Redirects are not followed.
+//! The OTLP/HTTP client. It reuses its connection and does not follow redirects.
 
 use crate::clock::Clock;
 use crate::config::TracesConfig;
@@ -15,9 +15,9 @@ use std::time::{Duration, UNIX_EPOCH};
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// Below the time after which load balancers drop an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
-/// What a collector may ask to be left in peace for.
+/// Cap on a collector's `Retry-After`.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
-/// After these OTLP has a request sent again.
+/// The statuses that OTLP defines as retryable.
 const RETRYABLE: [StatusCode; 4] = [
     StatusCode::TOO_MANY_REQUESTS,
     StatusCode::BAD_GATEWAY,
@@ -30,11 +30,11 @@ pub(super) struct Collector {
     http: Client,
 }
 
-/// Why a request was not taken.
+/// A failed export request.
 #[derive(Debug)]
 pub(super) struct ExportError {
     pub(super) reason: String,
-    /// Another try may succeed, after this time.
+    /// Whether a retry may succeed after `retry_after`.
     pub(super) retryable: bool,
     pub(super) retry_after: Duration,
 }
@@ -66,7 +66,7 @@ impl Collector {
         self.config.url.authority().map_or("", |authority| authority.as_str())
     }
 
-    /// The body of its answer.
+    /// Sends an export request and returns the response body.
     pub(super) async fn post(&self, mut body: Bytes) -> Result<Bytes, ExportError> {
         let mut request = Request::post(self.config.url.clone()).header(CONTENT_TYPE, "application/x-protobuf");
         if self.config.gzip {

@@ -1,4 +1,4 @@
-//! Spans as OpenTelemetry's protocol has them: of its messages the fields that are used, by their numbers there.
+//! OTLP protobuf encoding of spans, with only the fields that are used.
 //!
 //! **Tests**  A live scenario reads them with the official `opentelemetry-proto`.
 
@@ -27,7 +27,7 @@ struct ResourceSpans {
     scope_spans: Vec<ScopeSpans>,
 }
 
-/// Who sends.
+/// Identifies the sending process.
 #[derive(Clone, Message)]
 pub(super) struct Resource {
     #[prost(message, repeated, tag = "1")]
@@ -82,7 +82,7 @@ struct KeyValue {
     value: Option<AnyValue>,
 }
 
-/// One of both.
+/// Exactly one field is set.
 #[derive(Clone, Message)]
 struct AnyValue {
     #[prost(string, optional, tag = "1")]

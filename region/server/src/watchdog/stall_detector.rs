@@ -1,8 +1,8 @@
-//! Whether a process that should beat stands still.
+//! Detection of a stalled process from missing heartbeats.
 //!
 //! **Invariants**
-//! - I1  without a beat for the limit, of which the judge was awake all the time, the verdict is that it stands still.
-//! - I2  time that the judge itself did not see counts for nothing: what stopped it may have stopped the other one too.
+//! - I1  the process is stalled after the limit passes without a heartbeat while the detector itself kept running.
+//! - I2  time during which the detector was paused does not count: the same cause may have paused the process.
 
 use base::Mono;
 use std::time::Duration;
@@ -13,12 +13,12 @@ pub(super) enum Liveness {
     Stalled,
 }
 
-/// The judge of one process.
+/// The detector for one process.
 #[derive(Debug)]
 pub(super) struct StallDetector {
     limit: Duration,
     last_check: Mono,
-    /// Time without a beat that was seen.
+    /// Observed time without a heartbeat.
     silent: Duration,
 }
 
@@ -27,7 +27,7 @@ impl StallDetector {
         Self { limit, last_check: now, silent: Duration::ZERO }
     }
 
-    /// To be told several times per limit whether something was heard since the last time.
+    /// Call several times per limit, with whether a heartbeat arrived since the last call.
     pub(super) fn check(&mut self, now: Mono, got_heartbeat: bool) -> Liveness {
         let since = Duration::from_nanos(now.0.saturating_sub(self.last_check.0));
         self.last_check = now;

@@ -1,4 +1,4 @@
-//! Every form of a file gives the same result, or one line with file, cause and remedy.
+//! File formats: each gives the same result, or a one-line error with file, cause and remedy.
 
 use super::{TestDir, bytes, fixture, load, options, self_signed, text};
 use crate::cert_file::CertFile;
@@ -19,7 +19,7 @@ fn wide(text: &str) -> Vec<u8> {
     format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
 }
 
-/// What the files of a test present: the chain.
+/// The chain that these files yield.
 fn presented(dir: &TestDir, certificate: &[u8], key: &[u8]) -> Vec<CertificateDer<'static>> {
     let (certificate, key) = (dir.write("tls.crt", certificate), dir.write("tls.key", key));
     let provider = rustls::crypto::ring::default_provider();

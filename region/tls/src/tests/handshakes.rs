@@ -1,4 +1,4 @@
-//! Who gets in, and by what name.
+//! Handshakes: which peers are accepted, and under which name.
 
 use super::{TestDir, fixture, load, options, self_signed};
 use crate::{
@@ -10,7 +10,7 @@ use rustls::{ClientConnection, Error, ProtocolVersion, ServerConnection};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Carries bytes between both until neither has any; the first error of each.
+/// Exchanges bytes until neither side has any; returns each side's first error.
 fn pump(client: &mut ClientConnection, server: &mut ServerConnection) -> (Result<(), Error>, Result<(), Error>) {
     let (mut of_client, mut of_server) = (Ok(()), Ok(()));
     loop {

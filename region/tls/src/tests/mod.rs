@@ -1,4 +1,4 @@
-//! Files as people bring them, and handshakes between what they make.
+//! Helpers for tests of certificate files and handshakes.
 
 mod files;
 mod handshakes;
@@ -23,7 +23,7 @@ fn text(name: &str) -> String {
     String::from_utf8(bytes(name)).unwrap()
 }
 
-/// A folder with files of one test.
+/// A temporary directory for one test's files.
 struct TestDir(TempDir);
 
 impl TestDir {
@@ -31,7 +31,7 @@ impl TestDir {
         Self(tempfile::tempdir().unwrap())
     }
 
-    /// Writes a file as its owner only may read it.
+    /// Writes a file with mode 0600.
     fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
         use std::os::unix::fs::PermissionsExt;
         let path = self.0.path().join(name);
@@ -40,13 +40,13 @@ impl TestDir {
         path
     }
 
-    /// What a message says, without where the test ran.
+    /// Removes the directory's path from a message.
     fn strip_path(&self, message: &str) -> String {
         message.replace(&format!("{}/", self.0.path().display()), "")
     }
 }
 
-/// A certificate signed by its own key, valid between two years.
+/// A self-signed certificate and its key, valid between two years.
 fn self_signed(name: &str, years: std::ops::Range<i32>) -> (String, String) {
     let mut params = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
     params.distinguished_name.push(DnType::CommonName, name);

@@ -1,10 +1,10 @@
-//! Files that change while connections come.
+//! Hot reload of certificate files.
 
 use super::{TestDir, load, options, self_signed};
 use crate::{ReloadOutcome, ServerTls};
 use std::path::Path;
 
-/// When the certificate that new connections get ends.
+/// The expiry date of the current certificate.
 fn expiry_date(tls: &ServerTls) -> String {
     crate::date(tls.expires_s())
 }

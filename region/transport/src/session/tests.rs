@@ -11,10 +11,10 @@ use rustls::{ConnectionTrafficSecrets, ContentType, Error, ProtocolVersion, Supp
 use std::collections::VecDeque;
 
 const SEALED_BYTES_MAX: usize = 256 * 1024;
-/// What a record of TLS 1.3 has beside its plaintext.
+/// The overhead of a TLS 1.3 record.
 const OVERHEAD_BYTES: usize = 5 + 1 + 16;
 
-/// A dialler and a listener that have shaken hands.
+/// A client and a server session after the handshake.
 fn pair() -> (Session, Session) {
     pair_of(&TLS13)
 }
@@ -38,7 +38,7 @@ fn sent(from: &mut Session) -> Vec<u8> {
     sealed
 }
 
-/// Everything that is in `staged`, and how it ends.
+/// Decrypts all of `staged`; returns the plaintext and the final status.
 fn open_all(session: &mut Session, staged: &mut [u8]) -> Result<(Vec<u8>, DecryptStatus), Error> {
     let (mut plain, mut used) = (Vec::new(), 0);
     loop {
@@ -54,7 +54,7 @@ fn transfer(from: &mut Session, to: &mut Session) -> Result<(Vec<u8>, DecryptSta
     open_all(to, &mut sent(from))
 }
 
-/// The lengths of the records that sealing `pieces` gives.
+/// The lengths of the records that encrypting `pieces` produces.
 fn records(session: &mut Session, pieces: &[&Bytes]) -> Vec<usize> {
     let mut pieces: VecDeque<Bytes> = pieces.iter().copied().cloned().collect();
     session.encrypt_chunks(&mut pieces).unwrap();
@@ -73,7 +73,7 @@ fn send_text(from: &mut Session, to: &mut Session, text: &'static [u8]) {
     assert_eq!(transfer(from, to), Ok((text.to_vec(), DecryptStatus::NeedInput)));
 }
 
-/// Encrypts what a dialler would say next, from its keys.
+/// An encrypter with the client's keys, for crafting records.
 fn forge(client: Session) -> Box<dyn MessageEncrypter> {
     let TlsSide::Client(client) = client.side else { panic!("not a dialler") };
     let Some(SupportedCipherSuite::Tls13(suite)) = client.negotiated_cipher_suite() else { panic!("not TLS 1.3") };
@@ -236,7 +236,7 @@ fn a_forged_record_ends_the_session_and_the_other_side_is_told() {
 fn a_partial_handshake_message_does_not_block_writes() {
     let (client, mut server) = pair();
     let (mut encrypter, mut staged) = (forge(client), Vec::new());
-    // A new key, asked for in three records, one of them empty.
+    // A key update split across three records, one of them empty.
     for (number, part) in [&[24, 0][..], &[], &[0, 1, 0]].into_iter().enumerate() {
         staged.extend(record(&mut *encrypter, number as u64, ContentType::Handshake, part));
         let (used, opened) = server.decrypt(&mut staged, &mut |_| ()).unwrap();

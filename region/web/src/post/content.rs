@@ -1,4 +1,4 @@
-//! What a request publishes: its body as messages.
+//! Parsing of a POST body into messages.
 
 use crate::lenient;
 use crate::outgoing::{OutgoingMessage, ProducerMessage};
@@ -17,14 +17,14 @@ use std::fmt;
 use wire::pulsar::schema::Type;
 use wire::pulsar::{KeyValue, Schema};
 
-/// Messages of one request.
+/// Maximum messages per request.
 const MESSAGES_MAX: usize = 1000;
 
-/// What a client wants to publish.
+/// The parameters and body of a publish request.
 #[derive(Debug)]
 pub(crate) struct PostParams {
     pub spec: ProducerSpec,
-    /// Of a message that is the whole body.
+    /// The key for a body that is one message.
     key: Option<String>,
     content: Content,
 }
@@ -36,7 +36,7 @@ enum Content {
     Messages(Vec<ProducerMessage>),
 }
 
-/// The body in the shape of Pulsar's REST producer.
+/// The body in the format of Pulsar's REST producer.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct ProducerMessages {
@@ -50,7 +50,7 @@ struct ProducerMessages {
     messages: Vec<ProducerMessage>,
 }
 
-/// One more than are taken, however many there are: as values they take much more room than in the body.
+/// Keeps at most one message more than the limit: parsed messages take much more memory than their JSON.
 fn first_messages<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<ProducerMessage>, D::Error> {
     struct First;
 
@@ -95,7 +95,7 @@ impl PostParams {
     }
 
     /// # Errors
-    /// It is said to be JSON, and is none, or not of messages.
+    /// When the content type is JSON and the body is not a valid list of messages.
     pub(crate) fn set_body(&mut self, body: Bytes, content_type: Option<&str>) -> Result<(), WebError> {
         let kind = content_type.unwrap_or_default().split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         if !(kind.ends_with("/json") || kind.ends_with("+json")) {
@@ -129,7 +129,7 @@ impl PostParams {
     /// The messages, in their order.
     ///
     /// # Errors
-    /// What is wrong with one of them: then none is published.
+    /// When one of them is invalid; then none is published.
     pub(crate) fn take_messages(&mut self, now: Now) -> Result<Vec<OutgoingMessage>, WebError> {
         let messages = match &mut self.content {
             Content::Plain(body) => {
@@ -150,7 +150,7 @@ impl PostParams {
     }
 }
 
-/// Text as it is, other JSON as its text.
+/// A JSON string's contents, or any other JSON value as its text.
 fn payload_of(message: &mut ProducerMessage, is_json: bool) -> Result<Bytes, WebError> {
     if let Some(text) = &message.payload_base64 {
         let payload = decode_base64(text);
@@ -173,7 +173,7 @@ fn is_empty(value: &Json) -> bool {
 
 /// The schema that a producer registers; none for plain bytes.
 fn schema_of(value: &Json) -> Result<Option<Schema>, WebError> {
-    // Pulsar's clients put its JSON into a text.
+    // Pulsar's clients send the schema's JSON inside a string.
     let (Json::Text(text) | Json::Other(text)) = value else { return Ok(None) };
     if text.is_empty() {
         return Ok(None);
@@ -199,7 +199,7 @@ fn schema_of(value: &Json) -> Result<Option<Schema>, WebError> {
     }))
 }
 
-/// A definition is JSON, the text of it, or that in Base64.
+/// A schema definition is a JSON value, a string with JSON, or Base64 of that.
 fn definition_of(value: &Json) -> Bytes {
     match value {
         Json::Null => Bytes::new(),

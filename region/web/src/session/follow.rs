@@ -1,4 +1,4 @@
-//! A session whose topics move.
+//! Reconnection of a session's producers and consumers when their topics move.
 
 use super::{Effect, HandlerResult, LOCAL_NODE, Phase, Session, Transition};
 use crate::response::WebError;
@@ -6,7 +6,7 @@ use base::{Effects, Now};
 use broker::event::{ClientEvent, ErrorCode, LookupResult};
 use broker::request::ClientRequest;
 
-/// The partition that an answer is about.
+/// The id of the producer or consumer that a response concerns.
 fn response_id(event: &ClientEvent) -> Option<u64> {
     match event {
         ClientEvent::Lookup { request_id, .. }
@@ -19,7 +19,7 @@ fn response_id(event: &ClientEvent) -> Option<u64> {
 }
 
 impl Session {
-    /// Whether a fact is about finding a lost partition again. One that is back is the role's to hear.
+    /// Whether an event belongs to the reconnection of a lost partition. A successful reopen goes to the handler.
     pub(super) fn is_reconnect_event(&mut self, now: Now, event: &ClientEvent) -> bool {
         let Some(id) = response_id(event).filter(|id| self.reconnects.is_lost(*id)) else { return false };
         match event {
@@ -42,7 +42,7 @@ impl Session {
         }
     }
 
-    /// It is known where a lost partition is.
+    /// Reopens a lost partition at the owner that its lookup returned.
     pub(super) fn handle_new_owner(&mut self, now: Now, event: ClientEvent, fx: &mut Effects<Effect>) -> HandlerResult {
         let ClientEvent::Lookup { request_id: id, outcome } = event else { return Ok(Transition::Wait) };
         let Ok(owner) = outcome else {
@@ -59,7 +59,7 @@ impl Session {
         Ok(Transition::Wait)
     }
 
-    /// The number of a node.
+    /// The node index for an owner.
     fn node_of(&mut self, owner: &LookupResult) -> Result<usize, WebError> {
         if owner.is_local {
             return Ok(LOCAL_NODE);
@@ -76,7 +76,7 @@ impl Session {
         Ok(LOCAL_NODE + self.placement.remote_urls.len())
     }
 
-    /// Asks for partitions that were lost a moment ago.
+    /// Looks up the lost partitions whose retry is due.
     pub(super) fn look_up_lost(&mut self, now: Now, fx: &mut Effects<Effect>) {
         let Some(due) = self.reconnects.take_due(now.mono) else {
             let text = "the topic, or a part of it, is served nowhere for now: connect again";
@@ -88,7 +88,7 @@ impl Session {
         }
     }
 
-    /// A connection to another node is gone, with all that the client had there.
+    /// Handles a lost relay connection, and with it the client's producers and consumers on that node.
     pub fn handle_node_lost(&mut self, now: Now, node: usize, reason: &str, fx: &mut Effects<Effect>) {
         let Phase::Serving(handler) = &mut self.phase else { return self.abort(reason, fx) };
         if !self.accepted || !handler.can_reconnect() {
@@ -99,7 +99,7 @@ impl Session {
             handler.handle_lost(id, &mut actions);
             self.reconnects.mark_lost(now.mono, id);
         }
-        // Under that number nobody is reached any more.
+        // Retire this index, so that the node gets a new connection.
         if let Some(url) = self.placement.remote_urls.get_mut(node - LOCAL_NODE - 1) {
             url.clear();
         }

@@ -1,4 +1,4 @@
-//! A WebSocket that reads: messages go out, acknowledgements and other commands come in.
+//! The WebSocket consumer and reader: sends messages, and receives acknowledgements and other commands.
 
 use super::dead_letter::{DeadLetterUpdate, DeadLetters, Original};
 use super::params::{CryptoFailureAction, FlowMode, SocketParams};
@@ -20,14 +20,14 @@ use broker::event::{ClientEvent, ErrorCode};
 use serde::Deserialize;
 use std::time::Duration;
 
-/// The least time until another try to publish a dead letter.
+/// Minimum delay before retrying a dead letter.
 const DEAD_DELAY_MIN: Duration = Duration::from_secs(1);
-/// Answers to questions that the client has not taken: then nothing more is read.
+/// Reading pauses while this many `isEndOfTopic` replies are unsent.
 const PENDING_REPLIES_MAX: u32 = 100;
 /// How often the topics that match a pattern are listed again.
 const LIST_EVERY: Duration = Duration::from_secs(5);
 
-/// What a client says.
+/// A command from the client.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct Command {
@@ -46,13 +46,13 @@ pub(crate) struct ConsumeSocket {
     watch: PartitionWatch,
     /// When a pattern is listed next; `None` while the response is awaited.
     list_at: Option<Mono>,
-    /// Sent to the client and not answered.
+    /// Messages sent to the client and not yet acknowledged or negatively acknowledged.
     pending: u32,
     redeliveries: RedeliveryTracker,
     dead_letters: Option<DeadLetters>,
-    /// Questions whether the topic has ended.
+    /// Unanswered `isEndOfTopic` commands.
     end_queries: u32,
-    /// Consumers that are still to unsubscribe; 0 unless the client wanted that.
+    /// Consumers that have yet to unsubscribe; 0 unless the client requested it.
     unsubscribing: usize,
     begun: bool,
     error: Option<WebError>,
@@ -60,7 +60,7 @@ pub(crate) struct ConsumeSocket {
 
 impl ConsumeSocket {
     /// # Errors
-    /// The client names a message to begin with, and several partitions.
+    /// When the start is a message id and there are several partitions.
     pub(crate) fn open(
         now: Now,
         target: Target,
@@ -180,7 +180,7 @@ impl ConsumeSocket {
         Ok(())
     }
 
-    /// The original of a dead letter leaves the subscription, or comes again.
+    /// Acknowledges the original of a dead letter if its copy is stored, else schedules its redelivery.
     fn complete_dead_letter(&mut self, now: Now, original: Original, is_stored: bool, fx: &mut Effects<HandlerAction>) {
         let Original { consumer, id, .. } = original;
         if is_stored {
@@ -217,7 +217,7 @@ impl ConsumeSocket {
         }))
     }
 
-    /// Whether an encrypted message goes to the client.
+    /// Applies `cryptoFailureAction`. Returns whether the message is delivered.
     fn apply_crypto_action(&mut self, consumer: u64, message: &Message, fx: &mut Effects<HandlerAction>) -> bool {
         let is_encrypted = message.raw.as_ref().is_some_and(|sealed| !sealed.keys.is_empty());
         match self.params.crypto_action {
@@ -274,7 +274,7 @@ impl Handler for ConsumeSocket {
         let Some(dead) = self.dead_letters.as_mut().filter(|dead| dead.owns_id(partition_id)) else {
             return self.subscriber.handle_lost(partition_id, fx);
         };
-        // They come again, and are published when the producer is back.
+        // They are redelivered, and published once the producer is back.
         for Original { consumer, id, .. } in dead.handle_lost(partition_id) {
             redeliver(consumer, vec![id.position], fx);
             self.subscriber.add_credit(1, fx);
@@ -290,7 +290,7 @@ impl Handler for ConsumeSocket {
 
     fn handle_message(&mut self, now: Now, text: &[u8], fx: &mut Effects<HandlerAction>) -> HandlerResult {
         if self.params.is_reader && !text.windows(12).any(|word| word == b"isEndOfTopic") {
-            self.restore_credit(fx); // Whatever it says.
+            self.restore_credit(fx); // Any message from a reader only restores credit.
             return Ok(Transition::Wait);
         }
         let command: Command = serde_json::from_slice(strip_bom(text))
@@ -328,7 +328,7 @@ impl Handler for ConsumeSocket {
 
     fn next_text(&mut self, now: Now, fx: &mut Effects<HandlerAction>) -> Option<String> {
         if self.end_queries > 0 {
-            // What was taken before is seen to with the next message.
+            // Messages consumed earlier are accounted for with the next message.
             self.end_queries -= 1;
             return Some(format!("{{\"endOfTopic\":{}}}", self.subscriber.has_ended()));
         }

@@ -1,15 +1,15 @@
-//! Dead letters: messages that were delivered too often leave their subscription for a topic of their own.
+//! The dead letter queue: messages that were redelivered too often move to a separate topic.
 //!
-//! **What**  As with Pulsar's clients: a message that is refused, or not answered in time, comes again so many times, and then its
-//! copy is published to the other topic. That is opened when it is needed first.
+//! As in Pulsar's clients, a message that is negatively acknowledged or times out is redelivered up to a limit, and then a copy
+//! is published to the dead letter topic. That topic is opened on first use.
 //!
-//! **States**  unused → its partitions are counted → its producers are opened, like those of a topic that moves → publishing.
+//! **States**  unused → partition lookup → its producers are opened, like those of a moved topic → publishing.
 //!
 //! **Invariants**
 //! - I1  a message is acknowledged only when its copy is stored.
-//! - I2  at most [`IN_FLIGHT_MAX`] copies are under way, and no more begin when these have [`IN_FLIGHT_BYTES_MAX`].
+//! - I2  at most [`IN_FLIGHT_MAX`] copies are in flight, and no more start once they total [`IN_FLIGHT_BYTES_MAX`].
 //!
-//! **Not here**  How often a message was delivered: the broker counts that for Shared and Key_Shared subscriptions.
+//! **Out of scope**  Redelivery counts, which the broker keeps for Shared and Key_Shared subscriptions.
 
 use crate::id::MessageId;
 use crate::lookup::PARTITIONS_MAX;
@@ -26,19 +26,18 @@ use wire::pulsar::CompressionType;
 const IN_FLIGHT_MAX: usize = 100;
 const IN_FLIGHT_BYTES_MAX: usize = 4 << 20;
 
-/// Where a message came from, by the names that Pulsar's clients give to that.
+/// The properties in which Pulsar's clients record a dead letter's origin.
 const REAL_TOPIC: &str = "REAL_TOPIC";
 const ORIGIN_MESSAGE_ID: &str = "ORIGIN_MESSAGE_ID";
 
-/// What becomes of messages that nobody can use.
+/// The dead letter topic and the redelivery limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct DeadLetterPolicy {
     pub topic: TopicName,
-    /// A message comes again so many times.
     pub redeliveries_max: u32,
 }
 
-/// The original of a copy: its consumer, itself, and the bytes of the copy.
+/// The source of a dead letter: its consumer, its id and its payload size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Original {
     pub consumer: u64,
@@ -46,35 +45,35 @@ pub(crate) struct Original {
     bytes: usize,
 }
 
-/// What the broker said of dead letters.
+/// The effect of a broker event on the dead letters.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum DeadLetterUpdate {
     Nothing,
-    /// These topics are to be opened, under these numbers.
+    /// Open these topics under these ids.
     Open(Vec<(u64, TopicName)>),
     /// The copy is stored.
     Stored(Original),
     NotStored(Original),
-    /// The broker ended this producer.
+    /// The broker closed this producer.
     Closed(u64),
 }
 
-/// Copies on their way.
+/// Publishes dead letters.
 #[derive(Debug)]
 pub(crate) struct DeadLetters {
     policy: DeadLetterPolicy,
-    /// The number of the first producer: those before belong to consumers.
+    /// The id of the first producer; lower ids belong to consumers.
     first_id: u64,
     lookup_started: bool,
     publisher: Option<Publisher<Original>>,
-    /// Until the producers are ready.
+    /// Held until the producers are ready.
     waiting: Vec<(Original, OutgoingMessage)>,
     open: usize,
     in_flight_bytes: usize,
 }
 
 impl DeadLetters {
-    /// For a client whose consumers have numbers below `first`.
+    /// For a client whose consumer ids are below `first`.
     pub(crate) fn new(policy: DeadLetterPolicy, first_id: u64) -> Self {
         Self {
             policy,
@@ -87,7 +86,7 @@ impl DeadLetters {
         }
     }
 
-    /// Whether a message is not for its reader any more. Pieces of a larger one make no sense alone, and stay.
+    /// Whether a message has exceeded the redelivery limit. Chunks are useless alone, so they are never diverted.
     pub(crate) fn should_divert(&self, message: &Message) -> bool {
         let is_chunk = message.raw.as_ref().is_some_and(|sealed| sealed.chunk.is_some());
         message.redeliveries > self.policy.redeliveries_max && !is_chunk
@@ -147,7 +146,7 @@ impl DeadLetters {
         }
     }
 
-    /// Hands over what waits, if all producers may send.
+    /// Publishes the waiting copies, if all producers are ready.
     fn flush(&mut self, now: Now, fx: &mut Effects<HandlerAction>) {
         if let Some(publisher) = self.publisher.as_mut().filter(|publisher| publisher.is_open()) {
             for (original, copy) in self.waiting.drain(..) {
@@ -156,10 +155,10 @@ impl DeadLetters {
         }
     }
 
-    /// `None` when it does not concern dead letters.
+    /// `None` when the event does not concern dead letters.
     ///
     /// # Errors
-    /// Their topic does not exist, and may not be created.
+    /// When the dead letter topic does not exist and may not be created.
     pub(crate) fn handle_event(
         &mut self,
         now: Now,
@@ -218,12 +217,12 @@ impl DeadLetters {
         self.in_flight_bytes -= original.bytes;
     }
 
-    /// Whether a number is that of a producer here.
+    /// Whether this id belongs to a dead letter producer.
     pub(crate) fn owns_id(&self, id: u64) -> bool {
         id >= self.first_id
     }
 
-    /// A producer is gone: the originals of which nobody knows whether their copies are stored.
+    /// Handles a lost producer. Returns the originals whose copies may or may not be stored.
     pub(crate) fn handle_lost(&mut self, id: u64) -> Vec<Original> {
         let lost = self.publisher.as_mut().map(|publisher| publisher.handle_lost(id)).unwrap_or_default();
         lost.iter().for_each(|original| self.forget(*original));

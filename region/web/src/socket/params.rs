@@ -1,4 +1,4 @@
-//! The parameters of a WebSocket that reads, by Pulsar's names and with its defaults.
+//! Query parameters of a WebSocket consumer or reader, with Pulsar's names and defaults.
 
 use super::dead_letter::DeadLetterPolicy;
 use crate::consume::{ConsumerSpec, after};
@@ -11,41 +11,41 @@ use broker::admin_command::StartAt;
 use broker::subscription::{Durability, SubType};
 use std::time::Duration;
 
-/// Messages sent ahead, and at most.
+/// The default and maximum receiver queue size.
 const RECEIVER_QUEUE_SIZE: u32 = 1000;
-/// What the client refuses is delivered again so much later.
+/// The default redelivery delay after a negative acknowledgement.
 const NACK_DELAY: Duration = Duration::from_secs(60);
 const DELAY_MS_MAX: u64 = 24 * 3600 * 1000;
 
-/// Who decides when the client gets more.
+/// The flow control mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FlowMode {
-    /// So many messages are under way; each that is answered makes room for one.
+    /// A fixed number of messages is outstanding; each acknowledgement allows one more.
     Push,
-    /// It asks for each with a permit.
+    /// The client requests messages with permits.
     Pull,
 }
 
-/// What becomes of encrypted messages, which cannot be read here.
+/// The handling of encrypted messages, which the server cannot decrypt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CryptoFailureAction {
-    /// They go out as they are, with what opens them.
+    /// Deliver them encrypted, with their encryption context.
     Consume,
-    /// They count as acknowledged.
+    /// Acknowledge and drop them.
     Discard,
-    /// They end the connection.
+    /// Close the connection.
     Fail,
 }
 
-/// What a client wants that reads over a WebSocket.
+/// The settings of a WebSocket consumer or reader.
 #[derive(Clone, Debug)]
 pub(crate) struct SocketParams {
     pub spec: ConsumerSpec,
     pub mode: FlowMode,
-    /// It acknowledges nothing: what it says only makes room.
+    /// A reader sends no acknowledgements: its messages only restore credit.
     pub is_reader: bool,
     pub crypto_action: CryptoFailureAction,
-    /// `None`: a message comes again for as long as it is refused.
+    /// `None`: messages are redelivered without limit.
     pub dead_letter: Option<DeadLetterPolicy>,
     pub nack_delay: Duration,
     pub ack_timeout: Option<Duration>,
@@ -59,10 +59,10 @@ pub(crate) const SUBSCRIPTION_TYPES: [(&str, SubType); 4] = [
     ("Key_Shared", SubType::KeyShared),
 ];
 
-/// Where to begin: `earliest`, `latest`, or behind a message.
+/// Parses a start position: `earliest`, `latest`, or after a message id.
 ///
 /// # Errors
-/// It is no message id.
+/// When the message id is invalid.
 pub(crate) fn start_of(query: &Query, name: &str) -> Result<Option<(StartAt, Option<MessageId>)>, WebError> {
     let Some(text) = query.text(name) else { return Ok(None) };
     match text.to_ascii_lowercase().as_str() {

@@ -1,8 +1,8 @@
-//! A WebSocket that publishes: each message is answered when it is durable, with the context that came with it.
+//! The WebSocket producer: each message gets a response with its context once it is durable.
 //!
 //! **Invariants**
-//! - I1  at most [`IN_FLIGHT_MAX`] messages are not answered, or their answers not taken, and nothing more is read when these
-//!   messages had [`IN_FLIGHT_BYTES_MAX`].
+//! - I1  at most [`IN_FLIGHT_MAX`] messages await a response or its delivery, and reading pauses once these
+//!   messages total [`IN_FLIGHT_BYTES_MAX`].
 
 use crate::json::{ProducerAck, SendError};
 use crate::outgoing::{OutgoingMessage, ProducerMessage};
@@ -13,14 +13,14 @@ use base::{Effects, Now, TopicName};
 use broker::event::ClientEvent;
 use std::collections::VecDeque;
 
-/// Messages and answers under way.
+/// Maximum messages whose responses are not yet delivered.
 const IN_FLIGHT_MAX: usize = 1000;
-/// Bytes of these messages.
+/// Maximum total size of these messages.
 const IN_FLIGHT_BYTES_MAX: usize = 16 << 20;
 
 /// The context that the client gave to a message.
 type Context = Option<String>;
-/// Whose message it is: its context, and the bytes that it came in.
+/// A message's context and its size as received.
 type Ticket = (Context, usize);
 
 #[derive(Debug)]
@@ -30,9 +30,9 @@ pub(crate) struct ProduceSocket {
     is_encrypted: bool,
     begun: bool,
     in_flight: usize,
-    /// Of messages whose answers were not taken.
+    /// Size of the messages whose responses are not yet delivered.
     in_flight_bytes: usize,
-    /// With the bytes of the message.
+    /// Each with the size of its message.
     responses: VecDeque<(ProducerAck, usize)>,
 }
 
@@ -49,7 +49,7 @@ impl ProduceSocket {
         }
     }
 
-    /// What the client sent, or why it is no message.
+    /// Parses a client message, or returns the error response.
     fn parse(&self, now: Now, text: &[u8]) -> Result<(OutgoingMessage, Context), ProducerAck> {
         let message: ProducerMessage = serde_json::from_slice(strip_bom(text))
             .map_err(|error| ProducerAck::failed(SendError::NotJson, format!("no JSON of a message: {error}"), None))?;
@@ -62,7 +62,7 @@ impl ProduceSocket {
         let encryption =
             self.is_encrypted.then(|| message.encryption()).transpose().map_err(|error| refused(error.reason))?;
         let outgoing = message.into_outgoing(now, payload.into()).map_err(|error| refused(error.reason))?;
-        // Numbers of messages are the producer's over WebSocket, as with Pulsar.
+        // As in Pulsar, the producer assigns sequence ids over WebSocket.
         Ok((OutgoingMessage { encryption, sequence_id: None, ..outgoing }, context))
     }
 }

@@ -1,4 +1,4 @@
-//! Bodies that cannot be: refused before anything is published or acknowledged.
+//! Invalid bodies, which are rejected before anything is published or acknowledged.
 
 use super::fixture::{Client, request};
 use crate::route::{Request, Verb};

@@ -1,4 +1,4 @@
-//! WebSockets that read.
+//! WebSocket consumers and readers.
 
 use super::fixture::{Client, at, delivered, entry, request};
 use crate::SessionEnd;
@@ -22,7 +22,7 @@ fn reader(query: &str) -> Client {
     Client::resolved(&request(Verb::Get, &format!("/ws/v2/reader/persistent/public/default/orders{query}")), "", 0)
 }
 
-/// Permits given since the last look.
+/// Permits granted since the last call.
 fn permits(client: &mut Client) -> u32 {
     let flows = client.requests.extract_if(.., |request| matches!(request, ClientRequest::Flow { .. }));
     flows.map(|request| if let ClientRequest::Flow { messages, .. } = request { messages } else { 0 }).sum()

@@ -1,4 +1,4 @@
-//! Messages that a WebSocket's client refuses too often.
+//! Dead letters of WebSocket consumers.
 
 use super::fixture::{Client, at, entry, local_owner, ready, request, stored};
 use crate::id::MessageId;
@@ -20,7 +20,7 @@ fn redelivered(number: i64, redeliveries: u32) -> ClientEvent {
     ClientEvent::Entry(Box::new(OwnedDelivery { redeliveries, ..entry(0, number, "x") }))
 }
 
-/// A client whose message comes for the third time, though it wanted it twice, and the copy that is published.
+/// A client with a limit of one redelivery whose message is redelivered twice, and the published copy.
 fn with_dead_letter() -> (Client, PublishRequest) {
     let query = "?subscriptionType=Shared&maxRedeliverCount=1&negativeAckRedeliveryDelay=5000";
     let mut client = Client::serving(&request(Verb::Get, &format!("{CONSUMER}{query}")), "", 0);

@@ -1,4 +1,4 @@
-//! A client, and the broker's part as a test plays it.
+//! Test fixture: a client session whose broker is played by the test.
 
 use crate::route::{Request, Verb, route};
 use crate::session::{Effect, LOCAL_NODE, Session, SessionEnd};
@@ -68,9 +68,9 @@ pub(super) struct Client {
     pub session: Session,
     body: Bytes,
     pub now: Now,
-    /// What the session has asked of the broker, and not looked at.
+    /// Requests to the local broker that the test has not consumed yet.
     pub requests: Vec<ClientRequest>,
-    /// Other nodes that it speaks to, and what it has asked them.
+    /// The URLs of the other nodes; `remote_requests` has the requests sent to them.
     pub remote_urls: Vec<String>,
     pub remote_requests: Vec<(usize, ClientRequest)>,
     pub consumed_bytes: u64,
@@ -92,7 +92,7 @@ impl Client {
         client
     }
 
-    /// A client whose topic this node serves, with so many partitions.
+    /// A client whose topic this node owns, with this many partitions.
     pub(super) fn resolved(request: &Request, body: &str, partitions: u32) -> Self {
         let mut client = Self::new(request, body);
         assert!(matches!(client.requests.remove(0), ClientRequest::Authenticate(_)));
@@ -106,7 +106,7 @@ impl Client {
         client
     }
 
-    /// The same, with its producers ready or its consumers in.
+    /// Like `resolved`, with its producers ready or its consumers subscribed.
     pub(super) fn serving(request: &Request, body: &str, partitions: u32) -> Self {
         let mut client = Self::resolved(request, body, partitions);
         for broker_request in std::mem::take(&mut client.requests) {
@@ -156,7 +156,7 @@ impl Client {
         self.record(fx);
     }
 
-    /// What the client is told next.
+    /// The next output for the client.
     pub(super) fn text(&mut self) -> Option<String> {
         let mut fx = Effects::new();
         let text = self.session.next_text(self.now, &mut fx);
@@ -185,7 +185,7 @@ impl Client {
         }
     }
 
-    /// The next thing that was to be published.
+    /// The next publish request.
     pub(super) fn published(&mut self) -> PublishRequest {
         match self.requests.remove(0) {
             ClientRequest::Publish(request) => request,
@@ -193,7 +193,7 @@ impl Client {
         }
     }
 
-    /// The refusal or answer with which it ended.
+    /// The status and body of the final response.
     pub(super) fn response(&self) -> (u16, Value) {
         match &self.end {
             Some(SessionEnd::Response(JsonResponse { status, body, .. })) => {

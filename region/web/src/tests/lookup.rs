@@ -1,4 +1,4 @@
-//! Who asks, and where the topic is.
+//! Authentication, topic lookup and redirects.
 
 use super::fixture::{Client, local_owner, request};
 use crate::route::{Request, Verb, route};
@@ -39,7 +39,7 @@ fn served(request: &Request, owners: &[LookupResult]) -> Client {
     client
 }
 
-/// The answer to it, and where it is sent.
+/// The response's status and redirect location.
 fn ended(request: &Request, owners: &[LookupResult]) -> (u16, Option<String>) {
     match served(request, owners).end {
         Some(crate::SessionEnd::Response(response)) => {
@@ -254,7 +254,7 @@ fn a_client_whose_topic_is_served_in_another_region_is_sent_there() {
     let post = request(Verb::Post, "/topics/persistent/public/default/orders");
     let there = "http://node-2:8080/topics/persistent/public/default/orders".to_owned();
     assert_eq!(ended(&post, &[west(), west()]), (307, Some(there)));
-    // Not passed on, as between the nodes of a region.
+    // Redirected, not relayed as between the nodes of a region.
     assert_eq!(ended(&request(Verb::Get, CONSUMER), &[west()]), (307, Some(format!("ws://node-2:8080{CONSUMER}"))));
     let (status, response) = served(&post, &[LookupResult { http_url: None, ..west() }]).response();
     let reason = response["reason"].as_str().unwrap();

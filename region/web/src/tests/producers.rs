@@ -1,4 +1,4 @@
-//! WebSockets that publish.
+//! WebSocket producers.
 
 use super::fixture::{Client, at, local_owner, ready, request, stored};
 use crate::SessionEnd;

@@ -1,4 +1,4 @@
-//! The way to other nodes: what leaves, and what comes back as facts.
+//! Relay translation: requests to Pulsar commands, and commands to events.
 
 use super::fixture::{at, entry};
 use crate::Relay;

@@ -1,11 +1,11 @@
-//! Positions for entries that the remote would take for duplicates.
+//! Alias positions for entries that the remote would mistake for duplicates.
 //!
-//! **What**  After a restore from an old disk, the remote's watermark comes from a history that this log no longer has. The
-//! receiver drops everything at or below its watermark, so unconfirmed entries there are sent under an alias: a position in the
-//! watermark's ledger that is far above any real entry. Entries of later ledgers keep their own positions.
+//! After a restore from an old disk, the remote's watermark comes from a history that this log no longer has. The receiver drops
+//! everything at or below its watermark, so unconfirmed entries there are sent under an alias: a position in the watermark's
+//! ledger that is far above any real entry. Entries of later ledgers keep their own positions.
 //!
 //! An alias holds a generation and the entry's message index. Links to several regions therefore never give one alias to two
-//! entries, which `recent` relies on. Each attempt starts a generation above the watermark's.
+//! entries, which `relay_cache` relies on. Each attempt starts a generation above the watermark's.
 //!
 //! **Invariants**
 //! - I1  the positions sent in one attempt ascend, starting above the watermark.

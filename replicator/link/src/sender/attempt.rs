@@ -1,6 +1,6 @@
-//! The life of one attempt of the sender: opening, resuming, giving up.
+//! Lifecycle of one sender attempt: opening, resuming, aborting.
 //!
-//! **What**  Every attempt has a number of its own in its frames, starts from the durable cursor and is dropped whole.
+//! Every attempt has its own number in its frames, starts from the durable cursor and is discarded as a whole.
 
 use super::plan::{LocalState, RemoteReplica, ResumeDecision, Resumption, decide, decide_backfill};
 use super::{Fx, LinkSender, Phase};
@@ -72,7 +72,7 @@ impl LinkSender {
         self.phase = Phase::Halted { until: now.mono + self.options.halted_retry };
     }
 
-    /// The remote broke a rule: start anew, loudly.
+    /// The remote violated the protocol: raises an alarm and reopens after a backoff.
     pub(super) fn fail_protocol(&mut self, now: Now, rule: &'static str, fx: &mut Fx) {
         self.raise(LinkAlarm::ProtocolViolation { rule }, fx);
         self.back_off(now);
@@ -101,7 +101,7 @@ impl LinkSender {
         LocalState { durable: self.durable, log: self.log, cursor_high: self.cursor_high }
     }
 
-    /// Nothing of this attempt counts any more; what waits unacknowledged keeps its age.
+    /// Discards the state of this attempt; unacknowledged entries keep their age.
     pub(super) fn drop_attempt(&mut self) {
         self.behind_since_ms = self.waiting_since_ms();
         self.window.clear();

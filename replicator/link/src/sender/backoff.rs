@@ -1,10 +1,10 @@
-//! How long to wait before trying again, and when waiting has become a stall.
+//! Retry backoff and stall detection.
 
 use crate::LinkOptions;
 use base::{Mono, Rng};
 use std::time::Duration;
 
-/// Doublings of the stall timeout while nothing helps: a saturated path needs time to drain, not more copies.
+/// Doublings of the stall timeout without progress: a saturated path needs time to drain, not more retransmissions.
 const STALL_DOUBLINGS_MAX: u32 = 6;
 
 #[derive(Debug)]
@@ -25,12 +25,12 @@ impl Backoff {
         *self = Self { rng: self.rng.clone(), failures: 0, stalls: 0, progress_at: now };
     }
 
-    /// The clock of the stall starts now: an attempt begins, or work comes after idleness.
+    /// Restarts the stall timer: an attempt begins, or work arrives on an idle link.
     pub(crate) fn restart_clock(&mut self, now: Mono) {
         self.progress_at = now;
     }
 
-    /// How long the clock of the stall has run.
+    /// The time since the stall timer started.
     pub(crate) fn idle(&self, now: Mono) -> Duration {
         now.since(self.progress_at)
     }

@@ -1,9 +1,9 @@
-//! How entries flow within one attempt: read, sent or skipped, acknowledged, asked for again.
+//! Data flow within one attempt: reading, sending or skipping, acks and rewinds.
 //!
-//! **Invariants** (numbers of `sender`)
+//! **Invariants** (numbered as in `sender`)
 //! - I1  the cursor covers a forwarded entry only when the remote acknowledged it as durable, and a skipped one only when
 //!   it covers everything before.
-//! - I3  bytes under way ≤ min(window, credit), or one entry alone.
+//! - I3  bytes in flight ≤ min(window, credit), or one entry alone.
 
 use super::alias::Aliases;
 use super::window::WindowItem;
@@ -14,7 +14,7 @@ use base::{Now, Position, RequestId};
 use std::ops::ControlFlow;
 use wire::region::RegionFrame;
 
-/// Entries read at a time while looking for skipped ones without a link to send on.
+/// Entries per read while scanning past skipped entries without an open link.
 const SCAN_ENTRIES_MAX: u32 = 64;
 
 impl LinkSender {
@@ -25,7 +25,7 @@ impl LinkSender {
         self.advance_cursor(now, Some((incarnation, position)));
     }
 
-    /// The end of the log as far as this end knows it: the remote cannot have got more.
+    /// The highest position that the remote can have received.
     fn log_end(&self) -> Position {
         self.reader.after().max(self.log.last_confirmed).max(self.last_sent)
     }
@@ -36,23 +36,23 @@ impl LinkSender {
         }
         self.stats.rewinds += 1;
         if Aliases::of(&self.durable).is_some_and(|aliases| aliases.may_be_unconfirmed(self.durable.mark_delete)) {
-            return self.back_off(now); // The watermark may be an alias, which is no place to read from.
+            return self.back_off(now); // The watermark may be an alias, which is not a readable position.
         }
         if watermark < self.acked() {
-            // Late, or the remote lost what it acknowledged: its answer to a new attempt tells which.
+            // A late frame, or the remote lost acknowledged entries: the next `Opened` shows which.
             return self.back_off(now);
         }
         if watermark > self.log_end() {
             return self.fail_protocol(now, "it asked to go back to what was never sent", fx);
         }
         if watermark > self.reader.after() {
-            return; // A later question than the last, of what went out before that: what is sent again includes it.
+            return; // It refers to entries sent before the previous rewind, which are being resent anyway.
         }
         self.window.truncate_after(watermark);
         self.reader.seek(watermark.max(self.durable.mark_delete));
         self.last_sent = watermark;
         if self.rewinds_in_row > 0 {
-            // Asked again and nothing was taken meanwhile: the remote has no room, so do not press.
+            // Repeated rewind without progress: the remote has no room, so back off.
             self.reader.pause_until(now.mono + self.backoff.next_pause(&self.options));
         }
         self.rewinds_in_row += 1;
@@ -87,7 +87,7 @@ impl LinkSender {
         ControlFlow::Continue(())
     }
 
-    /// Sends an entry, or breaks when it must wait; it is read again when its time comes.
+    /// Sends an entry, or returns `Break` if it must wait; it is then read again later.
     pub(super) fn take_forwarded(&mut self, entry: LinkEntry, fx: &mut Fx) -> ControlFlow<()> {
         let Phase::Streaming { .. } = self.phase else {
             self.reader.block(entry.published_ms);
@@ -125,7 +125,7 @@ impl LinkSender {
         ControlFlow::Continue(())
     }
 
-    /// Moves the cursor over what is dealt with: I1.
+    /// Advances the cursor over acknowledged and skipped entries (I1).
     pub(super) fn advance_cursor(&mut self, now: Now, acked: Option<(u64, Position)>) {
         let settled = self.window.pop_acked(acked.map(|(_, position)| position));
         let Some(last) = settled.last else { return };

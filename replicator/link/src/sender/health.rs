@@ -1,7 +1,7 @@
-//! What people are told of a link: when it last did something, and what is wrong with it.
+//! Link health: times of the last activity, and the current error.
 //!
-//! **What**  A link is ill when something waits and does not move: it was refused, halted, has no connection, or gets no answers
-//! for the stall timeout. What ended an attempt is remembered until the remote confirms something, or takes the topic again.
+//! A link is unhealthy when entries wait without progress: it is rejected, halted, disconnected, or gets no response for the
+//! stall timeout. The error that ended an attempt is kept until the remote acknowledges an entry.
 
 use super::{Fx, LinkSender, Phase};
 use crate::{LinkAlarm, LinkEffect};
@@ -18,14 +18,13 @@ pub struct LinkTimes {
     pub acked_ms: Option<u64>,
 }
 
-/// How a link is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkHealth {
-    /// Nothing waits, or what waits moves.
+    /// No entries are waiting, or they are making progress.
     Healthy,
-    /// Something waits, not yet for long.
+    /// Entries are waiting, for less than the stall timeout.
     Pending,
-    /// What is wrong, with what helps.
+    /// The cause and the remedy.
     Unhealthy(String),
 }
 
@@ -34,7 +33,6 @@ impl LinkSender {
         self.times
     }
 
-    /// How the link is, and what helps when it is not well.
     pub fn health(&self, now: Now) -> LinkHealth {
         if let (Phase::Halted { .. } | Phase::Closed, Some(error)) = (self.phase, &self.last_error) {
             return LinkHealth::Unhealthy(error.clone());
@@ -43,7 +41,7 @@ impl LinkSender {
             return LinkHealth::Healthy;
         }
         let waited_ms = match (self.phase, &self.last_error) {
-            // What has waited for long may have been sent only now.
+            // An old entry may have been sent only just now.
             (Phase::Streaming { .. }, None) => {
                 u64::try_from(self.backoff.idle(now.mono).as_millis()).unwrap_or(u64::MAX)
             }
@@ -65,9 +63,9 @@ impl LinkSender {
         })
     }
 
-    /// Tells the operator, and remembers it until there is progress.
+    /// Raises an alarm and keeps its text until there is progress.
     pub(super) fn raise(&mut self, alarm: LinkAlarm, fx: &mut Fx) {
-        // Of a stall only its length matters, which grows.
+        // For a stall, `health` reports the current duration instead.
         if !matches!(alarm, LinkAlarm::Stalled { .. }) {
             self.last_error = Some(alarm.to_string());
         }

@@ -1,33 +1,33 @@
-//! Where to resume when the remote says what it holds. The one decision on which exactness rests; pure.
+//! Choice of the resume point from the remote's `Opened` frame. Pure; exactly-once delivery depends on it.
 //!
-//! Durable here: L (last acknowledged entry), M (mark-delete), the incarnation that acknowledged. Told by the remote: its
-//! incarnation and its durable watermark W. The first entry sent always names W as the one before it.
+//! Durable here: L (last acknowledged entry), M (mark-delete), the incarnation that acknowledged. From the remote: its
+//! incarnation and its durable watermark W. The first entry sent always has W as its `previous`.
 //!
-//! | remote copy | condition | resume after | besides |
+//! | remote incarnation | condition | resume after | also |
 //! |---|---|---|---|
 //! | first contact (nothing acknowledged yet) | | max(W, M) | alarm and the earliest retained, if that is trimmed |
-//! | the one that acknowledged | W ≥ L | max(W, M) | |
-//! | the one that acknowledged | W < L, all after W retained | W | alarm: it lost what it acknowledged; cursor goes back |
-//! | the one that acknowledged | W < L, trimmed beyond W | – | halt: never skip in silence |
-//! | another | all after W retained | W | alarm; cursor goes back |
-//! | another | trimmed beyond W | the earliest retained | alarms; the new copy starts with what there is |
-//! | any | W names no entry of this log | M; the earliest retained if the copy is another or W < L | alarm; entries up to W get aliases |
+//! | same | W ≥ L | max(W, M) | |
+//! | same | W < L, all after W retained | W | alarm: it lost acknowledged entries; cursor rewinds |
+//! | same | W < L, trimmed beyond W | – | halt: never skip silently |
+//! | new | all after W retained | W | alarm; cursor rewinds |
+//! | new | trimmed beyond W | the earliest retained | alarms; the new replica starts with what is retained |
+//! | any | W is no entry of this log | M; the earliest retained if new or W < L | alarm; entries up to W get aliases |
 //!
-//! Entries of a third region are never sent with a gap to a copy that has earlier ones: that region may still have what is trimmed here,
-//! and would find the later ones taken ([`decide_backfill`]). A copy that has none was added later, and starts with what there is.
+//! A backfill never leaves a gap in a replica that has earlier entries: their origin may still have what is trimmed here, and
+//! could no longer deliver it ([`decide_backfill`]). A replica without any was added later, and starts with what is retained.
 //!
-//! What stands after the furthest place that the link cursor ever held is retained by the cursor; only before it does the
-//! log's trimming matter.
+//! The link cursor retains everything after the highest position that it ever held; the log's trimming matters only before that
+//! position.
 
 use crate::{LinkAlarm, LinkResume, LogView};
 use base::Position;
 
-/// How to go on.
+/// Where and how to resume.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Resumption {
-    /// Read and send what stands after this.
+    /// Read and send the entries after this position.
     pub(crate) after: Position,
-    /// The first entry sent names this as the one before it.
+    /// The `previous` of the first entry sent.
     pub(crate) previous: Position,
     /// What the durable cursor is to hold.
     pub(crate) resume: LinkResume,
@@ -41,14 +41,14 @@ pub(crate) enum ResumeDecision {
     Halt(LinkAlarm),
 }
 
-/// What the remote told when it opened the link.
+/// The content of the remote's `Opened` frame.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RemoteReplica {
     pub(crate) incarnation: u64,
     pub(crate) watermark: Option<Position>,
 }
 
-/// What this side knows: the durable state, the log, and the furthest place that the cursor ever held.
+/// The sender's durable state, its log view, and the highest position that the cursor ever held.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LocalState {
     pub(crate) durable: LinkResume,
@@ -57,7 +57,7 @@ pub(crate) struct LocalState {
 }
 
 impl LocalState {
-    /// Whether something that stood after `after` is gone from the log.
+    /// Whether an entry after `after` has been trimmed.
     pub(crate) fn lacks_history_after(&self, after: Position) -> bool {
         after < self.cursor_high && after < self.log.trimmed_up_to
     }
@@ -96,7 +96,7 @@ fn diverged(local: LocalState, remote: RemoteReplica, watermark: Position) -> Re
     ResumeDecision::Resume(resumption)
 }
 
-/// The same for the entries of a third region.
+/// Decides where a backfill link resumes.
 pub(crate) fn decide_backfill(local: LocalState, remote: RemoteReplica) -> ResumeDecision {
     match remote.watermark {
         Some(watermark) if local.lacks_history_after(watermark) => {
@@ -144,7 +144,7 @@ fn base_of(remote: RemoteReplica) -> Position {
     remote.watermark.unwrap_or(Position::EARLIEST)
 }
 
-/// Goes on; the cursor never goes back.
+/// Resumes without moving the cursor back.
 fn resume_forward(local: LocalState, remote: RemoteReplica, after: Position, alarms: Vec<LinkAlarm>) -> ResumeDecision {
     let durable = local.durable;
     // The remote may be ahead of a log that lost its end; the cursor stays within the log.
@@ -152,7 +152,7 @@ fn resume_forward(local: LocalState, remote: RemoteReplica, after: Position, ala
     ResumeDecision::Resume(resume(local, remote, after, mark_delete, durable.messages_done, alarms))
 }
 
-/// Starts again after `after`, wherever the cursor stood.
+/// Resumes after `after`, moving the cursor back if necessary.
 fn resume_rewound(local: LocalState, remote: RemoteReplica, after: Position, alarms: Vec<LinkAlarm>) -> ResumeDecision {
     ResumeDecision::Resume(resume(local, remote, after, after.min(local.log.last_confirmed), 0, alarms))
 }

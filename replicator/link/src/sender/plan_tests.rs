@@ -1,4 +1,4 @@
-//! The table of `plan`, row by row.
+//! Tests of the decision table in `plan`, row by row.
 
 use super::*;
 use base::{LedgerId, RegionId};
@@ -7,7 +7,7 @@ fn at(entry: i64) -> Position {
     Position::new(LedgerId::compose(RegionId(1), 3), entry)
 }
 
-/// Copy 7 acknowledged up to `acked`; the cursor stands at `mark_delete`; the log ends at 100.
+/// Incarnation 7 acknowledged up to `acked`; the cursor is at `mark_delete`; the log ends at 100.
 fn local_state(acked: Option<i64>, mark_delete: i64, trimmed_up_to: Option<i64>) -> LocalState {
     LocalState {
         durable: LinkResume {

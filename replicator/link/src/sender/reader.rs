@@ -1,8 +1,8 @@
-//! Where the sender reads its log, one read at a time.
+//! The sender's read position in the log, with one read at a time.
 //!
 //! **Invariants**
-//! - I1  at most one read is outstanding; an answer to any other is ignored.
-//! - I2  after an empty answer nothing is read until the log has grown.
+//! - I1  at most one read is outstanding; the response to any other is ignored.
+//! - I2  after an empty response nothing is read until the log has grown.
 
 use base::{Mono, Position};
 
@@ -22,7 +22,7 @@ pub(crate) struct Reader {
     /// The log ended here when a read found nothing more.
     exhausted_at: Option<Position>,
     retry_at: Option<Mono>,
-    /// Until then because the topic has sent what it may, not because a read failed.
+    /// `retry_at` is due to throttling, not to a failed read.
     is_throttled: bool,
     /// While not streaming: the next entry is to be forwarded and was published then (Unix ms); no use reading it yet.
     blocked_ms: Option<u64>,
@@ -44,7 +44,7 @@ impl Reader {
         }
     }
 
-    /// Goes to another place; an answer under way is ignored when it comes.
+    /// Moves the read position; the response to an outstanding read is ignored.
     pub(crate) fn seek(&mut self, after: Position) {
         *self = Self { next_seq: self.next_seq, ..Self::new(after) };
     }
@@ -54,7 +54,7 @@ impl Reader {
         self.after < tail && self.exhausted_at != Some(tail) // I2
     }
 
-    /// Begins a read if there is something to read and nothing in the way; answers its number.
+    /// Starts a read if there are unread entries and nothing blocks it; returns its sequence number.
     pub(crate) fn begin(&mut self, tail: Position) -> Option<u64> {
         if self.outstanding.is_some() || self.retry_at.is_some() || self.blocked_ms.is_some() || !self.has_more(tail) {
             return None;
@@ -65,7 +65,7 @@ impl Reader {
         Some(seq)
     }
 
-    /// Whether `seq` answers the outstanding read, which then is no longer outstanding.
+    /// Completes the outstanding read if `seq` matches it; returns whether it did.
     pub(crate) fn finish(&mut self, seq: u64) -> bool {
         let matches = self.outstanding.is_some_and(|o| o.seq == seq);
         if matches {
@@ -74,7 +74,7 @@ impl Reader {
         matches
     }
 
-    /// Notes that the read found nothing up to the end that the log had then.
+    /// Records that the read found nothing up to the end of the log at that time.
     pub(crate) fn record_exhausted(&mut self, seq: u64) {
         if let Some(o) = self.outstanding.filter(|o| o.seq == seq) {
             self.exhausted_at = Some(o.tail);

@@ -46,7 +46,7 @@ impl Fixture {
         Self { sender, fx: Effects::new() }
     }
 
-    /// Connected and opened by an empty copy 42 with this credit.
+    /// Connected, and opened by an empty replica of incarnation 42 with this credit.
     fn streaming(last: i64, credit_bytes: u64) -> Self {
         let mut fixture = Self::new(last);
         fixture.sender.handle_connected(now(0), &mut fixture.fx);
@@ -74,7 +74,7 @@ impl Fixture {
         self.sender.handle_frame(now(ms), &frame, &mut self.fx);
     }
 
-    /// The read asked for among the effects, which are taken.
+    /// Drains the effects and returns the requested read.
     fn read(&mut self) -> Option<(RequestId, Position)> {
         self.fx.take().into_iter().find_map(|e| match e {
             LinkEffect::ReadFrom { id, from, .. } => Some((id, from)),
@@ -87,7 +87,7 @@ impl Fixture {
         self.sender.handle_read(now(1), id, Ok(entries), &mut self.fx);
     }
 
-    /// `(previous, position)` of the entries sent among the effects, which are taken.
+    /// Drains the effects and returns `(previous, position)` of each entry sent.
     fn sent(&mut self) -> Vec<(Position, Position)> {
         let effects = self.fx.take();
         let entries = effects.into_iter().filter_map(|e| match e {

@@ -1,14 +1,14 @@
-//! What is under way: sent and unacknowledged entries, and the skipped ones between them.
+//! Send window: sent and unacknowledged entries, and the skipped ones between them.
 //!
 //! **Invariants**
 //! - I1  positions ascend.
-//! - I2  no two skipped items stand side by side, so items ≤ 2 × sent entries + 1.
+//! - I2  no two skipped items are adjacent, so items ≤ 2 × sent entries + 1.
 
 use crate::LinkOptions;
 use base::Position;
 use std::collections::VecDeque;
 
-/// An entry that was sent, or the last of a run of entries that are not to be.
+/// A sent entry, or the last of several consecutive skipped entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WindowItem {
     pub(crate) position: Position,
@@ -16,14 +16,14 @@ pub(crate) struct WindowItem {
     pub(crate) sent_as: Position,
     pub(crate) messages_end: u64,
     pub(crate) published_ms: u64,
-    /// Bytes of the window, `None` of a skipped entry.
+    /// Window bytes; `None` for a skipped entry.
     pub(crate) cost: Option<u64>,
 }
 
-/// What left the window at its front.
+/// The items removed from the front of the window.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Popped {
-    /// The last item that left, sent or skipped.
+    /// The last item removed, sent or skipped.
     pub(crate) last: Option<WindowItem>,
     /// The last sent one among them.
     pub(crate) last_sent: Option<Position>,
@@ -36,7 +36,7 @@ pub(crate) struct Window {
     bytes: u64,
     sent: usize,
     credit: u64,
-    /// Of `bytes`, what is not known to have left: it waits in front of the line.
+    /// The part of `bytes` that may still be in the connection's send queue.
     queued: u64,
 }
 
@@ -77,7 +77,7 @@ impl Window {
         popped
     }
 
-    /// Forgets what stands after `watermark`: it will be read and sent again.
+    /// Removes the items after `watermark`: they will be read and sent again.
     pub(crate) fn truncate_after(&mut self, watermark: Position) {
         while let Some(&item) = self.items.back()
             && item.position > watermark
@@ -99,7 +99,7 @@ impl Window {
         self.credit = credit_bytes;
     }
 
-    /// So much has left for the other region.
+    /// Records bytes that have left the connection's send queue.
     pub(crate) fn record_dequeued(&mut self, bytes: u64) {
         self.queued = self.queued.saturating_sub(bytes);
     }
@@ -111,7 +111,7 @@ impl Window {
         bound > 0 && (self.sent == 0 || fits)
     }
 
-    /// Bytes worth reading: those that may still be sent, unless it is soon worth more.
+    /// Bytes worth reading now: the free window, or 0 while the send queue is nearly full.
     pub(crate) fn room(&self, options: &LinkOptions) -> u64 {
         let room = options.window_bytes_max.min(self.credit).saturating_sub(self.bytes);
         let ahead = options.queued_bytes_max.saturating_sub(self.queued);

@@ -1,9 +1,9 @@
-//! Several regions in one thread from one seed: each publishes and sends to all others, over whatever connections there are at the
-//! moment, through regions on the way where two have none.
+//! Seeded single-threaded network of regions: each publishes and replicates to all others over the current connections, via
+//! relays where two have no direct connection.
 //!
-//! **What**  The checker knows what was published and for whom:
-//! - N1  a copy holds of each origin what was for its region: in order, no entry twice, none left out.
-//! - N2  when the connections that are left join all regions, everything arrives everywhere, whatever happened before.
+//! The checker knows what was published and for which regions:
+//! - N1  a replica holds each origin's entries for its region: in order, none twice, none missing.
+//! - N2  when the remaining connections join all regions, everything arrives everywhere, whatever happened before.
 #![allow(dead_code, reason = "each test file uses a part of the net")]
 
 mod region;
@@ -15,22 +15,22 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use wire::region::RegionFrame;
 
-/// A connection between two regions. What one side still takes for one may be cut.
+/// A connection between two regions. It may be cut before a side notices.
 #[derive(Debug, Default)]
 struct Edge {
     alive: bool,
-    /// Sites that take it for connected.
+    /// The regions that consider it connected.
     seen_up_by: BTreeSet<usize>,
 }
 
-/// How hostile a run is.
+/// The fault rates of a run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FaultRates {
     pub(crate) steps: u32,
-    /// One step in so many cuts or makes a connection, kills a region; 0: never.
+    /// One step in this many cuts or makes a connection, or crashes a region; 0: never.
     pub(crate) change_one_in: u64,
     pub(crate) crash_one_in: u64,
-    /// Per cent of frames that are lost or come twice.
+    /// Percentage of frames that are lost or duplicated.
     pub(crate) lose: u64,
     pub(crate) repeat: u64,
     /// Per cent of messages that name the regions they are for.
@@ -75,7 +75,7 @@ impl Net {
         Self { faults, rng, now, regions: sites, edges, queues, bytes_by_edge, faults_stopped: false }
     }
 
-    /// Hostile weather, then only these connections, over which all is to arrive.
+    /// Runs with faults, then with only these connections, over which everything must arrive.
     pub(crate) fn run(&mut self, last: &[(usize, usize)]) -> Result<(), String> {
         for _ in 0..self.faults.steps {
             self.step()?;
@@ -148,7 +148,7 @@ impl Net {
         Ok(())
     }
 
-    /// A quiet net jumps to its next deadline.
+    /// Advances the clock; an idle network jumps to its next deadline.
     fn advance(&mut self) {
         let quiet = self.queues.values().all(VecDeque::is_empty) && self.regions.iter().all(TestRegion::is_idle);
         let deadline = self.regions.iter().filter_map(TestRegion::next_deadline).min().filter(|_| quiet);
@@ -162,7 +162,7 @@ impl Net {
         let Some(&(from, to)) = busy.get(self.rng.below(busy.len().max(1) as u64) as usize) else { return Ok(()) };
         let Some(frame) = self.queues.get_mut(&(from, to)).and_then(VecDeque::pop_front) else { return Ok(()) };
         let (lose, repeat) = if self.faults_stopped { (0, 0) } else { (self.faults.lose, self.faults.repeat) };
-        // What neighbours tell of ways goes over a stream that loses nothing.
+        // Route advertisements use a reliable stream.
         let is_advertisement = matches!(frame, RegionFrame::Routes { .. });
         if !is_advertisement && self.rng.percent(lose) {
             return Ok(());
@@ -198,7 +198,7 @@ impl Net {
         }
     }
 
-    /// Both sides notice it at their time.
+    /// Cuts a connection; each side notices independently, later.
     fn cut(&mut self, (a, b): (usize, usize)) {
         if let Some(edge) = self.edges.get_mut(&pair(a, b)) {
             edge.alive = false;

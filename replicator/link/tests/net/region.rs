@@ -1,4 +1,4 @@
-//! One region: what it published, its copies of the others' entries, and the machines on both ends of its links.
+//! One test region: its own log, its replicas of other regions' entries, and its link senders and receivers.
 
 use super::name;
 use base::{
@@ -65,7 +65,7 @@ impl TestRegion {
         site
     }
 
-    /// Only what is durable stays: log, copies and cursors.
+    /// Keeps only durable state: log, replicas and cursors.
     pub(super) fn restart(&mut self, now: Now) {
         self.incarnations += 1;
         self.router = RelayRouter::new(name(self.index));
@@ -192,7 +192,7 @@ impl TestRegion {
         }
     }
 
-    /// Answers what links wait to read.
+    /// Completes the links' outstanding reads.
     pub(super) fn complete_reads(&mut self, now: Now, rng: &mut Rng) {
         for to in self.out.keys().copied().collect::<Vec<_>>() {
             let reads = self.out.get_mut(&to).map(|out| std::mem::take(&mut out.reads)).unwrap_or_default();

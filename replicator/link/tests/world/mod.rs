@@ -1,12 +1,12 @@
-//! One link from end to end in one thread from one seed: an origin log, a sender with a durable cursor, a channel that may
-//! lose, repeat, reorder and cut, and a copy with a receiver, all of which may crash.
+//! Seeded single-threaded simulation of one link: an origin log, a sender with a durable cursor, a channel that may lose,
+//! duplicate, reorder and disconnect, and a replica with a receiver. Both ends may crash.
 //!
-//! **What**  The checker runs after every effect and knows the truth:
-//! - C1  the copy is the forwarded subsequence of the origin's log: in order, no entry twice, none left out, same bytes.
-//! - C2  the cursor never covers an entry that is to be forwarded and is not durable in the copy.
-//! - C3  bytes under way stay within the window and the credit, or one entry alone.
+//! The checker runs after every effect and sees all state:
+//! - C1  the replica is the forwarded subsequence of the origin's log: in order, none twice, none missing, same bytes.
+//! - C2  the cursor never covers an entry that is to be forwarded and is not durable in the replica.
+//! - C3  bytes in flight stay within the window and the credit, or one entry alone.
 //! - C4  after the faults end everything arrives and the lag is zero.
-//! - C5  no alarm without its cause: none at all on a channel that only cuts.
+//! - C5  no alarm without its cause: none at all on a channel that only disconnects.
 #![allow(dead_code, reason = "each test file uses a part of the world")]
 
 mod origin;
@@ -18,7 +18,7 @@ pub(crate) use run::World;
 
 use link::SeededBug;
 
-/// What a checker found, in words.
+/// A checker's failure message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Violation(pub String);
 
@@ -28,11 +28,11 @@ pub(crate) fn violation<T>(text: impl Into<String>) -> Result<T, Violation> {
     Err(Violation(text.into()))
 }
 
-/// How hostile one run is.
+/// The fault rates and limits of one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Setup {
     pub(crate) steps: u32,
-    /// Per cent of frames lost, repeated, or delivered out of turn.
+    /// Percentage of frames that are lost, duplicated, or reordered.
     pub(crate) lose: u64,
     pub(crate) repeat: u64,
     pub(crate) reorder: u64,
@@ -41,7 +41,7 @@ pub(crate) struct Setup {
     pub(crate) crash_one_in: u64,
     /// Per cent of entries that the remote topic has no room for.
     pub(crate) reject: u64,
-    /// Per cent of entries that are not to be forwarded, and that change their mind at every read.
+    /// Percentage of entries that are not forwarded, and of those for which that is decided anew at every read.
     pub(crate) skip: u64,
     pub(crate) flapping: u64,
     pub(crate) window_bytes_max: u64,

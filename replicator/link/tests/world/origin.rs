@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 pub(crate) const ORIGIN: RegionId = RegionId(1);
 
-/// What is to become of an entry.
+/// Whether an entry is forwarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Disposition {
     Forward,
@@ -72,7 +72,7 @@ impl Origin {
         }
     }
 
-    /// Trims up to a random place that the durable cursor has passed, and every write of the cursor under way too.
+    /// Trims up to a random position that the durable cursor and all pending cursor writes have passed.
     pub(crate) fn trim(&mut self, rng: &mut Rng) {
         let low = self.cursor_writes.iter().map(|r| r.mark_delete).chain([self.cursor.mark_delete]).min();
         let passed = self.log.iter().take_while(|e| Some(e.position) <= low).count();
@@ -104,7 +104,7 @@ impl Origin {
         entries
     }
 
-    /// Makes some of the cursor's writes durable, in order; the rest is lost when `crash`.
+    /// Makes a random prefix of the pending cursor writes durable; a crash loses the rest.
     pub(crate) fn sync_cursor(&mut self, rng: &mut Rng) {
         let count = rng.below(self.cursor_writes.len() as u64 + 1);
         for _ in 0..count {

@@ -1,4 +1,4 @@
-//! The copy: a log whose tail is not durable yet, the tracker derived from it, and the receiver of the link.
+//! The remote replica: a log whose tail is not durable yet, the tracker derived from it, and the link receiver.
 
 use super::origin::{ORIGIN, Origin};
 use super::{Check, Disposition, Setup, violation};
@@ -13,7 +13,7 @@ pub(crate) struct Remote {
     /// Origin positions in log order; the first `durable` of them survive a crash.
     pub(crate) log: Vec<Position>,
     pub(crate) durable: usize,
-    /// The copy may begin here instead of at the first entry (it was replaced and history was gone).
+    /// The replica may begin here instead of at the first entry (it was replaced after the log was trimmed).
     pub(crate) starts_after: Position,
     pub(crate) tracker: OriginTracker,
     /// A checkpoint of the tracker, and how many entries the log had then.
@@ -129,7 +129,7 @@ impl Remote {
         self.reopen();
     }
 
-    /// The topic is closed in order and opened again.
+    /// Closes the topic cleanly and reopens it.
     pub(crate) fn unload(&mut self) {
         let mut fx = std::mem::take(&mut self.fx);
         if let Some(receiver) = &mut self.receiver {
@@ -154,7 +154,7 @@ impl Remote {
         }
     }
 
-    /// The copy loses durable entries and does not know it.
+    /// The replica silently loses durable entries.
     pub(crate) fn lose_durable(&mut self, keep: usize) {
         self.log.truncate(keep);
         self.checkpoint = (OriginTracker::new().encode(), 0);
@@ -162,7 +162,7 @@ impl Remote {
     }
 }
 
-/// C1 for one entry that the copy stores behind `last`.
+/// Checks C1 for one entry that the replica stores after `last`.
 fn check_stored(last: Position, position: Position, data: &EntryData, origin: &Origin) -> Check {
     if position <= last {
         return violation(format!("C1: {position} was stored behind {last}"));

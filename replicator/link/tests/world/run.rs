@@ -1,4 +1,4 @@
-//! The driver: picks one thing that may happen after the other, from one seed.
+//! The simulation driver: picks one random event after another, from one seed.
 
 use super::origin::Origin;
 use super::remote::Remote;
@@ -38,9 +38,8 @@ pub(crate) struct World {
     connected: bool,
     to_remote: VecDeque<RegionFrame>,
     to_origin: VecDeque<RegionFrame>,
-    /// No faults from here on.
     pub(crate) faults_stopped: bool,
-    /// The cursor's last word, for C2; `None` while the copy is known to have lost what it acknowledged.
+    /// Whether C2 is checked; false once the replica has lost acknowledged entries.
     pub(crate) cursor_is_checked: bool,
     sender_restarts: u64,
 }
@@ -93,7 +92,7 @@ impl World {
         world
     }
 
-    /// A whole run: faults, then calm, then the final checks.
+    /// A whole run: faults, recovery, then the final checks.
     pub(crate) fn run(seed: u64, setup: Setup) -> Result<Self, super::Violation> {
         let mut world = Self::new(seed, setup);
         for _ in 0..setup.steps {
@@ -103,7 +102,7 @@ impl World {
         Ok(world)
     }
 
-    /// Ends the faults and demands C4 and C5.
+    /// Stops the faults and checks C4 and C5.
     pub(crate) fn heal(&mut self) -> Check {
         self.faults_stopped = true;
         for _ in 0..40_000 {
@@ -162,7 +161,7 @@ impl World {
     }
 
     fn advance(&mut self, by: Duration) {
-        // A quiet world jumps to its next deadline, so that time-outs happen but never for want of a delivery.
+        // An idle world jumps to its next deadline, so that timeouts fire, but never while a delivery is pending.
         let quiet = self.to_remote.is_empty() && self.to_origin.is_empty() && self.reads.is_empty();
         let deadline = earliest(self.sender.next_deadline(), self.receiver_deadline());
         let mono = match deadline.filter(|_| quiet && self.remote.durable == self.remote.log.len()) {
@@ -216,7 +215,7 @@ impl World {
         }
     }
 
-    /// The connection dies with everything on it; both sides are told.
+    /// Drops the connection with its frames in flight; both sides are notified.
     pub(crate) fn cut(&mut self) {
         self.connected = false;
         self.to_remote.clear();
@@ -294,7 +293,7 @@ impl World {
         self.sender.handle_read(self.now, read.id, result, &mut self.fx);
     }
 
-    /// Executes all effects and checks what they promise.
+    /// Executes all effects and checks the invariants.
     fn run_effects(&mut self) -> Check {
         for effect in self.remote.fx.take() {
             let ReceiverEffect::Send(frame) = effect;

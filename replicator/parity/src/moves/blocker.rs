@@ -1,44 +1,44 @@
-//! What stands in the way of a move: what it is, the rule, and what helps.
+//! Conditions that block a move, each with a description and a remedy.
 
 use super::Backlog;
 use crate::humanize::{format_bytes, format_duration, pluralize};
 use base::RegionName;
 use std::fmt;
 
-/// Why a namespace stays where it is, or what a move would cost.
+/// Why a move is rejected, or what it would lose.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MoveBlocker {
-    /// The namespace is not replicated to where it should go.
+    /// The namespace is not replicated to the target region.
     NotReplicated { to: RegionName },
-    /// No other region has anything of it.
+    /// The namespace has no other region.
     SingleRegion { primary: RegionName },
-    /// A region that is needed does not answer.
+    /// A required region does not respond.
     Unreachable { region: RegionName, reason: String, is_primary: bool },
-    /// Somebody else moves it elsewhere.
+    /// Another operator is moving or has moved it elsewhere.
     ConcurrentMove { by: String, ago_ms: u64, primary: Option<RegionName>, to: Option<RegionName> },
-    /// The old home is not lost.
+    /// The old primary is still reachable.
     PrimaryAlive { primary: RegionName, to: RegionName, backlog: Backlog },
-    /// Another region has more of it than the one that should take over.
+    /// Another region has more of its entries than the target region.
     Behind { to: RegionName, other: RegionName, topics: u64, first: String },
     /// Messages were delivered and are not acknowledged.
     Unacked { primary: RegionName, unacked: u64, waits_for: Vec<String> },
-    /// The other region does not have everything in time.
+    /// The target region did not catch up in time.
     Undrained { primary: RegionName, to: RegionName, messages: u64, unsynced: u64 },
     /// Topics differ between the regions until an operator acts.
     Diverged { to: RegionName, topics: u64, first: String },
-    /// The regions do not hold the same.
+    /// The regions' data differs.
     Mismatch { what: String },
-    /// A region refused, in its words.
+    /// A region rejected a request with this error text.
     Rejected { region: RegionName, reason: String },
 }
 
 impl MoveBlocker {
-    /// Whether `--accept-loss` passes over it.
+    /// Whether `--accept-loss` overrides it.
     pub fn is_loss(&self) -> bool {
         matches!(self, Self::PrimaryAlive { .. } | Self::Behind { .. })
     }
 
-    /// What helps.
+    /// What the operator can do.
     pub fn remedy(&self) -> String {
         match self {
             Self::NotReplicated { to } => {

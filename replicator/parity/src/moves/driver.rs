@@ -1,19 +1,19 @@
-//! One namespace on its way to another region.
+//! State machine that moves one namespace's primary to another region.
 //!
 //! **States**
 //! ```text
-//! switchover          Looking ─▶ (Claiming ─▶) Leaving ─▶ Draining ─▶ Settling ─▶ Spreading ─▶ ended
-//! failback   Shipping ─▶ Proving ─▶ Looking …                └─not in time─▶ Returning ─▶ ended
-//! failover   Hearing ─▶ Taking ─▶ Spreading ─▶ ended
-//! any of them, when an answer was lost or a record is newer than the one seen ─▶ Reading ─▶ from the beginning
+//! switchover  Prechecking ─▶ (Claiming ─▶) Leaving ─▶ Draining ─▶ Promoting ─▶ Propagating ─▶ ended
+//! failback    CatchingUp ─▶ Verifying ─▶ Prechecking …   └─timeout─▶ RollingBack ─▶ ended
+//! failover    AssessingLoss ─▶ TakingOver ─▶ Propagating ─▶ ended
+//! any of them, when a response was lost or a record is newer than the one seen ─▶ Reading ─▶ from the beginning
 //! ```
 //!
 //! **Invariants**
-//! - M1  the new home is settled only when the old one had nothing under way that the new one lacks; else everything goes back.
-//! - M2  every deed names the record that was seen: of two people who move at once one is refused, and told of the other.
-//! - M3  nobody is left unserved: a move that gives up after leaving writes the old home again, and if that is lost the old home does
-//!   it by itself.
-//! - M4  it ends: answers that are lost or refused are asked for again at most [`TRIES_MAX`] times.
+//! - M1  the new primary is promoted only when it has everything from the old one; otherwise the move is rolled back.
+//! - M2  every write is conditional on the record seen: of two concurrent moves one is rejected and reports the other.
+//! - M3  clients are never left unserved: a move that aborts after leaving restores the old primary, and if that write
+//!   is lost the old primary restores itself.
+//! - M4  it terminates: lost or rejected requests are retried at most [`TRIES_MAX`] times.
 //!
 //! **Tests**  `tests/moves.rs`.
 
@@ -25,16 +25,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{PrimaryPhase, PrimaryRecord};
 
-/// Lost answers and newer records that are followed.
+/// Maximum retries after lost responses and conflicts.
 const TRIES_MAX: u32 = 8;
 
-/// What to ask of a region.
+/// A request to a region.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MoveRequest {
     GetRecord,
     GetDrain,
     GetReceived,
-    /// Whether all regions hold the same: asked of all of them.
+    /// Compare the data of all regions; the driver queries each of them.
     Verify,
     Leave {
         to: RegionName,
@@ -58,20 +58,20 @@ pub struct MoveQuery {
     pub request: MoveRequest,
 }
 
-/// What a region answers.
+/// A region's response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MoveResponse {
-    /// Its record, which is new after a deed.
+    /// Its record; after a write, the new one.
     Record(PrimaryRecord),
-    /// The deed was refused because the record is another one than was seen.
+    /// The write was rejected because the record has changed.
     Conflict(PrimaryRecord),
     Drain(DrainStatus),
     Received(BTreeMap<RegionName, ReceivedStatus>),
-    /// In words: the proof, or the first difference.
+    /// A summary of the verification, or the first difference.
     Verified(Result<String, String>),
-    /// No, and why.
+    /// The request was rejected for this reason.
     Rejected(String),
-    /// Nothing came, and why: whether a deed was done is not known.
+    /// No response, for this reason: the outcome of a write is unknown.
     Unreachable(String),
 }
 
@@ -81,7 +81,7 @@ pub(super) enum Stage {
     CatchingUp,
     Verifying,
     Prechecking,
-    /// A namespace without a home gets the one that it leaves.
+    /// A namespace without a primary first gets the source region as its primary.
     Claiming(RegionName),
     Leaving(RegionName),
     Draining(RegionName),
@@ -92,26 +92,26 @@ pub(super) enum Stage {
     Propagating,
 }
 
-/// The machine.
+/// One switchover, failover or failback.
 #[derive(Debug)]
 pub struct PrimaryMove {
     pub(super) plan: MovePlan,
     pub(super) regions: Vec<MoveRegion>,
-    /// The record that wins.
+    /// The newest record of all regions.
     pub(super) latest: PrimaryRecord,
     pub(super) stage: Stage,
     responses: BTreeMap<RegionName, MoveResponse>,
     tries: u32,
-    /// Nobody is served since then.
+    /// When clients were paused.
     pub(super) paused_since: Option<Mono>,
-    /// The next questions wait until then …
+    /// The next requests wait until this instant.
     delay_until: Option<Mono>,
-    /// … and the ones after them so long.
+    /// The current backoff.
     delay: Duration,
-    /// The home when the move began, and the one that it leaves.
+    /// The primary when the move began, and the region being left.
     initial_primary: Option<RegionName>,
     pub(super) from: Option<RegionName>,
-    /// Whether this move changed the record: if not, it was there already.
+    /// Whether this move changed the record; if not, the target was already primary.
     pub(super) has_moved: bool,
     pub(super) redelivered: u64,
     pub(super) missing: Vec<PossibleLoss>,
@@ -122,7 +122,7 @@ pub struct PrimaryMove {
 }
 
 impl PrimaryMove {
-    /// `places`: the regions among which the namespace is replicated.
+    /// Starts a move among the regions that replicate the namespace.
     pub fn new(now: Now, plan: MovePlan, regions: Vec<MoveRegion>) -> Self {
         let mut this = Self {
             plan,
@@ -154,7 +154,7 @@ impl PrimaryMove {
         self.outcome.as_ref()
     }
 
-    /// What to ask now, one thing of each region. Nothing is left to ask once there is an outcome.
+    /// The requests to send now, at most one per region; empty once there is an outcome.
     pub fn requests(&self) -> Vec<MoveQuery> {
         if self.outcome.is_some() {
             return Vec::new();
@@ -194,15 +194,15 @@ impl PrimaryMove {
         }
     }
 
-    /// How long to wait before the next questions.
+    /// How long to wait before the next requests.
     pub fn delay(&self, now: Mono) -> Duration {
         self.delay_until.map_or(Duration::ZERO, |until| until.since(now))
     }
 
-    /// Takes an answer to one of [`PrimaryMove::requests`].
+    /// Handles the response to one of [`PrimaryMove::requests`].
     pub fn handle_response(&mut self, now: Now, region: &RegionName, response: MoveResponse) {
         if !self.requests().iter().any(|query| query.region == *region) {
-            return; // It was asked of an earlier time.
+            return; // A response from an earlier stage.
         }
         self.responses.insert(region.clone(), response);
         if self.requests().is_empty() {
@@ -237,7 +237,7 @@ impl PrimaryMove {
         self.regions.iter().find(|member| member.name == *name)
     }
 
-    /// Why a region does not answer, if it does not.
+    /// Why a region is unreachable, if it is.
     pub(super) fn unreachable_reason(&self, name: &RegionName) -> Option<String> {
         match self.region(name).map(|member| &member.record) {
             Some(Ok(_)) => None,
@@ -246,12 +246,12 @@ impl PrimaryMove {
         }
     }
 
-    /// Whether a region serves, as the record says that wins.
+    /// Whether a region is the serving primary according to the newest record.
     pub(super) fn is_primary(&self, region: &RegionName) -> bool {
         self.latest.phase == PrimaryPhase::Settled && self.latest.home.as_ref() == Some(region)
     }
 
-    /// Finds the record that wins.
+    /// Finds the newest record.
     fn select_latest(&mut self) {
         let number = |name: &RegionName| self.region(name).map(|member| member.number);
         let newer = |best: PrimaryRecord, home: &PrimaryRecord| {
@@ -261,7 +261,7 @@ impl PrimaryMove {
             self.reachable().filter_map(|member| member.record.as_ref().ok()).fold(PrimaryRecord::default(), newer);
     }
 
-    /// A region has this record now.
+    /// Updates a region's record.
     pub(super) fn set_record(&mut self, region: &RegionName, home: PrimaryRecord) {
         if let Some(member) = self.regions.iter_mut().find(|member| member.name == *region) {
             member.record = Ok(home);
@@ -275,7 +275,7 @@ impl PrimaryMove {
         }
     }
 
-    /// Who wrote the present record, for somebody who is refused because of it.
+    /// The blocker that names the author of the current record.
     pub(super) fn concurrent_move(&self, now: Now) -> MoveBlocker {
         MoveBlocker::ConcurrentMove {
             by: self.latest.by.clone().unwrap_or_default(),
@@ -285,9 +285,9 @@ impl PrimaryMove {
         }
     }
 
-    // ---- going on ----
+    // ---- transitions ----
 
-    /// What the records ask for.
+    /// Chooses the next stage from the records.
     pub(super) fn decide(&mut self, now: Now) {
         let to = self.plan.to.clone();
         if self.region(&to).is_none() {
@@ -315,7 +315,7 @@ impl PrimaryMove {
         }
     }
 
-    /// Everything that was asked is answered.
+    /// Called when all requests have a response.
     fn advance(&mut self, now: Now, mut responses: BTreeMap<RegionName, MoveResponse>) {
         match self.stage.clone() {
             Stage::Reading => self.handle_records(now, responses),
@@ -325,7 +325,7 @@ impl PrimaryMove {
             stage => {
                 let Some((region, response)) = responses.pop_first() else { return };
                 match (stage, response) {
-                    // M3: whatever the answer is. If it is that somebody was faster, or none, the old home has returned or will.
+                    // M3: with any response. After a conflict or a timeout, the old primary has resumed or will.
                     (Stage::RollingBack(_, obstacle), _) => self.finish(MoveOutcome::Rejected(obstacle)),
                     (_, MoveResponse::Conflict(home)) => {
                         self.set_record(&region, home);
@@ -350,7 +350,7 @@ impl PrimaryMove {
         }
     }
 
-    /// A deed was done.
+    /// A write succeeded.
     fn handle_written(&mut self, now: Now, stage: Stage, region: &RegionName, home: PrimaryRecord) {
         self.has_moved = true;
         self.set_record(region, home);
@@ -361,7 +361,7 @@ impl PrimaryMove {
         }
     }
 
-    /// Reads the records anew, because something is not known or not as it was (M4).
+    /// Rereads the records after a lost response or a conflict (M4).
     pub(super) fn retry(&mut self, now: Now, region: &RegionName, reason: String) {
         self.tries += 1;
         if self.tries > TRIES_MAX {
@@ -390,7 +390,7 @@ impl PrimaryMove {
         for (region, response) in responses {
             match response {
                 MoveResponse::Record(home) | MoveResponse::Conflict(home) => self.set_record(&region, home),
-                // The others decide without it.
+                // The move continues without this region.
                 MoveResponse::Unreachable(reason) | MoveResponse::Rejected(reason) if lost.is_none() => {
                     self.mark_unreachable(&region, reason)
                 }
@@ -404,7 +404,7 @@ impl PrimaryMove {
         }
     }
 
-    /// Lets all regions know the record that wins.
+    /// Sends the newest record to all regions.
     pub(super) fn propagate(&mut self, now: Now) {
         self.stage = Stage::Propagating;
         if self.stage_requests().is_empty() {
@@ -420,7 +420,7 @@ impl PrimaryMove {
                 MoveResponse::Unreachable(reason) | MoveResponse::Rejected(reason) if region == self.plan.to => {
                     lost = Some((region, reason))
                 }
-                // The link tells it when it can.
+                // Replication delivers the record later.
                 _ => (),
             }
         }
@@ -431,7 +431,7 @@ impl PrimaryMove {
         }
     }
 
-    /// The new home serves.
+    /// The new primary is serving.
     fn complete(&mut self, now: Now) {
         let verification = self.verification.take();
         if !self.has_moved {
@@ -448,7 +448,7 @@ impl PrimaryMove {
         self.outcome = Some(outcome);
     }
 
-    /// The next questions wait, longer each time.
+    /// Delays the next requests, longer each time.
     pub(super) fn back_off(&mut self, now: Now, first: Duration, longest: Duration) {
         self.delay = (self.delay * 3 / 2).clamp(first, longest);
         self.delay_until = Some(now.mono + self.delay);

@@ -1,4 +1,4 @@
-//! Before a region that was lost becomes the home again: everybody gets what the others have, and it is proven that they hold the same.
+//! Failback: before a recovered region becomes primary again, all regions catch up and are verified to be equal.
 
 use super::driver::{MoveResponse, PrimaryMove, Stage};
 use super::{DrainStatus, MoveBlocker, MoveOutcome};
@@ -6,10 +6,10 @@ use base::{Now, RegionName};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What may be under way where messages are published all the time.
+/// The lag that is tolerated from a region with ongoing publishing.
 const FLOW_MESSAGES_MAX: u64 = 2_000;
 const FLOW_BYTES_MAX: u64 = 4 << 20;
-/// Between two looks.
+/// First and longest interval between polls.
 const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(50), Duration::from_millis(1_000));
 
 impl PrimaryMove {
@@ -55,7 +55,7 @@ impl PrimaryMove {
         }
     }
 
-    /// What regions still have to send each other. Where nobody publishes that must be nothing.
+    /// Describes the backlogs that must drain first. A standby region without producers must have none.
     fn unsent(&self, drains: &BTreeMap<RegionName, DrainStatus>) -> Vec<String> {
         let mut waits = Vec::new();
         for (region, drain) in drains {

@@ -1,15 +1,15 @@
-//! Taking the home of a region that is lost, and saying what may be missing.
+//! Failover: takes over from a lost primary region and reports which messages may be missing.
 
 use super::driver::{MoveQuery, MoveRequest, MoveResponse, PrimaryMove, Stage};
 use super::{Backlog, DrainStatus, MoveBlocker, MoveOutcome, PossibleLoss, ReceivedStatus};
 use base::{Now, Position, RegionName};
 use std::collections::BTreeMap;
 
-/// What each region has heard of the others.
+/// What each region has received from the others.
 type ReceivedByRegion = BTreeMap<RegionName, BTreeMap<RegionName, ReceivedStatus>>;
 
 impl PrimaryMove {
-    /// The old home tells what it still has to send, if it can; the others tell what they got.
+    /// The old primary, if reachable, reports its backlog; the other regions report what they received.
     pub(super) fn assessment_requests(&self) -> Vec<MoveQuery> {
         let query = |region: &RegionName| {
             let request = if Some(region) == self.latest.home.as_ref() {
@@ -57,13 +57,13 @@ impl PrimaryMove {
         }
     }
 
-    /// What may be missing of each region that does not answer.
+    /// The possible loss from each unreachable region.
     fn missing_at(&self, to: &RegionName, received: &ReceivedByRegion) -> Vec<PossibleLoss> {
         let unreachable = self.regions.iter().filter(|member| member.record.is_err() && member.name != *to);
         let missing = unreachable.map(|member| {
             let report = received.get(to).and_then(|report| report.get(&member.name));
             let topics = report.map(|report| report.topics.iter()).into_iter().flatten();
-            // A region that has just ended is taken for connected a while longer: what it sent last is certain.
+            // A region that just failed still counts as connected for a while: use its last stored entry instead.
             let last_ms = topics.clone().filter_map(|topic| topic.stored_ms).max();
             let connected = report.is_some_and(|report| report.connected);
             let since_ms = report.and_then(|report| report.last_heard_ms);
@@ -76,7 +76,7 @@ impl PrimaryMove {
         missing.collect()
     }
 
-    /// What is known to be missing: the old home still has it, or another region got more.
+    /// Known losses: the old primary still has the entries, or another region received more.
     fn losses(&self, received: &ReceivedByRegion, drain: Option<&DrainStatus>) -> Vec<MoveBlocker> {
         let to = &self.plan.to;
         let mut losses = Vec::new();

@@ -1,12 +1,12 @@
-//! Moving the home of a namespace from one region to another, as the one who drives it sees it.
+//! Switchover, failover and failback of a namespace's primary region, from the driver's side.
 //!
-//! **What**  The regions keep the record of where a namespace is at home ([`tenancy::PrimaryRecord`]) and do what it says; whoever drives a
-//! move asks them ([`MoveQuery`]) and is answered ([`MoveResponse`]). [`PrimaryMove`] decides what to ask next, when to give up, and what to tell people.
-//! Nothing of it has to be kept: who is interrupted begins again, and the records say how far it has come.
+//! The regions store the record of a namespace's primary ([`tenancy::PrimaryRecord`]) and enforce it. The driver sends them
+//! requests ([`MoveQuery`]) and gets responses ([`MoveResponse`]). [`PrimaryMove`] decides the next request, when to abort, and
+//! what to report. It needs no durable state: an interrupted move is run again, and the records show its progress.
 //!
-//! **Not here**  Requests and their answers' form (the program), serving and fencing (`broker`), which record wins in a region (`tenancy`).
+//! **Out of scope**  HTTP encoding (the CLI), serving and fencing (`broker`), which record wins in a region (`tenancy`).
 //!
-//! **Tests**  `tests/moves.rs`: regions in memory that lose answers, die and are driven by several people at once.
+//! **Tests**  `tests/moves.rs`: in-memory regions with lost responses, crashes and concurrent operators.
 
 mod blocker;
 mod driver;

@@ -1,43 +1,42 @@
-//! How a move goes, and how it ended.
+//! Progress and outcome of a move.
 
 use super::MoveBlocker;
 use base::RegionName;
 use std::time::Duration;
 
-/// What a region that takes over may lack of another one.
+/// The messages of a lost region that the new primary may lack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PossibleLoss {
     pub from: RegionName,
-    /// Nothing was heard of it since then; `None`: that is not known.
+    /// The last contact with that region; `None` if unknown.
     pub since_ms: Option<u64>,
-    /// By topic, the last that came: where it stands in the lost region, and when it was stored here.
+    /// Per topic, the last entry received: its origin position, and when it was stored here.
     pub topics: Vec<(String, Option<String>, Option<u64>)>,
 }
 
-/// What came of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MoveOutcome {
     Moved {
         from: Option<RegionName>,
-        /// How long nobody was served.
+        /// How long clients were paused.
         pause: Duration,
-        /// Delivered again in the new home.
+        /// Messages that are redelivered in the new primary.
         redelivered: u64,
         missing: Vec<PossibleLoss>,
-        /// What was passed over because it was asked for.
+        /// Blockers that `--accept-loss` overrode.
         accepted: Vec<MoveBlocker>,
-        /// Of a failback: what proves that the regions hold the same.
+        /// For a failback: the summary of the verification.
         verification: Option<String>,
     },
-    /// It was there already, by whom and since when.
+    /// The target was already primary: who set it, and when.
     AlreadyPrimary { by: String, since_ms: Option<u64>, verification: Option<String> },
-    /// It stays where it is, or went back there.
+    /// The primary is unchanged, or was rolled back.
     Rejected(MoveBlocker),
-    /// Of a look: what would be done, and what stands in the way of it now.
+    /// The steps that would run, and the current blockers.
     DryRun { from: Option<RegionName>, steps: Vec<String>, blockers: Vec<MoveBlocker>, missing: Vec<PossibleLoss> },
 }
 
-/// Where a move is.
+/// The current step of a move.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MoveProgress {
     pub step: &'static str,

@@ -1,4 +1,4 @@
-//! What is wanted, and of whom.
+//! Parameters of a move, and the regions involved.
 
 use base::{RegionId, RegionName};
 use std::time::Duration;
@@ -7,34 +7,34 @@ use tenancy::PrimaryRecord;
 /// How a namespace is to be moved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MoveKind {
-    /// Planned: the old home is left in order.
+    /// Planned: the old primary is drained first.
     Switchover,
-    /// The old home is lost.
+    /// The old primary is lost.
     Failover,
-    /// A region that was lost is back: it gets what it lacks, is compared, and becomes the home again.
+    /// A lost region is back: it catches up, is verified, and becomes the primary again.
     Failback,
 }
 
-/// What whoever drives it has decided.
+/// The operator's parameters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MovePlan {
     pub kind: MoveKind,
     pub to: RegionName,
-    /// Look only.
+    /// Report the steps without changing anything.
     pub is_dry_run: bool,
     /// Fail over although something is known to be missing there.
     pub accepts_loss: bool,
-    /// Leave although something that was delivered is not acknowledged: it comes again in the new home.
+    /// Switch over despite unacknowledged messages: they are redelivered in the new primary.
     pub redelivers: bool,
-    /// How long nobody may be served.
+    /// The longest time that clients may be paused.
     pub pause_max: Duration,
 }
 
-/// A region among which the namespace is replicated, as it was found when the move began.
+/// A region that replicates the namespace, with its state at the start of the move.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MoveRegion {
     pub name: RegionName,
     pub number: RegionId,
-    /// Its record, or why it does not answer.
+    /// Its record, or why it is unreachable.
     pub record: Result<PrimaryRecord, String>,
 }

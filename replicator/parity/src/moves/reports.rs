@@ -1,11 +1,11 @@
-//! What regions tell of a namespace beside the record of its home.
+//! Status reports of a region about a namespace, used during a move of its primary region.
 
 use super::MoveBlocker;
 use base::{Position, RegionName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What another region lacks.
+/// The replication backlog for another region.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Backlog {
@@ -13,7 +13,7 @@ pub struct Backlog {
     pub bytes: u64,
 }
 
-/// Topics that forbid a planned move to a region.
+/// Topics that block a planned move to a region.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct BlockingTopics {
@@ -22,7 +22,7 @@ pub struct BlockingTopics {
     pub first: String,
 }
 
-/// What stands between a namespace and its leaving a region.
+/// The in-flight work that must finish before a namespace can leave a region.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct DrainStatus {
@@ -33,17 +33,17 @@ pub struct DrainStatus {
     /// Delivered and not acknowledged.
     pub unacked: u64,
     pub behind: BTreeMap<RegionName, Backlog>,
-    /// Subscriptions of whose acknowledgements the other region lacks some.
+    /// Subscriptions with acks that have not reached the other region.
     pub untold: u64,
     /// By target region. Waiting does not resolve these.
     pub blocked: BTreeMap<RegionName, BlockingTopics>,
     pub drained: bool,
-    /// In words, some of them.
+    /// Descriptions of some of the pending items.
     pub waits_for: Vec<String>,
 }
 
 impl DrainStatus {
-    /// What `region` lacks.
+    /// The replication backlog for `region`.
     pub fn behind(&self, region: &RegionName) -> Backlog {
         self.behind.get(region).copied().unwrap_or_default()
     }
@@ -55,7 +55,7 @@ impl DrainStatus {
     }
 }
 
-/// The last that a region got of a topic from another one.
+/// The last entry of a topic that a region received from another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ReceivedTopic {
@@ -68,14 +68,14 @@ pub struct ReceivedTopic {
 }
 
 impl ReceivedTopic {
-    /// The place at its origin; `None` when there is nothing, or nothing that can be read.
+    /// The origin position; `None` if it is absent or malformed.
     pub fn position(&self) -> Option<Position> {
         let (ledger, entry) = self.up_to.as_deref()?.split_once(':')?;
         Some(Position::new(base::LedgerId(ledger.parse().ok()?), entry.parse().ok()?))
     }
 }
 
-/// What a region knows of another one.
+/// What a region has received from another one, and when.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ReceivedStatus {

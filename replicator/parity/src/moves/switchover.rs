@@ -1,4 +1,4 @@
-//! Leaving a home in order: nothing may be under way that the new one lacks (M1).
+//! Switchover: drains the old primary region until the new one has everything (M1).
 
 use super::driver::{PrimaryMove, Stage};
 use super::{DrainStatus, MoveBlocker, MoveOutcome};
@@ -6,24 +6,24 @@ use base::{Now, RegionName};
 use std::time::Duration;
 use tenancy::{PrimaryPhase, Publishers};
 
-/// What the new home may lack when the old one is left: it is sent while nobody is served.
+/// Maximum lag of the new primary at the start of a switchover: it is replicated while clients are paused.
 const LAG_MESSAGES_MAX: u64 = 20_000;
 const LAG_BYTES_MAX: u64 = 8 << 20;
-/// Of the pause, what settling the new home and the clients' way there take.
+/// The part of the pause that is reserved for promoting the new primary and redirecting clients.
 const HANDOVER_TIME: Duration = Duration::from_millis(600);
-/// The old home takes over again so long after the pause should be over, and at most so long after it began.
+/// The old primary resumes this long after the planned end of the pause, and at most `LEAVE_SECONDS_MAX` after its start.
 const GRACE_SECONDS: u64 = 3;
 const LEAVE_SECONDS_MAX: u64 = 10;
-/// Between two looks at what is under way.
+/// First and longest interval between drain status polls.
 const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(100));
 
-/// Acknowledgements are counted by subscriptions.
+/// Describes pending acks, which are counted by subscription.
 pub(super) fn describe_acks(unsynced: u64) -> String {
     format!("acknowledgements of {}", crate::pluralize(unsynced, "subscription"))
 }
 
 impl PrimaryMove {
-    /// Which region is left; without a home, another one that answers.
+    /// The region to drain: the primary, or without one, another reachable region.
     pub(super) fn source(&self) -> RegionName {
         let to = &self.plan.to;
         let other = || self.reachable().map(|place| &place.name).find(|name| *name != to);
@@ -53,7 +53,7 @@ impl PrimaryMove {
             let steps = vec![format!("go on with what was begun: region {primary} is being left for {to}")];
             self.finish(MoveOutcome::DryRun { from: Some(primary), steps, blockers: Vec::new(), missing: Vec::new() });
         } else {
-            // Somebody was interrupted, or is at it as well: whoever settles first has done it for both.
+            // Another run was interrupted or is in progress: whichever promotes first completes both.
             self.from = Some(primary.clone());
             self.has_moved = true;
             self.paused_since.get_or_insert(now.mono);
@@ -61,7 +61,7 @@ impl PrimaryMove {
         }
     }
 
-    /// What is under way while everybody is still served.
+    /// Checks the drain status before clients are paused.
     pub(super) fn handle_precheck(&mut self, now: Now, drain: &DrainStatus) {
         let (primary, to) = (self.source(), self.plan.to.clone());
         let behind = drain.behind(&to);
@@ -106,20 +106,20 @@ impl PrimaryMove {
         steps
     }
 
-    /// What is under way while nobody is served.
+    /// Checks the drain status while clients are paused.
     pub(super) fn handle_drain(&mut self, now: Now, primary: RegionName, drain: &DrainStatus) {
         let to = self.plan.to.clone();
-        // A topic that the first look had to load may have heard from the other region only since.
+        // A topic that the precheck had to load may have learned the other region's state only since.
         if let Some(obstacle) = drain.divergence(&to) {
             self.reset_backoff();
             self.stage = Stage::RollingBack(primary, obstacle);
             return;
         }
-        // Where everybody may publish messages flow on: what comes later is delivered in the new home.
+        // If every region may publish, messages keep flowing: later ones are delivered in the new primary.
         let all_publish = self.latest.publishers == Publishers::Everywhere;
         let messages = if all_publish { 0 } else { drain.behind(&to).messages };
         let is_sent = messages == 0 && drain.untold == 0;
-        // A node that has not heard of the move yet still has producers.
+        // A node that has not seen the move yet still has producers.
         let is_done = drain.unacked == 0 && (all_publish || drain.publishing == 0 && drain.producers == 0);
         if is_sent && is_done {
             self.reset_backoff();

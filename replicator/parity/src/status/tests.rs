@@ -1,4 +1,4 @@
-//! Surveys of nodes and regions: sums, rows and health.
+//! Tests of the geo-replication status: sums, rows and health.
 
 use super::*;
 

@@ -22,7 +22,7 @@ mod relay;
 
 type Failure = Box<dyn Error>;
 
-/// Entries that one answer stands for.
+/// Entries per ack.
 const ACK_EVERY: u64 = 256;
 
 struct Run {
@@ -110,7 +110,7 @@ async fn send_all(sender: &mut End, to: &RegionName, run: &Run) -> Result<(), Fa
     Ok(())
 }
 
-/// Takes everything, and answers now and then: a peer that answers nothing is connected anew.
+/// Receives everything and acks periodically: a peer without responses is reconnected.
 async fn receive_all(receiver: &mut End, from: &RegionName, run: &Run) -> u64 {
     let count = run.total_bytes / run.body_bytes.max(1) as u64;
     let (mut frames, mut bytes) = (0, 0);

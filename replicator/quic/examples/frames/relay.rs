@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 /// Largest UDP payload in an Ethernet frame.
 const PAYLOAD_BYTES_MAX: usize = 1_472;
-/// Datagrams under way in one direction; more are lost, as in a router.
+/// Datagrams in flight in one direction; more are dropped, as in a router.
 const QUEUE_MAX: usize = 200_000;
 const SOCKET_BUFFER_BYTES: usize = 32 << 20;
 

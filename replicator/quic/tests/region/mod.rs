@@ -1,4 +1,4 @@
-//! A region's endpoint for tests on loopback, and a relay that can be cut.
+//! Test fixtures: a region's endpoint on loopback, and a UDP relay that can be cut.
 #![allow(dead_code, reason = "each test file uses a part")]
 
 use base::{EntryData, LedgerId, Position, RegionId, RegionName};
@@ -61,7 +61,7 @@ impl Region {
         Running { endpoint, events }
     }
 
-    /// On a path that exists only in memory.
+    /// Starts on an in-memory socket.
     pub(crate) fn start_on(&mut self, socket: Arc<dyn quinn::AsyncUdpSocket>, limits: QuicLimits) -> Running {
         let config = self.config(socket.local_addr().unwrap(), limits);
         let (tx, events) = mpsc::channel(200_000);
@@ -206,7 +206,7 @@ impl Relay {
         Self { address, open, responses, rebinds, _task: task }
     }
 
-    /// From now on the target's answers are lost.
+    /// From now on the target's responses are lost.
     pub(crate) fn drop_responses(&self) {
         self.responses.store(false, Ordering::Relaxed);
     }

@@ -1,5 +1,5 @@
-//! A path between two endpoints in memory: rate, delay, loss and a router's queue, in the time of tokio's clock. With that clock
-//! paused, minutes of a slow path pass in seconds, and a busy machine changes no figure.
+//! In-memory WAN between two endpoints: rate, delay, loss and a router queue, on tokio's clock. With that clock paused, minutes
+//! of a slow path pass in seconds, and machine load does not affect results.
 #![allow(dead_code, reason = "each test file uses a part")]
 
 use base::Rng;
@@ -24,12 +24,12 @@ pub(crate) struct Path {
     pub(crate) bytes_per_s: u64,
     pub(crate) one_way: Duration,
     pub(crate) loss_per_million: u64,
-    /// What the router in front of the slow line holds; more is dropped.
+    /// The router's queue capacity; more is dropped.
     pub(crate) queue: Duration,
 }
 
 impl Path {
-    /// 100 ms there and back.
+    /// A path with an RTT of 100 ms.
     pub(crate) fn of(mbit: u64, loss_per_million: u64) -> Self {
         let queue = Duration::from_millis(100);
         Self { bytes_per_s: mbit * 125_000, one_way: Duration::from_millis(50), loss_per_million, queue }
@@ -79,7 +79,7 @@ impl Wan {
         Arc::new(Socket { wan: self.clone(), address, timer: Mutex::new(Box::pin(sleep_until(Instant::now()))) })
     }
 
-    /// From now on the others see this socket under another address, as behind a NAT that has forgotten it.
+    /// From now on the others see this socket under another address, as after NAT rebinding.
     pub(crate) fn rebind(&self, socket: &str, seen_as: &str) {
         let mut state = self.0.lock().unwrap();
         state.seen_as.insert(socket.parse().unwrap(), seen_as.parse().unwrap());
@@ -105,7 +105,7 @@ impl State {
         }
         let due = line.free_at + self.path.one_way;
         let seen_as = self.seen_as.get(&from).copied().unwrap_or(from);
-        // An old name of a socket leads nowhere, as behind a NAT that has forgotten it.
+        // After NAT rebinding the old address is unreachable.
         let renamed = self.seen_as.iter().find(|(_, name)| **name == to).map(|(socket, _)| *socket);
         if renamed.is_none() && self.seen_as.contains_key(&to) {
             return;

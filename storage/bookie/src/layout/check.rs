@@ -1,4 +1,4 @@
-//! Checks one stored group against its own checksums, without building an index.
+//! Checksum verification of a single stored group, without building an index.
 
 use super::group::{GROUP_HEADER_BYTES, GroupHeader, group_footprint};
 use super::record::RecordView;
@@ -6,18 +6,18 @@ use super::scan::split_records;
 use crate::disk::FileId;
 use bytes::Bytes;
 
-/// What stands at a place where a group should.
+/// The result of verifying a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum GroupCheck {
-    /// A group of `footprint` bytes; `damaged` are the records whose content is not what was written.
+    /// A group of `footprint` bytes; `damaged` lists the records whose content fails its checksum.
     Group { footprint: u64, damaged: Vec<(RecordView, u64)> },
-    /// The bytes end before the group does: it needs so many.
+    /// The buffer ends before the group, which is `footprint` bytes long.
     Incomplete { footprint: u64 },
-    /// No group, or one whose records cannot be told apart.
+    /// Not a group, or its record boundaries cannot be determined.
     Unreadable,
 }
 
-/// Looks at the group that should stand at the beginning of `raw`, which is at `offset` of the file.
+/// Verifies the group expected at the start of `raw`, which was read at `offset` of the file.
 pub(crate) fn check_group(file: FileId, offset: u64, raw: &Bytes) -> GroupCheck {
     let Some((header, _)) = GroupHeader::decode(raw).filter(|(h, _)| h.file == file && h.offset == offset) else {
         return GroupCheck::Unreadable;

@@ -1,7 +1,7 @@
-//! Takes records out of a block that was read from the log.
+//! Record parsing for blocks read from the log.
 //!
-//! **What**  [`RecordScanner`] steps from record to record, over group borders; [`collect`] gathers the entries of one ledger and
-//! gives out only what checksum and identity prove to be right.
+//! [`RecordScanner`] iterates over records across group boundaries. [`collect`] gathers one ledger's entries and returns only
+//! those whose checksum and ids match.
 
 use super::group::{GROUP_ALIGN, GROUP_FIRST_BYTE, GROUP_HEADER_BYTES, GroupHeader};
 use super::record::{RECORD_HEADER_BYTES, RecordHeader, RecordView};
@@ -9,18 +9,18 @@ use base::{EntryData, EntryId, LedgerId};
 use bytes::Bytes;
 use wire::bookie::StoredEntry;
 
-/// What stands next in a block.
+/// The next item in a block.
 #[derive(Clone, Debug)]
 pub enum ScanStep {
-    /// A record; whether `content` (head and body) is right is for the caller to check.
+    /// A record. The caller must verify `content` (head and body).
     Record { view: RecordView, offset: u64, content: Bytes },
     /// The block ends before the record or group at `offset` does.
     End { offset: u64 },
-    /// What stands at `offset` is neither a group nor a record.
+    /// The bytes at `offset` are neither a group nor a record.
     Damaged { offset: u64 },
 }
 
-/// Steps through a block of a log file, from a record's or group's beginning.
+/// Iterates over a block of a log file that starts at a record or group boundary.
 #[derive(Clone, Debug)]
 pub struct RecordScanner {
     block: Bytes,
@@ -29,12 +29,12 @@ pub struct RecordScanner {
 }
 
 impl RecordScanner {
-    /// A walk through `block`, which stands at `base` in its file.
+    /// Scans `block`, which was read at file offset `base`.
     pub fn new(block: Bytes, base: u64) -> Self {
         Self { block, base, at: 0 }
     }
 
-    /// The next record. `End` and `Damaged` repeat themselves.
+    /// The next record. After `End` or `Damaged`, further calls return the same result.
     pub fn step(&mut self) -> ScanStep {
         loop {
             let offset = self.base + self.at as u64;
@@ -61,7 +61,7 @@ impl RecordScanner {
         }
     }
 
-    /// Goes on at the next place where a group may begin.
+    /// Skips to the next possible group boundary.
     pub(crate) fn skip_damage(&mut self) {
         let offset = self.base + self.at as u64;
         let border = (offset + 1).next_multiple_of(GROUP_ALIGN);
@@ -86,17 +86,17 @@ impl RecordScanner {
     }
 }
 
-/// What [`collect`] found.
+/// The result of [`collect`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Collected {
-    /// Consecutive from the entry asked for; every one verified.
+    /// Consecutive from the requested entry; all verified.
     pub entries: Vec<StoredEntry>,
-    /// The walk ended at damage.
+    /// The scan stopped at corrupt data.
     pub damaged: bool,
 }
 
-/// The entries of `ledger` from `from` on that stand in the block in order: at most `entries_max`, and no further one once
-/// there are `bytes_max` bytes.
+/// Collects consecutive entries of `ledger`, starting at `from`, up to `entries_max` entries and `bytes_max` bytes. The first
+/// entry is returned regardless of its size.
 pub fn collect(
     mut scanner: RecordScanner,
     ledger: LedgerId,

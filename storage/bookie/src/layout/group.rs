@@ -1,27 +1,26 @@
-//! One group: what one write and one fdatasync made durable together.
+//! The on-disk format of a group: the records committed together by one write and one fdatasync.
 //!
-//! **What**  A 64-byte header, then records back to back, then zeros up to the next 4 KiB border. A group never shares a
-//! 4 KiB block with another one, so a torn block can only hurt a group that nobody was told about. Integers are
-//! little-endian.
+//! A 64-byte header, then the records back to back, then zero padding to the next 4 KiB boundary. Groups never share a 4 KiB
+//! block, so a torn block can only affect an unacknowledged group. Integers are little-endian.
 //!
 //! | bytes | field |
 //! |---|---|
 //! | 0–3 | magic `MGRP` |
-//! | 4 | format, 1 (magic and the last checksum keep their places in every format) |
+//! | 4 | format, 1 (magic and the last checksum have the same offsets in every format) |
 //! | 5–7 | zero |
 //! | 8–15 | file |
 //! | 16–23 | offset of this group in the file |
 //! | 24–31 | sequence number of the group in the whole log |
-//! | 32–39 | nonce of the file's life |
-//! | 40–43 | CRC of the group before (its bytes 60–63) |
+//! | 32–39 | nonce of this incarnation of the file |
+//! | 40–43 | CRC of the previous group (its bytes 60–63) |
 //! | 44–47 | bytes of records |
 //! | 48–51 | number of records |
-//! | 52–55 | CRC32C of all record headers, one after the other |
+//! | 52–55 | CRC32C of all record headers, concatenated |
 //! | 56–59 | zero |
 //! | 60–63 | CRC32C of bytes 0–59 |
 //!
-//! Because the group before was durable before this one was written, a group that can be read proves that everything
-//! before it once was complete: a bad group with a later one behind it is damage, a bad group at the end is a torn write.
+//! A group is written only after its predecessor is durable, so a readable group proves that all earlier ones were once complete.
+//! A bad group followed by a valid one is corruption; a bad group at the end is a torn write.
 
 use super::record::{u32_at, u64_at};
 use crate::disk::FileId;
@@ -49,7 +48,7 @@ pub(crate) struct GroupHeader {
 }
 
 impl GroupHeader {
-    /// The bytes, and the checksum that the next group repeats.
+    /// Returns the encoded header and its checksum, which the next group repeats.
     pub(crate) fn encode(&self) -> ([u8; GROUP_HEADER_BYTES], u32) {
         let mut out = [0; GROUP_HEADER_BYTES];
         out[0..4].copy_from_slice(&MAGIC);
@@ -87,7 +86,7 @@ impl GroupHeader {
         Some((header, crc))
     }
 
-    /// The format of an intact header that this version does not know.
+    /// The format version of an intact header, if this release does not support it.
     pub(crate) fn unknown_format(bytes: &[u8]) -> Option<u8> {
         let bytes = bytes.get(..GROUP_HEADER_BYTES)?;
         let intact = bytes[0..4] == MAGIC && crc32c::crc32c(&bytes[..60]) == u32_at(bytes, 60);

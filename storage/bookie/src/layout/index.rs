@@ -1,13 +1,13 @@
-//! What one log file holds: where the entries of each ledger stand, fences, deletions.
+//! Per-file index: the locations of each ledger's entries, plus fences and deletions.
 //!
-//! **What**  Built record by record while a file is written or scanned, and written as the file's footer when it is full, so
-//! that opening the log reads footers instead of files. The index is sparse: a [`FileRun`] names its first record exactly;
-//! the others of the run are found by walking forward from there.
+//! Built record by record while a file is written or scanned, and written as the footer when the file is full, so that opening
+//! the log reads only footers. The index is sparse: a [`FileRun`] locates its first record exactly; the others are found by
+//! scanning forward from there.
 //!
 //! **Invariants**
 //! - I1  a run holds consecutive entries of one ledger, in this order on disk, and all its records begin within one
 //!   [`CHUNK_BYTES`] chunk of the file.
-//! - I2  `encoded_len` is the length of what `encode` makes.
+//! - I2  `encoded_len` is the length of the output of `encode`.
 //!
 //! **Tests**  `layout/tests.rs`.
 
@@ -26,17 +26,17 @@ const LEDGER_BYTES: usize = 24;
 const RUN_BYTES: usize = 24;
 const DELETED_BYTES: usize = 8;
 const LOSS_BYTES: usize = 24;
-/// No record makes the footer longer than this.
+/// The most that one record can add to the footer.
 pub(crate) const FOOTER_BYTES_PER_RECORD: usize = LEDGER_BYTES + RUN_BYTES;
 
-/// Consecutive entries of one ledger that stand close together.
+/// Consecutive entries of one ledger that are stored close together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileRun {
     pub first: EntryId,
     pub count: u32,
     /// Where the first entry's record begins.
     pub offset: u32,
-    /// From `offset` to the end of the last entry's record, records of others between them included.
+    /// Bytes from `offset` to the end of the last entry's record, including interleaved records of other ledgers.
     pub span: u32,
     /// Bytes of the run's own records.
     pub bytes: u32,
@@ -47,7 +47,7 @@ pub struct FileRun {
 pub struct LedgerInFile {
     pub fenced: bool,
     pub mark: Option<LimboMark>,
-    /// The highest last-confirmed entry that an entry of this file carries.
+    /// The highest LAC carried by an entry in this file.
     pub lac: EntryId,
     /// In the order in which they were written.
     pub runs: Vec<FileRun>,
@@ -56,16 +56,16 @@ pub struct LedgerInFile {
 /// The index of one file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FileIndex {
-    /// Deleted by a record of this file: everything of them in older files is dead.
+    /// Ledgers deleted by a record in this file; all their records in older files are dead.
     pub deleted: BTreeSet<LedgerId>,
-    /// What stands in this file and is not followed by a deletion in it.
+    /// Records in this file that are not followed by a deletion in it.
     pub ledgers: BTreeMap<LedgerId, LedgerInFile>,
     pub losses: BTreeSet<Loss>,
     run_count: usize,
 }
 
 impl FileIndex {
-    /// Takes note of a record at `offset`. Records must come in file order.
+    /// Indexes the record at `offset`. Records must be applied in file order.
     pub(crate) fn apply(&mut self, view: &RecordView, offset: u64) {
         match view.kind {
             RecordKind::Entry | RecordKind::Relocated => self.apply_entry(view, offset),
@@ -145,7 +145,7 @@ impl FileIndex {
         out.freeze()
     }
 
-    /// Reads an encoded index whose checksum held; `None` when it is not one that this version knows.
+    /// Decodes an index whose checksum was verified; `None` if the format is unknown.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut cursor = Cursor { bytes };
         let fixed = cursor.take(FIXED_BYTES)?;
@@ -181,7 +181,7 @@ impl FileIndex {
 }
 
 impl FileRun {
-    /// Takes in the next entry when it keeps the run's promise (I1).
+    /// Appends the next entry to the run if that preserves I1.
     fn try_extend(&mut self, entry: EntryId, offset: u32, len: u32) -> bool {
         let chunk = |at: u32| u64::from(at) / CHUNK_BYTES;
         let next = self.first.0 + i64::from(self.count);
@@ -195,7 +195,7 @@ impl FileRun {
     }
 }
 
-/// Bit 0: fenced; bit 1: repaired; above them the number of the loss, 0 for none.
+/// Bit 0: fenced; bit 1: repaired; higher bits: the loss number, 0 for none.
 fn encode_flags(ledger: &LedgerInFile) -> u32 {
     let mark = ledger.mark.map_or(0, |mark| mark.loss << 2 | u32::from(mark.repaired) << 1);
     mark | u32::from(ledger.fenced)

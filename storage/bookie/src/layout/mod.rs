@@ -1,19 +1,19 @@
-//! How records stand on disk, and how bytes become an index again. Pure: the real device and the simulated one share it.
+//! The on-disk log format and index recovery. Free of I/O, and shared by the real and the simulated device.
 //!
-//! **What**  The log is a row of files of fixed size. A file is a row of groups ([`group`]: one write, one fdatasync), a group
-//! a row of records ([`record`]). A file begins with the list of the files in use and ends, when full, with its own index
-//! ([`FileIndex`]) as a footer. [`GroupWriter`] plans what to write where; [`recover`] opens a log; [`walk`] takes entries out
-//! of a block that was read.
+//! The log is a sequence of fixed-size files. A file is a sequence of groups ([`group`]: one write, one fdatasync), and a group
+//! is a sequence of records ([`record`]). A file starts with the list of files in use and, once full, ends with its index
+//! ([`FileIndex`]) as a footer. [`GroupWriter`] plans writes, [`recover`] opens a log, and [`RecordScanner`] parses a block that
+//! was read.
 //!
-//! **Torn or corrupt**  A group is written only after the one before is durable. So a bad group at the very end is a torn
-//! write that nobody was told about: it is cut. A bad group with a later one of the same file life behind it once was
-//! complete: that is damage. When the checksum over its record headers holds, the damage is confined to known entries (they
-//! answer *unknown*); otherwise records are lost that nobody can name, and the bookie goes into limbo: it serves what it has
-//! and denies nothing.
+//! **Torn or corrupt**  A group is written only after its predecessor is durable. A bad group at the very end is therefore an
+//! unacknowledged torn write and is truncated. A bad group followed by another from the same file incarnation was once complete,
+//! so it is corrupt. If the checksum over its record headers matches, the damage is confined to known entries, which read as
+//! `Unknown`. Otherwise unidentified records are lost and the bookie enters limbo: it serves what it has and gives no negative
+//! responses.
 //!
-//! **Not here**  Damage in the very last group: it looks like a torn write. Other copies repair that.
+//! **Out of scope**  Corruption in the very last group, which looks like a torn write. Other replicas repair it.
 //!
-//! **Tests**  `layout/tests` (random records, truncation and bit flips at every grain).
+//! **Tests**  `layout/tests` (random records, truncation and bit flips at every granularity).
 
 mod check;
 mod collect;
@@ -41,12 +41,12 @@ pub use scan::{DamageReport, ScanOutcome, TornTail, scan};
 pub use select::RecordLocator;
 pub use writer::{GroupWriter, NextWrite, WritePlan};
 
-/// Sizes that the layout is planned with.
+/// File and group size limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LayoutOptions {
     /// Size of a new log file, bytes: a multiple of 4 KiB from 64 KiB to below 4 GiB. Files of another size stay readable.
     pub file_bytes: u64,
-    /// Most bytes of records that one group takes (a larger record gets a group of its own).
+    /// Maximum bytes of records per group (a larger record gets a group of its own).
     pub group_bytes_max: u64,
 }
 
@@ -62,7 +62,7 @@ impl LayoutOptions {
     }
 }
 
-/// Where a sealed file's footer group stands.
+/// The location of a sealed file's footer group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FooterRef {
     pub offset: u64,

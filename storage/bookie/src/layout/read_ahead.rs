@@ -1,9 +1,9 @@
-//! Reading a log file piece by piece, with few large reads.
+//! Buffered access to a log file, with read-ahead.
 
 use crate::disk::DiskReadError;
 use bytes::Bytes;
 
-/// The bytes of one log file, wherever they are.
+/// Random access to the bytes of one log file.
 pub trait LogBytes {
     /// Size of the file, bytes.
     fn size(&self) -> u64;
@@ -11,10 +11,10 @@ pub trait LogBytes {
     /// Reads `len` bytes at `offset`; fewer only at the end of the file.
     ///
     /// # Errors
-    /// When the medium does not give the bytes back.
+    /// On an I/O error.
     fn read_at(&self, offset: u64, len: usize) -> Result<Bytes, DiskReadError>;
 
-    /// The first offset from `offset` on at which anything was ever written, as far as that is known without reading.
+    /// The first offset at or after `offset` that may contain data, as far as is known without reading (`SEEK_DATA`).
     fn next_written(&self, offset: u64) -> u64 {
         offset
     }
@@ -33,7 +33,7 @@ impl LogBytes for Bytes {
 
 const READ_AHEAD_BYTES: usize = 1 << 20;
 
-/// A view of a file that remembers its last read.
+/// A file reader that caches its last read.
 pub(crate) struct ReadAhead<'a> {
     source: &'a dyn LogBytes,
     start: u64,
@@ -53,7 +53,7 @@ impl<'a> ReadAhead<'a> {
         self.source.next_written(offset).max(offset)
     }
 
-    /// Exactly `len` bytes at `offset`; `None` when the file ends before or cannot be read there.
+    /// Exactly `len` bytes at `offset`; `None` if the file is too short or the range is unreadable.
     pub(crate) fn get(&mut self, offset: u64, len: usize) -> Option<Bytes> {
         if offset.checked_add(len as u64)? > self.size() {
             return None;
@@ -64,7 +64,7 @@ impl<'a> ReadAhead<'a> {
         self.buffer = self.source.read_at(offset, len.max(READ_AHEAD_BYTES)).unwrap_or_default();
         self.start = offset;
         if self.buffer.len() < len {
-            // A long read fails where one unreadable block lies in it; try for what was asked alone.
+            // One bad block fails the whole read-ahead; retry with only the requested range.
             self.buffer = self.source.read_at(offset, len).ok()?;
         }
         self.within(offset, len)

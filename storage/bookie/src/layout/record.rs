@@ -1,6 +1,6 @@
-//! One record: a 40-byte header, then the head and the body of an entry.
+//! The on-disk record format: a 40-byte header, then the head and body of an entry.
 //!
-//! **What**  Encoding, decoding and checking of records. All integers are little-endian.
+//! Encoding, decoding and verification of records. All integers are little-endian.
 //!
 //! | bytes | field |
 //! |---|---|
@@ -9,12 +9,12 @@
 //! | 2–3 | length of the head |
 //! | 4–7 | length of the body |
 //! | 8–15 | ledger |
-//! | 16–23 | entry (for `Freed` and `Loss`: the file; for `Suspect` and `Repaired`: the number of the loss) |
-//! | 24–31 | last confirmed entry that the writer knew (`Footer`: the file that follows; `Loss`: an offset) |
-//! | 32–35 | CRC32C of head and body, computed where the entry was made |
+//! | 16–23 | entry (for `Freed` and `Loss`: the file; for `Suspect` and `Repaired`: the loss number) |
+//! | 24–31 | the writer's LAC (`Footer`: the next file; `Loss`: an offset) |
+//! | 32–35 | CRC32C of head and body, computed when the entry was created |
 //! | 36–39 | CRC32C of bytes 0–35 |
 //!
-//! The header has a checksum of its own, so that a reader can step over records without reading what they hold.
+//! The header has its own checksum, so that a reader can skip records without reading their content.
 
 use crate::disk::{FileId, Record};
 use base::{EntryData, EntryId, LedgerId};
@@ -26,14 +26,14 @@ pub const RECORD_HEADER_BYTES: usize = 40;
 /// An encoded record header.
 pub type RecordHeader = [u8; RECORD_HEADER_BYTES];
 
-/// What a record says.
+/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordKind {
     /// An entry, as its writer sent it.
     Entry,
     /// The ledger is fenced.
     Fence,
-    /// The ledger is gone: everything of it that stands before this record is dead.
+    /// Tombstone: all earlier records of the ledger are dead.
     Delete,
     /// An entry that the cleaner copied out of an older file.
     Relocated,
@@ -41,13 +41,13 @@ pub enum RecordKind {
     Footer,
     /// The files that were in use when this file began, its first record.
     Files,
-    /// A file of that list is not in use any more.
+    /// A file in that list is no longer in use.
     Freed,
-    /// Records that nobody can name were lost; says whether the ledgers that may miss some are marked.
+    /// Unidentified records were lost. Also records whether the affected ledgers have been marked.
     Loss,
-    /// The ledger may miss records that were once here: it is fenced, and nothing negative is said of it.
+    /// The ledger may have lost records: it is fenced and gets no negative responses.
     Suspect,
-    /// The ledger has again all that it should have here: negatives are true. It stays fenced.
+    /// The ledger has been repaired, so negative responses are valid again. It stays fenced.
     Repaired,
 }
 
@@ -84,32 +84,32 @@ impl RecordKind {
     }
 }
 
-/// Records that nobody can name were lost.
+/// A loss of records that cannot be identified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Loss {
-    /// The damaged file; [`Loss::WHOLE_DISK`] when the process was told that anything may be missing.
+    /// The damaged file; [`Loss::WHOLE_DISK`] if the process started knowing that anything may be missing.
     pub file: FileId,
-    /// Damage below this offset of the file is accounted for by this record. Of the whole disk: counts such starts.
+    /// This record accounts for damage below this file offset. For the whole disk: a counter of such starts.
     pub up_to: u64,
-    /// Every ledger that may miss something is marked; before that, all are in limbo.
+    /// Every potentially affected ledger has been marked. Until then, all ledgers are in limbo.
     pub measured: bool,
 }
 
 impl Loss {
-    /// No file has this number.
+    /// Not a valid file id.
     pub const WHOLE_DISK: FileId = FileId(0);
 }
 
-/// What became of a ledger of which records may have been lost.
+/// The limbo state of a ledger that may have lost records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LimboMark {
-    /// Numbers losses in the order in which they were measured, from 1.
+    /// The loss number: losses are numbered from 1 in the order in which they were measured.
     pub loss: u32,
-    /// It was repaired since.
+    /// The ledger has been repaired since that loss.
     pub repaired: bool,
 }
 
-/// A decoded record header whose checksum held.
+/// A decoded record header with a valid checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordView {
     pub kind: RecordKind,
@@ -122,7 +122,7 @@ pub struct RecordView {
 }
 
 impl RecordView {
-    /// Reads a header; `None` when it is not one or is damaged.
+    /// Decodes a header; `None` if it is invalid or corrupt.
     pub fn decode(header: &RecordHeader) -> Option<Self> {
         let stated = u32_at(header, 36);
         if header[1] != 0 || crc32c::crc32c(&header[..36]) != stated {
@@ -144,28 +144,28 @@ impl RecordView {
         RECORD_HEADER_BYTES.saturating_add(self.head_len).saturating_add(self.body_len)
     }
 
-    /// Never: a record has at least its header.
+    /// Always false: a record has at least its header.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Whether these are the head and body that the record was written with.
+    /// Whether `content` (head and body) matches the header's length and checksum.
     pub fn content_matches(&self, content: &[u8]) -> bool {
         content.len() == self.head_len + self.body_len && crc32c::crc32c(content) == self.content_crc
     }
 
-    /// An entry or a copy of one.
+    /// Whether this is an entry, original or relocated.
     pub fn is_entry(&self) -> bool {
         matches!(self.kind, RecordKind::Entry | RecordKind::Relocated)
     }
 
-    /// What a `Loss` record says.
+    /// Decodes a `Loss` record.
     pub(crate) fn loss(&self) -> Loss {
         let up_to = u64::try_from(self.lac.0).unwrap_or(0);
         Loss { file: self.freed_file(), up_to, measured: self.ledger.0 != 0 }
     }
 
-    /// What a `Suspect` or `Repaired` record says.
+    /// Decodes a `Suspect` or `Repaired` record.
     pub(crate) fn mark(&self) -> LimboMark {
         LimboMark { loss: u32::try_from(self.entry.0).unwrap_or(0), repaired: self.kind == RecordKind::Repaired }
     }
@@ -186,7 +186,7 @@ pub fn entry_record(ledger: LedgerId, entry: EntryId, lac: EntryId, data: EntryD
     build(RecordKind::Entry, ledger, entry, lac, data)
 }
 
-/// A copy of an entry on its way to a newer file.
+/// An entry that the cleaner is moving to a newer file.
 pub fn relocated_record(ledger: LedgerId, entry: EntryId, lac: EntryId, data: EntryData) -> Record {
     build(RecordKind::Relocated, ledger, entry, lac, data)
 }

@@ -1,10 +1,10 @@
-//! Opens a log: reads the tail file and the footers of the others, and says where writing goes on.
+//! Log recovery: scans the tail file, reads the footers of the others, and finds where writing resumes.
 //!
 //! **Invariants**
-//! - I1  a file that was in use and is missing, shortened or unreadable is reported as a loss, never taken for empty space.
+//! - I1  a file in use that is missing, truncated or unreadable is reported as a loss, never treated as empty space.
 //! - I2  a loss is reported until a loss record accounts for it.
 //!
-//! **Not here**  Applying the indexes (`Bookie`), opening files and syncing the tail (the device).
+//! **Out of scope**  Applying the indexes (`Bookie`), opening files and fsyncing the tail (the device).
 
 use super::read_ahead::LogBytes;
 use super::record::Loss;
@@ -15,16 +15,16 @@ use crate::disk::FileId;
 use crate::layout::group::{GROUP_HEADER_BYTES, GroupHeader};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What opening the log found: everything a [`crate::Bookie`] needs to go on.
+/// The recovered state from which a [`crate::Bookie`] starts.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveredLog {
     /// Files in use, oldest first.
     pub files: Vec<RecoveredFile>,
-    /// A write that the last crash cut short. Not damage: nobody was told about it.
+    /// A write torn by the last crash. This is not damage: it was never acknowledged.
     pub torn: Option<TornTail>,
-    /// Damaged places, for a loud report. Empty after a crash alone.
+    /// Corrupt locations, to be logged as errors. A crash alone leaves this empty.
     pub damage: Vec<DamageReport>,
-    /// Losses of records that cannot be named and that no loss record accounts for yet.
+    /// Losses of unidentified records that no loss record accounts for yet.
     pub lost: Vec<LostRange>,
 }
 
@@ -39,7 +39,7 @@ pub struct RecoveredFile {
     pub index: FileIndex,
 }
 
-/// Records below this offset of the file are lost and cannot be named.
+/// Unidentified records below this file offset are lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LostRange {
     pub file: FileId,
@@ -51,22 +51,22 @@ pub struct LostRange {
 pub struct Recovery {
     pub log: RecoveredLog,
     pub writer: GroupWriter,
-    /// The file being written. What stands in it may not be durable yet: sync it before anything is answered.
+    /// The file being written. Its content may not be durable yet: fsync it before serving requests.
     pub tail: Option<FileId>,
-    /// A prepared file in which nothing stands: the writer's next one.
+    /// An empty preallocated file, which the writer uses next.
     pub spare: Option<FileId>,
-    /// Files whose space may be used again.
+    /// Files that can be recycled.
     pub unused: Vec<FileId>,
 }
 
-/// Why a log cannot be opened at all.
+/// A fatal error while opening a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecoverError {
     #[error("log file {} has format {format}, which this version cannot read; start the version that wrote it", file.0)]
     UnknownFormat { file: FileId, format: u8 },
 }
 
-/// Opens the log that these files make.
+/// Opens the log that consists of these files.
 ///
 /// # Errors
 /// When a newer version wrote it. Damage is not an error: it is reported in [`RecoveredLog::damage`].
@@ -113,7 +113,7 @@ struct RecoveryBuilder<'a> {
 impl RecoveryBuilder<'_> {
     fn without_tail(&mut self, blank: &BTreeSet<FileId>) -> Recovery {
         let first = FileId(1);
-        // A log begins with file 1; blank files with higher numbers alone once had older neighbours (I1).
+        // A log starts at file 1, so if there are only blank files with higher ids, older files are missing (I1).
         if let Some(&lowest) = blank.first().filter(|lowest| **lowest != first) {
             self.report_loss(lowest, 0, u64::MAX >> 1, "the files before it are missing");
         }
@@ -133,7 +133,7 @@ impl RecoveryBuilder<'_> {
         }
         self.load_sealed_files(tail, &outcome);
         let size = self.files.get(&tail).map_or(0, |bytes| bytes.size());
-        // Where the size is not known any more, writing must still find room for a footer.
+        // If the original size is unknown, assume one that leaves space for a footer.
         let unknown = size.max(self.options.file_bytes);
         let file_bytes = outcome.files.as_ref().map_or(unknown, |list| list.file_bytes);
         if size < file_bytes {
@@ -167,7 +167,7 @@ impl RecoveryBuilder<'_> {
         self.finish(Some(tail), spare, Resume { current, next_file_id, sealed, seq, prev_crc })
     }
 
-    /// A blank file is taken as the next one only in full size: a shortened one may have held something.
+    /// A blank file is reused only if it has its full size: a truncated one may have contained data.
     fn is_usable(&self, file: FileId, blank: &BTreeSet<FileId>) -> bool {
         blank.contains(&file) && self.files.get(&file).is_some_and(|bytes| bytes.size() == self.options.file_bytes)
     }

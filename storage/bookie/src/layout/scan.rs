@@ -1,11 +1,11 @@
-//! Reads one log file group by group: what it holds, where writing goes on, and what is wrong with it.
+//! Sequential scan of one log file: builds its index, finds the end of the data and detects corruption.
 //!
 //! **Invariants**
-//! - I1  nothing is indexed that was not written in this life of the file: header, position, nonce and checksums agree.
-//! - I2  a bad group is cut only when no later group of this life follows.
-//! - I3  records that were durable and cannot be named any more are reported as lost, never passed over.
+//! - I1  only groups of this file incarnation are indexed: header, position, nonce and checksums must match.
+//! - I2  a bad group is truncated only if no later group of this incarnation follows.
+//! - I3  durable records that can no longer be identified are reported as lost, never skipped silently.
 //!
-//! **Not here**  What several files say together (`recover`).
+//! **Out of scope**  Combining the results of several files (`recover`).
 
 use super::FooterRef;
 use super::group::{GROUP_ALIGN, GROUP_HEADER_BYTES, GroupHeader};
@@ -17,10 +17,10 @@ use crate::disk::FileId;
 use bytes::Bytes;
 use std::fmt;
 
-/// How often a search asks whether the next stretch of the file was written at all.
+/// Interval at which a search checks for unwritten regions (holes) that it can skip.
 const HOLE_CHECK_BYTES: u64 = 1 << 20;
 
-/// One damaged place.
+/// One corrupt location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DamageReport {
     pub file: FileId,
@@ -34,14 +34,14 @@ impl fmt::Display for DamageReport {
     }
 }
 
-/// A write that a crash cut short; nobody was told about what it held.
+/// A write torn by a crash; its records were never acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TornTail {
     pub file: FileId,
     pub offset: u64,
 }
 
-/// What one file holds.
+/// The result of scanning one file.
 #[derive(Clone, Debug)]
 pub struct ScanOutcome {
     pub index: FileIndex,
@@ -49,12 +49,12 @@ pub struct ScanOutcome {
     pub end: u64,
     /// Sequence number and checksum of the last group; `None` when the file holds none.
     pub last: Option<(u64, u32)>,
-    /// The highest sequence number met, also of groups that cannot be read; 0 = none.
+    /// The highest sequence number seen, including unreadable groups; 0 = none.
     pub seq_max: u64,
     pub nonce: u64,
     pub torn: Option<TornTail>,
     pub damage: Vec<DamageReport>,
-    /// Below this offset records are lost that cannot be named; 0 = none.
+    /// Unidentified records below this offset are lost; 0 = none.
     pub lost_up_to: u64,
     /// The footer and the file that it announces.
     pub sealed: Option<(FooterRef, FileId)>,
@@ -98,14 +98,14 @@ pub(crate) fn read_footer(file: FileId, bytes: &dyn LogBytes, footer: FooterRef)
     FileIndex::decode(&record.content)
 }
 
-/// How a group looks.
+/// The result of validating a group.
 enum GroupStatus {
     Good(GroupHeader, u32, Vec<LocatedRecord>),
-    /// The record headers are the ones written, but not every content is.
+    /// The record headers are valid, but some content fails its checksum.
     BadContent(GroupHeader, u32, Vec<LocatedRecord>),
-    /// A header of this life, but the record headers do not agree with it.
+    /// The group header is valid, but the record headers do not match it.
     BadRecords,
-    /// No header of this life.
+    /// No group header of this file incarnation.
     NoHeader,
 }
 
@@ -122,7 +122,7 @@ struct Scanner<'a> {
 }
 
 impl Scanner<'_> {
-    /// Takes the group at the end of what was read; answers whether there may be another one.
+    /// Processes the next group; returns whether another may follow.
     fn step(&mut self) -> bool {
         let at = self.out.end;
         match self.group_at(at) {
@@ -132,7 +132,7 @@ impl Scanner<'_> {
                 true
             }
             GroupStatus::BadContent(header, crc, records) => match self.later_group(at) {
-                // The successor stands where it must: nothing else was in between.
+                // The next group is at the expected offset, so nothing in between is lost.
                 Some(later) if later == at + header.footprint() => {
                     for record in records.iter().filter(|record| !record.view.content_matches(&record.content)) {
                         self.report(record.offset, "a record's content does not match its checksum");
@@ -154,7 +154,7 @@ impl Scanner<'_> {
         }
     }
 
-    /// I2: without a later group the bad one is a torn write (or nothing at all); with one, something durable is lost.
+    /// I2: without a later group, the bad one is a torn write (or unwritten space); with one, durable data is lost.
     fn skip_bad_group(&mut self, at: u64, later: Option<u64>, began: bool) -> bool {
         let Some(later) = later else {
             self.out.torn = began.then_some(TornTail { file: self.file, offset: at });
@@ -171,7 +171,7 @@ impl Scanner<'_> {
         self.out.damage.push(DamageReport { file: self.file, offset, reason });
     }
 
-    /// Two neighbours that do not follow each other: whatever stood between them is lost (I3).
+    /// If adjacent groups are not consecutive, the groups between them are lost (I3).
     fn check_chain(&mut self, header: &GroupHeader) {
         let follows = self.out.last.is_none_or(|(seq, crc)| header.seq == seq + 1 && header.prev_crc == crc);
         if !follows {
@@ -210,7 +210,7 @@ impl Scanner<'_> {
     fn header_at(&mut self, at: u64) -> Option<(GroupHeader, u32)> {
         let raw = self.window.get(at, GROUP_HEADER_BYTES)?;
         let (header, crc) = GroupHeader::decode(&raw)?;
-        // I1. Once the life's nonce is known, nothing that a tenant wrote can pass for a group.
+        // I1. Once the file's nonce is known, tenant data cannot be mistaken for a group.
         let same_incarnation = self.out.nonce == 0 || header.nonce == self.out.nonce;
         if header.file != self.file || header.offset != at || !same_incarnation {
             return None;
@@ -237,7 +237,7 @@ impl Scanner<'_> {
         }
     }
 
-    /// The next group of this life behind a bad place.
+    /// The next group of this file incarnation after a bad offset.
     fn later_group(&mut self, bad: u64) -> Option<u64> {
         let seq = self.out.last.map_or(0, |(seq, _)| seq);
         let mut at = bad + GROUP_ALIGN;
@@ -254,7 +254,7 @@ impl Scanner<'_> {
     }
 }
 
-/// The records of a group and whether every content holds; `None` when the record headers are not the ones written.
+/// Splits a group into records and returns whether all content is valid; `None` if the record headers are corrupt.
 pub(super) fn split_records(header: &GroupHeader, raw: &Bytes, start: u64) -> Option<(Vec<LocatedRecord>, bool)> {
     let (mut records, mut at, mut records_crc, mut good) = (Vec::new(), 0usize, 0, true);
     while at < raw.len() {

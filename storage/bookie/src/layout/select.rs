@@ -1,14 +1,14 @@
-//! Reads one ledger's records from a part of a log file that it shares with other ledgers.
+//! Selective reads of one ledger's records from a file range that it shares with other ledgers.
 //!
-//! **What**  The bookie's index gives the byte range of each run of entries, which may be mostly records of other ledgers. The
-//! first read of such a range scans it and remembers where every record is. Later reads, for any ledger, fetch only their own
-//! records. Topics that were written together are therefore read with at most twice their bytes, in whatever order they catch up.
+//! The bookie's index gives the byte range of each run of entries, which may be mostly records of other ledgers. The first read
+//! of such a range scans it and remembers where every record is. Later reads, for any ledger, fetch only their own records.
+//! Topics that were written together are therefore read with at most twice their bytes, in whatever order they catch up.
 //!
 //! **Invariants**
 //! - I1  a [`Scanned`] lists every entry record in its range, and the range starts and ends at record boundaries.
-//! - I2  at most [`LOCATIONS_MAX`] locations are remembered; the chunk that was scanned first is forgotten first.
+//! - I2  at most [`LOCATIONS_MAX`] locations are cached; the chunk that was scanned first is evicted first.
 //!
-//! **Not here**  Verifying entries (`collect`), choosing the runs (`machine/reads`).
+//! **Out of scope**  Verifying entries (`collect`), choosing the runs (`machine/reads`).
 
 use super::{CHUNK_BYTES, RecordScanner, ScanStep};
 use crate::disk::{FileId, Selection};
@@ -158,7 +158,7 @@ mod tests {
 
     const RECORD_BYTES: u32 = 100;
 
-    /// Ten entries each of four ledgers, written in turns.
+    /// Ten entries each of four ledgers, interleaved.
     fn log() -> Vec<u8> {
         let record = |n: u8| {
             let data = EntryData::new(Bytes::new(), vec![n; 60].into());

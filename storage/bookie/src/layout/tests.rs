@@ -1,4 +1,4 @@
-//! Random logs, cut and damaged at every grain: no invented entry, the acknowledged prefix kept, torn told from corrupt.
+//! Property tests of recovery on truncated and corrupted logs: no phantom entries, no silent loss.
 
 use super::*;
 use crate::disk::{AppendId, FileId, Placement};
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 const OPTIONS: LayoutOptions = LayoutOptions { file_bytes: 128 << 10, group_bytes_max: 16 << 10 };
 
-/// One entry per number: content follows from the identity, so that an invented one is noticed.
+/// Content is derived from the ids, so that a phantom entry is detected.
 fn data(ledger: u64, entry: i64, len: usize) -> EntryData {
     let seed = ledger.wrapping_mul(31).wrapping_add(entry.unsigned_abs());
     let body: Vec<u8> =
@@ -23,7 +23,7 @@ type Group = (FileId, u64, u64);
 
 struct Written {
     disk: MemoryDisk,
-    /// What stands where, and in which group it came.
+    /// Each entry with its length, location and group.
     entries: Vec<(LedgerId, EntryId, usize, Placement, Group)>,
     groups: Vec<Group>,
 }
@@ -72,7 +72,7 @@ fn read(log: &RecoveredLog, files: &Files, ledger: LedgerId, entry: EntryId) -> 
     Err(false)
 }
 
-/// Every indexed entry was written, with this content. Of `offered` entries may be there, though nobody was told.
+/// Asserts that every indexed entry was written with this content. The unacknowledged ledger `offered` is exempt.
 fn assert_nothing_invented(log: &RecoveredLog, files: &Files, written: &Written, offered: Option<LedgerId>) {
     for file in &log.files {
         for (ledger, found) in file.index.ledgers.iter().filter(|(ledger, _)| Some(**ledger) != offered) {
@@ -125,7 +125,7 @@ proptest! {
             disk.write_part(&plan, usize::MAX); // Everything but the last write is durable.
             plan = next;
         }
-        // Of the last one a prefix in grains reached the disk, perhaps its last block too.
+        // Only a prefix of the last write reaches the disk, and perhaps its last block.
         let (flat, at) = (plan.buffers.concat(), usize::try_from(plan.offset).unwrap());
         let last_block = flat.len() - 4096;
         disk.write_part(&plan, (torn_len / grain * grain).min(flat.len() - 1));
@@ -189,8 +189,8 @@ proptest! {
     }
 }
 
-/// After damage every acknowledged entry is readable, or known to be damaged, or the log says that something is lost. Only
-/// the very last group may look like a torn write.
+/// After damage, every acknowledged entry is readable, known to be damaged, or covered by a reported loss. Only the very last
+/// group may look like a torn write.
 fn check_damaged(written: &Written) -> Result<(), TestCaseError> {
     let files = &written.disk.files;
     let recovery = recover_files(files, OPTIONS);
@@ -215,7 +215,7 @@ fn check_damaged(written: &Written) -> Result<(), TestCaseError> {
     Ok(())
 }
 
-/// Whatever was found, new entries are stored, also over the end of the file, and survive the next crash.
+/// After any damage, new entries can be written, across a file boundary too, and survive the next crash.
 fn check_still_writable(files: Files) {
     let (mut disk, _) = MemoryDisk::open(files, OPTIONS, 1_000_000);
     for entry in 0..8 {

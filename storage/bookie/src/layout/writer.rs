@@ -1,21 +1,20 @@
-//! Turns records into groups: what to write where. The real device and the simulated one both execute its plans.
+//! Group commit planning: packs records into groups. The real and the simulated device both execute its plans.
 //!
-//! **What**  [`GroupWriter::push`] and [`GroupWriter::free`] queue work; [`GroupWriter::next_write`] takes as much of
-//! it as fits into one group and says where its bytes go. The device writes them, calls fdatasync, and only then asks for
-//! the next plan.
+//! [`GroupWriter::push`] and [`GroupWriter::free`] queue work; [`GroupWriter::next_write`] takes as much as fits into one group
+//! and returns its bytes and offset. The device writes them, calls fdatasync, and only then requests the next plan.
 //!
-//! **States**  no file → (`add_file`, first work) → file open → (no room) footer written → next file open → …
+//! **States**  no file → (`add_file`, first work) → file open → (full) footer written → next file open → …
 //!
 //! **Invariants**
-//! - I1  plans are executed one after the other, each durable before the next is written: a later group proves the earlier.
+//! - I1  each plan is durable before the next is written, so a later group proves that the earlier ones were complete.
 //! - I2  records keep the order in which they were pushed.
-//! - I3  an open file always has room for its footer.
-//! - I4  a file is sealed only when the next one is at hand, and names it: a missing successor is noticed.
-//! - I5  file ids only grow; each file begins with the list of all files in use, so a missing one is noticed.
+//! - I3  an open file always has space for its footer.
+//! - I4  a file is sealed only when the next one is ready, and records its id, so a missing successor is detected.
+//! - I5  file ids only grow; each file begins with the list of all files in use, so a missing one is detected.
 //! - I6  a plan covers at most `group_bytes_max` bytes of records, or one record.
-//! - I7  freeing a file needs no new file: every file keeps [`CONTROL_BYTES`] for it.
+//! - I7  freeing a file needs no new file: every file reserves [`CONTROL_BYTES`] for it.
 //!
-//! **Not here**  files, syncing, when to write (the device); what a record means (`Bookie`).
+//! **Out of scope**  Files, fsync and write timing (the device); the meaning of records (`Bookie`).
 //!
 //! **Tests**  `layout/tests`.
 
@@ -27,12 +26,12 @@ use crate::disk::{AppendId, FileId, Placement, Record};
 use bytes::{Bytes, BytesMut};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Bodies up to this size are copied next to their headers; larger ones are written from where they are.
+/// Bodies up to this size are copied next to their headers; larger ones are written without copying.
 const COPY_BODY_BYTES_MAX: usize = 512;
 
-/// Kept free in every file for groups that only free files.
+/// Reserved in every file for groups that only free files.
 const CONTROL_BYTES: u64 = 2 * GROUP_ALIGN;
-/// So many frees fit one block.
+/// The number of `Freed` records that fit in one block.
 const FREES_PER_GROUP_MAX: usize = 64;
 
 /// One write of consecutive bytes, followed by one fdatasync.
@@ -42,9 +41,9 @@ pub struct WritePlan {
     pub offset: u64,
     /// Back to back; together a multiple of 4 KiB.
     pub buffers: Vec<Bytes>,
-    /// What is durable once this plan is, in the order of pushing.
+    /// The appends that this plan makes durable, in push order.
     pub placements: Vec<(AppendId, Placement)>,
-    /// Files whose space may be used again once this plan is durable.
+    /// Files that can be recycled once this plan is durable.
     pub freed: Vec<FileId>,
 }
 
@@ -54,7 +53,7 @@ impl WritePlan {
         self.buffers.iter().map(|buffer| buffer.len() as u64).sum()
     }
 
-    /// Never: a plan has at least a group header.
+    /// Always false: a plan has at least a group header.
     pub fn is_empty(&self) -> bool {
         self.buffers.is_empty()
     }
@@ -87,20 +86,20 @@ pub(crate) struct OpenFile {
 pub struct GroupWriter {
     options: LayoutOptions,
     queue: VecDeque<(AppendId, Record)>,
-    /// Files to give back; they overtake appends.
+    /// Files to free; they overtake appends.
     frees: VecDeque<FileId>,
-    /// Asked for by [`GroupWriter::close`]: an empty group, to prove that the last one was complete.
+    /// Set by [`GroupWriter::close`]: write an empty group to prove that the last one was complete.
     closing: bool,
     current: Option<OpenFile>,
     next: Option<(FileId, u64)>,
     next_file_id: FileId,
-    /// Sealed files in use, and where their footers stand.
+    /// Sealed files in use, with the locations of their footers.
     sealed: BTreeMap<FileId, FooterRef>,
     seq: u64,
     prev_crc: u32,
 }
 
-/// Where a log goes on after opening.
+/// The writer state recovered from an existing log.
 #[derive(Debug)]
 pub(crate) struct Resume {
     pub(crate) current: Option<OpenFile>,
@@ -136,26 +135,26 @@ impl GroupWriter {
         self.queue.push_back((id, record));
     }
 
-    /// Queues giving back a file; it comes back in [`WritePlan::freed`]. It overtakes queued appends, so that a full disk can
-    /// come back. Ignored when the file is not sealed and in use, or asked for already.
+    /// Queues freeing a file, which is later reported in [`WritePlan::freed`]. It overtakes queued appends, so that a full disk
+    /// can recover. Ignored unless the file is sealed, in use and not yet queued.
     pub fn free(&mut self, file: FileId) {
         if self.sealed.contains_key(&file) && !self.frees.contains(&file) {
             self.frees.push_back(file);
         }
     }
 
-    /// Asks for one last, empty group behind everything queued: it proves that the group before was complete.
+    /// Requests a final empty group after everything queued, which proves that the previous group was complete.
     pub fn close(&mut self) {
         self.closing = true;
     }
 
-    /// The id that the next file must have; `None` while one is at hand.
+    /// The id that the next file must have; `None` if the writer already has one.
     pub fn wants_file(&self) -> Option<FileId> {
         self.next.is_none().then_some(self.next_file_id)
     }
 
-    /// Gives the writer its next file, of `file_bytes` (see [`LayoutOptions`]). `nonce` is not 0 and unpredictable for those who
-    /// send entries: nobody can then forge a group inside a record.
+    /// Supplies the next file, of size `file_bytes` (see [`LayoutOptions`]). `nonce` must be non-zero and unpredictable to
+    /// clients, so that they cannot forge a group inside a record.
     pub fn add_file(&mut self, file: FileId, nonce: u64) {
         assert!(nonce != 0, "GroupWriter: 0 stands for an unknown nonce");
         assert!(self.next.is_none() && file == self.next_file_id, "GroupWriter I5: {file:?} is the next file");
@@ -186,7 +185,7 @@ impl GroupWriter {
         if let Some((next, _)) = self.next {
             return NextWrite::Write(self.seal(next)); // I4
         }
-        // Without a next file only freeing one can bring one: that must never wait for space (I7).
+        // Without a next file, only freeing one can provide it, so a free must never wait for space (I7).
         let control_only = !self.frees.is_empty() || self.queue.is_empty();
         if control_only && fits_reserve { NextWrite::Write(self.group(0)) } else { NextWrite::NeedFile }
     }
@@ -241,7 +240,7 @@ impl GroupWriter {
         plan
     }
 
-    /// Ends the open file with its footer and goes on to the next one.
+    /// Writes the open file's footer and switches to the next file.
     fn seal(&mut self, next: FileId) -> WritePlan {
         let Some((file, offset, body)) = self.current.as_ref().map(|o| (o.file, o.offset, o.index.encode())) else {
             unreachable!("GroupWriter: only an open file is sealed");
@@ -294,7 +293,7 @@ impl GroupWriter {
 }
 
 impl OpenFile {
-    /// Bytes left for groups, the places of footer and frees kept.
+    /// Bytes left for groups, excluding the space reserved for the footer and frees.
     fn free_bytes(&self) -> u64 {
         let footer = footer_footprint(self.index.encoded_len());
         self.file_bytes.saturating_sub(self.offset + footer + CONTROL_BYTES)
@@ -318,7 +317,7 @@ fn to_u32(len: u64) -> u32 {
     len
 }
 
-/// Puts a group's parts into as few buffers as can be without copying large bodies.
+/// Packs a group into as few buffers as possible without copying large bodies.
 fn gather(header: &[u8], records: Vec<(Option<AppendId>, Record)>, footprint: u64) -> Vec<Bytes> {
     let copied = records.iter().map(|(_, record)| small_len(record)).sum::<usize>();
     let mut small = BytesMut::with_capacity(header.len() + copied + GROUP_ALIGN as usize);

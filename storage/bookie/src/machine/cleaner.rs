@@ -1,15 +1,15 @@
-//! Brings space back: copies what is still wanted out of mostly dead files, so that they can be given back.
+//! Log compaction: relocates the live records of mostly dead files so that the files can be freed.
 //!
-//! **What**  One file at a time, the one with the smallest wanted part. It is read in order, block by block; every record
-//! that the index still points to is appended again; when the last copy is durable the file has no pins left and goes. One
-//! slow ledger therefore never holds the space of others.
+//! Cleans one file at a time, the one with the lowest live ratio. The file is read block by block, and every record that the
+//! index still points to is appended again. When the last copy is durable, the file has no pins and is freed. One long-lived
+//! ledger therefore never pins the space of others.
 //!
 //! **States**  Idle → Reading → Copying → Reading → … → Idle.
 //!
 //! **Invariants**
-//! - I1  an old copy is forgotten only after the new one is durable.
-//! - I2  at most one block is being read or copied; the next one waits until the rate allows it, unless space is short.
-//! - I3  a file out of which something could not be copied (damage) is kept and not tried again.
+//! - I1  an old copy is dropped from the index only after the new one is durable.
+//! - I2  at most one block is being read or copied; the next one waits for the rate limit, unless space is low.
+//! - I3  a file with live records that could not be copied (damage) is kept and not retried.
 
 use super::files::{FileNo, FileTable, file_id};
 use super::pending::AppendOp;
@@ -21,11 +21,11 @@ use base::{Mono, Now};
 use bytes::Bytes;
 use std::time::Duration;
 
-/// What the cleaner reads at a time.
+/// Size of one cleaner read.
 const BLOCK_BYTES: u32 = 1 << 20;
-/// How long the cleaner rests when no file is worth cleaning.
+/// Delay before the next check when no file is worth cleaning.
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
-/// Reading costs this much less of the rate than copying.
+/// Bytes read are divided by this before they count against the rate limit.
 const READ_COST_DIVISOR: u64 = 4;
 
 #[derive(Debug, Default)]
@@ -34,16 +34,16 @@ enum Phase {
     Idle,
     /// The block of `len` bytes at `at` comes next, or (`read`) is being read.
     Reading { file: FileNo, at: u64, len: u32, read: Option<ReadId> },
-    /// `copies` are on their way to disk; the next block begins at `next`, or the file is through.
+    /// `copies` appends are in flight; the next block starts at `next`, or the file is finished.
     Copying { file: FileNo, next: Option<u64>, copies: usize },
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Cleaner {
     phase: Phase,
-    /// Not before this.
+    /// Earliest time for the next step.
     next_at: Mono,
-    /// State of the file table when there was last nothing to do.
+    /// The file table's change counter when the cleaner last found nothing to do.
     idle_since: Option<u64>,
 }
 
@@ -85,13 +85,13 @@ impl Bookie {
         fx.push(BookieEffect::Disk(DiskOp::Read { id, file: file_id(*file), offset: *at, len: *len, only: None }));
     }
 
-    /// A block was read: copies every wanted record of it.
+    /// Handles a completed read: relocates every live record in the block.
     pub(super) fn clean_block(&mut self, now: Now, outcome: Result<Bytes, DiskReadError>, fx: &mut Fx) {
         let Phase::Reading { file, at, len, .. } = self.cleaner.phase else {
             return;
         };
         let Some(used) = self.index.files.get(file).map(|f| f.used) else {
-            self.cleaner.phase = Phase::Idle; // It became empty meanwhile and is gone.
+            self.cleaner.phase = Phase::Idle; // The file was freed meanwhile.
             return;
         };
         let Ok(block) = outcome else {
@@ -113,7 +113,7 @@ impl Bookie {
         let copies = self.pending.len() - before;
         let next = end.filter(|end| *end < used);
         if next == Some(at) && copies == 0 {
-            // The record at the beginning is longer than the block.
+            // The first record is larger than the block.
             let longer = len.saturating_mul(4);
             self.cleaner.phase = if u64::from(len) < used {
                 Phase::Reading { file, at, len: longer, read: None }
@@ -166,7 +166,7 @@ impl Bookie {
         self.append(op, record, None, fx);
     }
 
-    /// A copy is durable: the index points to it from now on (I1).
+    /// Points the index to a relocated record that is now durable (I1).
     pub(super) fn on_relocated(&mut self, _now: Now, op: AppendOp, placement: Placement) {
         let file = super::file_no(placement.file);
         match op {
@@ -210,7 +210,7 @@ impl Bookie {
         }
     }
 
-    /// The file is through. If it still has pins, something of it could not be copied (I3).
+    /// Finishes a file. Remaining pins mean that some records could not be copied (I3).
     fn finish_file(&mut self, file: FileNo) {
         if self.index.files.get(file).is_some_and(|f| f.pins > 0) {
             self.index.files.mark_stuck(file);

@@ -1,18 +1,18 @@
-//! Entries that stand in the index and cannot be read: what became of them, and what else is missing of a ledger.
+//! Tracking of indexed entries that are unreadable, and reporting of a ledger's missing entries.
 //!
-//! **What**  A read, the scrubber, the cleaner or the scan at the start meets damage. The index still knows what stood there, so it
-//! denies nothing; what is lost is a copy. Such entries are named to whoever asks which ledgers lack something
-//! ([`BookieRequest::Limbo`](wire::bookie::BookieRequest::Limbo)) and what
-//! ([`BookieRequest::Missing`](wire::bookie::BookieRequest::Missing)), until a recovery add has written them again.
+//! Reads, the scrubber, the cleaner and the startup scan can all find damage. The index still lists those entries, so the bookie
+//! never denies them; only a replica is lost. They are reported in response to
+//! [`BookieRequest::Limbo`](wire::bookie::BookieRequest::Limbo) (which ledgers) and
+//! [`BookieRequest::Missing`](wire::bookie::BookieRequest::Missing) (which entries) until a recovery add rewrites them.
 //!
-//! **States**  of an entry: sound → damaged → written again; or deleted with its ledger.
+//! **States**  per entry: intact → damaged → rewritten, or deleted with its ledger.
 //!
 //! **Invariants**
-//! - I1  at most [`ENTRIES_MAX`] entries are remembered; others are met again by the next read or pass. A restart forgets all.
-//! - I2  a damaged entry is never said to be stored: a recovery add writes it again.
-//! - I3  of a range that was asked for, whatever is not named as missing is indexed and not known to be damaged.
+//! - I1  at most [`ENTRIES_MAX`] entries are tracked, in memory only; a later read or scrub pass finds the others again.
+//! - I2  a damaged entry is never reported as stored: a recovery add rewrites it.
+//! - I3  within a requested range, every entry not reported as missing is indexed and not known to be damaged.
 //!
-//! **Not here**  Losses that nobody can name (`limbo`), copying (`ledger`), deciding when (`cluster::Auditor`).
+//! **Out of scope**  Losses of unidentified records (`limbo`), re-replication (`ledger`) and its scheduling (`cluster::Auditor`).
 
 use super::files::FileNo;
 use super::{Bookie, Fx, respond};
@@ -20,11 +20,9 @@ use base::{EntryId, LedgerId, NodeId, RequestId};
 use std::collections::BTreeSet;
 use wire::bookie::{BookieResponse, EntryRange, LimboLedger, LimboStatus};
 
-/// Damaged entries remembered.
+/// Maximum number of damaged entries tracked.
 const ENTRIES_MAX: usize = 100_000;
-/// Ledgers in one answer.
 const LEDGERS_PER_RESPONSE: usize = 1_000;
-/// Missing ranges in one answer.
 const RANGES_PER_RESPONSE: usize = 1_000;
 
 #[derive(Debug, Default)]
@@ -33,7 +31,7 @@ pub(super) struct DamagedEntries {
 }
 
 impl DamagedEntries {
-    /// Whether the entry is newly known to be damaged.
+    /// Returns whether the entry was newly recorded.
     pub(super) fn insert(&mut self, ledger: LedgerId, entry: EntryId) -> bool {
         self.entries.len() < ENTRIES_MAX && self.entries.insert((ledger, entry)) // I1
     }
@@ -54,7 +52,7 @@ impl DamagedEntries {
         self.entries.range((ledger, from)..=(ledger, EntryId(i64::MAX))).map(|(_, entry)| *entry)
     }
 
-    /// The entry was written again; whether it was damaged.
+    /// Clears a rewritten entry; returns whether it was damaged.
     fn remove(&mut self, ledger: LedgerId, entry: EntryId) -> bool {
         self.entries.remove(&(ledger, entry))
     }
@@ -68,7 +66,7 @@ impl DamagedEntries {
 }
 
 impl Bookie {
-    /// Whatever the index has in these bytes of a file counts as damaged. Answers how many entries that are.
+    /// Marks all indexed entries in this byte range of a file as damaged. Returns how many were newly marked.
     pub(super) fn record_damage(&mut self, file: FileNo, from: u64, end: u64) -> usize {
         let mut recorded = 0;
         for (ledger, range) in self.index.entries_within(file, from, end) {
@@ -77,10 +75,10 @@ impl Bookie {
         recorded
     }
 
-    /// An entry is durable at a new place.
+    /// Called when an entry is durable at a new location.
     pub(super) fn clear_damage(&mut self, ledger: LedgerId, entry: EntryId) {
         if self.damaged.remove(ledger, entry) && !self.damaged.has_ledger(ledger) {
-            self.index.files.clear_stuck(); // What could not be copied out of a file may be wanted there no more.
+            self.index.files.clear_stuck(); // The records that blocked the cleaner may be dead now.
         }
     }
 
@@ -88,7 +86,7 @@ impl Bookie {
         self.damaged.remove_ledger(ledger);
     }
 
-    /// Ledgers that may lack something here.
+    /// Ledgers that may be missing entries on this bookie.
     pub(super) fn incomplete_ledgers(&self) -> BTreeSet<LedgerId> {
         let mut ledgers = self.damaged.ledgers();
         ledgers.extend(self.index.suspects().map(|(ledger, _)| ledger));
@@ -120,8 +118,8 @@ impl Bookie {
         respond(to, BookieResponse::Missing { id, ledger, until, ranges }, fx);
     }
 
-    /// Which entries of the range are not here, or cannot be read, as far as the entry that comes with them: the end of the range
-    /// or where an answer is full; its beginning while nobody knows what was lost.
+    /// The absent or unreadable entries in the range, and the entry id up to which that list is complete: the end of the range,
+    /// an earlier id if the response is full, or the start of the range while a loss is unmeasured.
     pub fn missing(&self, ledger: LedgerId, requested: EntryRange) -> (Vec<EntryRange>, EntryId) {
         let (mut ranges, mut until) = (Vec::new(), requested.first);
         if !self.limbo.is_global() {
@@ -151,7 +149,7 @@ impl Bookie {
     }
 }
 
-/// Ranges that touch become one.
+/// Appends a range, merging it with an adjacent one.
 fn push_range(ranges: &mut Vec<EntryRange>, first: EntryId, end: EntryId) {
     match ranges.last_mut() {
         Some(last) if last.end >= first => last.end = last.end.max(end),

@@ -1,9 +1,9 @@
-//! How much of each log file is still wanted.
+//! Live-data accounting per log file.
 //!
 //! **Invariants**
-//! - I1  a file's pins are the index runs, fences, marks, tombstones and loss records that point into it; a sealed file without
-//!   pins holds nothing that anybody wants.
-//! - I2  a file is open until a record is seen in a newer one: until then more may stand in it than is known here.
+//! - I1  a file's pins are the index runs, fences, marks, tombstones and loss records that point into it; a sealed file
+//!   without pins contains no live data.
+//! - I2  a file counts as open until a record is seen in a newer one: until then it may contain records not yet known here.
 
 use crate::disk::{FileId, Placement};
 use std::collections::BTreeMap;
@@ -26,31 +26,31 @@ pub(crate) fn file_id(file: FileNo) -> FileId {
 pub(crate) struct FileUsage {
     /// Bytes written, padding included.
     pub(crate) used: u64,
-    /// Bytes of wanted records; when overlapping copies were split, an estimate.
+    /// Bytes of live records; an estimate if overlapping runs were split.
     pub(crate) live: u64,
     pub(crate) pins: u64,
     pub(crate) sealed: bool,
-    /// The cleaner could not copy everything out (damage): leave the file alone.
+    /// The cleaner could not relocate everything (damage) and skips this file.
     pub(crate) stuck: bool,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct FileTable {
     files: BTreeMap<FileNo, FileUsage>,
-    /// Sealed files whose last pin went, to be given back.
+    /// Sealed files without pins, waiting to be freed.
     empty: Vec<FileNo>,
-    /// Grows whenever a file may have become worth cleaning.
+    /// Incremented whenever a file may have become worth cleaning.
     changes: u64,
 }
 
 impl FileTable {
-    /// A file found at boot.
+    /// Registers a file found at startup.
     pub(crate) fn add(&mut self, file: FileNo, used: u64, sealed: bool) {
         self.files.insert(file, FileUsage { used, sealed, ..FileUsage::default() });
         self.changes += 1;
     }
 
-    /// A record has become durable: the file exists, and every older one is sealed.
+    /// Accounts for a durable record, which implies that all older files are sealed.
     pub(crate) fn record_written(&mut self, placement: Placement) {
         let file = file_no(placement.file);
         let end = placement.offset + u64::from(placement.len);
@@ -62,7 +62,7 @@ impl FileTable {
         self.files.insert(file, FileUsage { used: end, ..FileUsage::default() });
     }
 
-    /// After boot, files that are known to be sealed and hold nothing are found here.
+    /// Queues the sealed files without pins for freeing; called after startup.
     pub(crate) fn collect_empty(&mut self) {
         let empty = self.files.iter().filter(|(_, f)| f.sealed && f.pins == 0).map(|(no, _)| *no);
         self.empty.extend(empty);
@@ -86,7 +86,7 @@ impl FileTable {
         entry.live += u64::from(bytes);
     }
 
-    /// More bytes under a pin that exists.
+    /// Adds live bytes to an existing pin.
     pub(crate) fn grow(&mut self, file: FileNo, bytes: u32) {
         self.files.entry(file).or_default().live += u64::from(bytes);
     }
@@ -104,7 +104,7 @@ impl FileTable {
         }
     }
 
-    /// The next file that nobody wants; it is forgotten here.
+    /// Removes and returns the next file without live data.
     pub(crate) fn take_empty(&mut self) -> Option<FileNo> {
         while let Some(no) = self.empty.pop() {
             if self.files.get(&no).is_some_and(|f| f.sealed && f.pins == 0) {
@@ -115,7 +115,7 @@ impl FileTable {
         None
     }
 
-    /// The sealed file with the smallest wanted part, if that is below `percent`.
+    /// The sealed file with the lowest live ratio, if that is below `percent`.
     pub(crate) fn cleaning_candidate(&self, percent: u32) -> Option<FileNo> {
         let part = |f: &FileUsage| f.live.saturating_mul(100) / f.used.max(1);
         self.files
@@ -125,7 +125,7 @@ impl FileTable {
             .map(|(no, _)| *no)
     }
 
-    /// The first sealed file that holds anything from this number on, and the bytes written to it.
+    /// The first sealed file with live data at or after `first`, and the bytes written to it.
     pub(crate) fn sealed_from(&self, first: FileNo) -> Option<(FileNo, u64)> {
         let mut files = self.files.range(first..).filter(|(_, f)| f.sealed && f.pins > 0);
         files.next().map(|(no, f)| (*no, f.used))
@@ -137,7 +137,7 @@ impl FileTable {
         }
     }
 
-    /// Gives the cleaner another try at files that it could not empty.
+    /// Lets the cleaner retry the files that it could not empty.
     pub(crate) fn clear_stuck(&mut self) {
         self.files.values_mut().for_each(|file| file.stuck = false);
         self.changes += 1;
@@ -164,7 +164,7 @@ impl FileTable {
         self.files.len()
     }
 
-    /// Bytes written and bytes wanted, of all files.
+    /// Written and live bytes of all files.
     pub(crate) fn totals(&self) -> (u64, u64) {
         self.files.values().fold((0, 0), |(used, live), f| (used + f.used, live + f.live))
     }

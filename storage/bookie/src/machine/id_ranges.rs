@@ -1,12 +1,12 @@
-//! A set of ledger ids as ranges: ids are given out in blocks and deleted in the end, so that they join to few.
+//! A set of ledger ids stored as ranges. Ids are allocated in blocks and eventually deleted, so they merge well.
 //!
 //! **Invariants**
-//! - I1  ranges are disjoint, do not touch, and are at most [`RANGES_MAX`]; beyond that the lowest goes.
+//! - I1  ranges are disjoint, not adjacent, and at most [`RANGES_MAX`]; beyond that the lowest is dropped.
 
 use base::LedgerId;
 use std::collections::BTreeMap;
 
-/// Ranges kept: 32 MiB or so.
+/// Maximum number of ranges; about 32 MiB.
 const RANGES_MAX: usize = 1 << 20;
 
 /// Ids in ranges: first → last.
@@ -16,7 +16,7 @@ pub(crate) struct IdRanges {
 }
 
 impl IdRanges {
-    /// The ids from `first` up to and without `below`, except those in `known` (ascending).
+    /// The ids in `first..below`, except those in `known` (ascending).
     pub(crate) fn between(first: LedgerId, below: LedgerId, known: impl IntoIterator<Item = LedgerId>) -> Self {
         let (mut ranges, mut next) = (BTreeMap::new(), first.0);
         let inside = known.into_iter().map(|id| id.0).filter(|id| (first.0..below.0).contains(id));

@@ -1,11 +1,11 @@
-//! What the bookie knows of its ledgers, all of it durable: entries, fences, deletions, losses.
+//! The bookie's in-memory index of durable state: entries, fences, deletions and losses.
 //!
 //! **Invariants**
-//! - I1  what is stored enters with the place at which it is durable; a deletion counts at once.
-//! - I2  a tombstone stays until no file is left in which the deleted ledger may still stand.
-//! - I3  every run, fence, mark, tombstone and loss record pins the file in which it stands.
+//! - I1  a record is indexed only once it is durable, with its location; a deletion takes effect immediately.
+//! - I2  a tombstone is kept as long as any file may still contain records of the deleted ledger.
+//! - I3  every run, fence, mark, tombstone and loss record pins the file that contains it.
 //!
-//! **Not here**  requests, appends on their way (`Bookie`), copying live records (`cleaner`).
+//! **Out of scope**  Requests and in-flight appends (`Bookie`), relocating live records (`cleaner`).
 
 use super::files::{FileNo, FileTable, file_no};
 use super::id_ranges::IdRanges;
@@ -22,20 +22,20 @@ const EMPTY_RECORD_BYTES: u32 = RECORD_HEADER_BYTES as u32;
 #[derive(Debug)]
 pub(crate) struct Ledger {
     pub(crate) runs: RunList,
-    /// The highest last-confirmed entry that any entry carried.
+    /// The highest LAC carried by any entry.
     pub(crate) lac: EntryId,
-    /// Where the fence stands.
+    /// The file that contains the fence record.
     pub(crate) fence: Option<FileNo>,
-    /// Whether it may have lost something, and where that stands.
+    /// The ledger's limbo mark and the file that contains it.
     pub(crate) mark: Option<(LimboMark, FileNo)>,
     /// Found at boot and not written to since.
     pub(crate) untouched: bool,
 }
 
-/// A deleted ledger that may still stand in files `first..=last`.
+/// A deleted ledger that may still have records in files `first..=last`.
 #[derive(Clone, Copy, Debug)]
 struct Tombstone {
-    /// Where the deletion stands; `None` while it is on its way to disk.
+    /// The file that contains the tombstone; `None` while its append is in flight.
     file: Option<FileNo>,
     first: FileNo,
     last: FileNo,
@@ -52,7 +52,7 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    /// Takes over a file found at boot; files must come oldest first.
+    /// Loads a file recovered at startup; files must be applied oldest first.
     pub(crate) fn apply_file(&mut self, recovered: &RecoveredFile) {
         let file = file_no(recovered.file);
         self.files.add(file, recovered.used, recovered.sealed);
@@ -87,12 +87,12 @@ impl Index {
         self.deleted.contains_key(&ledger)
     }
 
-    /// Whether the ledger was deleted, be it that nothing is left of it.
+    /// Whether the ledger was deleted, even if its tombstone is gone.
     pub(crate) fn was_deleted(&self, ledger: LedgerId) -> bool {
         self.is_deleted(ledger) || self.forgotten.contains(ledger)
     }
 
-    /// The ledger is deleted, and no tombstone will say so.
+    /// Remembers a deleted ledger that has no tombstone.
     pub(crate) fn forget(&mut self, ledger: LedgerId) {
         self.forgotten.insert(ledger);
     }
@@ -105,7 +105,7 @@ impl Index {
         self.losses.keys().copied()
     }
 
-    /// An entry is durable (I1). Answers false when its ledger was deleted meanwhile.
+    /// Indexes a durable entry (I1). Returns false if its ledger was deleted meanwhile.
     pub(crate) fn apply_entry(&mut self, id: LedgerId, entry: EntryId, lac: EntryId, placement: Placement) -> bool {
         if self.is_deleted(id) {
             return false;
@@ -117,7 +117,7 @@ impl Index {
         true
     }
 
-    /// A copy of an entry is durable; it counts only when the entry is still wanted where it was copied from.
+    /// Indexes a relocated entry, unless the entry is no longer live in file `from`.
     pub(crate) fn apply_relocated(&mut self, id: LedgerId, entry: EntryId, from: FileNo, placement: Placement) -> bool {
         let Some(ledger) = self.ledgers.get_mut(&id) else {
             return false;
@@ -129,7 +129,7 @@ impl Index {
         wanted
     }
 
-    /// A fence is durable; it creates the ledger when nothing else of it is known.
+    /// Indexes a durable fence, creating the ledger if it is unknown.
     pub(crate) fn apply_fence(&mut self, id: LedgerId, file: FileNo) {
         if self.is_deleted(id) {
             return;
@@ -139,7 +139,7 @@ impl Index {
         self.move_pin(old, file);
     }
 
-    /// Forgets a ledger at once; its tombstone is on its way to disk. Answers false when there was nothing to forget.
+    /// Removes a ledger immediately, while its tombstone is in flight. Returns false if the ledger is unknown.
     pub(crate) fn delete(&mut self, id: LedgerId) -> bool {
         let Some(ledger) = self.ledgers.remove(&id) else {
             return false;
@@ -155,7 +155,7 @@ impl Index {
         true
     }
 
-    /// Like `delete`, for a ledger of which only appends on their way are known.
+    /// Like `delete`, for a ledger that has only in-flight appends.
     pub(crate) fn delete_unseen(&mut self, id: LedgerId) {
         let newest = self.files.newest();
         self.deleted.insert(id, Tombstone { file: None, first: newest, last: newest });
@@ -166,7 +166,7 @@ impl Index {
         let Some(tombstone) = self.deleted.get_mut(&id) else {
             return;
         };
-        // Entries that were on their way when the ledger was deleted stand in this file at the latest.
+        // Entries that were in flight at deletion are in this file or an earlier one.
         if tombstone.file.is_none() {
             tombstone.last = tombstone.last.max(file);
         }
@@ -179,7 +179,7 @@ impl Index {
         self.move_pin(old, file);
     }
 
-    /// A mark is durable; it creates the ledger when nothing else of it is known. An older one than the present is void.
+    /// Indexes a durable mark, creating the ledger if it is unknown. Ignored if the current mark is newer.
     pub(crate) fn apply_mark(&mut self, id: LedgerId, mark: LimboMark, file: FileNo) {
         if self.is_deleted(id) {
             return;
@@ -193,13 +193,13 @@ impl Index {
     }
 
     fn move_pin(&mut self, old: Option<FileNo>, new: FileNo) {
-        self.files.pin(new, EMPTY_RECORD_BYTES); // I3; runs do it themselves.
+        self.files.pin(new, EMPTY_RECORD_BYTES); // I3; runs manage their own pins.
         if let Some(old) = old {
             self.files.unpin(old, EMPTY_RECORD_BYTES);
         }
     }
 
-    /// After a file went: drops the tombstones that guard nothing any more (I2).
+    /// Drops the tombstones that are no longer needed after a file was freed (I2).
     pub(crate) fn drop_idle_tombstones(&mut self) {
         let (files, forgotten) = (&mut self.files, &mut self.forgotten);
         let mut released = Vec::new();
@@ -207,7 +207,7 @@ impl Index {
             let Some(file) = tombstone.file else {
                 return true;
             };
-            // The tombstone's own file goes together with it; what stands there needs no guard.
+            // Records in the tombstone's own file are freed together with it, so that file does not count.
             let last = tombstone.last.min(file.saturating_sub(1));
             let needed = files.any_within(tombstone.first, last) || files.any_within(file + 1, tombstone.last);
             if !needed {
@@ -221,7 +221,7 @@ impl Index {
         }
     }
 
-    /// Whether this fence, mark, tombstone or loss record is the one that counts.
+    /// Whether the ledger's current fence record is in `file`.
     pub(crate) fn is_fence_in(&self, id: LedgerId, file: FileNo) -> bool {
         self.ledgers.get(&id).is_some_and(|ledger| ledger.fence == Some(file))
     }
@@ -251,13 +251,13 @@ impl Index {
         self.ledgers.len()
     }
 
-    /// Ledgers that may have lost something and are not repaired.
+    /// Ledgers that may have lost entries and are not repaired.
     pub(crate) fn suspects(&self) -> impl Iterator<Item = (LedgerId, LimboMark)> {
         let mark = |ledger: &Ledger| ledger.mark.map(|(mark, _)| mark).filter(|mark| !mark.repaired);
         self.ledgers.iter().filter_map(move |(id, ledger)| Some((*id, mark(ledger)?)))
     }
 
-    /// The entries that have bytes in this part of a file.
+    /// The entries that overlap this byte range of a file.
     pub(crate) fn entries_within(&self, file: FileNo, from: u64, end: u64) -> Vec<(LedgerId, EntryRange)> {
         let of = |(id, ledger): (&LedgerId, &Ledger)| {
             let id = *id;
@@ -266,7 +266,7 @@ impl Index {
         self.ledgers.iter().flat_map(of).collect()
     }
 
-    /// Points in memory.
+    /// The number of index points in memory.
     pub(crate) fn points(&self) -> usize {
         self.ledgers.values().map(|ledger| ledger.runs.len()).sum()
     }

@@ -1,19 +1,19 @@
-//! What the bookie may have lost, and what it therefore does not deny.
+//! Limbo: tracking of possible data loss, during which the bookie gives no negative responses.
 //!
-//! **What**  A loss is damage whose records nobody can name, or a start that may have lost anything ([`BookieStart`]). Until
-//! a listing of the metadata says which ledgers there were, the whole bookie is in limbo. Then each of those ledgers is
-//! marked on disk: it is fenced, what is there is served, and what is not is answered `Unknown`, until
-//! [`BookieRequest::Repaired`](wire::bookie::BookieRequest::Repaired) says that its entries are here again.
+//! A loss is damage to unidentified records, or a start that may have lost anything ([`BookieStart`]). The whole bookie is in
+//! limbo until a metadata listing shows which ledgers existed. The loss is then *measured*: each of those ledgers is marked on
+//! disk and fenced. Its stored entries are served, and all others read as `Unknown` until
+//! [`BookieRequest::Repaired`](wire::bookie::BookieRequest::Repaired) reports that they have been restored.
 //!
-//! **States**  of a loss: found → (of the whole disk: recorded) → measuring → measured. Of a ledger: sure → suspect ⇄ repaired.
+//! **States**  per loss: found → (whole disk: recorded) → measuring → measured. Per ledger: intact → suspect ⇄ repaired.
 //!
 //! **Invariants**
-//! - I1  while a loss is not measured, no ledger is denied anything and none takes adds; the loss counts as measured only
-//!   when all its marks are durable, so that a crash on the way starts it over.
-//! - I2  marks carry ascending numbers of losses: a repair lifts only the losses before it, whatever the cleaner moves.
-//! - I3  a ledger that was ever marked stays fenced: the fence may be what was lost.
+//! - I1  while a loss is unmeasured, no ledger gets negative responses or accepts adds; a loss counts as measured only
+//!   when all its marks are durable, so a crash in between restarts the process.
+//! - I2  marks carry ascending loss numbers: a repair clears only earlier losses, however the cleaner reorders records.
+//! - I3  a ledger that was ever marked stays fenced, because its fence may have been lost.
 //!
-//! **Not here**  Repairing (`ledger`), deciding that a start may have lost something (the node: cookie and incarnation).
+//! **Out of scope**  Repair (`ledger`), detecting that a start may have lost data (the node: cookie and incarnation).
 
 use super::index::Index;
 use super::pending::{AppendOp, Waiter};
@@ -26,10 +26,10 @@ use wire::bookie::BookieResponse;
 
 #[derive(Debug, Default)]
 pub(super) struct LimboState {
-    /// Losses whose extent in ledgers is not known, or not durable.
+    /// Losses whose affected ledgers are not yet known or not yet durably marked.
     unmeasured: Vec<Loss>,
     measuring: bool,
-    /// The loss of the whole disk that is not durable yet, and whether it is on its way.
+    /// A whole-disk loss that is not durable yet, and whether its append is in flight.
     unrecorded: Option<(Loss, bool)>,
 }
 
@@ -49,30 +49,30 @@ impl LimboState {
         state
     }
 
-    /// The extent of some loss is not known: everything is in limbo.
+    /// Whether some loss is unmeasured, which puts all ledgers in limbo.
     pub(super) fn is_global(&self) -> bool {
         !self.unmeasured.is_empty()
     }
 
-    /// Something is to be written as soon as possible.
+    /// Whether a loss record must be written as soon as possible.
     pub(super) fn needs_write(&self) -> bool {
         matches!(self.unrecorded, Some((_, false)))
     }
 }
 
 impl Bookie {
-    /// Whether a restart knows by itself what [`BookieStart::MayHaveLost`] said. Before that, a process that is given
-    /// anything else at its next start would deny what it lost.
+    /// Whether [`BookieStart::MayHaveLost`] has been recorded on disk. Until then the next start must pass it again, or the
+    /// bookie would deny the entries it lost.
     pub fn start_is_recorded(&self) -> bool {
         self.limbo.unrecorded.is_none()
     }
 
-    /// Whether "no such ledger" or "no such entry" could be a lie (Bookie I3).
+    /// Whether "no such ledger" or "no such entry" could be wrong (Bookie I3).
     pub(super) fn may_have_lost(&self, ledger: LedgerId) -> bool {
         self.limbo.is_global() || self.index.mark(ledger).is_some_and(|mark| !mark.repaired)
     }
 
-    /// Writes down that the whole disk is in doubt, before anything else is written.
+    /// Records a whole-disk loss before anything else is written.
     pub(super) fn record_start(&mut self, fx: &mut Fx) {
         if let Some((loss, in_flight @ false)) = &mut self.limbo.unrecorded {
             *in_flight = true;
@@ -81,8 +81,8 @@ impl Bookie {
         }
     }
 
-    /// After a loss: marks every ledger that existed before it. `known` are those of the metadata, as listed after this
-    /// process started; one that is neither listed nor on this disk was created later or is deleted.
+    /// Marks every ledger that existed before a loss. `known` is the metadata listing taken after this process started; a ledger
+    /// that is neither listed nor on this disk was created later or is deleted.
     pub(super) fn measure_losses(&mut self, known: &BTreeSet<LedgerId>, fx: &mut Fx) {
         if self.limbo.measuring || !self.limbo.is_global() {
             return;
@@ -96,11 +96,11 @@ impl Bookie {
         }
         for loss in self.limbo.unmeasured.clone() {
             let loss = Loss { measured: true, ..loss };
-            self.append(AppendOp::Loss { loss }, layout::loss_record(loss), None, fx); // I1: behind all marks.
+            self.append(AppendOp::Loss { loss }, layout::loss_record(loss), None, fx); // I1: after all marks.
         }
     }
 
-    /// A loss record is durable, and with it everything that was appended before.
+    /// Called when a loss record, and hence every earlier append, is durable.
     pub(super) fn on_loss_durable(&mut self, loss: Loss) {
         let open = Loss { measured: false, ..loss };
         if loss.measured {
@@ -111,11 +111,11 @@ impl Bookie {
         }
     }
 
-    /// The ledger has its entries back that it lacked at this loss.
+    /// Handles the report that the entries which the ledger lost in `loss` have been restored.
     pub(super) fn handle_repaired(&mut self, to: NodeId, id: RequestId, ledger: LedgerId, loss: u32, fx: &mut Fx) {
         let has_capacity = self.pending.bytes() <= 2 * self.options.pending_bytes_max;
         match self.index.mark(ledger).filter(|mark| !mark.repaired) {
-            // I2: what was lost since is not made good. Nor is what was found damaged since.
+            // I2: the repair covers neither later losses nor damage found since.
             Some(mark)
                 if mark.loss == loss && has_capacity && !self.limbo.is_global() && !self.damaged.has_ledger(ledger) =>
             {

@@ -1,25 +1,25 @@
-//! The machine that answers a ledger client's requests: one bookie over one log.
+//! The bookie state machine: serves ledger clients from one log.
 //!
-//! **What**  Adds, fences and deletions become records on the log device and are answered when the device says that they are
-//! durable. Reads go to the device through the sparse index. The cleaner copies what is left in mostly dead files forward.
+//! Adds, fences and deletions are appended to the log device and acknowledged once they are durable. Reads go to the device
+//! through the sparse index. The cleaner compacts mostly dead files.
 //!
-//! **States**  per ledger: unknown → open (first entry durable) → fenced (fence durable) → deleted (tombstone on its way).
-//! The whole bookie: writable ⇄ read-only (space); and limbo for ledgers that may have lost records.
+//! **States**  per ledger: unknown → open (first entry durable) → fenced (fence durable) → deleted (tombstone in flight).
+//! Per bookie: writable ⇄ read-only (low space); and limbo for ledgers that may have lost records.
 //!
 //! **Invariants**
-//! - I1  `Stored`, a fencing answer and `Deleted` leave only after their record is durable.
-//! - I2  once a fence is on its way, adds without the recovery flag are answered `Fenced`; the fenced read behind it sees every
-//!   entry that was taken before.
-//! - I3  a negative answer is given only when nothing of the entry is indexed, on its way or possibly lost; damage, overload
-//!   and limbo are `Unknown`.
-//! - I5  bytes of adds on their way ≤ `pending_bytes_max`; of reads ≤ `pending_read_bytes_max` (or one read); waiting requests are bounded.
-//! - I6  a file is given back only when nothing indexed stands in it, and nothing on its way can land in it.
-//! - I7  a ledger that was deleted takes no entry any more, though nothing of it is left here: what was deleted since the
-//!   process started is remembered, and of what was deleted before, the metadata is asked.
+//! - I1  `Stored`, `Deleted` and responses to fencing requests are sent only after their record is durable.
+//! - I2  once a fence is in flight, adds without the recovery flag get `Fenced`; the fencing read sees every entry that was
+//!   accepted before.
+//! - I3  a negative response is given only if the entry is not indexed, in flight or possibly lost; damage, overload
+//!   and limbo yield `Unknown`.
+//! - I5  in-flight adds ≤ `pending_bytes_max`; reads ≤ `pending_read_bytes_max` (or one read); waiters are bounded.
+//! - I6  a file is freed only when it contains nothing indexed and no in-flight append can land in it.
+//! - I7  a deleted ledger accepts no more entries, even after all its records are gone: deletions since the process
+//!   started are remembered, and earlier ones are looked up in the metadata store.
 //!
-//! **Not here**  Quorums and ledger metadata (`ledger`), files and threads (`disk`), repair of damage from other copies.
+//! **Out of scope**  Quorums and ledger metadata (`ledger`), files and threads (`disk`), repair from other replicas.
 //!
-//! **Tests**  `machine/tests` against a reference model with a small disk; `chaos/sim` with a lying one.
+//! **Tests**  `machine/tests` against a reference model with a small disk; `chaos/sim` with a faulty one.
 
 mod cleaner;
 mod damage;
@@ -114,7 +114,7 @@ impl Bookie {
         bookie
     }
 
-    /// Takes one request of `from`; the answer comes as an effect now or after the disk has answered.
+    /// Handles a request from `from`. The response is emitted as an effect, now or after the disk I/O completes.
     pub fn handle_request(&mut self, _now: Now, from: NodeId, request: BookieRequest, fx: &mut Fx) {
         self.record_start(fx);
         match request {
@@ -146,7 +146,7 @@ impl Bookie {
         self.release_files(fx);
     }
 
-    /// Takes one answer of the device.
+    /// Handles an event from the device.
     pub fn handle_disk(&mut self, now: Now, event: DiskEvent, fx: &mut Fx) {
         match event {
             DiskEvent::Appended { done } => {
@@ -168,7 +168,7 @@ impl Bookie {
         self.release_files(fx);
     }
 
-    /// When [`Bookie::on_deadline`] wants to be called.
+    /// When [`Bookie::on_deadline`] must be called next.
     pub fn next_deadline(&self) -> Option<Mono> {
         let start = self.limbo.needs_write().then_some(Mono::default());
         let waiter = earliest(start, self.orphans.next_deadline());
@@ -176,7 +176,7 @@ impl Bookie {
         earliest(waiter, self.cleaner.next_deadline(&self.index.files))
     }
 
-    /// Does what is due: the record of the start, orphans, the next steps of the cleaner and the scrubber.
+    /// Runs due work: recording a whole-disk loss, deleting orphans, and the next cleaner and scrubber steps.
     pub fn on_deadline(&mut self, now: Now, fx: &mut Fx) {
         self.record_start(fx);
         self.delete_orphans(now, fx);
@@ -194,7 +194,7 @@ impl Bookie {
         self.read_only
     }
 
-    /// Counters and sizes at this moment.
+    /// A snapshot of counters and sizes.
     pub fn stats(&self) -> BookieStats {
         let (log_bytes, live_bytes) = self.index.files.totals();
         BookieStats {
@@ -245,7 +245,7 @@ impl Bookie {
         }
     }
 
-    /// Whether an add is refused (or needs no work), joins one on its way, or is to be written.
+    /// `Err`: respond immediately; `Ok(Some)`: join an in-flight append; `Ok(None)`: write the entry.
     fn check_add(&self, add: &Add) -> Result<Option<AppendId>, AddOutcome> {
         if self.index.was_deleted(add.ledger) {
             return Err(AddOutcome::Fenced); // I7
@@ -261,9 +261,9 @@ impl Bookie {
             // Until the loss is measured, a ledger known here may be incomplete and an unknown one may have been fenced.
             return Err(if known.is_some() { AddOutcome::Fenced } else { AddOutcome::Unknown });
         }
-        let again = add.recovery && self.damaged.contains(add.ledger, add.entry); // Damaged I2
+        let again = add.recovery && self.damaged.contains(add.ledger, add.entry); // DamagedEntries I2
         if !again && known.is_some_and(|ledger| ledger.runs.from(add.entry).is_some()) {
-            return Err(AddOutcome::Stored); // Asked again, and durable since.
+            return Err(AddOutcome::Stored); // A retry of an add that is already durable.
         }
         if let Some(append) = self.pending.entry(add.ledger, add.entry) {
             return Ok(Some(append));
@@ -282,7 +282,7 @@ impl Bookie {
         Ok(None)
     }
 
-    /// Makes the ledger fenced, then looks at the waiting question.
+    /// Fences the ledger, then resumes the waiting request.
     fn fence(&mut self, ledger: LedgerId, waiter: Waiter, fx: &mut Fx) {
         let fenced = self.index.get(ledger).is_some_and(|l| l.fence.is_some());
         if fenced || self.index.is_deleted(ledger) {
@@ -331,7 +331,7 @@ impl Bookie {
         fx.push(BookieEffect::Disk(DiskOp::Append { id, record }));
     }
 
-    /// A record is durable: what it says is true from now on, and whoever waited is answered (I1).
+    /// Applies a durable record to the index and responds to its waiters (I1).
     fn on_appended(&mut self, now: Now, id: AppendId, placement: Placement, fx: &mut Fx) {
         let Some(done) = self.pending.finish(id) else {
             return;
@@ -373,7 +373,7 @@ impl Bookie {
         }
     }
 
-    /// What a request waited for has happened.
+    /// Resumes a request whose append has completed.
     fn resume(&mut self, waiter: Waiter, fx: &mut Fx) {
         match waiter {
             Waiter::Add { .. } => unreachable!("Bookie: adds wait only for their own entry"),
@@ -384,7 +384,7 @@ impl Bookie {
         }
     }
 
-    /// Too much is waiting (I5).
+    /// Rejects a request because too many are waiting (I5).
     fn reject_overloaded(&mut self, waiter: Waiter, fx: &mut Fx) {
         self.stats.overloaded_total += 1;
         match waiter {
@@ -393,7 +393,7 @@ impl Bookie {
                 respond(to, BookieResponse::Lac { id, ledger, outcome: LacOutcome::Unknown }, fx);
             }
             Waiter::Repaired { to, id, ledger } => self.respond_repaired(to, id, ledger, fx),
-            // These have no word for it; the asker's timeout says the same.
+            // These get no overload response; the requester times out instead.
             Waiter::Add { .. } | Waiter::Delete { .. } => (),
         }
     }
@@ -411,11 +411,11 @@ impl Bookie {
         self.stats.free_bytes = free_bytes;
         self.stats.total_bytes = total_bytes;
         let reserve = self.options.reserve_bytes;
-        // Half a reserve of distance, so that one freed file does not flip it back and forth.
+        // Hysteresis of half the reserve, so that one freed file does not cause flapping.
         self.read_only = free_bytes < if self.read_only { reserve + reserve / 2 } else { reserve };
     }
 
-    /// Gives back every file that holds nothing any more (I6).
+    /// Frees every file without live data (I6).
     fn release_files(&mut self, fx: &mut Fx) {
         while let Some(file) = self.index.files.take_empty() {
             self.stats.files_freed_total += 1;

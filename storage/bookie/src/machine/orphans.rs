@@ -1,11 +1,11 @@
-//! Deletes what a deleted ledger left on this disk while the bookie was away.
+//! Garbage collection of ledgers that were deleted while the bookie was down.
 //!
 //! **Invariants**
-//! - I1  an orphan is deleted only when it stood on this disk before the listing was begun, the listing does not have it, and
+//! - I1  an orphan is deleted only if it was on this disk before the listing began, the listing does not contain it, and
 //!   its id is below the bound that was read before the listing.
-//! - I2  it is deleted only after `orphan_grace`, and not when anybody wrote to it or fenced it meanwhile.
+//! - I2  it is deleted only after `orphan_grace`, and not if it was written to or fenced meanwhile.
 //!
-//! **Not here**  Making the listing (the node).
+//! **Out of scope**  Producing the listing (the node).
 
 use super::unverified::UnverifiedLedgers;
 use super::{Bookie, Fx};
@@ -25,9 +25,9 @@ impl Orphans {
 }
 
 impl Bookie {
-    /// Deletes, after `orphan_grace`, every ledger that was found on disk at boot, has not been written to since and is
-    /// proven to be gone. After a loss the bookie takes no new ledgers before this call: it tells old ledgers, which may
-    /// have lost something, from new ones. A later listing replaces an earlier one.
+    /// Deletes, after `orphan_grace`, every ledger that was on disk at startup, has not been written to since, and is gone
+    /// according to the listing. After a loss the bookie accepts no new ledgers until this call, which distinguishes them from
+    /// old, possibly affected ones. A later listing replaces an earlier one.
     pub fn retain_ledgers(&mut self, now: Now, listing: &LedgerListing, fx: &mut Fx) {
         self.record_start(fx);
         self.measure_losses(&listing.known, fx);
@@ -39,7 +39,7 @@ impl Bookie {
         self.release_files(fx);
     }
 
-    /// When their time has come.
+    /// Deletes the orphans once their grace period has passed.
     pub(super) fn delete_orphans(&mut self, now: Now, fx: &mut Fx) {
         if self.orphans.next_deadline().is_none_or(|due| now.mono < due) {
             return;

@@ -1,9 +1,9 @@
-//! Appends on their way to disk, and who waits for them.
+//! In-flight appends and the requests that wait for them.
 //!
 //! **Invariants**
-//! - I1  an entry, a fence or a deletion is on its way at most once; whoever asks again waits with the others.
-//! - I2  at most [`WAITERS_MAX`] requests wait in all.
-//! - I3  appends are finished in the order in which they were begun.
+//! - I1  an entry, fence or deletion is in flight at most once; duplicate requests wait for the same append.
+//! - I2  at most [`WAITERS_MAX`] requests wait in total.
+//! - I3  appends complete in the order in which they were started.
 
 use super::files::FileNo;
 use crate::disk::AppendId;
@@ -11,10 +11,10 @@ use crate::layout::{LimboMark, Loss};
 use base::{EntryId, FixedMap, LedgerId, NodeId, RequestId};
 use std::collections::VecDeque;
 
-/// Requests that may wait for appends, over all appends.
+/// Maximum number of waiting requests across all appends.
 pub(crate) const WAITERS_MAX: usize = 65_536;
 
-/// A request that will be answered, or looked at again, when an append is durable.
+/// A request that is completed or resumed when an append is durable.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Waiter {
     Add { to: NodeId, id: RequestId },
@@ -24,7 +24,7 @@ pub(crate) enum Waiter {
     Repaired { to: NodeId, id: RequestId, ledger: LedgerId },
 }
 
-/// A read without its fence.
+/// A read request without its fence flag.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReadParams {
     pub(crate) id: RequestId,
@@ -34,7 +34,7 @@ pub(crate) struct ReadParams {
     pub(crate) bytes_max: u32,
 }
 
-/// What an append will have done once it is durable.
+/// The state change that an append applies once it is durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum AppendOp {
     Entry {
@@ -55,7 +55,7 @@ pub(crate) enum AppendOp {
     Loss {
         loss: Loss,
     },
-    /// Copies by the cleaner out of file `from`.
+    /// A relocation by the cleaner out of file `from`, as are the following variants.
     MovedEntry {
         ledger: LedgerId,
         entry: EntryId,
@@ -82,12 +82,11 @@ pub(crate) enum AppendOp {
 struct InFlightAppend {
     op: AppendOp,
     bytes: u64,
-    /// Almost always there is exactly one; the list behind it costs nothing while it is empty.
+    /// There is almost always exactly one waiter; `more` does not allocate while empty.
     first: Option<Waiter>,
     more: Vec<Waiter>,
 }
 
-/// A finished append.
 #[derive(Debug)]
 pub(crate) struct FinishedAppend {
     pub(crate) op: AppendOp,
@@ -103,9 +102,9 @@ impl FinishedAppend {
 
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
-    /// Those up to `last_id`, oldest first: the device answers in this order.
+    /// The appends up to `last_id`, oldest first, which is the device's completion order.
     appends: VecDeque<InFlightAppend>,
-    /// By ledger, in the order of their entries, in which they nearly always come and go.
+    /// Per ledger, sorted by entry id, which is nearly always the order of arrival and completion.
     entries: FixedMap<LedgerId, VecDeque<(EntryId, AppendId)>>,
     fences: FixedMap<LedgerId, AppendId>,
     deletes: FixedMap<LedgerId, AppendId>,
@@ -115,7 +114,7 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
-    /// Registers an append; the caller hands it to the disk under the id given.
+    /// Registers an append; the caller submits it to the disk under the returned id.
     pub(crate) fn begin(&mut self, op: AppendOp, bytes: u64, waiter: Option<Waiter>) -> AppendId {
         self.last_id += 1;
         let id = AppendId(self.last_id);
@@ -141,7 +140,7 @@ impl Pending {
         id
     }
 
-    /// Lets a request wait for an append that is on its way; false when too many wait (I2).
+    /// Adds a waiter to an in-flight append; false if there are too many waiters (I2).
     pub(crate) fn join(&mut self, id: AppendId, waiter: Waiter) -> bool {
         let index = self.index_of(id).filter(|_| self.waiter_count < WAITERS_MAX);
         let Some(append) = index.and_then(|index| self.appends.get_mut(index)) else {
@@ -152,7 +151,7 @@ impl Pending {
         true
     }
 
-    /// The append is durable. `None` for an id that is not on its way.
+    /// Completes a durable append. `None` if the id is not in flight.
     pub(crate) fn finish(&mut self, id: AppendId) -> Option<FinishedAppend> {
         assert!(self.index_of(id)? == 0, "Pending I3: {id:?} is the oldest append");
         let InFlightAppend { op, bytes, first, more } = self.appends.pop_front()?;
@@ -204,7 +203,7 @@ impl Pending {
         self.deletes.get(&ledger).copied()
     }
 
-    /// Whether entries or a fence of the ledger are on their way.
+    /// Whether entries or a fence of the ledger are in flight.
     pub(crate) fn has_ledger(&self, ledger: LedgerId) -> bool {
         self.entries.contains_key(&ledger) || self.fences.contains_key(&ledger)
     }
@@ -218,7 +217,7 @@ impl Pending {
     }
 }
 
-/// Where an entry stands, or would.
+/// Binary search for an entry, with fast paths for both ends.
 fn search(entries: &VecDeque<(EntryId, AppendId)>, entry: EntryId) -> Result<usize, usize> {
     match (entries.front(), entries.back()) {
         (Some((first, _)), _) if *first == entry => Ok(0),

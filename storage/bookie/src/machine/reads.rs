@@ -1,14 +1,13 @@
-//! Reads: from the sparse index to a block of a file, and from the block to verified entries.
+//! The read path: from the sparse index to a file range, and from its bytes to verified entries.
 //!
-//! **What**  One read of the device answers one request: from the run that holds the first entry over its neighbours, as far
-//! as they stand in order in the same file, up to [`READ_BYTES_MAX`] (one run is read whole, however long its entries are).
-//! A long range that is mostly this ledger's is read in one piece. Otherwise the device returns only the ledger's records
-//! (`layout/select`). Entries are slices of what the device returned unless they fill little of it; then they are copied, so that
-//! a cache that counts their bytes counts the memory it holds.
-//! When the cleaner moved the entry meanwhile, the read starts over at its new place.
+//! Each request is served by one device read. It covers the run with the first entry and the following runs that are in order in
+//! the same file, up to [`READ_BYTES_MAX`] (one run is always read whole). A long range that mostly belongs to this ledger is
+//! read contiguously. Otherwise the device returns only the ledger's records (`layout/select`). Entries are slices of the
+//! returned buffer unless they fill little of it; then they are copied, so that a cache that counts their bytes counts the memory
+//! it holds. If the cleaner moved the entry meanwhile, the read is retried at the new location.
 //!
-//! **Invariants** (numbers of the machine)
-//! - I4  only verified entries leave: checksum, ledger and entry match.
+//! **Invariants** (numbered as in `Bookie`)
+//! - I4  only verified entries are returned: checksum, ledger and entry id match.
 
 use super::files::{FileNo, file_id};
 use super::pending::{ReadParams, Waiter};
@@ -27,7 +26,7 @@ const READ_BYTES_MAX: u64 = 1 << 20;
 const LONG_READ_BYTES: u64 = 256 << 10;
 /// Runs in one selective read; each may cost a seek.
 const SELECTED_RUNS_MAX: usize = 64;
-/// How often a read follows an entry that moves.
+/// Maximum retries of a read whose entry keeps being relocated.
 const ATTEMPTS_MAX: u32 = 4;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,7 +72,7 @@ impl Reads {
 }
 
 impl Bookie {
-    /// Answers a read, now when it is negative, otherwise after the device has read.
+    /// Serves a read: negative responses immediately, entries after the device read completes.
     pub(super) fn read(&mut self, to: NodeId, params: ReadParams, attempt: u32, fx: &mut Fx) {
         let ledger = params.ledger;
         let known = self.index.get(ledger);
@@ -82,7 +81,7 @@ impl Bookie {
             return self.start_read(InFlightRead { to, params, span, attempt }, fx);
         }
         if let Some(append) = self.pending.entry(ledger, params.from) {
-            // On its way to disk: a negative answer would be wrong in a moment (I3).
+            // The entry is in flight, so a negative response would soon be wrong (I3).
             if !self.pending.join(append, Waiter::Read { to, params }) {
                 self.stats.overloaded_total += 1;
                 respond_unknown(to, &params, fx);
@@ -111,7 +110,7 @@ impl Bookie {
         self.reads.in_flight.insert(id, read);
     }
 
-    /// The device has read, or could not.
+    /// Handles a completed or failed device read.
     pub(super) fn read_done(&mut self, id: ReadId, outcome: Result<Bytes, DiskReadError>, fx: &mut Fx) {
         let Some(InFlightRead { to, params, span, attempt }) = self.reads.in_flight.remove(&id) else {
             return;
@@ -122,7 +121,7 @@ impl Bookie {
         let walk = RecordScanner::new(block, span.offset);
         let mut found = layout::collect(walk, params.ledger, params.from, params.entries_max, params.bytes_max);
         if !found.entries.is_empty() {
-            // I4: `collect` gives out only what is verified.
+            // I4: `collect` returns only verified entries.
             self.stats.entries_read_total += found.entries.len() as u64;
             self.stats.bytes_read_total += found.entries.iter().map(|e| e.data.len() as u64).sum::<u64>();
             release_if_mostly_unused(&mut found.entries, block_bytes);
@@ -140,11 +139,10 @@ impl Bookie {
             let report = DamageReport { file, offset, reason: "an entry cannot be read" };
             fx.push(BookieEffect::Damaged(Damage { report, entry: Some((params.ledger, params.from)) }));
         }
-        respond_unknown(to, &params, fx); // I3: it is indexed, so it once was here.
+        respond_unknown(to, &params, fx); // I3: the entry is indexed, so it was stored here.
     }
 }
 
-/// Neither yes nor no.
 pub(super) fn respond_unknown(to: NodeId, params: &ReadParams, fx: &mut Fx) {
     let ReadParams { id, ledger, .. } = *params;
     respond(to, BookieResponse::Read { id, ledger, outcome: ReadOutcome::Unknown }, fx);
@@ -168,7 +166,7 @@ fn release_if_mostly_unused(entries: &mut [StoredEntry], buffer_bytes: usize) {
     }
 }
 
-/// What to read: the first run, and those behind it while they bring what was asked for.
+/// Plans the device read: the first run, and the following ones that contain requested entries.
 fn plan_read(runs: &[Run], params: &ReadParams) -> Span {
     let Some(first) = runs.first() else {
         unreachable!("Bookie: a read is planned over at least one run");

@@ -2,7 +2,7 @@
 //!
 //! **Invariants**
 //! - I1  runs are disjoint and ordered by entry.
-//! - I2  every entry of a run is found by walking its file forward from `offset`, within `span` bytes.
+//! - I2  every entry of a run is found by scanning its file forward from `offset`, within `span` bytes.
 //! - I3  of two copies of an entry the one recorded later wins.
 //! - I4  every run pins its file once.
 
@@ -12,7 +12,7 @@ use crate::layout::{CHUNK_BYTES, FileRun};
 use base::EntryId;
 use wire::bookie::EntryRange;
 
-/// Consecutive entries that stand close together in one file. 32 bytes.
+/// Consecutive entries that are stored close together in one file. 32 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Run {
     first: i64,
@@ -60,7 +60,7 @@ impl Run {
         (self.first..self.end()).contains(&entry)
     }
 
-    /// The part of the run with these entries; bytes in proportion.
+    /// The sub-run `first..end`, with `bytes` scaled proportionally.
     fn part(&self, first: i64, end: i64) -> Option<Self> {
         let count = u32::try_from(end - first).ok().filter(|count| *count > 0)?;
         let bytes = u64::from(self.bytes) * u64::from(count) / u64::from(self.count);
@@ -74,7 +74,7 @@ pub(crate) struct RunList {
 }
 
 impl RunList {
-    /// Records one entry at its place.
+    /// Records the location of one entry.
     pub(crate) fn record(&mut self, entry: EntryId, placement: Placement, files: &mut FileTable) {
         let run = Run::of_record(entry, placement);
         let next =
@@ -93,7 +93,7 @@ impl RunList {
         self.insert(run, files);
     }
 
-    /// Records a run; entries that are known already are taken over from their older copies (I3).
+    /// Inserts a run, which supersedes older copies of its entries (I3).
     pub(crate) fn insert(&mut self, run: Run, files: &mut FileTable) {
         let low = self.runs.partition_point(|r| r.end() <= run.first);
         let high = self.runs.partition_point(|r| r.first < run.end());
@@ -103,7 +103,7 @@ impl RunList {
         files.pin(run.file, run.bytes); // I4
         if low == high {
             if self.runs.is_empty() {
-                self.runs.reserve_exact(1); // The ledgers of a quiet topic never have a second.
+                self.runs.reserve_exact(1); // A quiet topic's ledgers never get a second run.
             }
             self.runs.insert(low, run);
             return;
@@ -113,7 +113,7 @@ impl RunList {
         }
         let new = [left, Some(run), right].into_iter().flatten();
         for old in self.runs.splice(low..high, new) {
-            // I1: all that overlapped go, but for their parts beside it.
+            // I1: overlapping runs are replaced by their non-overlapping parts.
             files.unpin(old.file, old.bytes);
         }
     }
@@ -121,13 +121,13 @@ impl RunList {
     /// The run that holds `entry` and those after it.
     pub(crate) fn from(&self, entry: EntryId) -> Option<&[Run]> {
         if entry > self.last() {
-            return None; // Every add asks.
+            return None; // Fast path: every add checks this.
         }
         let index = self.runs.partition_point(|r| r.end() <= entry.0);
         self.runs.get(index..).filter(|rest| rest.first().is_some_and(|r| r.covers(entry.0)))
     }
 
-    /// The parts of this range that are there, in order.
+    /// The indexed parts of this range, in order.
     pub(crate) fn present_ranges(&self, within: EntryRange) -> Vec<EntryRange> {
         let first = self.runs.partition_point(|r| r.end() <= within.first.0);
         let inside = self.runs.get(first..).unwrap_or_default().iter().take_while(|r| r.first < within.end.0);
@@ -138,13 +138,13 @@ impl RunList {
         inside.map(part).collect()
     }
 
-    /// The runs that have bytes in this part of a file.
+    /// The entry ranges of the runs that overlap this byte range of a file.
     pub(crate) fn entries_within(&self, file: FileNo, from: u64, end: u64) -> impl Iterator<Item = EntryRange> {
         let there = move |r: &&Run| r.file == file && u64::from(r.offset) < end && r.end_offset() > from;
         self.runs.iter().filter(there).map(|r| EntryRange { first: r.first(), end: EntryId(r.end()) })
     }
 
-    /// Whether the indexed copy of `entry` is the one at this place.
+    /// Whether the indexed copy of `entry` is the one at this location.
     pub(crate) fn is_located_at(&self, entry: EntryId, file: FileNo, offset: u64) -> bool {
         let run = self.from(entry).and_then(|rest| rest.first());
         run.is_some_and(|r| r.file == file && (u64::from(r.offset)..r.end_offset()).contains(&offset))
@@ -154,7 +154,7 @@ impl RunList {
         self.runs.last().map_or(EntryId::NONE, |run| EntryId(run.end() - 1))
     }
 
-    /// The oldest file that holds any of it.
+    /// The oldest file that contains entries of this ledger.
     pub(crate) fn first_file(&self) -> Option<FileNo> {
         self.runs.iter().map(|run| run.file).min()
     }
@@ -163,7 +163,7 @@ impl RunList {
         self.runs.len()
     }
 
-    /// Takes away every pin; the list is of no use afterwards.
+    /// Releases all pins.
     pub(crate) fn release(self, files: &mut FileTable) {
         for run in self.runs {
             files.unpin(run.file, run.bytes);

@@ -1,17 +1,17 @@
-//! Reads everything that is stored once in a while, so that rot is found while other copies are whole.
+//! The scrubber: periodically verifies all stored data, to find bit rot while other replicas are still intact.
 //!
-//! **What**  File by file, block by block, every group of the sealed files is checked against its checksums. (The file being
-//! written is read whole at each start.) The pace is what a pass over the present log in `scrub_pass` needs.
+//! Checks every group of the sealed files against its checksums, block by block. (The active file is read in full at every
+//! startup.) The rate is chosen so that one pass over the current log takes `scrub_pass`.
 //!
-//! **States**  Resting → Reading → Resting → … → the next file → … → the next pass.
+//! **States**  waiting → reading → waiting → … → next file → … → next pass.
 //!
 //! **Invariants**
-//! - I1  one block is read at a time, and over any time no faster than the pace and one block.
-//! - I2  damage changes no index: what is damaged stays known, so it is answered `Unknown` and never denied (Bookie I3).
-//!   What stood there is named for repair (`damage`).
-//! - I3  a damaged place is reported once in a pass, and only when something wanted may stand there.
+//! - I1  one block is read at a time, and the scrubber is never more than one block ahead of its rate.
+//! - I2  damage does not change the index, so damaged entries read as `Unknown` and are never denied (Bookie I3).
+//!   They are recorded for repair (`damage`).
+//! - I3  a damaged location is reported once per pass, and only if it may contain live data.
 //!
-//! **Not here**  Repairing (`ledger`), the footers of files (read at each start).
+//! **Out of scope**  Repair (`ledger`), file footers (read at every startup).
 
 use super::files::{FileNo, FileTable, file_id};
 use super::{Bookie, Fx};
@@ -22,9 +22,9 @@ use base::{Mono, Now};
 use bytes::Bytes;
 use std::time::Duration;
 
-/// What is read at a time, unless one group is longer.
+/// Size of one read, unless a single group is larger.
 const BLOCK_BYTES: u32 = 256 << 10;
-/// Rest before the first block and between passes.
+/// Delay before the first pass and between passes.
 const PASS_DELAY: Duration = Duration::from_secs(600);
 
 #[derive(Debug, Default)]
@@ -35,10 +35,10 @@ pub(super) struct Scrubber {
     at: u64,
     /// Bytes that the next group needs, if more than a block.
     needed_bytes: u32,
-    /// Nothing readable since the last report: the same damage is not reported again (I3).
+    /// Nothing was readable since the last report; suppresses duplicate reports (I3).
     in_damage: bool,
     read: Option<ReadId>,
-    /// Not before this; `None` before the first call.
+    /// Earliest time for the next read; `None` before the first call.
     next_at: Option<Mono>,
 }
 
@@ -52,7 +52,7 @@ impl Scrubber {
         self.read == Some(id)
     }
 
-    /// How long reading `bytes` takes at the pace of a pass over all files.
+    /// The time budget for reading `bytes`, so that all files are covered within `pass`.
     fn pause(pass: Duration, files: &FileTable, bytes: u64) -> Duration {
         let (used, _) = files.totals();
         let nanos = pass.as_nanos().saturating_mul(u128::from(bytes)) / u128::from(used.max(bytes).max(1));
@@ -99,12 +99,12 @@ impl Bookie {
         }));
     }
 
-    /// A block was read: checks every group of it.
+    /// Handles a completed read: verifies every group in the block.
     pub(super) fn scrub_block(&mut self, outcome: Result<Bytes, DiskReadError>, fx: &mut Fx) {
         self.scrubber.read = None;
         let (file, base) = (self.scrubber.file, self.scrubber.at);
         let Some(used) = self.index.files.get(file).map(|f| f.used) else {
-            return self.scrubber.next_file(); // Given back meanwhile.
+            return self.scrubber.next_file(); // The file was freed meanwhile.
         };
         let Some(block) = outcome.ok().filter(|block| !block.is_empty()) else {
             self.report_scrub_damage(None, base, "a block cannot be read", fx);
@@ -151,7 +151,7 @@ impl Bookie {
         (self.scrubber.at, self.scrubber.needed_bytes) = (base + at as u64, 0);
     }
 
-    /// I3: `record` is what is damaged, `None` when nobody can tell.
+    /// Reports damage (I3). `record` is the damaged record, if it can be identified.
     fn report_scrub_damage(&mut self, record: Option<RecordView>, offset: u64, reason: &'static str, fx: &mut Fx) {
         let file = self.scrubber.file;
         let entry = record.filter(RecordView::is_entry).map(|view| (view.ledger, view.entry));

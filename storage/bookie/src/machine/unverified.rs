@@ -1,17 +1,17 @@
-//! Ledgers of which nobody here can say whether they were deleted while this bookie was away.
+//! Existence checks for ledgers that may have been deleted while this bookie was down.
 //!
-//! **What**  A fence goes with its ledger, and what a bookie remembers of deleted ledgers ends with its process. A writer that was
-//! frozen when its ledger was recovered and deleted may come back after that: bookies that started again would take
-//! its entries, and a quorum of them would confirm what nobody will ever read. So an add to a ledger that the listing at the
-//! start did not have, and that is not newer, waits until the metadata was asked for that ledger.
+//! Deleting a ledger also removes its fence, and the set of deleted ledgers is lost on restart. A writer that was paused while
+//! its ledger was recovered and deleted may resume later; restarted bookies would then accept its entries and confirm data that
+//! can never be read. So an add to a ledger that is neither in the startup listing nor newer than it waits until the ledger has
+//! been looked up in the metadata store.
 //!
-//! **States**  in doubt → asked, its adds wait → known: as any other; or gone: deleted for good.
+//! **States**  unverified → checking (adds wait) → exists (treated normally), or gone (deleted permanently).
 //!
 //! **Invariants**
-//! - I1  adds that wait hold at most [`BYTES_MAX`] in all, or one single add; further ones are answered `Unknown`.
-//! - I2  one question per ledger is under way.
+//! - I1  deferred adds total at most [`BYTES_MAX`], or one single add; further adds get `Unknown`.
+//! - I2  at most one lookup per ledger is in flight.
 //!
-//! **Not here**  Ledgers that are deleted while the process runs (`index`).
+//! **Out of scope**  Ledgers that are deleted while the process runs (`index`).
 
 use super::id_ranges::IdRanges;
 use super::{Add, Bookie, Fx, respond};
@@ -20,19 +20,18 @@ use base::{LedgerId, NodeId};
 use std::collections::BTreeMap;
 use wire::bookie::{AddOutcome, BookieResponse};
 
-/// Bytes of adds that wait for the metadata …
+/// Maximum total size of the adds that wait for a metadata lookup.
 const BYTES_MAX: usize = 16 << 20;
-/// … of which each takes this beside its entry.
+/// Overhead charged per deferred add, on top of its entry.
 const ADD_BYTES: usize = 128;
 
-/// What a linearizable read of the metadata says of a ledger.
+/// The result of a linearizable metadata lookup of a ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LedgerExistence {
-    /// It is there.
     Exists,
-    /// It was deleted, or will never be: a ledger is in the metadata before its first entry is sent.
+    /// It was deleted or will never exist: a ledger is in the metadata before its first entry is sent.
     Gone,
-    /// No answer: asked again with the next add.
+    /// The lookup failed; the next add retries it.
     Unknown,
 }
 
@@ -54,14 +53,14 @@ impl UnverifiedLedgers {
         self.ids.contains(ledger)
     }
 
-    /// Whether the metadata was asked and has not answered.
+    /// Whether a metadata lookup is in flight.
     pub(super) fn is_checking(&self, ledger: LedgerId) -> bool {
         self.waiting.contains_key(&ledger)
     }
 }
 
 impl Bookie {
-    /// Holds an add back until the metadata was asked.
+    /// Defers an add until the metadata lookup completes.
     pub(super) fn defer_add(&mut self, from: NodeId, add: Add, fx: &mut Fx) {
         let (id, ledger, entry, bytes) = (add.id, add.ledger, add.entry, ADD_BYTES + add.data.len());
         let unverified = &mut self.unverified;
@@ -77,7 +76,7 @@ impl Bookie {
         waiting.push((from, add));
     }
 
-    /// The metadata was asked whether a ledger exists ([`BookieEffect::CheckLedger`]).
+    /// Handles the result of a metadata lookup ([`BookieEffect::CheckLedger`]).
     pub fn handle_existence(&mut self, ledger: LedgerId, existence: LedgerExistence, fx: &mut Fx) {
         match existence {
             LedgerExistence::Exists => self.unverified.ids.remove(ledger),

@@ -1,4 +1,4 @@
-//! Metadata records, good and bad.
+//! Tests of ledger metadata validation and updates.
 
 use super::*;
 

@@ -1,8 +1,8 @@
-//! What of one read was asked for, what came, and which part is asked for next.
+//! State of one read: its parts, their requests and the entries received.
 //!
 //! **Invariants**
-//! - I1  the parts of a read follow each other: the first begins after what was found, the last ends at `ahead`.
-//! - I2  beside the first part no more is asked for than `bytes_left` is expected to have room for.
+//! - I1  the parts of a read are contiguous: the first starts after the entries found, the last ends at `ahead`.
+//! - I2  beyond the first part, no more is requested than is expected to fit in `bytes_left`.
 
 use super::{PARTS_MAX, ReadId};
 use crate::SlotSet;
@@ -10,17 +10,17 @@ use base::{EntryData, EntryId, Mono, NodeId, RequestId};
 use std::collections::VecDeque;
 use wire::bookie::StoredEntry;
 
-/// A request under way for one part of a read.
+/// An in-flight request for one part of a read.
 #[derive(Debug)]
 pub(super) struct PartRequest {
     pub(super) id: RequestId,
     pub(super) to: NodeId,
     pub(super) slot: u32,
-    /// Entries asked for, from the part's `next` on.
+    /// The number of entries requested, starting at the part's `next`.
     pub(super) count: u32,
-    /// When it is given up.
+    /// When the request times out.
     pub(super) deadline: Mono,
-    /// When the next copy is asked as well; `None` once that happened.
+    /// When the next replica is tried as well; `None` once that happened.
     pub(super) speculate_at: Option<Mono>,
 }
 
@@ -30,7 +30,7 @@ impl PartRequest {
     }
 }
 
-/// Consecutive entries that one bookie was asked for first.
+/// Consecutive entries that were initially requested from one bookie.
 #[derive(Debug)]
 pub(super) struct Part {
     pub(super) next: EntryId,
@@ -38,18 +38,18 @@ pub(super) struct Part {
     pub(super) end: EntryId,
     pub(super) bytes_max: u32,
     found: Vec<(EntryId, EntryData)>,
-    /// A bookie gave less than it was asked for: it is full of bytes, or the next entry is on other copies only. The
-    /// read ends there and its caller asks again.
+    /// A bookie returned fewer entries than requested: the byte limit was reached, or only other replicas have the next entry.
+    /// The read ends there and the caller issues another.
     is_short: bool,
-    /// The bookies that may still answer for `next`.
+    /// Outstanding requests for `next`.
     pub(super) in_flight: Vec<PartRequest>,
-    /// Slots asked for `next` so far, and those of them that denied it.
+    /// The slots tried for `next` so far; `denied` are those that responded negatively.
     pub(super) tried: SlotSet,
     pub(super) denied: SlotSet,
 }
 
 impl Part {
-    /// Takes an answer to a request for `count` entries.
+    /// Handles the response to a request for `count` entries.
     pub(super) fn take_entries(&mut self, entries: Vec<StoredEntry>, count: u32) {
         let wanted = usize::try_from(count).unwrap_or(usize::MAX);
         self.is_short = entries.len() < wanted;
@@ -59,27 +59,26 @@ impl Part {
             self.next = self.next.next();
         }
         (self.tried, self.denied) = (SlotSet::EMPTY, SlotSet::EMPTY);
-        self.in_flight.clear(); // I5: late answers of the others find nobody.
+        self.in_flight.clear(); // I5: late responses from other replicas are ignored.
     }
 
-    /// Whether there is more of it to ask for.
+    /// Whether more of this part can be requested.
     pub(super) fn may_get_more(&self) -> bool {
         !self.is_short && self.next < self.end
     }
 
-    /// Whether nobody is left who could answer.
     pub(super) fn has_no_requests(&self) -> bool {
         self.in_flight.is_empty()
     }
 }
 
-/// One read.
+/// One read in progress.
 #[derive(Debug)]
 pub(super) struct PendingRead {
     pub(super) id: ReadId,
     pub(super) found: Vec<(EntryId, EntryData)>,
     pub(super) parts: VecDeque<Part>,
-    /// The first entry that no part covers, and the last one wanted.
+    /// The first entry that no part covers; `last` is the last one requested.
     ahead: EntryId,
     last: EntryId,
     bytes_found: u32,
@@ -92,13 +91,13 @@ impl PendingRead {
         Self { id, found, parts, ahead: from, last, bytes_found: 0, bytes_left: bytes_max }
     }
 
-    /// The part and the request of it that this answer is to.
+    /// The indexes of the part and the request that a response belongs to.
     pub(super) fn find_request(&self, id: RequestId, to: NodeId) -> Option<(usize, usize)> {
         let matches = |request: &PartRequest| request.id == id && request.to == to;
         self.parts.iter().enumerate().find_map(|(at, part)| Some((at, part.in_flight.iter().position(matches)?)))
     }
 
-    /// Takes what follows what was found before; answers whether the read goes on.
+    /// Moves the entries that are next in order into `found`; returns whether the read continues.
     pub(super) fn collect_results(&mut self) -> bool {
         while let Some(front) = self.parts.front_mut() {
             for (entry, data) in front.found.drain(..) {
@@ -121,7 +120,7 @@ impl PendingRead {
         true
     }
 
-    /// The next part to ask for, as far as it is known: where it ends shows when a bookie is chosen.
+    /// The next part to request. Its end is provisional until a bookie is chosen.
     pub(super) fn next_part(&self) -> Option<Part> {
         let bytes_max = self.byte_budget()?;
         let wanted = self.ahead <= self.last && self.parts.len() < PARTS_MAX;
@@ -137,7 +136,7 @@ impl PendingRead {
         })
     }
 
-    /// Bytes that may be asked for beside the parts under way (I2).
+    /// Bytes that may be requested in addition to the parts in flight (I2).
     fn byte_budget(&self) -> Option<u32> {
         let Some(front) = self.parts.front() else { return Some(self.bytes_left) };
         let found = u64::try_from(self.found.len()).ok().filter(|found| *found > 0)?;
@@ -146,7 +145,7 @@ impl PendingRead {
         u32::try_from(u64::from(self.bytes_left).saturating_sub(expected)).ok().filter(|room| *room > 0)
     }
 
-    /// Takes a part that was asked of a bookie; it ends where that bookie's entries do.
+    /// Adds a requested part, which ends where its bookie's run of entries ends.
     pub(super) fn push(&mut self, mut part: Part) {
         if let Some(request) = part.in_flight.first() {
             part.end = EntryId(part.next.0 + i64::from(request.count));

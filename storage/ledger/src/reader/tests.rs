@@ -1,4 +1,4 @@
-//! The reader against tables of answers.
+//! Table-driven tests of the reader.
 
 use super::*;
 use crate::{Fragment, ReplicationConfig};
@@ -15,7 +15,7 @@ fn ms(at: u64) -> Now {
 struct Setup {
     reader: LedgerReader,
     fx: ReaderEffects,
-    /// The request under way.
+    /// The request in flight.
     request_id: Option<RequestId>,
     /// Of several that were sent at once: request, bookie, first entry, entries.
     parts: Vec<(RequestId, u64, i64, u32)>,
@@ -60,7 +60,7 @@ impl Setup {
         self.parts.iter().map(|(_, bookie, from, count)| (*bookie, *from, *count)).collect()
     }
 
-    /// The bookie asked for part `index` of those sent last answers with these entries of it.
+    /// Responds to part `index` of the last batch of requests with `count` entries.
     fn respond_part(&mut self, index: usize, count: i64) {
         let (id, bookie, from, _) = self.parts[index];
         self.request_id = Some(id);
@@ -105,7 +105,7 @@ fn a_denial_a_bad_response_or_a_timeout_tries_the_next_replica() {
     assert_eq!(setup.sent(), (3, 0, 1));
     setup.respond(3, ReadOutcome::NoSuchEntry);
     assert_eq!(setup.sent(), (2, 0, 1));
-    setup.respond(2, entries(1..2)); // Not what was asked for.
+    setup.respond(2, entries(1..2)); // Not the requested entry.
     assert_eq!(setup.sent(), (1, 0, 1));
     assert_eq!(setup.reader.next_deadline(), Some(ms(51).mono));
     setup.reader.on_deadline(ms(51), &mut setup.fx);

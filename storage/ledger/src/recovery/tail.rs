@@ -1,16 +1,16 @@
-//! Finds the entries above the known LAC by fencing reads, one after the other, until one cannot have been confirmed.
+//! Recovery reads: finds the entries above the known LAC in order, until one cannot have been confirmed.
 //!
-//! **What**  Every slot of an entry's write set is asked; one answer may carry many entries. An entry with an ack quorum
-//! of copies is recoverable. So is one with a single copy when every other slot of its write set stays silent: it may
-//! have been confirmed, and writing it back before the close makes it true either way (B6). An entry without any copy is
-//! waited for until enough slots deny it.
+//! Every slot of an entry's write set is read; one response may carry many entries. An entry with an ack quorum of replicas is
+//! recoverable. So is one with a single replica if the undecided slots of its write set are unresponsive: it may have been
+//! confirmed, and writing it back before the close is safe either way (B6). For an entry without any replica, recovery waits
+//! until enough slots deny it.
 //!
 //! **Invariants**
 //! - I1  the ledger ends only at an entry that `write_quorum − ack_quorum + 1` slots of its write set explicitly deny.
-//! - I2  silence, damage, overload and limbo are neither yes nor no (B5, B8).
+//! - I2  timeouts, damage, overload and limbo are neither positive nor negative responses (B5, B8).
 //! - I3  reads go to the ensemble that the writer wrote to, and they fence (B3).
-//! - I4  answers kept in memory ≤ `window_entries` per slot, all at or above `next`.
-//! - I5  a vacant seat denies every entry: the writer counted nobody there.
+//! - I4  responses kept in memory ≤ `window_entries` per slot, all at or above `next`.
+//! - I5  a vacant slot denies every entry: the writer counted no ack from it.
 //!
 //! **Tests**  the table below; the simulator in `tests/`.
 
@@ -23,10 +23,10 @@ use base::{EntryData, EntryId, LedgerId, NodeId, RequestId};
 use std::collections::BTreeMap;
 use wire::bookie::{BookieRequest, ReadOutcome, StoredEntry};
 
-/// What is known of the next entry.
+/// The decision on the next entry.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum TailStep {
-    /// It has to survive.
+    /// The entry must be kept.
     Entry(EntryData),
     /// It cannot have been confirmed: the ledger ends before it.
     End,
@@ -55,11 +55,10 @@ pub(super) struct TailReads {
     bookies: Vec<NodeId>,
     next: EntryId,
     responses: BTreeMap<EntryId, EntryResponses>,
-    /// Per slot, the read under way.
+    /// Per slot, the read in flight.
     in_flight: Vec<Option<InFlightRead>>,
-    /// Slots whose last read brought no clear answer.
+    /// Slots whose last read timed out or was inconclusive.
     unresponsive: SlotSet,
-    /// Slots where nobody sits.
     vacant: SlotSet,
 }
 
@@ -77,7 +76,7 @@ impl TailReads {
         Self { ledger, replication, options, bookies, next, responses, in_flight, unresponsive, vacant }
     }
 
-    /// Asks the slots that may know the next entry and have not been asked; silent ones only when told to.
+    /// Sends reads for the next entry to the undecided slots without a read in flight; to unresponsive ones only on `retry`.
     pub(super) fn send_reads(&mut self, retry: RetryUnresponsive, ids: &mut RequestIds, fx: &mut RecoveryEffects) {
         let from = self.next;
         let mut slots = self.responses_for(from).tally.unanswered();
@@ -101,12 +100,12 @@ impl TailReads {
         }
     }
 
-    /// Takes one answer; false when it is not waited for or says neither yes nor no.
+    /// Handles a response; returns false if it is unexpected or inconclusive.
     pub(super) fn handle_read(&mut self, from: NodeId, id: RequestId, outcome: ReadOutcome) -> bool {
         let Some(index) = self.bookies.iter().position(|bookie| *bookie == from) else { return false };
         let (Some(read), Ok(slot)) = (self.in_flight[index], u32::try_from(index)) else { return false };
         if read.id != id {
-            return false; // Late: the same slot was asked again.
+            return false; // Late: a newer read was sent to this slot.
         }
         self.in_flight[index] = None;
         self.unresponsive.remove(slot);
@@ -127,7 +126,7 @@ impl TailReads {
         }
     }
 
-    /// The reads under way have taken too long: their slots count as silent.
+    /// Times out the reads in flight and marks their slots as unresponsive.
     pub(super) fn time_out_reads(&mut self) {
         for slot in SlotSet::first(self.replication.ensemble()).iter() {
             let read = usize::try_from(slot).ok().and_then(|index| self.in_flight[index].take());
@@ -137,7 +136,7 @@ impl TailReads {
         }
     }
 
-    /// Decides the next entry if its answers allow it.
+    /// Decides the next entry if its responses allow it.
     pub(super) fn take_next(&mut self) -> TailStep {
         let unresponsive = self.unresponsive;
         let responses = self.responses_for(self.next);
@@ -190,7 +189,7 @@ impl TailReads {
     }
 }
 
-/// Whether slots that gave no clear answer are asked again.
+/// Whether unresponsive slots are retried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RetryUnresponsive {
     Yes,

@@ -1,4 +1,4 @@
-//! The recovery against tables of answers.
+//! Table-driven tests of ledger recovery.
 
 use super::*;
 use crate::{Fragment, ReplicationConfig};
@@ -16,7 +16,7 @@ fn nodes(ids: &[u64]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-/// What a test looks at of an effect.
+/// The parts of an effect that tests assert on.
 #[derive(Debug, PartialEq, Eq)]
 enum Seen {
     Fence { to: u64 },
@@ -59,7 +59,7 @@ impl Setup {
         Self { recovery, fx, requests: Vec::new(), store_request: None }
     }
 
-    /// Marked as in recovery, and fenced by `bookies`, which answer this LAC.
+    /// Marked as in recovery and fenced on `bookies`, which report this LAC.
     fn fenced(mut self, bookies: &[u64], lac: i64) -> Self {
         assert_eq!(self.seen(), [Seen::Cas(LedgerState::InRecovery)]);
         self.respond_store(MetadataOutcome::Committed { version: 2 });
@@ -114,7 +114,7 @@ impl Setup {
         self.respond(from, BookieResponse::Lac { id: self.id_of(from), ledger: LEDGER, outcome });
     }
 
-    /// Answers the last request to a bookie, which was a read.
+    /// Responds to the last request to a bookie, which was a read.
     fn read(&mut self, from: u64, outcome: ReadOutcome) {
         self.respond(from, BookieResponse::Read { id: self.id_of(from), ledger: LEDGER, outcome });
     }
@@ -124,7 +124,7 @@ impl Setup {
         self.respond(from, BookieResponse::Added { id, ledger: LEDGER, entry, outcome: AddOutcome::Stored });
     }
 
-    /// An add answered whatever was asked of the bookie since.
+    /// Acknowledges an add, regardless of later requests to that bookie.
     fn respond_added(&mut self, from: u64, entry: i64) {
         let id = RequestId::new(OwnerId(1), self.id_of(from).seq);
         let (entry, outcome) = (EntryId(entry), AddOutcome::Stored);
@@ -389,7 +389,7 @@ fn a_vacant_slot_counts_as_fenced_and_an_unavailable_bookie_is_replaced_at_once(
     let mut setup = Setup::of(metadata, 0);
     setup.recovery.set_available(ms(0), nodes(&[1, 2]), &mut setup.fx);
     let mut setup = setup.fenced(&[2], -1);
-    // Bookie 3 is away: 1 fence is enough, for an ack quorum needed both.
+    // Bookie 3 is unavailable. One fence suffices, because an ack quorum needs both bookies.
     let seen = setup.seen();
     assert!(seen.contains(&Seen::Read { to: 2, from: 0 }), "{seen:?}");
     setup.read(3, ReadOutcome::Unknown);

@@ -1,15 +1,15 @@
-//! Writes recovered entries back to an ack quorum before the ledger is closed.
+//! Recovery write-back: replicates recovered entries to an ack quorum before the ledger is closed.
 //!
-//! **What**  A node that gave an entry back may not have it on disk, so every copy is written again and only the answers
-//! to these writes count. A bookie that is away, or does not take them in time, is replaced, or its seat becomes vacant; the
-//! changed ensemble stays in memory until the close commits it, and another recovery never sees half of it.
+//! A node that returned an entry may not have it on disk, so every replica is rewritten and only the acks of these writes count.
+//! A bookie that is unavailable or too slow is replaced, or its slot becomes vacant. The changed ensemble stays in memory until
+//! the close commits it, so another recovery never sees a partial change.
 //!
 //! **Invariants**
 //! - I1  entries are written back in order without a gap from the first recovered one on.
 //! - I2  a changed ensemble starts at the first entry that is not yet on its ack quorum.
-//! - I3  the LAC sent along stays the one that the recovery began with. What is written back counts as confirmed only once
-//!   the close has committed its ensemble; another recovery that heard a higher LAC would skip entries whose copies
-//!   the metadata does not know of.
+//! - I3  adds carry the LAC that the recovery began with. Written-back entries count as confirmed only once the close
+//!   has committed their ensemble; another recovery that saw a higher LAC would skip entries whose replicas
+//!   the metadata does not list.
 //!
 //! **Tests**  `recovery/tests.rs`; the simulator in `tests/`.
 
@@ -28,7 +28,7 @@ pub(super) struct WriteBack {
     pending: PendingAdds,
     /// The LAC that the recovery began with.
     lac: EntryId,
-    /// Slots that did not take an entry in time.
+    /// Slots that did not acknowledge an entry in time.
     suspects: SlotSet,
     bytes: u64,
 }
@@ -48,7 +48,7 @@ impl WriteBack {
         self.send_adds(entry, &data, self.metadata.replication.write_set(entry), ids, fx);
     }
 
-    /// Takes one bookie's answer; false when it changes nothing.
+    /// Handles a bookie's response; returns false if it brings no progress.
     pub(super) fn handle_added(&mut self, from: NodeId, entry: EntryId, outcome: AddOutcome) -> bool {
         let position = self.metadata.last_fragment().bookies.iter().position(|bookie| *bookie == from);
         let Some(slot) = position.and_then(|index| u32::try_from(index).ok()) else { return false };
@@ -65,13 +65,12 @@ impl WriteBack {
                 self.suspects.insert(slot);
                 false
             }
-            // A concurrent recovery fenced after us, or no outcome: the deadline asks again.
+            // A concurrent recovery fenced after us, or the outcome is unknown: the timeout retries.
             AddOutcome::Fenced | AddOutcome::Unknown => false,
         }
     }
 
-    /// Replaces the bookies that keep entries waiting where spare ones exist, and sends everything missing again.
-    /// Answers whether the ensemble changed.
+    /// Replaces overdue bookies where spares exist and resends all unacknowledged adds. Returns whether the ensemble changed.
     pub(super) fn on_deadline(
         &mut self,
         now: Now,
@@ -89,7 +88,7 @@ impl WriteBack {
         changed
     }
 
-    /// Leaves the bookies that are not available: others take their places, or nobody. Answers whether the ensemble changed.
+    /// Replaces unavailable bookies or vacates their slots. Returns whether the ensemble changed.
     pub(super) fn replace_unavailable(&mut self, placement: &mut Placement) -> bool {
         let ensemble = self.metadata.last_fragment().bookies.iter().zip(0..);
         let unavailable =
@@ -98,7 +97,7 @@ impl WriteBack {
         self.replace_suspects(placement)
     }
 
-    /// Sends everything that is missing again.
+    /// Resends all unacknowledged adds.
     pub(super) fn resend(&self, ids: &mut RequestIds, fx: &mut RecoveryEffects) {
         let missing: Vec<_> = self.pending.iter().map(|(entry, add, slots)| (entry, add.data.clone(), slots)).collect();
         for (entry, data, slots) in missing {

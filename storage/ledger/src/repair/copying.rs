@@ -1,14 +1,14 @@
-//! Copies the entries of one fragment to the bookies that take the places of lost ones, batch by batch.
+//! Batched copying of one fragment's entries to the replacement bookies.
 //!
-//! **States**  Pausing → Asking (what the bookies lack) → Pausing → Reading → Writing → Pausing → …;  Reading → Searching
-//! (behind an entry that no copy gives) → Pausing.
+//! **States**  Pausing → Querying (the targets' missing entries) → Pausing → Reading → Writing → Pausing → …;  Reading →
+//! Searching (for the next readable entry) → Pausing.
 //!
 //! **Invariants**
-//! - I1  the next batch is read only when every copy of the one before is durable.
+//! - I1  the next batch is read only when every write of the previous one is durable.
 //! - I2  an entry goes to exactly those targets whose slot is in its write set, and only when it is missing there.
-//! - I3  an entry is passed over only after a read that no copy answered, and is remembered: the fragment is complete but
+//! - I3  an entry is skipped only after a read failed on every replica, and is recorded: the fragment is complete except
 //!   for these.
-//! - I4  entries are passed over at most [`SKIPS_MAX`] times and no longer than [`SKIP_TIME_MAX`]; then all the rest is.
+//! - I4  entries are skipped at most [`SKIPS_MAX`] times and for at most [`SKIP_TIME_MAX`]; then all the rest is skipped.
 
 use super::search::Search;
 use super::targets::Targets;
@@ -19,19 +19,19 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::bookie::{AddOutcome, BookieRequest, EntryRange};
 
-/// Entries in one batch at most, however small they are.
+/// Maximum entries per batch, however small they are.
 const BATCH_ENTRIES: i64 = 4_096;
-/// How often entries that no copy gives are passed over in one fragment …
+/// Maximum number of times that unreadable entries are skipped in one fragment.
 const SKIPS_MAX: u32 = 1_000;
-/// … and for how long: whoever comes later knows by then what its bookies lack.
+/// Maximum time spent skipping in one fragment. A later repair queries its targets and continues.
 const SKIP_TIME_MAX: Duration = Duration::from_secs(60);
 
-/// What can be done now.
+/// The next action.
 #[derive(Debug)]
 pub(super) enum CopyStep {
-    /// Something is under way, or it is too early.
+    /// A request is in flight, or the rate limit applies.
     Wait,
-    /// What the targets lack from here on.
+    /// Query the targets for their missing entries.
     QueryMissing,
     Read {
         from: EntryId,
@@ -41,7 +41,7 @@ pub(super) enum CopyStep {
     Copied,
 }
 
-/// One copy that is not durable yet.
+/// A replica write that is not durable yet.
 #[derive(Debug)]
 struct PendingWrite {
     entry: EntryId,
@@ -76,16 +76,16 @@ pub(super) struct FragmentCopy {
     /// Everything below is durable on its targets, or unreadable.
     next: EntryId,
     stage: Stage,
-    /// What no copy gave (I3), in order.
+    /// Skipped entries (I3), in order.
     unreadable: Vec<EntryRange>,
     skips: u32,
     skip_deadline: Option<Mono>,
-    /// Who was asked what it lacks and said nothing.
+    /// Bookies that did not respond to a `Missing` request.
     unresponsive: BTreeSet<NodeId>,
 }
 
 impl FragmentCopy {
-    /// `lacks`: exactly what the targets lack; `None` asks them.
+    /// `missing`: exactly the entries that the targets are missing; with `None` they are queried.
     pub(super) fn new(
         ledger: LedgerId,
         replication: ReplicationConfig,
@@ -126,7 +126,7 @@ impl FragmentCopy {
         self.targets.slots()
     }
 
-    /// What could not be copied.
+    /// The entries that could not be copied.
     pub(super) fn unreadable(&self) -> &[EntryRange] {
         &self.unreadable
     }
@@ -136,7 +136,7 @@ impl FragmentCopy {
         known && !matches!(self.stage, Stage::Writing { .. })
     }
 
-    /// Seeded bug: nobody knows where the fragment ends.
+    /// Whether the fragment's end is unknown; only with a seeded bug.
     pub(super) fn is_unbounded(&self) -> bool {
         self.end == EntryId(i64::MAX - 1)
     }
@@ -169,14 +169,14 @@ impl FragmentCopy {
         }
     }
 
-    /// Asks the targets what they lack behind what is known; again those that did not answer in time. One that owes an answer.
+    /// Queries (or re-queries) the targets for missing entries beyond the known range. Returns one that has yet to respond.
     pub(super) fn query_missing(&mut self, now: Now, ids: &mut RequestIds, fx: &mut RepairEffects) -> Option<NodeId> {
         self.stage = Stage::Querying { deadline: now.mono + self.options.request_timeout };
         let range = EntryRange { first: self.targets.known_until(), end: self.end };
         self.targets.query(self.ledger, range, ids, fx)
     }
 
-    /// What a bookie lacks.
+    /// Handles a bookie's list of missing entries.
     pub(super) fn handle_missing(&mut self, now: Now, id: RequestId, until: EntryId, missing: Vec<EntryRange>) {
         match &mut self.stage {
             Stage::Querying { .. } => {
@@ -192,7 +192,7 @@ impl FragmentCopy {
         }
     }
 
-    /// A batch was read: writes it.
+    /// Writes a batch that was read.
     pub(super) fn write(
         &mut self,
         now: Now,
@@ -212,12 +212,12 @@ impl FragmentCopy {
         self.finish_batch();
     }
 
-    /// The batch could not be read: pauses.
+    /// Pauses after a failed read.
     pub(super) fn pause(&mut self, now: Now) {
         self.stage = Stage::Pausing(now.mono + self.options.request_timeout);
     }
 
-    /// The next entry cannot be read from any copy: looks for one behind it, on these bookies.
+    /// Skips an entry that is unreadable on every replica, and searches `bookies` for the next readable one.
     pub(super) fn skip_unreadable(
         &mut self,
         now: Now,
@@ -252,7 +252,7 @@ impl FragmentCopy {
         self.skip_below(self.end);
     }
 
-    /// What lacks below `below` stays as it is (I3).
+    /// Records the missing entries below `below` as unreadable (I3).
     fn skip_below(&mut self, below: EntryId) {
         while let Some(range) = self.targets.next_missing(self.next).filter(|range| range.first < below) {
             let end = range.end.min(below);
@@ -266,10 +266,10 @@ impl FragmentCopy {
         self.stage = Stage::Pausing(Mono::default());
     }
 
-    /// Takes one bookie's answer: how many bytes are durable there now, if that is new.
+    /// Handles a bookie's response; returns the bytes that newly became durable.
     ///
     /// # Errors
-    /// The bookie takes no copies.
+    /// The bookie, if it is read-only.
     pub(super) fn handle_added(
         &mut self,
         from: NodeId,
@@ -287,7 +287,7 @@ impl FragmentCopy {
                 Ok(Some(write.data.len()))
             }
             AddOutcome::ReadOnly => Err(from),
-            // No outcome, or deleted there, which the metadata will say: the deadline asks again.
+            // Unknown outcome, or deleted on that bookie (the metadata will show it): the timeout retries.
             AddOutcome::Unknown | AddOutcome::Fenced => Ok(None),
         }
     }
@@ -307,7 +307,7 @@ impl FragmentCopy {
         }
     }
 
-    /// Asks again what was not answered in time; one of the bookies that owe an answer.
+    /// Retries timed-out requests. Returns one of the bookies that have yet to respond.
     pub(super) fn on_deadline(&mut self, now: Now, ids: &mut RequestIds, fx: &mut RepairEffects) -> Option<NodeId> {
         match &self.stage {
             Stage::Querying { deadline } if *deadline <= now.mono => self.query_missing(now, ids, fx),
@@ -320,7 +320,7 @@ impl FragmentCopy {
         }
     }
 
-    /// Sends the copies again that were not answered in time; one of the bookies that owe an answer.
+    /// Resends timed-out writes. Returns one of the bookies that have yet to respond.
     fn resend_overdue(&mut self, now: Now, ids: &mut RequestIds, fx: &mut RepairEffects) -> Option<NodeId> {
         let Stage::Writing { missing, deadline } = &mut self.stage else { return None };
         if now.mono < *deadline {

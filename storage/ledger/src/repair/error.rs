@@ -1,9 +1,9 @@
-//! Why a repair ends without having repaired.
+//! Repair errors.
 
 use base::{EntryId, ErrorClass, LedgerId, NodeId};
 use std::time::Duration;
 
-/// Why a repair gave up. What was copied stays; another repair may go on.
+/// A failed repair. Entries already copied remain, and another repair may continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RepairError {
     #[error(

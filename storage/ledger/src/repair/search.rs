@@ -1,10 +1,10 @@
-//! Looks for the next entry that some copy still has, behind one that no copy gives.
+//! Search for the next readable entry after one that is unreadable on every replica.
 //!
-//! **What**  The bookies of the fragment are asked what they lack from there on, all at once. One that says nothing until the
-//! deadline counts as having nothing: what only it holds has to wait until it is back.
+//! All bookies of the fragment are queried in parallel for their missing entries. A bookie that does not respond by the deadline
+//! counts as empty; entries that only it has must wait until it is back.
 //!
 //! **Invariants**
-//! - I1  an entry is passed over only when every bookie that has answered said that it lacks it.
+//! - I1  an entry is skipped only if every bookie that responded reported it as missing.
 
 use super::RepairEffects;
 use crate::{LedgerEffect, RequestIds};
@@ -15,7 +15,7 @@ use wire::bookie::{BookieRequest, EntryRange};
 pub(super) struct Search {
     range: EntryRange,
     pending: Vec<(RequestId, NodeId)>,
-    /// The first entry of the range that somebody has; its end for none.
+    /// The first entry of the range that some bookie has; the range's end if there is none.
     found: EntryId,
     deadline: Mono,
 }
@@ -38,7 +38,7 @@ impl Search {
         Self { range, pending, found: range.end, deadline }
     }
 
-    /// What one bookie lacks of the range up to `until`; nothing at all when it cannot say.
+    /// Handles one bookie's missing entries up to `until`. A response that covers nothing is ignored.
     pub(super) fn handle_missing(&mut self, id: RequestId, until: EntryId, missing: &[EntryRange]) {
         let waits = self.pending.iter().position(|(sent, _)| *sent == id);
         let Some(index) = waits else { return };
@@ -69,7 +69,7 @@ impl Search {
         self.deadline
     }
 
-    /// Those who have not answered.
+    /// The bookies that have not responded.
     pub(super) fn unresponsive(&self) -> impl Iterator<Item = NodeId> {
         self.pending.iter().map(|(_, node)| *node)
     }
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
     use base::{Effects, OwnerId};
 
-    /// Up to where a bookie has answered, and what it lacks.
+    /// The end of the range that a response covers, and the missing entries in it.
     type MissingResponse<'a> = (i64, &'a [EntryRange]);
 
     fn range(first: i64, end: i64) -> EntryRange {
@@ -95,7 +95,7 @@ mod tests {
             (&[(20, &[range(7, 20)]), (20, &[range(5, 20)])], 5),
             (&[(5, &[]), (20, &[range(5, 8)])], 8),
             (&[(5, &[]), (5, &[])], 20),
-            // A page that ends within what lacks: it is asked again from there.
+            // A page that ends inside a missing range: the search continues from there.
             (&[(11, &[range(5, 11)]), (20, &[range(5, 20)])], 11),
         ];
         for (responses, found) in table {

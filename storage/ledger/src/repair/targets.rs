@@ -1,10 +1,10 @@
-//! The bookies that get the copies of one fragment, and what each of them lacks.
+//! The target bookies of one fragment's repair, and the entries that each is missing.
 //!
-//! **What**  A bookie says itself what it lacks: a repair before this one may have given it much of the fragment, and a copy
-//! that a writer did not wait for may have arrived after all.
+//! Each target reports its own missing entries: an earlier repair may have copied much of the fragment, and an add that the
+//! writer did not wait for may have arrived after all.
 //!
 //! **Invariants**
-//! - I1  what a bookie lacks counts only below the entry up to which every target has answered.
+//! - I1  missing entries count only below the entry up to which every target has responded.
 
 use super::RepairEffects;
 use crate::{LedgerEffect, ReplicationConfig, RequestIds};
@@ -17,9 +17,9 @@ struct Target {
     node: NodeId,
     /// In order.
     missing: Vec<EntryRange>,
-    /// A question that is not answered.
+    /// The outstanding query.
     pending: Option<RequestId>,
-    /// Its last answer reaches up to this.
+    /// The end of the range that its last response covered.
     until: EntryId,
 }
 
@@ -27,18 +27,18 @@ struct Target {
 pub(super) struct Targets {
     replication: ReplicationConfig,
     all: Vec<Target>,
-    /// What they lack is known below this.
+    /// The missing entries of all targets are known below this.
     known_until: EntryId,
 }
 
 impl Targets {
-    /// Bookies that are asked what they lack from `first` on.
+    /// Targets whose missing entries, from `first` on, must be queried.
     pub(super) fn unknown(replication: ReplicationConfig, slots: Vec<(u32, NodeId)>, first: EntryId) -> Self {
         let target = |(slot, node)| Target { slot, node, missing: Vec::new(), pending: None, until: first };
         Self { replication, all: slots.into_iter().map(target).collect(), known_until: first }
     }
 
-    /// Bookies that lack exactly this below `end`.
+    /// Targets that are missing exactly these entries below `end`.
     pub(super) fn with_missing(
         replication: ReplicationConfig,
         slots: Vec<(u32, NodeId)>,
@@ -54,12 +54,12 @@ impl Targets {
         self.all.iter().map(|target| (target.slot, target.node)).collect()
     }
 
-    /// What they lack is known below this.
+    /// The missing entries of all targets are known below this.
     pub(super) fn known_until(&self) -> EntryId {
         self.known_until
     }
 
-    /// Nobody is asked any more: whatever is not known up to `end` counts as lacking.
+    /// Stops querying and treats all unknown entries up to `end` as missing.
     pub(super) fn assume_missing(&mut self, end: EntryId) {
         let rest = EntryRange { first: self.known_until, end };
         if rest.first < rest.end {
@@ -76,7 +76,7 @@ impl Targets {
         self.known_until = self.known_until.min(end);
     }
 
-    /// The first entry from `from` on that one of them is to get, and where the range ends in which it lacks that one.
+    /// The first entry at or after `from` that some target needs, through the end of that target's missing range.
     pub(super) fn next_missing(&self, from: EntryId) -> Option<EntryRange> {
         self.all.iter().filter_map(|target| self.next_missing_of(target, from)).min_by_key(|range| range.first)
     }
@@ -93,7 +93,7 @@ impl Targets {
         })
     }
 
-    /// Who is to get this entry.
+    /// The targets that need this entry.
     pub(super) fn targets_for(&self, entry: EntryId) -> impl Iterator<Item = NodeId> {
         let write_set = self.replication.write_set(entry);
         let missing = move |target: &&Target| {
@@ -104,7 +104,7 @@ impl Targets {
         self.all.iter().filter(move |target| known && missing(target)).map(|target| target.node)
     }
 
-    /// Asks those who have not said yet what they lack of `range`; one of them.
+    /// Queries the targets that have not yet reported on `range`. Returns one that has yet to respond.
     pub(super) fn query(
         &mut self,
         ledger: LedgerId,
@@ -120,7 +120,7 @@ impl Targets {
         self.all.iter().find(|target| target.pending.is_some()).map(|target| target.node)
     }
 
-    /// What one of them lacks; whether all have answered. One that cannot say now is asked again.
+    /// Records one target's missing entries; returns whether all have responded. An empty page is queried again.
     pub(super) fn handle_missing(&mut self, id: RequestId, until: EntryId, ranges: Vec<EntryRange>) -> bool {
         let asked = self.all.iter_mut().find(|target| target.pending == Some(id) && until > target.until);
         let Some(target) = asked else { return false };
@@ -131,7 +131,7 @@ impl Targets {
         let until = self.all.iter().map(|target| target.until).min().unwrap_or(self.known_until);
         assert!(until >= self.known_until, "Targets I1: {until} after {}", self.known_until);
         self.known_until = until;
-        // Who has said more is asked anew behind that: a question is about all of them.
+        // Queries cover all targets alike, so those that reported further are queried again from here.
         self.all.iter_mut().for_each(|target| target.until = until);
         true
     }

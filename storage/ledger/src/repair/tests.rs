@@ -1,4 +1,4 @@
-//! The repair against bookies and a store that answer as they are told.
+//! Tests of ledger repair against scripted bookies and a scripted metadata store.
 
 use super::*;
 use crate::{Fragment, Placement, ReplicationConfig};
@@ -36,9 +36,9 @@ struct Setup {
     now: u64,
     store: VersionedMetadata,
     deleted: bool,
-    /// What each bookie that is up holds.
+    /// The entries of each live bookie.
     bookies: BTreeMap<NodeId, BTreeMap<EntryId, EntryData>>,
-    /// What an add is answered.
+    /// The outcome of every add.
     outcome: AddOutcome,
     /// Bytes that were read at each time.
     reads: Vec<(u64, usize)>,
@@ -292,7 +292,7 @@ fn a_repair_resumes_where_a_killed_one_stopped() {
     assert!(!setup.fragments().concat().contains(&3));
 }
 
-/// Bookie 2 says that it lacks these.
+/// A refill of these entries on bookie 2.
 fn refill(first: i64, end: i64) -> RepairWork {
     let missing = vec![EntryRange { first: EntryId(first), end: EntryId(end) }];
     RepairWork::Refill { bookie: NodeId(2), loss: 3, missing }
@@ -392,7 +392,7 @@ fn a_slot_is_replaced_around_unreadable_entries_and_completed_later() {
         let lacks = setup.store.metadata.fragment_of(EntryId(entry)).bookies.contains(&NodeId(2));
         assert_eq!(lacks, [3, 4, 8, 15].contains(&entry), "LedgerRepair I2: {entry}");
     }
-    // They are back: only they are copied.
+    // The entries are readable again; only they are copied.
     for entry in [3, 4, 8, 15].map(EntryId) {
         setup.bookies.get_mut(&NodeId(3)).unwrap().insert(entry, data(entry));
     }
@@ -440,7 +440,7 @@ fn an_unresponsive_bookie_costs_one_timeout_when_entries_are_skipped() {
     setup.start(refill(0, 10));
     assert!(matches!(setup.run(), RepairEvent::Failed(RepairError::Unreadable { entries: 3, .. })));
     assert_eq!(setup.bookies[&NodeId(2)].len(), 7);
-    // Three tries and their pauses, 1 s for the bytes, and for each of the three one silent read and one question.
+    // Three attempts with pauses, 1 s of throttling, and for the three skipped entries one read timeout each and one query.
     assert!(setup.now <= 3 * 100 + 1_000 + 3 * 50 + 50 + 100, "{} ms", setup.now);
 }
 

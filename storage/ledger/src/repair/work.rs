@@ -1,4 +1,4 @@
-//! What a repair is asked for, its bounds, and how it ends.
+//! Repair tasks, options and events.
 
 use super::RepairError;
 use crate::{Placement, Seeded, VACANT};
@@ -10,10 +10,10 @@ use wire::bookie::EntryRange;
 /// What is to be repaired.
 #[derive(Clone, Debug)]
 pub enum RepairWork {
-    /// These bookies are lost: others, which the placement chooses, take their places and the vacant ones.
+    /// These bookies are lost: the placement policy picks others for their slots and for vacant ones.
     Replace { lost: BTreeSet<NodeId>, placement: Placement },
-    /// This bookie is back but lacks these entries (in order): it gets those again that it should have, and is told that
-    /// the loss is made good. Only for closed ledgers.
+    /// This bookie is back but is missing these entries (in order). It receives those that belong to its slots and is then
+    /// notified that `loss` is repaired. Only for closed ledgers.
     Refill { bookie: NodeId, loss: u32, missing: Vec<EntryRange> },
 }
 
@@ -25,7 +25,7 @@ impl RepairWork {
         }
     }
 
-    /// Of the entries `first..end`: whether a repair has any to copy.
+    /// Whether any of the entries `first..end` may need copying.
     pub(super) fn has_missing_within(&self, first: EntryId, end: EntryId) -> bool {
         match self {
             Self::Replace { .. } => true,
@@ -34,15 +34,15 @@ impl RepairWork {
     }
 }
 
-/// Bounds and times of one repair.
+/// Limits and timeouts of a repair.
 #[derive(Clone, Copy, Debug)]
 pub struct RepairOptions {
-    /// A request that is not answered for so long is sent again.
+    /// Timeout after which a request is resent.
     pub request_timeout: Duration,
     /// As in [`ReaderOptions`].
     pub speculate_after: Duration,
-    /// So many timeouts in a row without any progress end the repair as failed. An entry that could not be read so often is
-    /// passed over, and so is from then on every other one at once.
+    /// Consecutive timeouts without progress after which the repair fails. An entry is skipped after this many failed reads, and
+    /// from then on any unreadable entry is skipped immediately.
     pub attempts_max: u32,
     /// Bytes of entries read at once (at least one entry); as much is held in memory.
     pub batch_bytes: u32,
@@ -53,7 +53,7 @@ pub struct RepairOptions {
 }
 
 impl RepairOptions {
-    /// What a server uses: 5 s per request, batches of 1 MiB, 16 MiB/s.
+    /// Server defaults: 5 s per request, batches of 1 MiB, 16 MiB/s.
     pub fn standard() -> Self {
         Self {
             request_timeout: Duration::from_secs(5),
@@ -66,17 +66,17 @@ impl RepairOptions {
     }
 }
 
-/// How a repair ends; the last event of the machine.
+/// The final event of a repair.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RepairEvent {
-    /// No settled fragment names a lost bookie any more, or the refilled bookie has what it should have; so many copies were
-    /// made. `unsettled`: the last fragment still does; its writer, or a recovery, has to replace it.
+    /// No settled fragment lists a lost bookie any more, or the refilled bookie is complete. `entries` and `bytes` count the
+    /// replicas written. `unsettled`: the last fragment still lists one, which its writer or a recovery must replace.
     Done {
         entries: u64,
         bytes: u64,
         unsettled: bool,
     },
-    /// The ledger was deleted meanwhile. What was copied is an orphan on the bookies that got it.
+    /// The ledger was deleted meanwhile. Entries already copied are orphans on the target bookies.
     Deleted,
     Failed(RepairError),
 }

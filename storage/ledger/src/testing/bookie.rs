@@ -1,8 +1,8 @@
-//! A model bookie: the rules of `wire::bookie`, a journal that completes in order, and what a crash may do to it.
+//! Model bookie: the rules of `wire::bookie`, an in-order journal, and crash behaviour.
 //!
-//! **What**  Adds and fences stand in a first-in, first-out journal and take effect (and are answered) only when their
-//! write completes. A crash loses the journal from some point on; what stands before that point is durable although
-//! nobody was told. A wiped bookie comes back in limbo: fenced, and never sure that something does not exist.
+//! Adds and fences enter a FIFO journal and take effect (and are acknowledged) only when their write completes. A crash loses a
+//! suffix of the journal; the prefix is durable although it was never acknowledged. A wiped bookie restarts in limbo: fenced, and
+//! without negative responses.
 
 use base::{EntryData, EntryId, OwnerId};
 use std::collections::{BTreeMap, VecDeque};
@@ -12,7 +12,7 @@ use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, EntryRange, LacOut
 pub(super) struct ModelBookie {
     pub(super) up: bool,
     pub(super) read_only: bool,
-    /// Counts crashes: completions of an earlier life are void.
+    /// Counts crashes; completions from an earlier incarnation are ignored.
     pub(super) incarnation: u64,
     limbo: bool,
     known: bool,
@@ -24,7 +24,7 @@ pub(super) struct ModelBookie {
 }
 
 impl ModelBookie {
-    /// Takes a request: an answer at once, or a place in the journal (`None`).
+    /// Handles a request: responds immediately, or queues it in the journal (`None`).
     pub(super) fn handle(&mut self, request: BookieRequest) -> Option<BookieResponse> {
         let fences = match &request {
             BookieRequest::Add { .. } => true,
@@ -41,13 +41,13 @@ impl ModelBookie {
         Some(self.respond(request))
     }
 
-    /// The oldest journal write is durable: its effect and its answer.
+    /// Completes the oldest journal write and returns its response.
     pub(super) fn complete(&mut self) -> Option<(OwnerId, BookieResponse)> {
         let request = self.journal.pop_front()?;
         Some((request.id().owner, self.apply(request)))
     }
 
-    /// Loses the journal but for its first `durable` writes.
+    /// Loses the journal except for its first `durable` writes.
     pub(super) fn crash(&mut self, durable: usize) {
         for request in self.journal.drain(..).take(durable).collect::<Vec<_>>() {
             self.apply(request);
@@ -56,13 +56,13 @@ impl ModelBookie {
         self.incarnation += 1;
     }
 
-    /// Its disk is empty from now on.
+    /// Wipes the disk.
     pub(super) fn wipe(&mut self, limbo: bool) {
         let Self { incarnation, entries: wiped, .. } = std::mem::take(self);
         *self = Self { incarnation, wiped, limbo, known: true, fenced: true, ..Self::default() };
     }
 
-    /// The node is lost with all that it held.
+    /// Loses the node and all its data.
     pub(super) fn lose(&mut self) {
         *self = Self { incarnation: self.incarnation + 1, ..Self::default() };
     }

@@ -1,4 +1,4 @@
-//! Who keeps the entries of a simulated ledger, and what the simulator asks of them.
+//! The simulator's interface to bookies, and its model implementation.
 
 use super::bookie::ModelBookie;
 use super::{Plan, Violation};
@@ -10,29 +10,29 @@ use wire::bookie::{BookieRequest, BookieResponse};
 
 /// The bookies of a [`World`](super::World).
 pub trait Bookies {
-    /// What happens inside of a bookie in its own time.
+    /// A bookie's internal scheduled event.
     type Event: Clone + Debug;
 
     fn is_up(&self, node: NodeId) -> bool;
 
-    /// Whether it takes nothing from the ledger's writer any more.
+    /// Whether it rejects adds from the ledger's writer.
     fn is_fenced(&self, node: NodeId) -> bool;
 
-    /// What it has stored durably, be it before its disk was wiped.
+    /// An entry that it stored durably, even if its disk was wiped since.
     fn entry(&self, node: NodeId, entry: EntryId) -> Option<&EntryData>;
 
     /// Starts a bookie that is down.
     ///
     /// # Errors
-    /// What it must never do; so for all that bookies do.
+    /// If the bookie violates an invariant.
     fn start(&mut self, node: NodeId, turn: &mut SimContext<'_, Self::Event>) -> Result<(), Violation>;
 
     fn crash(&mut self, node: NodeId, turn: &mut SimContext<'_, Self::Event>);
 
-    /// The disk of a bookie that is down is lost: it will start empty, and in limbo.
+    /// Wipes the disk of a stopped bookie, which will restart empty and in limbo.
     fn wipe(&mut self, node: NodeId);
 
-    /// The node is lost with all that it held, and never starts again.
+    /// Loses the node and all its data permanently.
     fn lose(&mut self, node: NodeId);
 
     /// # Errors
@@ -54,7 +54,7 @@ pub trait Bookies {
         turn: &mut SimContext<'_, Self::Event>,
     ) -> Result<(), Violation>;
 
-    /// Something that it planned happens.
+    /// Handles an event that the bookie scheduled.
     ///
     /// # Errors
     /// As [`Bookies::start`].
@@ -66,14 +66,14 @@ pub trait Bookies {
     ) -> Result<(), Violation>;
 }
 
-/// What a bookie wants.
+/// An action that a bookie requests from the simulator.
 #[derive(Debug)]
 pub(super) enum BookieAction<E> {
     Respond { client: usize, from: NodeId, response: BookieResponse },
     Schedule { at: u64, node: NodeId, event: E },
 }
 
-/// The moment in which a bookie does something.
+/// The context of one bookie step: time, randomness and the resulting actions.
 #[derive(Debug)]
 pub struct SimContext<'a, E> {
     /// Microseconds of simulated time.
@@ -84,17 +84,17 @@ pub struct SimContext<'a, E> {
 }
 
 impl<E> SimContext<'_, E> {
-    /// The time as machines are told it.
+    /// The current time as passed to state machines.
     pub fn clock(&self) -> Now {
         Now { mono: Mono(self.now * 1_000), wall_ms: self.now / 1_000 }
     }
 
-    /// When a disk is done with what begins now.
+    /// The completion time of a disk operation that starts now.
     pub fn disk_done_at(&mut self) -> u64 {
         self.now + 1 + self.rng.below(self.sync_max)
     }
 
-    /// Has [`Bookies::handle`] called.
+    /// Schedules a call of [`Bookies::handle`].
     pub fn schedule(&mut self, at: u64, node: NodeId, event: E) {
         self.actions.push(BookieAction::Schedule { at, node, event });
     }
@@ -104,11 +104,11 @@ impl<E> SimContext<'_, E> {
     }
 }
 
-/// Bookies as they should be, without disks.
+/// Correct bookies without disks.
 #[derive(Debug)]
 pub struct ModelBookies {
     bookies: BTreeMap<NodeId, ModelBookie>,
-    /// Whether a bookie without its disk denies what it may have had.
+    /// Whether a wiped bookie denies entries that it may have had (a seeded bug).
     denies: bool,
 }
 
@@ -124,7 +124,7 @@ impl ModelBookies {
 }
 
 impl Bookies for ModelBookies {
-    /// The oldest write of this life is durable.
+    /// Completion of the oldest journal write of this incarnation.
     type Event = u64;
 
     fn is_up(&self, node: NodeId) -> bool {

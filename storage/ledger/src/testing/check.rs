@@ -1,4 +1,4 @@
-//! Judges a run from outside: what was promised to the writer's owner against what the bookies and the store hold.
+//! The invariant checker: compares the writer's confirmations with the contents of the bookies and the store.
 //!
 //! **Invariants**
 //! - C1  entries are confirmed in order, each once, with the context they were added under.
@@ -6,18 +6,18 @@
 //! - C3  nothing above a closed ledger's last entry was or will ever be confirmed.
 //! - C4  when a ledger is closed, each of its entries is durable on an ack quorum of its write set, with the content
 //!   that was written.
-//! - C5  every recovery reports the end that the store has.
+//! - C5  every recovery reports the last entry that the store has.
 //! - C6  every add ends confirmed or unknown, never both, never neither.
-//! - C7  when a recovery reads, so many bookies of the current ensemble are fenced that no ack quorum is left.
-//! - C8  when a recovery (the only one) closes a ledger, so many bookies are fenced without the next entry that it can
+//! - C7  when a recovery reads, enough bookies of the current ensemble are fenced that no ack quorum is left.
+//! - C8  when a recovery (the only one) closes a ledger, enough bookies are fenced without the next entry that it can
 //!   never be confirmed.
-//! - C9  the LAC that travels with an add is durable on an ack quorum of its write set, as the store knows it.
+//! - C9  the LAC carried by an add is durable on an ack quorum of its write set according to the stored metadata.
 
 use super::Bookies;
 use crate::{LedgerMetadata, LedgerState, VACANT};
 use base::{EntryData, EntryId};
 
-/// What was broken, with the number of the invariant.
+/// A description of a violated invariant, with its number.
 pub type Violation = String;
 
 #[derive(Debug, Default)]
@@ -60,7 +60,7 @@ impl Checker {
         Ok(())
     }
 
-    /// The entries up to `last` are where `metadata` says they are (C2, C4, C9).
+    /// Checks that the entries in `range` are stored where `metadata` says (C2, C4, C9).
     pub(super) fn check_replicas(
         &self,
         metadata: &LedgerMetadata,
@@ -112,7 +112,7 @@ impl Checker {
 /// C7: at the moment of a recovery's read.
 pub(super) fn check_fenced(metadata: &LedgerMetadata, bookies: &impl Bookies) -> Result<(), Violation> {
     let ensemble = &metadata.last_fragment().bookies;
-    // On a vacant seat nobody can take an entry.
+    // A vacant slot cannot accept an entry.
     let fenced = ensemble.iter().filter(|node| **node == VACANT || bookies.is_fenced(**node)).count();
     if u32::try_from(fenced).unwrap() < metadata.replication.fence_coverage() {
         return Err(format!("C7: a recovery reads while only {fenced} of {ensemble:?} are fenced"));

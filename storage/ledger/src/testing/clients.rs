@@ -1,4 +1,4 @@
-//! The machines under test: the writer, recoveries, and what all clients have in common.
+//! The simulated clients: the writer, recoveries, and their shared plumbing.
 
 use super::check::check_fenced;
 use super::plan::{READER, REPAIRERS, WRITER};
@@ -11,7 +11,7 @@ use base::{Effects, EntryData, Mono, NodeId, Now, OwnerId, RequestId};
 use bytes::Bytes;
 use wire::bookie::{BookieRequest, BookieResponse};
 
-/// Somebody who takes the ledger over, as often as it takes.
+/// A client that recovers the ledger, retrying until it succeeds.
 #[derive(Debug, Default)]
 pub(super) struct Recoverer {
     machine: Option<LedgerRecovery>,
@@ -96,7 +96,7 @@ impl<B: Bookies> World<B> {
     pub(super) fn start_recovery(&mut self, client: usize, metadata: VersionedMetadata) -> Result<(), Violation> {
         let attempts = self.recoverers[client - 1].attempts;
         let ids = RequestIds::new(OwnerId(u64::try_from(client).unwrap()), attempts);
-        // Every second one knows who is up: it leaves the others at once, and their seats vacant where nobody else is left.
+        // Every second client knows which bookies are up, and replaces the others at once or vacates their slots.
         let known = |node: &NodeId| self.bookies.is_up(*node) || client.is_multiple_of(2);
         let nodes = self.plan.nodes().filter(known).collect();
         let placement = Placement::new(nodes, self.plan.rng.fork("recovery"));
@@ -191,13 +191,13 @@ impl<B: Bookies> World<B> {
         Ok(())
     }
 
-    /// Sends what a machine asks for and answers its events.
+    /// Sends a state machine's requests and returns its events.
     pub(super) fn execute<E>(&mut self, client: usize, mut fx: Effects<LedgerEffect<E>>) -> Result<Vec<E>, Violation> {
         let mut events = Vec::new();
         for effect in fx.take() {
             match effect {
                 LedgerEffect::Bookie { to, request } => {
-                    // Where bookies are lost, copies cannot be counted until they are repaired (R3).
+                    // After bookies are lost, replicas cannot be counted until the repair is done (R3).
                     let counts = self.lost.is_empty();
                     if let (true, BookieRequest::Add { lac, .. }) = (counts, &request) {
                         self.check_replicas(&self.store.current.metadata, lac.0.max(0)..=lac.0)?; // C9

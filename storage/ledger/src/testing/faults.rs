@@ -1,4 +1,4 @@
-//! What goes wrong, and how everything is put right again.
+//! Fault injection and healing.
 
 use super::plan::Fault;
 use super::{Bookies, Violation, World};

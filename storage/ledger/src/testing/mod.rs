@@ -1,15 +1,15 @@
-//! A deterministic simulator of one ledger, for tests: a writer, up to three recoveries and two repairs at once, bookies, a
-//! metadata store, and a network and disks that do what they may.
+//! Deterministic simulator of one ledger, for tests: a writer, up to three recoveries and two concurrent repairs, bookies, a
+//! metadata store, and an unreliable network and disks.
 //!
-//! **What**  Every run follows from one seed: [`Plan`] draws the options and the faults, [`World`] plays them and judges. A run has a
-//! fault phase and a healed phase; then bookies are lost for good and repaired, and the whole ledger is read back. The bookies
-//! are whoever is [`Bookies`]: [`ModelBookies`] here, real ones on simulated disks in the simulator of regions.
+//! Each run is determined by one seed: [`Plan`] draws the options and faults, and [`World`] executes and checks them. A run has a
+//! fault phase and a healed phase; then bookies are lost permanently and repaired, and the whole ledger is read back. Any
+//! [`Bookies`] implementation works: [`ModelBookies`] here, real bookies on simulated disks in `sim`.
 //!
 //! **States**  faults → healed → closed → bookies lost → repaired → read back
 //!
-//! **Invariants** checked (see `check`): B1–B8 of the crate, by observation from outside; R1–R4 of `repair`.
+//! **Invariants** checked (see `check`): B1–B8 of the crate, by external observation; R1–R4 of `repair`.
 //!
-//! **Not here**  Chains of ledgers (`managed`), whole regions.
+//! **Out of scope**  Ledger chains (`managed`), whole regions.
 
 #![expect(clippy::unwrap_used, reason = "only for tests: what cannot be is a failure of the test itself")]
 
@@ -70,9 +70,9 @@ pub struct World<B: Bookies> {
     queue: BTreeMap<(u64, u64), Event<B::Event>>,
     ticks: BTreeMap<usize, u64>,
     bookies: B,
-    /// What came for bookies while they were frozen.
+    /// Events queued for frozen bookies.
     frozen_bookies: BTreeMap<NodeId, Vec<Event<B::Event>>>,
-    /// Bookies that were lost for good.
+    /// Permanently lost bookies.
     lost: BTreeSet<NodeId>,
     store: ModelStore,
     writer: LedgerWriter,
@@ -82,7 +82,7 @@ pub struct World<B: Bookies> {
     reader: Option<LedgerReader>,
     read_next: EntryId,
     cuts: BTreeSet<(usize, NodeId)>,
-    /// What came for the writer while it was frozen.
+    /// Events queued for the writer while it is frozen.
     frozen: Option<Vec<Event<B::Event>>>,
     healed: bool,
     added: u64,
@@ -91,7 +91,7 @@ pub struct World<B: Bookies> {
 }
 
 impl<B: Bookies> World<B> {
-    /// `trace`: whether what happens is written down.
+    /// `trace`: whether to record the events.
     pub fn new(mut plan: Plan, bookies: B, trace: bool) -> Self {
         let mut placement = Placement::new(plan.nodes().collect(), plan.rng.fork("writer"));
         let ensemble = placement.pick_ensemble(plan.replication.ensemble()).unwrap();
@@ -138,10 +138,10 @@ impl<B: Bookies> World<B> {
         self.trace.unwrap_or_default()
     }
 
-    /// Faults, healing, the end of writing and recovering, late actions of the old writer, repairs, reading back.
+    /// Runs all phases: faults, healing, close or recovery, late actions of the old writer, repairs, reading back.
     ///
     /// # Errors
-    /// What was broken.
+    /// The violated invariant.
     pub fn run(&mut self) -> Result<(), Violation> {
         for node in self.plan.nodes() {
             self.with_bookies(|bookies, cx| bookies.start(node, cx))?;
@@ -234,7 +234,7 @@ impl<B: Bookies> World<B> {
 
     // Bookies and network.
 
-    /// Has bookies do something, and does what they want.
+    /// Runs one bookie step and executes the resulting actions.
     fn with_bookies(
         &mut self,
         act: impl FnOnce(&mut B, &mut SimContext<'_, B::Event>) -> Result<(), Violation>,
@@ -279,7 +279,7 @@ impl<B: Bookies> World<B> {
             let outcome = MetadataOutcome::Unavailable;
             self.push(self.now + delay, Event::FromStore { client, id, outcome });
             if self.plan.rng.percent(50) {
-                return; // It never arrives; otherwise it arrives although the client was told that nothing is known.
+                return; // Lost. Otherwise the request is applied although the client got `Unavailable`.
             }
         }
         let delay = self.delay();
@@ -304,7 +304,7 @@ impl<B: Bookies> World<B> {
     }
 }
 
-/// The client to which an event happens.
+/// The client that an event is addressed to.
 fn event_client<E>(event: &Event<E>) -> Option<usize> {
     match event {
         Event::ToClient { client, .. } | Event::FromStore { client, .. } | Event::Tick { client } => Some(*client),

@@ -1,4 +1,4 @@
-//! What happens in one run, drawn from its seed: sizes, fault rates, and a timetable of faults.
+//! The plan of one run, drawn from its seed: sizes, fault rates and a fault schedule.
 
 use crate::{RecoveryOptions, RepairOptions, ReplicationConfig, Seeded, WriterOptions};
 use base::{NodeId, Rng};
@@ -9,7 +9,7 @@ use std::time::Duration;
 pub(super) const WRITER: usize = 0;
 /// Clients that repair have numbers from here on.
 pub(super) const REPAIRERS: usize = 10;
-/// The reader of the end.
+/// The client that reads the ledger back at the end.
 pub(super) const READER: usize = 9;
 
 #[derive(Clone, Copy, Debug)]
@@ -27,22 +27,22 @@ pub(super) enum Fault {
         client: usize,
         node: NodeId,
     },
-    /// The writer stands still.
+    /// Pauses the writer.
     Freeze,
     Thaw,
     FreezeBookie(NodeId),
     ThawBookie(NodeId),
     ReadOnly(NodeId),
     Writable(NodeId),
-    /// The writer is told which bookies are up.
+    /// Passes the set of live bookies to the writer.
     Announce,
-    /// A repair under way dies and is started again.
+    /// Kills a running repair and restarts it.
     KillRepair {
         client: usize,
     },
 }
 
-/// What happens in one run. All times are microseconds of simulated time.
+/// The parameters of one run. All times are microseconds of simulated time.
 #[derive(Debug)]
 pub struct Plan {
     pub(super) rng: Rng,
@@ -54,12 +54,12 @@ pub struct Plan {
     pub(super) sync_max: u64,
     pub(super) drop_percent: u64,
     pub(super) duplicate_percent: u64,
-    /// Metadata requests or answers that get lost.
+    /// Percentage of metadata requests or responses that are lost.
     pub(super) store_loss_percent: u64,
     pub(super) writer: WriterOptions,
     pub(super) recovery: RecoveryOptions,
     pub(super) takeovers: Vec<u64>,
-    /// When each repairer starts, and which bookie it takes for lost.
+    /// When each repairer starts, and which bookie it considers lost.
     pub(super) repairs: Vec<(u64, NodeId)>,
     pub(super) repair: RepairOptions,
     pub(super) writer_closes: bool,
@@ -71,7 +71,7 @@ pub struct Plan {
     pub(super) heal_at: u64,
 }
 
-/// From the end of adding until everything is put right.
+/// Time from the last add until all faults are healed.
 const HEALED_AFTER: u64 = 200_000;
 /// Ensemble, write quorum, ack quorum.
 const CONFIGS: [(u32, u32, u32); 8] =
@@ -137,7 +137,7 @@ impl Plan {
         plan
     }
 
-    /// Some bookies stand still for a while as well.
+    /// Also pauses some bookies for a while.
     #[must_use]
     pub fn with_frozen_bookies(mut self, seed: u64) -> Self {
         let (mut rng, busy) = (Rng::new(seed).fork("frozen bookies"), self.heal_at - HEALED_AFTER);
@@ -149,18 +149,18 @@ impl Plan {
         self
     }
 
-    /// The metadata store takes every change, whatever it was made of.
+    /// Makes the metadata store accept every put, regardless of its expected version.
     #[must_use]
     pub fn with_unchecked_versions(self) -> Self {
         Self { store_ignores_versions: true, ..self }
     }
 
-    /// The bookies that there are.
+    /// All bookies.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=self.bookies).map(NodeId)
     }
 
-    /// The mistake that is planted.
+    /// The seeded bug.
     pub fn seeded(&self) -> Seeded {
         self.writer.seeded
     }
@@ -192,7 +192,7 @@ impl Plan {
         }
     }
 
-    /// Half of the runs repair while others write and recover; often two at once, who need not agree on who is lost.
+    /// Half of the runs repair during writes and recoveries, often with two repairers that may disagree on the lost bookie.
     fn draw_repairs(&mut self, rng: &mut Rng, busy: u64) {
         let lost = NodeId(rng.range(1, self.bookies));
         for client in 0..*rng.pick(&[0, 0, 1, 2]).unwrap() {

@@ -1,4 +1,4 @@
-//! Reads the closed ledger back, entry by entry.
+//! Final verification: reads the whole closed ledger back.
 
 use super::plan::READER;
 use super::{Bookies, LEDGER, LIVENESS_US, Violation, World};
@@ -7,7 +7,7 @@ use base::{Effects, EntryId, NodeId, Now, OwnerId};
 use std::time::Duration;
 
 impl<B: Bookies> World<B> {
-    /// Each time another bookie is asked first.
+    /// Reads the ledger once per preferred bookie.
     pub(super) fn read_back(&mut self) -> Result<(), Violation> {
         let left = self.plan.nodes().filter(|node| !self.lost.contains(node));
         let preferred: Vec<_> = [None].into_iter().chain(left.map(Some)).collect();

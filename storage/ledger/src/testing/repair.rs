@@ -1,13 +1,13 @@
-//! Repairers: machines that replace bookies which they take for lost, two at once, killed and started again.
+//! Simulated repairers: replace the bookies that they consider lost, run concurrently, and are killed and restarted.
 //!
-//! **What**  In the fault phase a repairer may be wrong about who is lost. After it, bookies are really lost, with all that
-//! they held, and what the ack quorum paid for must hold again: as many more may go, and everything is still read.
+//! In the fault phase a repairer may be wrong about which bookie is lost. Afterwards bookies are really lost with all their data,
+//! and the repair must restore the ack quorum's guarantee: as many more may fail without losing an entry.
 //!
 //! **Invariants** checked
-//! - R1  whenever a repair changes the metadata, every entry of the fragment has its ack quorum where it says (LedgerRepair I2).
+//! - R1  after a repair's metadata change, every entry of the fragment has its ack quorum as listed (LedgerRepair I2).
 //! - R2  a repair changes only bookies of one settled fragment (LedgerRepair I1, I3; `store`).
-//! - R3  after the repair of lost bookies every entry has its ack quorum among those that are left.
-//! - R4  in a healed world a repair ends.
+//! - R3  after the repair of lost bookies every entry has its ack quorum among the remaining ones.
+//! - R4  once all faults are healed, a repair terminates.
 
 use super::plan::REPAIRERS;
 use super::store::repaired;
@@ -36,7 +36,7 @@ impl<B: Bookies> World<B> {
         }
     }
 
-    /// Starts a repairer on what the store has now.
+    /// Starts a repairer on the current metadata.
     pub(super) fn start_repair(&mut self, client: usize) -> Result<(), Violation> {
         let (metadata, now, options) = (self.store.current.clone(), self.now(), self.plan.repair);
         let spare = self.plan.nodes().filter(|node| !self.lost.contains(node)).collect();
@@ -52,7 +52,7 @@ impl<B: Bookies> World<B> {
         self.repair_effects(client, fx)
     }
 
-    /// The process of a repairer dies; another one starts over.
+    /// Kills a repairer and schedules its restart.
     pub(super) fn kill_repair(&mut self, client: usize) {
         let Some(repairer) = self.repairers.get_mut(client - REPAIRERS) else { return };
         if repairer.machine.take().is_some() && !repairer.done {
@@ -76,7 +76,7 @@ impl<B: Bookies> World<B> {
     fn repair_effects(&mut self, client: usize, fx: Effects<LedgerEffect<RepairEvent>>) -> Result<(), Violation> {
         for event in self.execute(client, fx)? {
             match event {
-                // Whoever is the only one left cannot be replaced; R3 sees it where it matters.
+                // No spare bookie is left; R3 catches the cases where that matters.
                 RepairEvent::Done { .. } | RepairEvent::Failed(RepairError::NoReplacement { .. }) => {
                     self.repairers[client - REPAIRERS].machine = None;
                     self.repairers[client - REPAIRERS].done = true;
@@ -92,7 +92,7 @@ impl<B: Bookies> World<B> {
         self.schedule_tick(client, deadline)
     }
 
-    /// R1, after a step of the metadata.
+    /// Checks R1 after a metadata update.
     pub(super) fn check_repaired(&self, before: &LedgerMetadata) -> Result<(), Violation> {
         let after = &self.store.current.metadata;
         let Some((old, parts)) = repaired(before, after) else { return Ok(()) };
@@ -105,7 +105,7 @@ impl<B: Bookies> World<B> {
         Ok(())
     }
 
-    /// Bookies are lost for good, repairers work and die; then as many more are lost.
+    /// Loses bookies permanently, repairs with crashing repairers, then loses as many again.
     pub(super) fn lose_and_repair(&mut self) -> Result<(), Violation> {
         let (replication, end) = (self.plan.replication, self.store.closed_at().unwrap_or(EntryId::NONE));
         let losses = u64::from(replication.ack_quorum() - 1);

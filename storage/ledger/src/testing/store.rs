@@ -7,7 +7,7 @@ use base::EntryId;
 #[derive(Debug)]
 pub(super) struct ModelStore {
     pub(super) current: VersionedMetadata,
-    /// Whether it takes changes of any version: a mistake of whoever keeps the metadata.
+    /// Whether puts are accepted regardless of their version: a seeded bug of the metadata store.
     pub(super) ignores_versions: bool,
 }
 
@@ -16,7 +16,7 @@ impl ModelStore {
         MetadataOutcome::Current(Some(self.current.clone()))
     }
 
-    /// Applies a compare-and-put and judges the step that it makes.
+    /// Applies a compare-and-put and checks the transition.
     pub(super) fn cas(&mut self, version: u64, metadata: LedgerMetadata) -> Result<MetadataOutcome, Violation> {
         if version != self.current.version && !self.ignores_versions {
             return Ok(MetadataOutcome::Conflict { actual: Some(self.current.clone()) });
@@ -32,7 +32,7 @@ impl ModelStore {
     }
 }
 
-/// The fragment of before that a repair changed, and what stands in its place: the same one with other bookies, or parts of it.
+/// The fragment that a repair changed, and the fragments that replace it.
 pub(super) fn repaired<'a>(
     before: &'a LedgerMetadata,
     after: &'a LedgerMetadata,
@@ -53,7 +53,7 @@ fn is_repair(before: &LedgerMetadata, after: &LedgerMetadata) -> bool {
     repaired(before, after).is_some_and(|(fragment, _)| before.settled_end(fragment.first_entry).is_some())
 }
 
-/// Below the last fragment seats may only become vacant. A recovery's close may drop fragments at the end.
+/// Below the last fragment, slots may only become vacant. A recovery's close may drop fragments at the end.
 fn preserves_history(before: &LedgerMetadata, after: &LedgerMetadata) -> bool {
     let end = before.last_fragment().first_entry;
     let firsts = before.fragments.iter().chain(&after.fragments).map(|fragment| fragment.first_entry);
@@ -64,7 +64,7 @@ fn preserves_history(before: &LedgerMetadata, after: &LedgerMetadata) -> bool {
     })
 }
 
-/// A ledger's metadata goes only forward.
+/// Checks that a metadata transition is legal.
 fn check_step(before: &LedgerMetadata, after: &LedgerMetadata) -> Result<(), Violation> {
     after.check().map_err(|error| format!("B7: invalid metadata: {error}"))?;
     let legal = match (before.state, after.state) {

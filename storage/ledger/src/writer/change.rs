@@ -1,15 +1,15 @@
-//! The ensemble change: puts other bookies, or nobody, in the place of suspects, in the middle of an open ledger.
+//! Ensemble change: replaces suspect bookies of an open ledger, or vacates their slots.
 //!
-//! **States**  none → proposed (compare-and-put under way) → won: new fragment in use, unconfirmed entries sent again;
-//! or → lost: fenced, or proposed anew when only older fragments were repaired meanwhile.
+//! **States**  none → proposed (compare-and-put in flight) → won: new fragment in use, unconfirmed entries resent; or → lost:
+//! fenced, or proposed again if only older fragments were repaired meanwhile.
 //!
 //! **Invariants**
 //! - I1  the new fragment starts at LAC + 1 as of the proposal; entries confirmed later have their ack quorum among the
-//!   bookies that stay (LedgerWriter I7).
-//! - I2  every unconfirmed entry goes to the new bookies of its write set before anything is counted from them.
-//! - I3  what was confirmed without a bookie that leaves names it no longer: the metadata says which copies lack.
-//! - I4  the new fragment names the newcomers for what was confirmed since the proposal: they get that too, as far as it was
-//!   kept, at most [`KEPT_BYTES_MAX`] and [`KEPT_ENTRIES_MAX`]. What was not kept they owe, as the next change or the close says.
+//!   remaining bookies (LedgerWriter I7).
+//! - I2  every unconfirmed entry goes to the new bookies of its write set before their acks are counted.
+//! - I3  a replaced bookie is not listed for entries confirmed without it, so the metadata shows the missing replicas.
+//! - I4  the new fragment lists the new bookies for entries confirmed since the proposal, so those are sent to them too,
+//!   up to [`KEPT_BYTES_MAX`] and [`KEPT_ENTRIES_MAX`]. The next change or the close records the rest as missing.
 //!
 //! **Tests**  `writer/tests.rs`; the simulator in `tests/`.
 
@@ -22,11 +22,11 @@ use crate::{
 use base::{EntryData, EntryId, Mono, Now, RequestId};
 use std::time::Duration;
 
-/// Bytes of the entries kept for newcomers: what a busy topic confirms while the metadata answers …
+/// Maximum bytes buffered for the new bookies: about what a busy topic confirms during one metadata update.
 const KEPT_BYTES_MAX: usize = 1 << 20;
-/// … and their number.
+/// Maximum number of entries buffered for the new bookies.
 const KEPT_ENTRIES_MAX: usize = 1_000;
-/// How long an idle ledger keeps a bookie that is away.
+/// How long an idle ledger keeps an unavailable bookie.
 const IDLE_MAX: Duration = Duration::from_secs(10);
 
 /// A proposed ensemble and the slots in which it differs.
@@ -44,7 +44,7 @@ impl EnsembleChange {
         self.replaced
     }
 
-    /// The entry is confirmed by those who stay (I4).
+    /// Buffers an entry that the remaining bookies confirmed (I4).
     pub(super) fn keep(&mut self, entry: EntryId, data: EntryData) {
         let bytes = self.kept_bytes.saturating_add(data.len());
         if bytes <= KEPT_BYTES_MAX && self.kept.len() < KEPT_ENTRIES_MAX {
@@ -64,8 +64,8 @@ impl EnsembleChange {
 }
 
 impl LedgerWriter {
-    /// Proposes another ensemble when there are suspects and spare bookies, or suspects that are away. Otherwise the suspects
-    /// stay: their entries are sent again at each deadline, and the ledger goes on with the copies it gets.
+    /// Proposes a new ensemble if there are suspects and spare bookies, or unavailable suspects. Otherwise the suspects stay:
+    /// their entries are resent at each deadline, and the ledger continues with the acks it gets.
     pub(super) fn start_change(&mut self, now: Now, fx: &mut WriterEffects) {
         match self.phase {
             Phase::Open | Phase::Draining if self.change.is_none() => (),
@@ -92,7 +92,7 @@ impl LedgerWriter {
         self.slots.begin_replace(replaced);
     }
 
-    /// The metadata with the seats of those who leave vacant for what was confirmed without them since they sat down (I3).
+    /// The metadata with the `leaving` slots vacated for the entries that were confirmed without their ack (I3).
     pub(super) fn with_unacked_vacated(&self, leaving: SlotSet) -> LedgerMetadata {
         let mut metadata = self.metadata.clone();
         for (node, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
@@ -103,8 +103,8 @@ impl LedgerWriter {
         metadata
     }
 
-    /// Finds the seats whose bookies are not available, and whether somebody waits for another ensemble. An idle ledger waits
-    /// a while: its bookie may come back before it has missed anything.
+    /// Marks the slots of unavailable bookies and returns whether an ensemble change is urgent. An idle ledger waits a while,
+    /// because its bookie may return before it has missed anything.
     pub(super) fn check_availability(&mut self, now: Now) -> bool {
         let mut urgent = false;
         for (node, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
@@ -154,12 +154,12 @@ impl LedgerWriter {
             LedgerState::Open if actual.metadata.last_fragment() == change.cas.proposed().last_fragment() => {
                 self.use_ensemble(now, actual, change.replaced, change.kept, fx);
             }
-            // Only older fragments differ: a repair. The same change again, upon what stands there now.
+            // Only older fragments differ, due to a repair. Propose the same change on the current metadata.
             LedgerState::Open if actual.metadata.last_fragment() == self.metadata.last_fragment() => {
                 self.adopt(actual);
                 self.slots.suspect(change.replaced);
                 self.start_change(now, fx);
-                self.close_when_drained(now, fx); // Nobody need leave any more: a close waited for this change.
+                self.close_when_drained(now, fx); // If no change is needed any more, a waiting close can proceed.
             }
             // A recovery has begun or has ended (B7).
             LedgerState::Open | LedgerState::InRecovery | LedgerState::Closed { .. } => self.become_fenced(fx),
@@ -186,7 +186,7 @@ impl LedgerWriter {
         );
         self.adopt(won);
         self.slots.replace(replaced);
-        // Confirmed since the proposal by those who stay.
+        // Entries that the remaining bookies confirmed since the proposal.
         for entry in (start.0..self.pending.first().0).map(EntryId) {
             let occupied = replaced.without(self.metadata.last_fragment().vacant());
             self.slots.record_confirmed(entry, self.metadata.replication.write_set(entry).intersection(occupied));

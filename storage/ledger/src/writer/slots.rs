@@ -1,13 +1,13 @@
-//! Watches the bookies of the current ensemble: who owes an answer, and since when.
+//! Failure detection for the bookies of the current ensemble.
 //!
-//! **What**  An entry leaves the pending window at its ack quorum, so a dead bookie beyond the quorum would go unnoticed
-//! there. Here every slot has the last entry sent and the last acknowledged; a slot that owes one and stays silent for
-//! the add timeout becomes a suspect. What was confirmed without a slot's acknowledgement is remembered until that comes, so
-//! that the metadata can say which copies lack.
+//! An entry leaves the pending window at its ack quorum, so a dead bookie beyond the quorum would go unnoticed there. This module
+//! tracks the last entry sent to and acknowledged by each slot; a slot with an outstanding add that does not respond within the
+//! add timeout becomes a suspect. Entries confirmed without a slot's ack are tracked until the ack arrives, so that the metadata
+//! can record missing replicas.
 //!
 //! **Invariants**
-//! - I1  a slot that owes nothing is never waited for.
-//! - I2  any acknowledgement clears the suspicion: only silence and refusal make a suspect, and being away.
+//! - I1  a slot without outstanding adds has no timeout.
+//! - I2  any ack clears the suspicion: only a timeout, a rejection or unavailability makes a suspect.
 
 use super::unacked::UnackedRuns;
 use crate::{ReplicationConfig, SlotSet};
@@ -18,7 +18,7 @@ use std::time::Duration;
 struct Slot {
     sent_up_to: EntryId,
     acked_up_to: EntryId,
-    /// Since when it owes an answer without having given any.
+    /// Since when an add has been outstanding without any response.
     waiting_since: Option<Mono>,
     unacked: UnackedRuns,
 }
@@ -39,7 +39,7 @@ impl Slot {
 pub(super) struct SlotMonitor {
     slots: Vec<Slot>,
     suspects: SlotSet,
-    /// Slots whose bookies are away, or where nobody sits.
+    /// Slots that are vacant or whose bookies are unavailable.
     absent: SlotSet,
     replication: ReplicationConfig,
     timeout: Duration,
@@ -54,7 +54,7 @@ impl SlotMonitor {
     pub(super) fn record_sent(&mut self, now: Mono, slot: u32, entry: EntryId) {
         if let Some(slot) = self.slot_mut(slot) {
             slot.sent_up_to = slot.sent_up_to.max(entry);
-            // An old entry sent again is watched by its own deadline.
+            // A resent old entry has its own deadline.
             if slot.acked_up_to < slot.sent_up_to {
                 slot.waiting_since = slot.waiting_since.or(Some(now));
             }
@@ -90,18 +90,17 @@ impl SlotMonitor {
         slot.into_iter().flat_map(|slot| slot.unacked.runs())
     }
 
-    /// The slot's bookie is away.
+    /// Marks the slot's bookie as unavailable.
     pub(super) fn suspect_absent(&mut self, slot: u32) {
         self.absent.insert(slot);
     }
 
-    /// The slot's bookie is not, or no longer, away.
+    /// Marks the slot's bookie as available.
     pub(super) fn clear_absence(&mut self, slot: u32) {
         self.absent.remove(slot);
     }
 
-    /// Makes suspects of the slots that have been silent for the timeout. They are waited for again from the next
-    /// entry on, so that an idle ledger has no deadline.
+    /// Marks timed-out slots as suspects. Their timer restarts only with the next entry, so that an idle ledger has no deadline.
     pub(super) fn check_timeouts(&mut self, now: Mono) {
         for (slot, index) in self.slots.iter_mut().zip(0..) {
             if slot.waiting_since.is_some_and(|since| since + self.timeout <= now) {
@@ -112,7 +111,7 @@ impl SlotMonitor {
         }
     }
 
-    /// Other bookies are proposed for these slots: nobody waits for those who leave. What they owe is still to be said.
+    /// Stops the timers of slots whose replacement is proposed. Their unacked entries are kept for the metadata.
     pub(super) fn begin_replace(&mut self, slots: SlotSet) {
         (self.suspects, self.absent) = (self.suspects.without(slots), self.absent.without(slots));
         for slot in slots.iter() {
@@ -122,7 +121,7 @@ impl SlotMonitor {
         }
     }
 
-    /// Other bookies stand in these slots now.
+    /// Resets slots that now have new bookies.
     pub(super) fn replace(&mut self, slots: SlotSet) {
         self.suspects = self.suspects.without(slots);
         self.absent = self.absent.without(slots);

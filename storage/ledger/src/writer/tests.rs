@@ -1,4 +1,4 @@
-//! The writer against tables of events and against a naive model of the LAC.
+//! Table-driven tests of the writer, and a property test against a naive model of the LAC.
 
 mod replicas;
 
@@ -23,7 +23,7 @@ struct Setup {
     fx: WriterEffects,
 }
 
-/// What a test looks at of an effect.
+/// The parts of an effect that tests assert on.
 #[derive(Debug, PartialEq, Eq)]
 enum Seen {
     Add { to: u64, entry: i64, lac: i64 },
@@ -66,7 +66,7 @@ impl Setup {
         self.respond(1, from, entry, AddOutcome::Stored);
     }
 
-    /// Answers the metadata request that is under way and returns it.
+    /// Responds to the pending metadata request and returns its proposal.
     fn respond_metadata(&mut self, at: u64, outcome: MetadataOutcome) -> Option<LedgerMetadata> {
         let effects = self.fx.take();
         let (id, proposed) = effects
@@ -367,7 +367,7 @@ fn an_unavailable_bookie_vacates_its_slot_and_gets_it_back() {
     }
     setup.stored(2, 1);
     setup.seen();
-    // Entry 1 was confirmed without bookie 3, which goes away.
+    // Entry 1 was confirmed without bookie 3, which now becomes unavailable.
     setup.writer.set_available(ms(1), nodes(&[1, 2]), &mut setup.fx);
     let left = setup.respond_metadata(2, MetadataOutcome::Committed { version: 2 }).unwrap();
     let vacant = Fragment { first_entry: EntryId(1), bookies: vec![NodeId(1), NodeId(2), VACANT] };
@@ -438,7 +438,7 @@ fn a_close_proceeds_when_a_conflicting_change_is_no_longer_needed() {
 }
 
 proptest! {
-    /// Acks in any order, doubled and foreign ones among them: the LAC is the longest prefix of entries with a quorum.
+    /// With acks in any order, including duplicate and foreign ones, the LAC is the longest prefix with a quorum.
     #[test]
     fn the_lac_is_the_longest_prefix_with_an_ack_quorum(
         config in 0usize..4,

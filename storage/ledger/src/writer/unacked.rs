@@ -1,11 +1,11 @@
 //! The confirmed entries that one bookie of the ensemble has not acknowledged.
 //!
-//! **What**  Runs of entries. A slow bookie's run moves along with it, that of a dead one grows at its end, an entry that was
-//! lost on the way leaves a run of its own behind.
+//! Stored as runs of entries. A slow bookie's run slides forward, a dead bookie's run grows at its end, and a lost add leaves a
+//! separate run behind.
 //!
 //! **Invariants**
-//! - I1  no entry that was acknowledged is in a run: its copy may be one of the ack quorum, and must stay named.
-//! - I2  at most [`RUNS_MAX`] runs are kept. What would need more is not remembered; only a check of the bookies finds it.
+//! - I1  no acknowledged entry is in a run: its replica may be part of the ack quorum and must stay in the metadata.
+//! - I2  at most [`RUNS_MAX`] runs are kept. Further ones are dropped; only a check of the bookies finds them.
 
 use base::EntryId;
 use std::collections::VecDeque;
@@ -19,8 +19,8 @@ pub(super) struct UnackedRuns {
 }
 
 impl UnackedRuns {
-    /// `entry` is confirmed, above all that were inserted before. `previous` is the last one below it of which this slot is
-    /// to have a copy: what lies between the two is of other slots alone.
+    /// Adds a confirmed `entry`, which is above all earlier ones. `previous` is this slot's preceding entry in the striping;
+    /// entries between the two belong only to other slots.
     pub(super) fn insert(&mut self, previous: EntryId, entry: EntryId) {
         let adjoins = |last: &EntryId| *last >= previous;
         if let Some((_, last)) = self.runs.back_mut().filter(|(_, last)| adjoins(last)) {
@@ -31,7 +31,7 @@ impl UnackedRuns {
         assert!(self.runs.len() <= RUNS_MAX, "Owed I2: {} runs", self.runs.len());
     }
 
-    /// `entry` is acknowledged.
+    /// Removes an acknowledged entry.
     pub(super) fn remove(&mut self, entry: EntryId) {
         let index = self.runs.partition_point(|(_, last)| *last < entry);
         let Some((first, last)) = self.runs.get(index).copied().filter(|(first, _)| *first <= entry) else { return };

@@ -1,6 +1,6 @@
-//! Thousands of seeds of one ledger over model bookies (`ledger::testing`).
+//! Simulation of one ledger on model bookies (`ledger::testing`), over thousands of seeds.
 //!
-//! `seeded.rs` switches on one known bug after the other and demands that the checks notice.
+//! `seeded.rs` enables each known bug in turn and requires that the checks detect it.
 
 mod seeded;
 
@@ -13,16 +13,16 @@ fn world(seed: u64, seeded: Seeded, trace: bool) -> World<ModelBookies> {
     World::new(plan, bookies, trace)
 }
 
-/// Plays one seed; the violation or the trace.
+/// Runs one seed; returns the trace or the violation.
 fn run_seed(seed: u64, seeded: Seeded, trace: bool) -> Result<Vec<String>, String> {
     let mut world = world(seed, seeded, trace);
     world.run().map_err(|violation| format!("seed {seed}: {violation}"))?;
     Ok(world.into_trace())
 }
 
-/// Seeds that found a bug once.
-/// 67047: a recovery announced entries as confirmed in an ensemble that only it knew of; another recovery believed it and
-/// closed the ledger with one copy of them (WriteBack I3).
+/// Seeds that once found a bug.
+/// 67047: a recovery advanced the LAC over entries in an ensemble that only it knew; another recovery trusted that LAC and closed
+/// the ledger with a single replica of them (WriteBack I3).
 const PAST_FAILURES: [u64; 1] = [67_047];
 
 #[test]

@@ -1,14 +1,14 @@
-//! Switches on one known bug after the other and demands that the simulator notices each within a bounded number of seeds.
+//! Checks that the simulator detects each seeded bug within a bounded number of seeds.
 
 use crate::run_seed;
 use ledger::{Seeded, SeededBug};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Independent hunts per bug; the median of their lengths is printed.
+/// Independent searches per bug; their median length is printed.
 const HUNTS: u64 = 5;
 const SEEDS_MAX: u64 = 5_000;
 
-/// Seeds until the bug is noticed, by a check or by an assertion of a machine.
+/// The number of seeds until a check or an assertion detects the bug, and its message.
 fn hunt(bug: SeededBug, first_seed: u64) -> Option<(u64, String)> {
     (first_seed..first_seed + SEEDS_MAX).find_map(|seed| {
         let outcome = catch_unwind(AssertUnwindSafe(|| run_seed(seed, Seeded::with(bug), false)));

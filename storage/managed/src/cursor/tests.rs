@@ -1,4 +1,4 @@
-//! A cursor against a plain set of acknowledged messages.
+//! Property test of a cursor against a plain set of acknowledged messages.
 
 use super::{Cursor, CursorKind};
 use crate::AckSet;

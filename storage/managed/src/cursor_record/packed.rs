@@ -1,10 +1,11 @@
-//! The packed form of many acknowledgements, for snapshots of large cursors: about 2 bytes per range instead of 15.
+//! Packed encoding of acknowledgements, for snapshots of large cursors: about 2 bytes per range instead of 15.
 //!
-//! **What**  One operation holds ascending items of one ledger: tag, cursor id, ledger, then the items as a byte string. An item
-//! is its distance from the end of the item before, and a number `n`. An even `n` is a range of `n / 2 + 1` entries; an odd one is
-//! a partly acknowledged batch, followed by `n / 2` words. Decoding yields plain `Ack` and `Partial` operations.
+//! One operation holds ascending items of one ledger: tag, cursor id, ledger, then the items as a byte string. An item is its
+//! distance from the end of the previous item, and a number `n`. An even `n` is a range of `n / 2 + 1` entries; an odd one is a
+//! partly acknowledged batch, followed by `n / 2` words. Decoding yields plain `Ack` and `Partial` operations.
 //!
-//! Versions up to 8d82549 cannot read it, so it is written only for cursors that they cannot hold (`ManagedOptions::cursor_plain_max`).
+//! Versions up to 8d82549 cannot read it, so it is written only for cursors that they cannot hold
+//! (`ManagedOptions::cursor_plain_max`).
 
 use super::{CursorOp, PACKED, RecordError, put_bytes, put_head, put_varint, take_bytes, take_varint};
 use crate::{AckSet, Cursor};

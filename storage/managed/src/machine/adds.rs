@@ -10,7 +10,7 @@ use ledger::WriterEvent;
 
 impl ManagedLedger {
     /// Appends one entry. [`ManagedEvent::Persisted`] with `ctx` follows, in the order of the adds; or
-    /// [`ManagedEvent::AddsUnknown`]. While no ledger is open the entry waits, within the bounds of the options.
+    /// [`ManagedEvent::AddsUnknown`]. While no ledger is open the entry is queued, within the configured limits.
     ///
     /// # Errors
     /// [`AddRejected`]: nothing was written and no event follows.
@@ -45,9 +45,9 @@ impl ManagedLedger {
         }
     }
 
-    /// Readable entries at or after `from`: from memory when they are there, else by a read from the bookies. At least
-    /// one entry, at most `entries_max`, and about `bytes_max` bytes (the first entry always). A `from` that was trimmed
-    /// or lies behind the end of its ledger stands for the next entry.
+    /// Reads entries at or after `from`, from memory if possible and otherwise from the bookies: at least one, at most
+    /// `entries_max`, and about `bytes_max` bytes. If `from` was trimmed or lies beyond the end of its ledger, the read starts at
+    /// the next entry.
     pub fn read(&mut self, now: Now, from: Position, entries_max: u32, bytes_max: u64, fx: &mut Fx) -> Read {
         if !self.is_open() {
             return Read::Busy;
@@ -73,7 +73,7 @@ impl ManagedLedger {
         self.hits.1 += entries.iter().map(|entry| entry.data.len() as u64).sum::<u64>();
     }
 
-    /// How reads were served since this was last asked.
+    /// Read statistics since the last call.
     pub fn take_read_counts(&mut self) -> ReadCounts {
         let (hit_entries, hit_bytes) = std::mem::take(&mut self.hits);
         let (miss_entries, miss_bytes) = self.reads.take_fetched();
@@ -83,7 +83,7 @@ impl ManagedLedger {
 
     // ---- memory ----
 
-    /// What the tail ring may hold: the budget, of which blocks may take up to half.
+    /// The tail cache's limit: the budget minus the blocks, which may take up to half of it.
     fn ring_bytes_max(&self) -> u64 {
         let budget = self.cx.options.cache_bytes_max;
         budget - self.reads.blocks().bytes().min(budget / 2)
@@ -98,7 +98,7 @@ impl ManagedLedger {
         self.reads.blocks_mut().evict_to(blocks);
     }
 
-    /// New bound of the memory for cached entries; evicts at once.
+    /// Sets the memory budget for cached entries and evicts immediately.
     pub fn set_cache_budget(&mut self, bytes: u64) {
         self.cx.set_options(|options| options.cache_bytes_max = bytes);
         self.fit_cache();
@@ -116,7 +116,7 @@ impl ManagedLedger {
         self.cache.evict_to(bytes);
     }
 
-    /// Evicts from the tail what every cursor has acknowledged, down to `kept_bytes` for whoever comes next.
+    /// Evicts tail entries that every cursor has acknowledged, keeping `kept_bytes` for new readers.
     pub fn evict_consumed(&mut self, kept_bytes: u64) {
         if self.cache.bytes() > kept_bytes {
             let slowest = self.cursors.slowest();

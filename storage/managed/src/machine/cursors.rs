@@ -1,4 +1,4 @@
-//! Cursor operations: checked, applied in memory, made durable, answered.
+//! Cursor operations: validated, applied in memory, persisted, then completed.
 
 use super::{ManagedLedger, Phase};
 use crate::context::Fx;
@@ -13,13 +13,13 @@ use std::collections::BTreeMap;
 
 /// Longest cursor name, in bytes.
 const NAME_BYTES_MAX: usize = 4 << 10;
-/// Bytes that wait for the next record: beyond, operations are refused, so that the record fits an entry.
+/// Operations are rejected once this many bytes are queued, so that the next record fits in one entry.
 const RECORD_BYTES_MAX: usize = 1 << 20;
 /// All properties of one cursor, in bytes.
 const PROPERTIES_BYTES_MAX: usize = 64 << 10;
 
 impl ManagedLedger {
-    // ---- looking ----
+    // ---- queries ----
 
     /// All cursors, oldest first.
     pub fn cursors(&self) -> impl Iterator<Item = (CursorId, &Cursor)> + '_ {
@@ -43,8 +43,8 @@ impl ManagedLedger {
 
     // ---- operations ----
 
-    /// Creates a durable cursor with the mark-delete nearest to `mark_delete`; it is listed at once and durable with
-    /// `CursorDone { ctx }`. A refusal is reported the same way, and the id then names nothing.
+    /// Creates a durable cursor with the mark-delete nearest to `mark_delete`. It is listed immediately and durable at
+    /// `CursorDone { ctx }`. Errors are reported the same way; the returned id is then invalid.
     pub fn create_cursor(
         &mut self,
         now: Now,
@@ -64,7 +64,7 @@ impl ManagedLedger {
         id
     }
 
-    /// Creates a cursor that lives in memory only; its operations are answered at once and hold back no trimming.
+    /// Creates a non-durable cursor: its operations complete immediately, and it does not hold back trimming.
     pub fn create_volatile_cursor(
         &mut self,
         name: &str,
@@ -77,8 +77,8 @@ impl ManagedLedger {
         id
     }
 
-    /// Acknowledges everything up to `position`; with `partial`, `position` itself only so far that `partial` remains.
-    /// A position at or below the mark-delete changes nothing and succeeds.
+    /// Cumulative ack up to `position`. With `partial`, those messages of the batch at `position` stay unacknowledged. A position
+    /// at or below the mark-delete is a successful no-op.
     pub fn ack_up_to(
         &mut self,
         now: Now,
@@ -116,8 +116,8 @@ impl ManagedLedger {
         })
     }
 
-    /// Acknowledges single entries, each wholly or so far that its set remains (met with what is stored). All or
-    /// nothing: one entry that does not exist refuses the whole list.
+    /// Individual acks. An ack set lists the messages that stay unacknowledged and is intersected with the stored one. Atomic: if
+    /// any entry does not exist, the whole list is rejected.
     pub fn ack_each(&mut self, now: Now, id: CursorId, acks: &[(Position, Option<AckSet>)], ctx: u64, fx: &mut Fx) {
         let result = self.ops_each(id, acks);
         self.finish_op(now, id, result, ctx, fx);
@@ -141,16 +141,16 @@ impl ManagedLedger {
         Ok(ops)
     }
 
-    /// Moves the mark-delete to the place nearest to `to`, in either direction, and forgets all acknowledgements beyond
-    /// it. The lowest place is before the first readable entry, the highest the last confirmed one.
+    /// Moves the mark-delete to the position nearest to `to`, in either direction, and discards all individual acks. It is
+    /// clamped to the range from just before the first readable entry to the last confirmed one.
     pub fn reset_cursor(&mut self, now: Now, id: CursorId, to: Position, ctx: u64, fx: &mut Fx) {
         let to = self.chain.clamp(to);
         let result = self.check_cursor(id).map(|_| vec![CursorOp::Reset { id: id.0, to }]);
         self.finish_op(now, id, result, ctx, fx);
     }
 
-    /// Deletes the cursor; it is no longer listed. Never refused because the log is busy: its owner may have forgotten the
-    /// cursor by now, and there are only so many.
+    /// Deletes the cursor. Never rejected as busy: the owner may already have dropped its state for the cursor, and the number of
+    /// cursors is bounded.
     pub fn delete_cursor(&mut self, now: Now, id: CursorId, ctx: u64, fx: &mut Fx) {
         let listed = || self.cursors.get(id).ok_or(CursorError::NoSuchCursor { id: id.0 });
         let result = self.check_serving().and_then(|()| listed().map(|_| vec![CursorOp::Delete { id: id.0 }]));
@@ -227,9 +227,9 @@ impl ManagedLedger {
         Err(CursorError::NoSuchEntry { name, position, first, last })
     }
 
-    // ---- the common end ----
+    // ---- shared completion ----
 
-    /// Applies the operations, and answers now or when they are durable.
+    /// Applies the operations and completes them, immediately or once they are durable.
     fn finish_op(&mut self, now: Now, id: CursorId, ops: Result<Vec<CursorOp>, CursorError>, ctx: u64, fx: &mut Fx) {
         let done = |result| ManagedEffect::Event(ManagedEvent::CursorDone { ctx, result });
         let ops = match ops {

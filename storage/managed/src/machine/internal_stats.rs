@@ -1,16 +1,16 @@
-//! What operators see of a log's inside: the ledgers that are being written, and what is being done to ledgers.
+//! Internal statistics for operators: the open ledgers and the ledger operations in progress.
 
 use super::{ManagedLedger, Phase};
 use crate::CursorId;
 use crate::cursor_record::{CursorOp, RecordWriter};
 use base::EntryId;
 
-/// Ranges of a cursor that are encoded to learn their size; further ones count as large as these.
+/// The number of a cursor's ranges that are encoded to estimate the size of all of them.
 const RANGES_SAMPLED_MAX: usize = 256;
 /// The usual size of a range in the packed form.
 const PACKED_RANGE_BYTES: u64 = 2;
 
-/// What is under way with the ledgers of one log.
+/// The ledger operations in progress on one log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LedgerActivity {
     pub opens: bool,
@@ -18,7 +18,7 @@ pub struct LedgerActivity {
     pub closes_data: bool,
     pub creates_cursors: bool,
     pub closes_cursors: bool,
-    /// Copies of ledgers of either kind that bookies were told to delete.
+    /// Outstanding delete requests to bookies, for data and cursor ledgers.
     pub deletions: usize,
 }
 
@@ -30,13 +30,13 @@ impl ManagedLedger {
         LedgerActivity { opens, creates_data, closes_data, creates_cursors, closes_cursors, deletions }
     }
 
-    /// When the ledger that takes entries was made, Unix milliseconds; `None` while none is open.
+    /// The creation time of the open ledger, Unix milliseconds; `None` if none is open.
     pub fn open_ledger_created_ms(&self) -> Option<u64> {
         let (ledger, _) = self.appender.bookies()?;
         Some(self.appender.metadata_of(ledger)?.created_ms)
     }
 
-    /// The same of the cursor ledger, and its last entry.
+    /// The creation time and last entry of the open cursor ledger.
     pub fn open_cursor_ledger(&self) -> Option<(u64, EntryId)> {
         self.cursor_log.open_writer().map(|writer| (writer.metadata().created_ms, writer.last_confirmed()))
     }

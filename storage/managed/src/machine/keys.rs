@@ -1,5 +1,5 @@
-//! The keys of an encrypted log. They touch an entry twice: on its way to a ledger's writer (`append`), and where a block comes
-//! from a bookie (`reads`). Memory holds entries in clear; everything below sees ciphertext as bytes like any others.
+//! Encryption keys of a log. Entries are encrypted on the way to the ledger writer (`append`) and decrypted when a block arrives
+//! from a bookie (`reads`). The caches hold plaintext; lower layers treat the ciphertext as opaque bytes.
 
 use super::ManagedLedger;
 use crate::context::Fx;
@@ -8,8 +8,8 @@ use crypt::{KeyVersion, LogKeys};
 use std::sync::Arc;
 
 impl ManagedLedger {
-    /// What entries are encrypted and decrypted with from now on; `None`: new ones are stored in clear. A ledger is under one
-    /// version, so the next add begins a new one when that is another. With keys that have no version, adds wait.
+    /// Sets the keys; with `None`, new entries are stored in plaintext. A ledger uses one key version, so the next add rolls over
+    /// if the version changed. If the keys have no version, adds wait.
     pub fn set_keys(&mut self, now: Now, keys: Option<Arc<LogKeys>>, fx: &mut Fx) {
         if self.cx.keys.as_ref().map(Arc::as_ptr) != keys.as_ref().map(Arc::as_ptr) {
             self.cx.keys = keys;
@@ -17,7 +17,7 @@ impl ManagedLedger {
         }
     }
 
-    /// A version that a ledger is under and that the keys lack: its entries cannot be read. Opening, trimming and deleting need no key.
+    /// A key version that some ledger needs but that is missing, making it unreadable. Open, trim and delete need no key.
     pub fn missing_key(&self) -> Option<KeyVersion> {
         let mut versions = self.store.record().all_ledgers().filter_map(|ledger| Some(ledger.key?.version));
         versions.find(|version| !self.cx.keys.as_ref().is_some_and(|keys| keys.has(*version)))

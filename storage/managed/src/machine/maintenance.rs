@@ -1,4 +1,4 @@
-//! Trimming, rolling over, closing, deleting: what keeps a log tidy, and what the store's commits mean to it.
+//! Log maintenance: trimming, rollover, close and delete, and the handling of metadata commits.
 
 use super::{ManagedLedger, Phase};
 use crate::context::{Fx, is_due};
@@ -10,18 +10,18 @@ use base::{LedgerId, Mono, NodeId, Now, Position, earliest};
 use ledger::{ReplicationConfig, Zones};
 use std::time::Duration;
 
-/// Most ledgers that are removed together with the record; more are trimmed away first.
+/// Maximum ledgers deleted in the same transaction as the record; any more are trimmed first.
 const REMOVED_TOGETHER_MAX: usize = 500;
-/// Trimming and deleting wait while bookies have so many deletions to answer.
+/// Trimming and deletion pause while this many bookie delete requests are outstanding.
 const DISCARDS_MAX: usize = 4096;
 
-/// Where trimming stands.
+/// The state of trimming.
 #[derive(Debug, Default)]
 pub(super) struct TrimState {
-    /// Something happened that may let ledgers go.
+    /// Something changed that may allow ledgers to be trimmed.
     recheck: bool,
     due: Option<Mono>,
-    /// A trim is being committed: the ledgers that go with it.
+    /// The ledgers of the trim that is being committed.
     in_flight: Option<Vec<(LedgerId, Vec<NodeId>)>>,
 }
 
@@ -42,26 +42,26 @@ impl TrimState {
 }
 
 impl ManagedLedger {
-    /// New retention; trims at once what it no longer covers.
+    /// Sets the retention and immediately trims what it no longer covers.
     pub fn set_retention(&mut self, now: Now, retention: Retention, fx: &mut Fx) {
         self.cx.set_options(|options| options.retention = retention);
         self.trimming.recheck();
         self.settle(now, fx);
     }
 
-    /// New rule for checkpoints; trims at once what it no longer covers.
+    /// Sets the checkpoint rule and immediately trims what it no longer covers.
     pub fn set_checkpoint_rule(&mut self, now: Now, rule: CheckpointRule, fx: &mut Fx) {
         self.cx.set_options(|options| options.checkpoint = rule);
         self.trimming.recheck();
         self.settle(now, fx);
     }
 
-    /// How the ledgers that are created from now on are replicated.
+    /// Sets the replication of future ledgers.
     pub fn set_replication(&mut self, replication: ReplicationConfig) {
         self.cx.set_options(|options| options.replication = replication);
     }
 
-    /// The nodes that may take new ledgers and new copies.
+    /// Sets the bookies that are available for new ledgers and as replacements.
     pub fn set_bookies(&mut self, now: Now, bookies: Vec<NodeId>, fx: &mut Fx) {
         self.cx.bookies = bookies;
         if let Phase::Opening(opening) = &mut self.phase {
@@ -76,12 +76,12 @@ impl ManagedLedger {
         self.settle(now, fx);
     }
 
-    /// In which zones the nodes stand, for every choice of them from the next [`ManagedLedger::set_bookies`] on.
+    /// Sets the bookies' zones, which apply to placement from the next [`ManagedLedger::set_bookies`] on.
     pub fn set_zones(&mut self, zones: Zones) {
         self.cx.zones = zones;
     }
 
-    /// Gives back memory that only a busy log needs. What it holds and awaits stays.
+    /// Frees spare capacity that only a busy log needs. Cached entries and pending operations are kept.
     pub fn shrink(&mut self) {
         self.appender.shrink();
         self.cursor_log.shrink();
@@ -89,7 +89,7 @@ impl ManagedLedger {
         self.cache.shrink();
     }
 
-    /// Ends the ledger being written, if there is one, so that trimming can reach all of it.
+    /// Closes the current ledger, if there is one, so that all of it can be trimmed.
     pub fn roll_over(&mut self, now: Now, fx: &mut Fx) {
         if self.is_open() && self.appender.opened().is_some() {
             let events = self.appender.roll_over(now, fx);
@@ -100,14 +100,14 @@ impl ManagedLedger {
 
     // ---- trimming ----
 
-    /// Trims what may go by now.
+    /// Trims all ledgers that are eligible now.
     pub fn trim_now(&mut self, now: Now, fx: &mut Fx) {
         self.trimming.recheck();
         self.settle(now, fx);
     }
 
-    /// Begins one trim of closed ledgers up to `last` that only the retention keeps, unless another is under way.
-    /// [`Self::trimmed_up_to`] tells when it is durable, and how far it went.
+    /// Starts one trim of the closed ledgers up to `last` that only retention keeps, unless a trim is in progress.
+    /// [`Self::trimmed_up_to`] shows when it is durable and how far it went.
     pub fn trim_despite_retention(&mut self, now: Now, last: Position, fx: &mut Fx) {
         if !self.is_open() || self.trimming.in_flight.is_some() {
             return;
@@ -122,7 +122,7 @@ impl ManagedLedger {
         }
     }
 
-    /// Looks for ledgers to trim after these operations became durable, if they can have freed one.
+    /// Schedules a trim check if these newly durable operations may have freed a ledger.
     pub(super) fn check_trim_after(&mut self, group: &CommitGroup) {
         let oldest = self.chain.ledgers().next().and_then(|oldest| self.chain.last_of(oldest.ledger));
         let frees = |mark: Position| oldest.is_some_and(|end| mark >= end);
@@ -152,7 +152,7 @@ impl ManagedLedger {
         }
     }
 
-    /// Starts a trim, or ends the current ledger, when the plan says so.
+    /// Starts a trim or a rollover if the plan calls for one.
     pub(super) fn trim(&mut self, now: Now, fx: &mut Fx) {
         if !self.trimming.recheck || self.trimming.in_flight.is_some() || self.deletions.len() >= DISCARDS_MAX {
             return;
@@ -160,7 +160,7 @@ impl ManagedLedger {
         self.trimming.recheck = false;
         let options = &self.cx.options;
         let retentions = [options.retention, options.unsubscribed];
-        // Without a durable cursor both count.
+        // Without a durable cursor, both retention policies apply.
         let applicable = if self.cursors.floor().is_some() { &retentions[..1] } else { &retentions[..] };
         let plan = plan(&self.chain, self.floor(), applicable, options, now, self.appender.opened());
         self.trimming.due = plan.due;
@@ -184,8 +184,8 @@ impl ManagedLedger {
         self.store.change(Change::Trim { last });
     }
 
-    /// Gives ledgers up in memory. That comes before the commit, so that no cursor is created or reset into them in
-    /// between; if the commit never happens the next owner finds them again.
+    /// Drops ledgers from memory before the commit, so that no cursor is created or reset into them meanwhile. If the commit
+    /// never happens, the next owner finds them again.
     fn trim_in_memory(&mut self, now: Now, last: Position, fx: &mut Fx) {
         self.chain.trim(last.ledger);
         self.cursors.skip_trimmed(&self.chain);
@@ -245,7 +245,7 @@ impl ManagedLedger {
             Change::StartLedger { ledger, metadata, .. } => {
                 self.chain.start(ledger);
                 self.appender.handle_started(now, ledger, metadata, version, &mut self.cx);
-                // From now on the ledger ages.
+                // Schedule the first check of the new ledger's age.
                 let age = self.cx.options.consumed_age_min.min(self.cx.options.ledger_age_max);
                 self.trimming.due = earliest(self.trimming.due, Some(now.mono + age.max(Duration::from_millis(1))));
             }
@@ -268,14 +268,14 @@ impl ManagedLedger {
         }
     }
 
-    /// Why no ledger can be created for further entries, while the metadata store refuses it. Entries that were added wait.
+    /// The reason why the metadata store currently rejects new ledgers, if it does. Added entries wait meanwhile.
     pub fn rollover_error(&self) -> Option<&str> {
         self.store.rejection()
     }
 
     // ---- closing ----
 
-    /// The first half of [`Self::close`]: nothing more is taken and pending work finishes, but the ledgers stay open.
+    /// The first half of [`Self::close`]: rejects new work and finishes pending work, but keeps the ledgers open.
     pub fn begin_close(&mut self, fx: &mut Fx) {
         if self.is_open() {
             self.reads.stop(&self.chain, fx);
@@ -315,8 +315,8 @@ impl ManagedLedger {
 
     // ---- deleting ----
 
-    /// Removes the managed ledger: metadata first, then the copies. [`ManagedEvent::Deleted`] follows; adds, reads and
-    /// cursor operations pending now end as unknown.
+    /// Deletes the managed ledger: first the metadata, then the replicas. [`ManagedEvent::Deleted`] follows; pending adds, reads
+    /// and cursor operations end as unknown.
     pub fn delete(&mut self, now: Now, fx: &mut Fx) {
         if !self.is_running() {
             let result = Err(DeleteError::NotOpen { state: self.state_name() });
@@ -331,7 +331,7 @@ impl ManagedLedger {
         self.settle(now, fx);
     }
 
-    /// Asks for the next commit, or reports the end when the last copies are gone or given up.
+    /// Requests the next commit, or reports completion once the last replica deletions have finished or timed out.
     pub(super) fn advance_delete(&mut self, fx: &mut Fx) {
         if !self.store.is_idle() || self.deletions.len() >= DISCARDS_MAX {
             return;

@@ -1,5 +1,5 @@
-//! What an owner needs that counts what goes through the log: nothing trimmed before it is counted, and sums that are as durable as
-//! the acknowledgements that they count.
+//! Support for usage metering: holds back trimming until entries are metered, and persists the owner's totals atomically with the
+//! acknowledgements that they count.
 
 use super::ManagedLedger;
 use crate::annotation::{ANNOTATION_CURSOR, Annotation};
@@ -10,14 +10,14 @@ use base::{LedgerId, Now, Position};
 use std::time::Duration;
 
 impl ManagedLedger {
-    /// Nothing after `position` is trimmed, until another is given.
+    /// Prevents trimming after `position`, until the next call.
     pub fn keep_after(&mut self, now: Now, position: Position, fx: &mut Fx) {
         if std::mem::replace(&mut self.kept_after, position) != position {
             self.trim_now(now, fx);
         }
     }
 
-    /// From which age on the ledger being written is ended when all of it is consumed.
+    /// Sets the age at which a fully consumed current ledger is rolled over.
     pub fn set_consumed_age(&mut self, now: Now, age: Duration, fx: &mut Fx) {
         self.cx.set_options(|options| options.consumed_age_min = age);
         self.trim_now(now, fx);
@@ -28,7 +28,7 @@ impl ManagedLedger {
         self.chain.info(ledger).map_or(0, |info| info.bytes)
     }
 
-    /// A closed ledger has exactly so many bytes: recovery, which reads only its end, has estimated them.
+    /// Sets the exact size of a closed ledger. Recovery reads only the tail and therefore estimates it.
     pub fn correct_bytes(&mut self, now: Now, ledger: LedgerId, bytes: u64, fx: &mut Fx) {
         let is_wrong = self.chain.info(ledger).is_some_and(|info| info.closed_ms.is_some() && info.bytes != bytes);
         let found = self.store.record().ledger(ledger);
@@ -39,13 +39,13 @@ impl ManagedLedger {
         self.settle(now, fx);
     }
 
-    /// No record of cursor operations is written until [`Self::release_records`].
+    /// Holds back cursor records until [`Self::release_records`].
     pub fn hold_records(&mut self) {
         self.holds_records = true;
     }
 
-    /// Records are written again. `note` replaces the one before, in one record with the operations since
-    /// [`Self::hold_records`]; a log that is not open takes none.
+    /// Resumes writing cursor records. `annotation` replaces the previous one, in the same record as the operations since
+    /// [`Self::hold_records`]; it is ignored if the log is not open.
     pub fn release_records(&mut self, now: Now, annotation: Option<String>, fx: &mut Fx) {
         self.holds_records = false;
         if let Some(op) = annotation.filter(|_| self.is_open()).map(Annotation::op) {
@@ -55,7 +55,7 @@ impl ManagedLedger {
         self.settle(now, fx);
     }
 
-    /// The note that the next owner would find.
+    /// The annotation that the next owner would recover.
     pub fn durable_annotation(&self) -> Option<&str> {
         self.cursors.annotation().map(Annotation::durable).filter(|text| !text.is_empty())
     }
@@ -65,17 +65,17 @@ impl ManagedLedger {
         self.store.version().unwrap_or(0)
     }
 
-    /// Whether no change of that record is under way.
+    /// Whether no change of the metadata record is queued or in flight.
     pub fn is_record_idle(&self) -> bool {
         self.store.is_idle()
     }
 
-    /// Whether every owner of this log has counted.
+    /// Whether every owner of this log has metered it.
     pub fn is_metered(&self) -> bool {
         self.store.record().metered
     }
 
-    /// The cursor ledger, if nothing is written to it any more.
+    /// The cursor ledger, if it is closed.
     pub fn sealed_cursor_ledger(&self) -> Option<LedgerId> {
         self.cursor_log.sealed_ledger()
     }

@@ -1,11 +1,11 @@
-//! Questions about the log's shape. All are O(log ledgers).
+//! Queries on the log's positions and sizes. All are O(log ledgers).
 
 use super::{ManagedLedger, Phase};
 use crate::{LedgerInfo, ManagedOptions};
 use base::{Epoch, LedgerId, Position};
 
 impl ManagedLedger {
-    /// Whether `Opened` was reported and no end began since.
+    /// Whether the log has opened and is not closing, being deleted or stopped.
     pub fn is_open(&self) -> bool {
         matches!(self.phase, Phase::Open)
     }
@@ -57,7 +57,7 @@ impl ManagedLedger {
         self.chain.entries_after(position)
     }
 
-    /// Their bytes, estimated within one ledger by its mean entry size.
+    /// Bytes after `position`, estimated within one ledger by its mean entry size.
     pub fn bytes_after(&self, position: Position) -> u64 {
         self.chain.bytes_after(position)
     }
@@ -88,7 +88,7 @@ impl ManagedLedger {
         self.chain.entries()
     }
 
-    /// Their bytes.
+    /// Bytes of all readable entries.
     pub fn total_bytes(&self) -> u64 {
         self.chain.bytes()
     }
@@ -98,7 +98,7 @@ impl ManagedLedger {
         self.appender.pending()
     }
 
-    /// Their bytes.
+    /// Bytes of the pending adds.
     pub fn pending_bytes(&self) -> u64 {
         self.appender.pending_bytes()
     }

@@ -1,4 +1,4 @@
-//! `log` and `cursors`: one behaviour each, driven to rest. `crash`: seeded runs of `world` against `model`.
+//! Managed ledger tests. `log` and `cursors` test one behaviour each; `crash` runs the seeded `world` against `model`.
 
 mod annotations;
 mod capacity;

@@ -1,4 +1,4 @@
-//! Sends ten messages and reads them back; says `exchanged`, or why not.
+//! Smoke test with the Rust client: sends ten messages, reads them back, and prints `exchanged` or the error.
 
 use futures::TryStreamExt;
 use pulsar::consumer::InitialPosition;

@@ -1,4 +1,4 @@
-//! The layout of a file against the stored types (I1).
+//! Checks of the file layout against the stored types (I1).
 
 use super::fields_of;
 use crate::admin::manifest::fetch::NAMESPACE_ALIASES;
@@ -13,7 +13,7 @@ use tenancy::{
     TenantInfo, TopicPolicies,
 };
 
-/// Stored fields that are no key of their record in a file.
+/// Stored fields without a key in the file, and why.
 const NOT_A_KEY: &[(&str, &[&str])] = &[
     ("bookkeeping of the servers", &["fields", "deleted"]),
     ("beside the policies in a file", &["auth_policies", "bundles", "properties"]),

@@ -1,4 +1,4 @@
-//! Regions as a restore finds them.
+//! Tests of restore claims against different region states.
 
 use super::*;
 use crate::backup::samples::{log, manifest, namespace, topic};

@@ -1,4 +1,4 @@
-//! A compaction threshold protects a topic's messages before the first run.
+//! Tests that a compaction threshold protects a topic's messages before the first run.
 
 use super::{SECOND, backlog, publish, topic, with_clients};
 use crate::BrokerOptions;

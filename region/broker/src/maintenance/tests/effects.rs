@@ -1,6 +1,6 @@
-//! Every policy has an effect, at each level that has it, and a row in `docs/policy-effects.md`.
+//! Tests that every policy has an effect at each of its levels, and a row in `docs/policy-effects.md`.
 //!
-//! A case is run without its policy, with the policy set while clients are connected, and after a restart. A field of a record that
+//! Each case runs without its policy, with the policy set while clients are connected, and after a restart. A record field that
 //! is in none of the lists here fails the last test.
 
 use super::probes::*;
@@ -10,8 +10,8 @@ use serde::de::{self, DeserializeOwned, Visitor};
 use serde_json::{Value, json};
 use tenancy::{BrokerDefaults, Policies, RegionSetting, SettingScope, TenantInfo, TopicPolicies, keys};
 
-/// The policy's name in the docs; where it is stored, as `level.field`, with `[]` for a map by cluster; its value; settings of the
-/// region that mean the same; and what a client notices.
+/// The policy's name in the docs; where it is stored, as `level.field`, with `[]` for a map by cluster; its value; the equivalent
+/// region settings; and a probe that detects its effect.
 type Case = (&'static str, &'static str, &'static str, &'static str, fn(&mut TestBroker) -> bool);
 
 const PUBLISH: &str = "namespace.publishMaxMessageRate[] topic.publishRate namespace.namespacePublishRate tenant.publishRate \
@@ -184,7 +184,7 @@ fn a_stored_setting_that_cannot_be_used_counts_as_absent_and_is_reported() {
     assert!(!new_topic_is_refused(&mut broker) && broker.alarms[0].contains("neither true nor false"));
 }
 
-/// Learns the fields of a record from its reader.
+/// A deserializer that captures the field names of a record.
 struct Fields<'a>(&'a mut &'static [&'static str]);
 
 impl<'de> de::Deserializer<'de> for Fields<'_> {

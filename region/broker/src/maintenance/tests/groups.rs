@@ -1,4 +1,4 @@
-//! Namespaces that have a resource group's rates together.
+//! Tests of namespaces that share a resource group's rates.
 
 use super::{SECOND, fixture, publish};
 use crate::fixture::TestBroker;

@@ -1,4 +1,4 @@
-//! Subscriptions and topics that nobody uses.
+//! Tests of subscription expiry and inactive topic deletion.
 
 use super::probes::produce_with_schema;
 use super::{SECOND, backlog, exists, fixture, publish, set_at_run_time, topic};
@@ -32,7 +32,7 @@ fn leave(broker: &mut TestBroker) {
     (1..=3).for_each(|conn| broker.close(conn));
 }
 
-/// After how many seconds it is gone, of 700.
+/// Seconds until `is_there` turns false; `None` if that takes 700 or more.
 fn lasts(broker: &mut TestBroker, is_there: fn(&mut TestBroker) -> bool) -> Option<u32> {
     (1..700).find(|_| {
         broker.advance(SECOND);

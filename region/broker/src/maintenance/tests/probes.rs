@@ -1,4 +1,4 @@
-//! What clients do to find out whether a policy holds. Each begins with the clients of `with_clients`.
+//! Client probes that detect whether a policy is in effect. Each starts with the clients of `with_clients`.
 
 use super::{SECOND, backlog, exists, publish, topic};
 use crate::fixture::clients::{earliest, named};
@@ -18,7 +18,7 @@ fn is_refused(broker: &mut TestBroker, conn: u64) -> bool {
     last.starts_with("error") || last.starts_with("refused")
 }
 
-/// Of 40 messages of some 120 bytes a connection hears of about ten in a second, and of all in the end.
+/// Whether, of 40 messages of about 120 bytes, a connection gets about ten in the first second and all in the end.
 fn is_slowed(broker: &mut TestBroker, conn: u64) -> bool {
     publish(broker, 40);
     broker.advance(SECOND);
@@ -128,7 +128,7 @@ pub(super) fn new_subscription_is_refused(broker: &mut TestBroker) -> bool {
     is_refused(broker, 3)
 }
 
-/// Other consumers are not, and neither is this one ten seconds later.
+/// Other consumers are not rejected, and neither is this one ten seconds later.
 pub(super) fn third_subscribe_is_refused(broker: &mut TestBroker) -> bool {
     let turns = [(10, "a", 0), (11, "a", 0), (12, "a", 9), (13, "b", 0), (14, "a", 1)];
     let refused = turns.map(|(conn, name, after_s)| {

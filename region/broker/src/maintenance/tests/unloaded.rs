@@ -1,4 +1,4 @@
-//! Policies hold without a publish, without a client, and for many topics.
+//! Tests that policies apply without a publish, without a client, and to many topics.
 
 use super::{SECOND, backlog, fixture, publish, topic};
 use crate::admin_command::TopicOp;

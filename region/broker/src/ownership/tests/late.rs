@@ -1,10 +1,10 @@
-//! Answers of the metadata that come after the changes that followed them.
+//! Tests of metadata responses that arrive after later changes.
 
 use super::*;
 use wire::payload::build_body;
 use wire::pulsar::{CommandSend, MessageMetadata};
 
-/// A client sends a message, which no bookie answers for.
+/// Publishes a message that no bookie confirms.
 fn publish(fixture: &mut TwoNodeBroker) {
     fixture.connect();
     fixture.frame(CommandProducer {
@@ -29,9 +29,9 @@ fn i3_a_late_response_does_not_release_a_bundle_with_open_topics() {
     fixture.delayed = Some(Vec::new());
     fixture.admin(AdminCommand::UnloadBundle { namespace: bundle.0.clone(), bundle: bundle.1 });
     let mut late = fixture.delayed.take().unwrap();
-    fixture.handle(late.pop().unwrap()); // The change; the answer itself comes at the end.
+    fixture.handle(late.pop().unwrap()); // The change; the response itself is delivered last.
     assert_eq!(fixture.owner(), Owner::Unowned);
-    // It comes back, and is to leave again.
+    // The bundle is acquired and released again.
     fixture.assign_to(1);
     fixture.admin(create());
     publish(&mut fixture);
@@ -43,7 +43,7 @@ fn i3_a_late_response_does_not_release_a_bundle_with_open_topics() {
     assert!(fixture.store.get(&keys::owner_key(&bundle.0, bundle.1)).is_some(), "I3");
 }
 
-/// Hands the first answer in that waits, and what is asked because of it, until all is answered.
+/// Delivers the delayed responses, including follow-ups, until none are left.
 fn deliver_all(fixture: &mut TwoNodeBroker, mut late: Vec<BrokerInput>) {
     while !late.is_empty() {
         late.into_iter().for_each(|input| fixture.handle(input));

@@ -1,4 +1,4 @@
-//! What a client is told that looks a topic up.
+//! Tests of lookup responses.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Topics without a log, among several nodes.
+//! Ownership tests for non-persistent topics.
 
 use super::*;
 use std::time::Duration;
@@ -7,7 +7,7 @@ fn name() -> TopicName {
     TopicName::parse("non-persistent://public/default/t").unwrap()
 }
 
-/// Gives the topic's bundle to a node; the broker has not heard of it yet.
+/// Assigns the topic's bundle to a node without notifying the broker.
 fn assign_unnotified(fixture: &mut TwoNodeBroker, node: u64) -> Vec<MetaEvent> {
     let bundle = fixture.broker.core().bundle_of(&name()).unwrap();
     let request = fixture.broker.core().cluster.view().unwrap().assign_to(&bundle, NodeId(node)).unwrap().request;
@@ -34,7 +34,7 @@ fn is_listed(fixture: &TwoNodeBroker) -> bool {
     fixture.broker.core().directory.has_topic(&name())
 }
 
-/// Lets a minute pass in which nobody says anything.
+/// Advances time by an idle minute.
 fn wait(fixture: &mut TwoNodeBroker) {
     let later = Now { mono: NOW.mono + Duration::from_secs(61), wall_ms: NOW.wall_ms + 61_000 };
     fixture.broker.on_deadline(later);

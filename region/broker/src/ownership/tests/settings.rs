@@ -1,10 +1,10 @@
-//! Settings that are changed at run time say when a bundle is divided.
+//! Tests of the dynamic settings for automatic bundle splits.
 
 use super::*;
 use wire::payload::build_body;
 use wire::pulsar::{CommandSend, MessageMetadata};
 
-/// Whether a bundle with two topics, each with one message, is divided under these settings.
+/// Whether a bundle with two topics, each with one message, is split under these settings.
 fn is_split(settings: &str) -> bool {
     let mut fixture = TwoNodeBroker::new(true);
     fixture.assign_to(1);

@@ -32,7 +32,7 @@ fn up_to(fixture: &TestBroker, entry: u64) -> CommandAck {
     CommandAck { consumer_id: 1, ack_type, message_id, request_id: Some(9), ..CommandAck::default() }
 }
 
-/// What a consumer of the same type gets that comes after this one.
+/// The messages that the next consumer of the same type receives.
 fn redelivered(fixture: &mut TestBroker, kind: SubType) -> Vec<String> {
     fixture.send_command(2, CommandCloseConsumer { consumer_id: 1, request_id: 98, ..CommandCloseConsumer::default() });
     fixture.subscribe(2, earliest(99, kind));

@@ -1,4 +1,4 @@
-//! Clients of other protocols than Pulsar's: they bring asks and hear facts.
+//! Tests of non-Pulsar clients, which submit requests and receive events.
 
 use crate::BrokerOptions;
 use crate::event::{ClientEvent, ErrorCode, OwnedDelivery};

@@ -1,4 +1,4 @@
-//! Who is let in, by which way.
+//! Tests of authentication methods.
 
 use crate::fixture::TestBroker;
 use crate::fixture::authn::{claims, connect, connect_as, token_of};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use tenancy::ProxyRules;
 use wire::pulsar::{CommandConnect, CommandPing, ServerError};
 
-/// The role of a connection and how it was proven.
+/// A connection's role and authentication method.
 fn identity(fixture: &mut TestBroker, conn: u64) -> (String, &'static str) {
     let caller = fixture.identity(conn);
     (caller.role.unwrap(), caller.method.unwrap())
@@ -20,7 +20,7 @@ fn every_enabled_method_authenticates() {
         (connect_as("alice"), None, ("alice", AuthMethod::Token)),
         (connect("basic", "alice:a"), None, ("alice", AuthMethod::Basic)),
         (connect("tls", ""), Some("carol"), ("carol", AuthMethod::Tls)),
-        // A certificate beside other credentials is only the transport's.
+        // With other credentials, a certificate only secures the transport.
         (connect_as("alice"), Some("carol"), ("alice", AuthMethod::Token)),
     ] {
         let conn = fixture.open_next(certificate);

@@ -1,4 +1,4 @@
-//! Readers of a backup: a super user's are exempt from the tenant's limits, and no other's are.
+//! Tests of backup readers: only a super user's are exempt from the tenant's limits.
 
 use crate::accounting::{Amount, Meter, Usage};
 use crate::fixture::TestBroker;

@@ -1,4 +1,4 @@
-//! Many frames and many answers in one input.
+//! Tests with many frames or many bookie responses in one input.
 
 use crate::fixture::clients::earliest;
 use crate::fixture::{TestBroker, options};

@@ -222,10 +222,10 @@ fn a_subscription_starts_where_its_first_consumer_says() {
     }
 }
 
-/// A reader on connection 2 whose place is still searched for, on a topic that was just opened.
+/// A reader on connection 2 whose start position is still being searched, on a newly opened topic.
 fn searching() -> TestBroker {
     let mut fixture = setup(3, |_| ());
-    fixture.advance(std::time::Duration::from_secs(1)); // What is counted is not read into the cache by the next owner.
+    fixture.advance(std::time::Duration::from_secs(1)); // Once accounted, the entries are not read into the cache after the restart.
     fixture.restart();
     (1..=3).for_each(|conn| fixture.connect(conn));
     fixture.produce(1, CommandProducer::default());

@@ -1,4 +1,4 @@
-//! Whatever way a producer or consumer ends, its place within its tenant's limit is free again.
+//! Tests that a producer or consumer stops counting against its tenant's limit, however it ends.
 
 use crate::admin_command::{Force, StartAt, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -13,7 +13,7 @@ use wire::pulsar::{
     Schema,
 };
 
-/// Something that ends, or never gets, the one producer or consumer of connection 1.
+/// A scenario in which the producer or consumer of connection 1 is closed or never created.
 type Scenario = (&'static str, fn(&mut TestBroker));
 
 /// Three connections; the last one has a consumer and a producer that are counted, too.

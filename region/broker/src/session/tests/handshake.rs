@@ -1,4 +1,4 @@
-//! CONNECT, PING, and commands that nobody answers.
+//! CONNECT, PING, and unsupported commands.
 
 use crate::fixture::{TestBroker, options};
 use crate::io::{BrokerInput, ClientEffect, ClientInput, ConnId};

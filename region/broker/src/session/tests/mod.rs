@@ -1,4 +1,4 @@
-//! Connections of clients, through a whole broker: what each command is answered, in which order, and why it is refused.
+//! Session tests through a whole broker: each command's responses, their order, and its errors.
 
 mod acknowledge;
 mod api_clients;

@@ -1,4 +1,4 @@
-//! PRODUCER: who may send, and under which name.
+//! PRODUCER: access modes, names and limits.
 
 use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};

@@ -6,7 +6,7 @@ use serde_json::Value;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{AuthData, CommandAuthResponse, CommandConnect, ServerError};
 
-/// What a proxy with this role says for a client.
+/// The CONNECT of a proxy with this role on behalf of a client.
 fn through(proxy: &str, original: &str) -> CommandConnect {
     CommandConnect {
         original_principal: Some(original.to_owned()),
@@ -15,7 +15,7 @@ fn through(proxy: &str, original: &str) -> CommandConnect {
     }
 }
 
-/// The same with the client's token.
+/// Like `through`, with the client's token.
 fn forwarding(original: &str, claims: &Value) -> CommandConnect {
     CommandConnect {
         original_auth_method: Some("token".to_owned()),

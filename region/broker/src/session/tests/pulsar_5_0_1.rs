@@ -1,10 +1,10 @@
-//! The races that Pulsar 5.0.1 mends, each as a test of this broker: what happens at once, and what clients must find.
+//! Regression tests for the races that Pulsar 5.0.1 fixes.
 //!
-//! **What**  One test or more for each line of its release notes that any broker of this protocol could get wrong. A reader finds
-//! the list here. What consumers get is in this file, what producers send in `pulsar_5_0_1_producers`; a second admin role of a
-//! tenant, over HTTP, is `a_tenant_has_as_many_administrators_as_it_names` in `region/admin/src/tests/authentication.rs`.
+//! At least one test for each line of its release notes that any broker of this protocol could get wrong. Consumer cases are in
+//! this file, producer cases in `pulsar_5_0_1_producers`. A tenant's second admin role over HTTP is
+//! `a_tenant_has_as_many_administrators_as_it_names` in `region/admin/src/tests/authentication.rs`.
 //!
-//! **Not here**  The rules of which these are the corners: they have tests beside them.
+//! **Out of scope**  The general rules behind these corner cases, which have their own tests.
 
 use crate::BrokerOptions;
 use crate::admin_command::{AdminReply, TopicOp};
@@ -19,7 +19,7 @@ use wire::pulsar::{
     MessageMetadata,
 };
 
-/// Nothing is kept in memory: each read of the log goes to a bookie, which a test may hold.
+/// No cache: each read of the log goes to a bookie, which a test may hold.
 fn cold(set: impl FnOnce(&mut Policies)) -> TestBroker {
     connected(BrokerOptions { topic_cache_bytes: 0, ..options() }, set)
 }
@@ -66,7 +66,7 @@ fn redeliver(fixture: &mut TestBroker, conn: u64, entries: &[u64]) {
     );
 }
 
-/// Acknowledges a batch so far that `left` remains.
+/// Acknowledges part of a batch; `left` is the remaining ack set.
 fn ack_partly(fixture: &mut TestBroker, conn: u64, ack_type: AckType, entry: u64, left: i64) {
     let message_id = vec![MessageIdData { ack_set: vec![left], ..fixture.id(entry) }];
     fixture.send_command(
@@ -244,7 +244,7 @@ fn a_skip_passes_over_as_many_messages_as_it_says_whatever_is_being_acknowledged
     join(&mut fixture, 2, SubType::Shared, 100);
     fixture.take_commands(2);
     fixture.hold_storage = true;
-    // More commands than may be under way: the last ones wait.
+    // More commands than may be in flight: the last ones wait.
     (0..12).for_each(|entry| fixture.ack(2, &[entry], None));
     let name = SubscriptionName::parse("s").unwrap();
     assert!(fixture.topic_op(TopicOp::Skip { name, entries: 2 }).is_empty());

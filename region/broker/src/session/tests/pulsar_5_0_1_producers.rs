@@ -1,4 +1,4 @@
-//! The second half of the list that `pulsar_5_0_1` begins: what producers send while something else happens.
+//! The producer cases of `pulsar_5_0_1`: publishes that race with other events.
 
 use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};

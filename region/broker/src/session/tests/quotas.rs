@@ -1,4 +1,4 @@
-//! A tenant's quotas, what is told of them, and its suspension.
+//! Tests of a tenant's quotas, their reporting, and its suspension.
 
 use super::shares::{OTHER, acme, send_as, two_tenants};
 use crate::admin_command::{AdminReply, TopicOp};

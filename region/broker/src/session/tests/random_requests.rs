@@ -1,7 +1,7 @@
-//! Random conversations while topics come and go: whatever happens, each request is answered exactly once.
+//! Randomized test: each request gets exactly one response while topics are created, unloaded and deleted.
 //!
-//! **Not asked for**  The answer to a producer or consumer that its client closed meanwhile, and to acknowledgements of a consumer
-//! that ended: official clients have forgotten these by then.
+//! **Not checked**  Responses to a producer or consumer that its client closed meanwhile, and to acknowledgements of a closed
+//! consumer: official clients have forgotten these by then.
 
 use crate::BrokerOptions;
 use crate::admin_command::{AdminCommand, AdminReply, Force, StartAt, TopicOp};
@@ -36,7 +36,7 @@ enum Awaited {
     Consumer(u64),
     /// An acknowledgement of this consumer.
     Ack(u64),
-    /// The end of this consumer and its subscription.
+    /// The unsubscribe of this consumer.
     Unsubscribe(u64),
 }
 
@@ -44,12 +44,12 @@ enum Awaited {
 struct Client {
     conn: u64,
     pending: BTreeMap<u64, Awaited>,
-    /// Producers that may send, with what they sent and had no answer for.
+    /// Ready producers, with the sequence ids that have no response yet.
     producers: BTreeMap<u64, VecDeque<u64>>,
     consumers: BTreeSet<u64>,
     /// Ids of producers and consumers that the broker closed: their clients open them again.
     lost: Vec<u64>,
-    /// Messages that it got.
+    /// Received messages.
     received: Vec<(u64, MessageIdData)>,
 }
 
@@ -59,7 +59,7 @@ struct Scenario {
     clients: Vec<Client>,
     requests: u64,
     conns: u64,
-    /// Operators who wait for an answer.
+    /// Number of admin commands without a reply.
     operators: usize,
     log: Vec<String>,
 }
@@ -103,7 +103,7 @@ impl Scenario {
         self.fixture.send_command(client.conn, command);
     }
 
-    /// Some client says something.
+    /// Sends a random command from a random client.
     fn send_random(&mut self) {
         let index = usize::try_from(self.rng.below(CLIENTS)).unwrap();
         self.requests += 1;
@@ -187,7 +187,7 @@ impl Scenario {
         }
     }
 
-    /// What always has an answer.
+    /// Sends a request that always gets a response.
     fn query(&mut self, index: usize, consumer_id: u64, topic: String) {
         let request_id = self.requests;
         let command: BaseCommand = match self.rng.below(7) {
@@ -209,7 +209,7 @@ impl Scenario {
         self.request(index, if leaves { Awaited::Unsubscribe(consumer_id) } else { Awaited::Anything }, command);
     }
 
-    /// Something happens to topics, storage, metadata or a connection.
+    /// Disrupts a topic, storage, the metadata or a connection.
     fn inject_fault(&mut self) {
         let topic = TopicName::parse(&self.pick(&TOPICS)).unwrap();
         let name = SubscriptionName::parse(&self.pick(&SUBSCRIPTIONS)).unwrap();
@@ -264,7 +264,7 @@ impl Scenario {
         });
     }
 
-    /// Clients take what they were answered.
+    /// Lets all clients process their responses.
     fn receive_all(&mut self) {
         for index in 0..self.clients.len() {
             for command in self.fixture.take_commands(self.clients[index].conn) {
@@ -282,7 +282,7 @@ impl Scenario {
             Command::ProducerSuccess(c) => (c.request_id, true),
             Command::Error(c) => (c.request_id, false),
             Command::AckResponse(c) => {
-                // Perhaps its consumer ended while the answer was on its way.
+                // Its consumer may have closed while the response was in flight.
                 client.pending.remove(&c.request_id());
                 return;
             }
@@ -293,7 +293,7 @@ impl Scenario {
             Command::GetOrCreateSchemaResponse(c) => (c.request_id, true),
             Command::Message(c) => return client.received.push((c.consumer_id, c.message_id)),
             Command::SendReceipt(c) => {
-                // One that closes still gets its receipts.
+                // A closing producer still gets its receipts.
                 let Some(sent) = client.producers.get_mut(&c.producer_id) else { return };
                 assert_eq!(sent.pop_front(), Some(c.sequence_id), "receipts in order: {:#?}", self.log);
                 return;
@@ -367,7 +367,7 @@ impl Scenario {
         self.leave();
     }
 
-    /// When all clients are gone nothing of theirs is left.
+    /// Closes all clients and checks that none of their state is left.
     fn leave(mut self) {
         (1..=self.conns).for_each(|conn| self.fixture.close(conn));
         self.fixture.advance(Duration::from_secs(61));

@@ -16,7 +16,7 @@ fn west() -> RegionName {
     RegionName::parse("west").unwrap()
 }
 
-/// Each has one producer of acme, and takes the other for the region west.
+/// Two brokers with one producer of acme each; each sees the other as region west.
 fn pair(record: &Value) -> [TestBroker; 2] {
     [(); 2].map(|()| {
         let mut fixture = two_tenants();
@@ -31,7 +31,7 @@ fn report_to_node(from: &mut TestBroker, to: &mut TestBroker) {
     to.broker.handle_usage_report(to.now, OTHER_NODE, &from.broker.take_usage_report(from.now));
 }
 
-/// Answers how many frames went.
+/// Returns the number of frames sent.
 fn report_to_region(from: &mut TestBroker, to: &mut TestBroker) -> usize {
     from.broker.take_usage_report(from.now);
     from.handle(BrokerInput::MetaEvents(Vec::new()));

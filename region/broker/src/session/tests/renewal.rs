@@ -1,4 +1,4 @@
-//! Credentials that end, and what clients answer to the challenge.
+//! Tests of expiring credentials and challenge responses.
 
 use crate::fixture::TestBroker;
 use crate::fixture::authn::{AUTH_CHECK, claims, connect, token_of};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{AuthData, CommandAuthResponse, CommandConnect, FeatureFlags, ServerError};
 
-/// A client whose token ends after `seconds`.
+/// A client whose token expires after `seconds`.
 fn expiring(fixture: &mut TestBroker, seconds: u64) -> u64 {
     let mut claims = claims("alice");
     claims["exp"] = (fixture.now.wall_ms / 1000 + seconds).into();

@@ -1,4 +1,4 @@
-//! Rights and tokens that are taken back under live connections.
+//! Tests of permissions and tokens revoked on open connections.
 
 use crate::fixture::authn::{AUTH_CHECK, claims, connect, token_of};
 use crate::fixture::{TOPIC, TestBroker};
@@ -11,7 +11,7 @@ use tenancy::{Revocation, RevocationTarget, keys};
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{CommandConnect, CommandError, CommandProducer, ProducerAccessMode, ServerError};
 
-/// Within this time whoever lost a right or a token is closed.
+/// A client that lost a permission or a token is closed within this time.
 const SOON: Duration = Duration::from_secs(5);
 
 fn subject(name: &str) -> RevocationTarget {
@@ -56,7 +56,7 @@ fn a_waiting_producer_is_rejected_when_its_permission_is_revoked() {
         let mut fixture = TestBroker::with_auth();
         fixture.grant(&["alice", "bob"]);
         let (alice, bob) = (fixture.log_in("alice"), fixture.log_in("bob"));
-        fixture.dead.insert(alice); // Nobody knows yet whether she lives.
+        fixture.dead.insert(alice); // Her liveness check is still undecided.
         for (conn, request_id, access) in [(alice, 70, ProducerAccessMode::Shared), (bob, 71, access)] {
             let command = CommandProducer {
                 topic: TOPIC.to_owned(),
@@ -88,7 +88,7 @@ fn only_handles_that_lost_their_permission_are_closed() {
     fixture.set_grants(grants.clone());
     fixture.advance(SOON);
     assert_eq!(fixture.handle_counts(), (0, 1));
-    // The consumer lives by a grant on the topic, until its subscription is for others only.
+    // A topic grant keeps the consumer, until its subscription is restricted to other roles.
     grants.revoke_namespace("alice");
     grants.grant_topic(&TopicName::parse(TOPIC).unwrap(), "alice", actions(Action::Consume));
     fixture.set_grants(grants.clone());
@@ -128,7 +128,7 @@ fn behind_a_proxy_either_lost_permission_closes() {
 
 #[test]
 fn thousands_of_connections_are_closed_in_time_and_not_all_at_once() {
-    // So many that a batch must grow for all to have their turn in time.
+    // Enough that the batch size must grow to recheck all in time.
     const CONNS: usize = 11_000;
     let mut fixture = TestBroker::with_auth();
     for _ in 0..CONNS {

@@ -1,4 +1,4 @@
-//! GET_SCHEMA, GET_OR_CREATE_SCHEMA, and the schemas that producers and consumers bring.
+//! GET_SCHEMA, GET_OR_CREATE_SCHEMA, and the schemas of producers and consumers.
 
 use crate::fixture::{TOPIC, TestBroker, options};
 use bytes::Bytes;

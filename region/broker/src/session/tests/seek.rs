@@ -1,4 +1,4 @@
-//! SEEK, and what a consumer can ask about its place: GET_LAST_MESSAGE_ID and CONSUMER_STATS.
+//! SEEK, GET_LAST_MESSAGE_ID and CONSUMER_STATS.
 
 use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::earliest;
@@ -37,7 +37,7 @@ fn seek() -> CommandSeek {
     CommandSeek { consumer_id: 1, request_id: 9, ..CommandSeek::default() }
 }
 
-/// The first message after the client came back.
+/// The first message after the client reconnects.
 fn first(fixture: &mut TestBroker) -> Vec<String> {
     fixture.subscribe(2, consumer(10));
     fixture.flow(2, 1);

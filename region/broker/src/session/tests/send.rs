@@ -1,4 +1,4 @@
-//! SEND and CLOSE_PRODUCER: receipts, their order, refusals.
+//! SEND and CLOSE_PRODUCER: receipts, their order, errors.
 
 use crate::admin_command::{Force, TopicOp};
 use crate::fixture::{TestBroker, options};

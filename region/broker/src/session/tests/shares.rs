@@ -1,4 +1,4 @@
-//! Two tenants at one node, whose storage is the limit.
+//! Tests of fair shares: two tenants on one node whose storage is the bottleneck.
 
 use crate::fixture::{TOPIC, TestBroker, options};
 use base::{NamespaceName, TenantName};

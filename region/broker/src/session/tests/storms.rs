@@ -1,4 +1,4 @@
-//! A tenant that asks without end, beside another.
+//! Tests of request storms from one tenant on a shared node.
 
 use super::shares::{OTHER, acme, two_tenants};
 use crate::admin_command::{AdminCommand, Force, TopicOp};

@@ -30,7 +30,7 @@ fn setup() -> TestBroker {
     fixture
 }
 
-/// Sends until a message must wait; answers how many passed.
+/// Publishes until a message must wait; returns how many passed.
 fn exhaust(fixture: &mut TestBroker) -> u64 {
     for sequence in 0..100 {
         fixture.publish(1, sequence, "x");

@@ -1,4 +1,4 @@
-//! WATCH_TOPIC_LIST: what clients that subscribe by a pattern hear of new topics.
+//! WATCH_TOPIC_LIST: the updates that pattern subscribers receive.
 
 use crate::fixture::{TestBroker, options};
 use auth::Grants;
@@ -12,7 +12,7 @@ use wire::pulsar::{
     CommandWatchTopicUpdate,
 };
 
-/// News may wait this long for other news.
+/// Updates are batched for this long.
 const ROUND_INTERVAL: Duration = Duration::from_millis(100);
 
 fn watch(watcher_id: u64, pattern: &str) -> CommandWatchTopicList {
@@ -25,14 +25,14 @@ fn name(local: &str) -> TopicName {
     TopicName::parse(&format!("persistent://acme/orders/{local}")).unwrap()
 }
 
-/// Another node makes topics …
+/// Creates topics as another node would.
 fn make(fixture: &mut TestBroker, locals: &[&str]) {
     for local in locals {
         fixture.put(keys::topic_key(&name(local)), &TopicRecord::default());
     }
 }
 
-/// … or deletes one.
+/// Deletes a topic as another node would.
 fn delete(fixture: &mut TestBroker, local: &str) {
     fixture.write(Write::Delete { key: keys::topic_key(&name(local)) });
 }
@@ -84,7 +84,7 @@ fn partitions_come_one_by_one_with_their_topic_and_match_by_its_name() {
     let mut fixture = setup();
     fixture.send_command(1, watch(7, "parts"));
     set_partitions(&mut fixture, "parts", 2);
-    // Opening a partition writes its record, which is no news.
+    // Opening a partition writes its record, which causes no update.
     make(&mut fixture, &["parts-partition-1", "parts-partition-0"]);
     fixture.advance(ROUND_INTERVAL);
     assert_eq!(fixture.lines(1), ["watching 9:7", "topics 7 +parts-partition-0 +parts-partition-1"]);

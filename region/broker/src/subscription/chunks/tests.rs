@@ -4,7 +4,7 @@ use crate::subscription::SubType;
 use crate::subscription::tests_fixture::{Cache, Draft, Fixture, OPTIONS};
 use base::Position;
 
-/// Two messages of three chunks each, one between the other's, and a plain message behind them.
+/// Two interleaved messages of three chunks each, then an unchunked message.
 fn publish(fixture: &mut Fixture) -> [Vec<Position>; 3] {
     let mut published = [vec![], vec![], vec![]];
     for (uuid, id) in [("x", 0), ("y", 0), ("x", 1), ("y", 1), ("y", 2), ("x", 2)] {
@@ -15,7 +15,7 @@ fn publish(fixture: &mut Fixture) -> [Vec<Position>; 3] {
     published
 }
 
-/// Who got an entry last.
+/// The connection that last received an entry.
 fn holder(fixture: &Fixture, position: Position) -> u64 {
     fixture.delivered.iter().rev().find(|delivered| delivered.position == position).expect("it was sent").to.conn.0
 }

@@ -1,9 +1,9 @@
 //! The lexer for selectors.
 //!
-//! **What**  A `-` inside a word stays in the word, because only a message can tell whether `a-b` is one property or a subtraction.
-//! [`subtraction`] gives the second reading.
+//! A `-` inside a word stays in the word, because only the message determines whether `a-b` is one property or a subtraction.
+//! [`subtraction`] gives the second interpretation.
 //!
-//! **Not here**  The grammar (`filter_parser`).
+//! **Out of scope**  The grammar (`filter_parser`).
 
 use super::{RuleError, error_at};
 use crate::subscription::filter_number::Number;
@@ -102,7 +102,7 @@ fn number(text: &str) -> Option<Token> {
     Number::parse(text.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(text)).map(Token::Number)
 }
 
-/// Cuts a text into tokens.
+/// Tokenizes a selector.
 pub(super) fn tokens(text: &str) -> Result<Vec<Spanned>, RuleError> {
     let mut found = Vec::new();
     let (mut rest, mut at) = (text, 1);
@@ -137,7 +137,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Spanned>, RuleError> {
     Ok(found)
 }
 
-/// What stands between quotes, of which a doubled one is one of the text; and what follows.
+/// Splits off a quoted string, unescaping doubled quotes. Returns it and the rest of the input.
 fn quoted(text: &str, quote: char, at: usize) -> Result<(String, &str), RuleError> {
     let mut inside = String::new();
     let mut rest = &text[1..];

@@ -1,6 +1,6 @@
-//! How DataStax's pulsar-jms stores JMS headers and property types in a Pulsar message.
+//! The encoding of JMS headers and property types in a Pulsar message, as used by DataStax's pulsar-jms.
 //!
-//! **Not here**  How selectors use them (`filter_rule`).
+//! **Out of scope**  How selectors use them (`filter_rule`).
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -42,7 +42,7 @@ impl<'a> Message<'a> {
     }
 }
 
-/// A name that means more in a selector than the property of that name.
+/// A JMS header, which takes precedence over a property of the same name in a selector.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Header {
     pub name: &'static str,

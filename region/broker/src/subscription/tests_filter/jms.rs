@@ -1,4 +1,4 @@
-//! Selectors against the verdicts of DataStax's JMS filter, and the selectors that JMS would read differently.
+//! Selector results compared with DataStax's JMS filter, and the selectors that JMS would interpret differently.
 
 use super::passes;
 use crate::subscription::filter_parser::{DEPTH_MAX, parse};
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use wire::payload::{Labels, build_body};
 use wire::pulsar::MessageMetadata;
 
-/// `fixtures/README.md` says how the messages and verdicts were made.
+/// `fixtures/README.md` describes how the messages and expected results were generated.
 #[test]
 fn results_match_the_datastax_filter() {
     let body = |hex: &str| {

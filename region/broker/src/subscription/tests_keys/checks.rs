@@ -1,4 +1,4 @@
-//! What the promises allow to be delivered.
+//! Checks of deliveries against the properties K1 to K3.
 
 use super::{ModelEntry, World};
 use crate::subscription::KeyOrder;
@@ -6,7 +6,7 @@ use crate::subscription::tests_fixture::Delivered;
 use managed::ManagedEvent;
 
 impl World {
-    /// Entries can be delivered before the subscription hears of them.
+    /// Entries can be delivered before the subscription gets their `Persisted` event.
     pub(super) fn record_published(&mut self) {
         let persisted = self.bed.events.iter().filter_map(|event| match event {
             ManagedEvent::Persisted { position, .. } => Some(*position),
@@ -23,7 +23,7 @@ impl World {
         }
     }
 
-    /// Holds what was delivered against the promises.
+    /// Checks the deliveries since the last call.
     pub(super) fn check(&mut self) {
         self.record_published();
         self.bed.commands.clear();

@@ -1,4 +1,4 @@
-//! What the model allows to be sent and answered.
+//! Checks of deliveries and responses against the model.
 
 use super::{ModelEntry, World};
 use crate::admin_command::AdminReply;

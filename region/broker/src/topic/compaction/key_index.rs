@@ -1,12 +1,11 @@
-//! Which messages of a log a later one with the same key has replaced.
+//! Key index of a compaction run: finds the messages that a later one with the same key supersedes.
 //!
-//! **What**  Entries go in, in the order of the log; what is to be hidden comes out, oldest first. A message without content hides the
-//! value of its key and itself, and a message without a key is hidden, as in Pulsar. Keys inside an encrypted or oversized batch are not read,
-//! and a large message is several entries: these stay, and so does a message without content that may end one of them.
+//! Entries are added in log order; messages to hide are returned oldest first. As in Pulsar, a tombstone (an empty message) hides
+//! its key's value and itself, and a message without a key is hidden. Encrypted or oversized batches, whose keys are not read,
+//! and chunked messages are always kept, and so is a tombstone that may apply to one of them.
 //!
 //! **Invariants**
-//! - I1  a value comes out before the message without content that ended it: whatever storage has of them when a process dies, no
-//!   value comes back.
+//! - I1  a value is returned before its tombstone, so a crash between two cursor writes never resurrects a deleted value.
 //! - I2  keys take at most [`KEYS_BYTES_MAX`].
 
 use crate::compression::decompress_within;
@@ -16,30 +15,30 @@ use managed::AckSet;
 use std::collections::BTreeMap;
 use wire::payload::{BatchView, PayloadView};
 
-/// Memory for the keys of one topic, with what each takes beside its text.
+/// Memory limit for the keys of one topic, including per-key overhead.
 pub(crate) const KEYS_BYTES_MAX: usize = 256 << 20;
 const KEY_BYTES: usize = 96;
 /// The largest batch that is decompressed: this runs on the node's thread. Clients build batches of at most 5 MiB by default.
 const BATCH_BYTES_MAX: usize = 6 << 20;
-/// One message of a batch costs about as much time as decompressing so many bytes.
+/// Processing one message of a batch takes about as long as decompressing this many bytes.
 const MESSAGE_COST: usize = 128;
 
-/// Where a message stands.
+/// A message's position and batch index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MessageLocation {
     pub position: Position,
-    /// −1 when the entry is no batch.
+    /// −1 if the entry is not a batch.
     pub index: i32,
-    /// Of the whole batch.
+    /// Number of messages in the batch.
     messages: u32,
 }
 
-/// The keys do not fit in the memory that they may take.
+/// The keys exceed their memory limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("its keys take more than {KEYS_BYTES_MAX} bytes: use shorter or fewer keys, or more partitions")]
 pub(crate) struct TooManyKeys;
 
-/// What compaction looks at.
+/// The parts of a message that compaction needs.
 #[derive(Debug)]
 struct KeyedMessage {
     key: Option<String>,
@@ -50,7 +49,7 @@ struct KeyedMessage {
 enum Content {
     Single(KeyedMessage),
     Batch(Vec<KeyedMessage>),
-    /// A part of a large message.
+    /// A chunk of a chunked message.
     Chunk(Option<String>),
     Opaque,
 }
@@ -59,10 +58,10 @@ enum Content {
 #[derive(Debug, Default)]
 pub(crate) struct KeyIndex {
     newest: FixedMap<String, MessageLocation>,
-    /// Keys of large messages.
+    /// Keys of chunked messages.
     chunked_keys: FixedSet<String>,
     has_opaque: bool,
-    /// The last one that stays whatever comes.
+    /// The last entry that is kept unconditionally.
     last_pinned: Option<MessageLocation>,
     hidden: BTreeMap<Position, AckSet>,
     key_bytes: usize,
@@ -72,7 +71,7 @@ pub(crate) struct KeyIndex {
 }
 
 impl KeyIndex {
-    /// Takes the next entry; `shown` is what earlier compactions have left of it.
+    /// Adds the next entry; `remaining` is the part of its batch that earlier runs kept.
     ///
     /// # Errors
     /// [`TooManyKeys`] (I2).
@@ -130,12 +129,12 @@ impl KeyIndex {
         left.ack(u32::try_from(location.index).unwrap_or(0));
     }
 
-    /// Entries that wait to be hidden.
+    /// Number of entries that wait to be hidden.
     pub(crate) fn pending_hidden(&self) -> usize {
         self.hidden.len()
     }
 
-    /// The oldest of them, as acknowledgements (I1).
+    /// Takes the oldest entries to hide, as acknowledgements (I1).
     pub(crate) fn take_hidden(&mut self, entries_max: usize) -> Vec<(Position, Option<AckSet>)> {
         let first = std::iter::from_fn(|| self.hidden.pop_first()).take(entries_max);
         first.map(|(position, left)| (position, Some(left).filter(|left| !left.is_empty()))).collect()
@@ -162,7 +161,7 @@ fn content(body: &Bytes, cost: &mut usize) -> Content {
     Content::Single(KeyedMessage { key: view.metadata.partition_key, is_tombstone })
 }
 
-/// The messages of a batch, if they can be read here.
+/// The messages of a batch, if the broker can decode them.
 fn batch(
     PayloadView { metadata, payload, .. }: &PayloadView,
     messages: i32,
@@ -172,7 +171,7 @@ fn batch(
         return None;
     }
     let plain = decompress_within(metadata.compression(), payload, metadata.uncompressed_size(), BATCH_BYTES_MAX);
-    *cost += plain.as_ref().map_or(BATCH_BYTES_MAX, Bytes::len); // A failure may have come at the limit.
+    *cost += plain.as_ref().map_or(BATCH_BYTES_MAX, Bytes::len); // A failed decompression may have run up to the limit.
     let one = |message: Result<wire::payload::BatchMessage, _>| {
         let message = message.ok()?;
         *cost += MESSAGE_COST;

@@ -1,11 +1,12 @@
-//! Tells a resent message from a new one that reuses a sequence id.
+//! Publish time history that distinguishes a resent message from a new one with a reused sequence id.
 //!
-//! **What**  A producer that restarts in another region continues from the last sequence id replicated there, so it reuses the
-//! ids of messages that were still on their way. A client library resends a message unchanged, publish time included, while the
-//! restarted producer stamps later times. [`History`] keeps just enough publish times to see the difference.
+//! A producer that restarts in another region continues from the last sequence id replicated there, so it reuses the ids of
+//! messages that were still in transit. A client library resends a message unchanged, publish time included, while the restarted
+//! producer stamps later times. [`History`] keeps just enough publish times to see the difference.
 //!
 //! **Invariants**
-//! - I1  every recorded message is covered by a peak until more than [`PEAKS_MAX`] exist; forgetting one can only store a duplicate.
+//! - I1  every recorded message is covered by a peak until more than [`PEAKS_MAX`] exist; forgetting one can only store a
+//!   duplicate.
 
 use base::Position;
 use serde::{Deserialize, Serialize};
@@ -68,7 +69,7 @@ impl History {
         (self.local, self.late) = (None, true);
     }
 
-    /// Whether a message is no resend, and its producer may have started without knowing the highest id. `was_delayed` says
+    /// Whether a message is not a resend, and its producer may have started without knowing the highest id. `was_delayed` says
     /// whether another region may have lacked an entry.
     pub(super) fn suggests_reuse(
         &self,

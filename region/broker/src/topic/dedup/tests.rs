@@ -1,4 +1,4 @@
-//! Sequence ids without a topic.
+//! Unit tests of the deduplication state.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Which entries go to which region.
+//! Selection of the entries to replicate to each region.
 
 use base::RegionName;
 use link::{BackfillRetention, Forward, LinkEntry};

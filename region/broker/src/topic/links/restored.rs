@@ -1,6 +1,6 @@
 //! Links of a topic that may have been restored from an old disk.
 //!
-//! **What**  A remote watermark that is not in the log means that the log lost its end, or that another node has taken the topic
+//! A remote watermark that is not in the log means that the log lost its end, or that another node has taken the topic
 //! over and sent more. A cursor write tells the two apart, because a takeover fences the cursor ledger. Only after it succeeds does
 //! the sender treat the watermark as unknown.
 //!

@@ -1,14 +1,14 @@
-//! Links of a topic that nobody uses rest: they are closed and keep their cursors. So other regions learn that this one can do without
-//! the topic, and it does not bring back what they delete.
+//! Suspension of an inactive topic's links: they close but keep their cursors. Other regions thereby learn that this one does not
+//! need the topic, and this one does not recreate it after they delete it.
 //!
-//! **Not here**  When they rest, and what follows (`upkeep::idle`).
+//! **Out of scope**  When links are suspended, and what follows (`upkeep::idle`).
 
 use super::OutLink;
 use crate::context::BrokerContext;
 use crate::topic::{Topic, TopicEnv};
 
 impl Topic {
-    /// Whether a link is awake although every region has everything.
+    /// Whether a link is still active although every region has all entries.
     pub(crate) fn may_suspend_links(&self) -> bool {
         let is_done = |link: &OutLink| {
             let cursor = self.ledger.cursor(link.cursor).filter(|_| link.creating.is_none());
@@ -26,7 +26,7 @@ impl Topic {
         }
     }
 
-    /// Wakes the links; false when none rested.
+    /// Resumes the links; false if none was suspended.
     pub(crate) fn resume_links(&mut self, env: &mut TopicEnv<'_>) -> bool {
         let was_suspended = self.links.out.values().any(|link| link.is_suspended);
         if was_suspended {
@@ -36,7 +36,7 @@ impl Topic {
         was_suspended
     }
 
-    /// Whether all other regions can be reached, and no link leads to them or from them.
+    /// Whether all other regions are reachable and no link to or from them is active.
     pub(crate) fn has_no_active_links(&self, core: &BrokerContext) -> bool {
         let links = &self.links;
         links.incoming.is_empty()

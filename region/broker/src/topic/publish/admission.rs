@@ -1,4 +1,4 @@
-//! What a message waits for before it goes into the log: its quotas, room in the log, its tenant's turn.
+//! Admission control before a message is added to the log: rate limits, pending adds and the tenant's fair share.
 
 use crate::limits::shares::ShareClaim;
 use crate::limits::throttle_history::ThrottleReason;
@@ -7,16 +7,16 @@ use crate::topic::producers::ProducerKey;
 use crate::topic::{Topic, TopicEnv};
 use std::time::Duration;
 
-/// Entries and bytes on their way into a topic's log from which on clients wait. The log takes far more: that is left to
-/// other regions, which their windows bound.
+/// Pending entries and bytes of a topic's log at which clients must wait. The log accepts far more; the rest is reserved for
+/// other regions, whose windows bound it.
 const PENDING_ENTRIES_MAX: usize = 16_384;
 const PENDING_BYTES_MAX: u64 = 48 << 20;
-/// After this a message that found the log crowded is brought again.
+/// Retry delay for a message that hit these limits.
 const PENDING_RETRY: Duration = Duration::from_millis(5);
 
 impl Topic {
     /// # Errors
-    /// What it has to wait for.
+    /// The condition that the message must wait for.
     pub(super) fn admit_publish(
         &mut self,
         key: ProducerKey,

@@ -1,12 +1,13 @@
-//! Receipts that wait for other regions: told when they may leave, and nobody waits in vain.
+//! Geo durability: receipts that wait for confirmation from other regions.
 //!
-//! **What**  Glue between [`Receipts`], which decides, and what it needs: the links of the topic say what regions have confirmed,
-//! clients hear of their messages, operators why publishing waits.
+//! Connects [`Receipts`], which decides when a receipt may be sent, to the topic: links supply what each region has confirmed,
+//! clients get their responses, and operators get the reason why publishing is blocked.
 //!
 //! **Invariants**
-//! - R1  a topic that closes gives its producers up to [`CLOSE_GRACE`] to get their receipts, so that they need not send again; one that
-//!   is gone, or moves to another node, answers nothing that it does not know.
-//! - R2  while publishing is held nobody waits for the end of a producer.
+//! - R1  a closing topic gives its producers up to [`CLOSE_GRACE`] to get their receipts, so that they need not resend. A topic
+//!   that
+//!   is gone, or moves to another node, sends no receipt for an unconfirmed message.
+//! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
 //!
 //! **Tests**  `topic/tests/receipts.rs`.
 
@@ -23,30 +24,30 @@ use std::time::Duration;
 use tenancy::GeoDurability;
 use wire::payload::PayloadHints;
 
-/// How long a topic that closes waits for other regions: some round trips between continents.
+/// How long a closing topic waits for other regions: a few intercontinental round trips.
 const CLOSE_GRACE: Duration = Duration::from_secs(1);
 
-/// A link cursor has this property while its region still gets what was published before it was added.
+/// Link cursor property: set while a newly added region still receives older entries.
 pub(in crate::topic) const CATCHING_UP: &str = "link.filling";
-/// A region that lacks nothing older than this has caught up: no bound is shorter.
+/// A region with less lag than this has caught up; no bound can be shorter.
 const CAUGHT_UP_MS: u64 = 1_000;
 
-/// What a producer hears of what is stored.
+/// A queued response to a producer.
 #[derive(Debug)]
 pub(in crate::topic) struct ProducerResponse {
     pub(super) key: ProducerKey,
     pub(super) kind: ResponseKind,
-    /// The answer to the producer's close, which waits for this one.
+    /// The producer's close event, sent after this response.
     pub(super) on_close: Option<Box<ClientEvent>>,
 }
 
 #[derive(Debug)]
 pub(in crate::topic) enum ResponseKind {
-    /// `position` is `None` when it had been stored before.
+    /// A receipt. `position` is `None` for a duplicate.
     Stored { sequence_id: u64, highest_sequence_id: Option<u64>, position: Option<Position> },
-    /// It is not taken.
+    /// A send error.
     Rejected(Box<ClientEvent>),
-    /// It may send, behind the last message that is stored under its name.
+    /// The response to producer creation, with the last sequence id stored under its name.
     Ready(Box<ProducerReady>),
 }
 
@@ -70,7 +71,7 @@ impl ProducerResponse {
 }
 
 impl PublishQueue {
-    /// As [`PublishQueue::close_after`], for what is durable here.
+    /// Like [`PublishQueue::close_after`], for locally durable messages.
     pub(super) fn close_after_receipts(&mut self, key: ProducerKey, response: ClientEvent) -> Result<(), ClientEvent> {
         match self.receipts.responses_mut().rev().find(|own| own.key == key) {
             Some(last) => {
@@ -97,7 +98,7 @@ impl PublishQueue {
 }
 
 impl Topic {
-    /// The policies were read: what they want of other regions holds at once.
+    /// Applies the geo durability policy immediately, after the policies were reloaded.
     pub(crate) fn apply_durability(&mut self, env: &TopicEnv<'_>) {
         let last = self.last_position();
         let policy =
@@ -105,7 +106,7 @@ impl Topic {
         self.publishing.receipts.set_policy(env.now.mono, policy, &self.settings.remote_regions, last);
     }
 
-    /// The regions that a message is for, where its producer named them and receipts wait for regions.
+    /// The target regions of a message, if its producer named them and receipts wait for regions.
     pub(super) fn named_regions(&self, hints: &PayloadHints) -> Option<Box<[RegionName]>> {
         if hints.replicate_to.is_empty() || self.publishing.receipts.policy() == GeoDurability::Async {
             return None;
@@ -114,7 +115,7 @@ impl Topic {
         Some(self.settings.remote_regions.iter().filter(named).cloned().collect())
     }
 
-    /// A client's message is durable here, or was before.
+    /// Responds to a client's message that is locally durable or a duplicate.
     pub(super) fn respond_to_client(
         &mut self,
         response: ProducerResponse,
@@ -128,7 +129,7 @@ impl Topic {
         self.respond_when_confirmed(response, only, env);
     }
 
-    /// A producer is let in. Which of its messages are stored is as good as their receipts, and waits for other regions like them.
+    /// Confirms a new producer. Its last sequence id acts as a receipt, so it waits for other regions like one.
     pub(crate) fn send_producer_ready(&mut self, key: ProducerKey, ready: Box<ProducerReady>, env: &mut TopicEnv<'_>) {
         if ready.last_sequence_id.is_none() {
             return env.out.emit(key.conn, ClientEvent::ProducerReady(ready));
@@ -151,7 +152,7 @@ impl Topic {
         }
         let position = match response.kind {
             ResponseKind::Stored { position: Some(position), .. } => position,
-            // What was stored before is among the entries up to the last one.
+            // A previously stored message is at or before the last entry.
             ResponseKind::Stored { position: None, .. } | ResponseKind::Rejected(_) | ResponseKind::Ready(_) => {
                 self.last_position()
             }
@@ -164,7 +165,7 @@ impl Topic {
         self.log.last.map_or(Position::EARLIEST, |last| last.position)
     }
 
-    /// Lets receipts go that may; true when the topic closes now.
+    /// Sends the receipts that are confirmed; true if the topic closes now.
     pub(crate) fn settle_receipts(&mut self, env: &mut TopicEnv<'_>) -> bool {
         if self.publishing.receipts.is_pass_through() && !self.publishing.is_closing() {
             return false;
@@ -190,21 +191,21 @@ impl Topic {
         is_over
     }
 
-    /// R2.
+    /// Drops the receipts of closing producers, so that they close at once (R2).
     fn release_closing_producers(&mut self, env: &mut TopicEnv<'_>) {
         let waiting = self.publishing.receipts.responses_mut().filter(|response| response.on_close.is_some());
         let closing: BTreeSet<ProducerKey> = waiting.map(|response| response.key).collect();
         self.forget_receipts(|own| closing.contains(&own), env);
     }
 
-    /// The connection of a producer is gone: nobody is left to hear of its messages.
+    /// Drops a producer's receipts if its connection is closed.
     pub(crate) fn forget_receipts_of(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
         if !env.out.is_open(key.conn) {
             self.forget_receipts(|own| own == key, env);
         }
     }
 
-    /// Nobody is told whether these messages are where they should be; they are durable here.
+    /// Drops the matching receipts. Their messages are locally durable, but not confirmed by other regions.
     pub(in crate::topic) fn forget_receipts(&mut self, target: impl Fn(ProducerKey) -> bool, env: &mut TopicEnv<'_>) {
         if self.publishing.receipts.len() == 0 {
             return;
@@ -221,7 +222,7 @@ impl Topic {
         }
     }
 
-    /// Whether producers get the time to hear of their messages before the topic closes (R1).
+    /// Whether the topic waits for pending receipts before it closes (R1).
     pub(crate) fn wait_for_receipts(&mut self, env: &TopicEnv<'_>) -> bool {
         let publishing = &mut self.publishing;
         if publishing.close_by.is_none() {
@@ -244,12 +245,12 @@ impl Topic {
         }
     }
 
-    /// Why publishing waits for other regions, and what helps.
+    /// Why publishing is blocked by other regions, and the remedy.
     pub(crate) fn blocked_reason(&self, env: &TopicEnv<'_>) -> Option<String> {
         self.publishing.receipts.block_reason(env.now).map(|block| self.describe_block(&block, env))
     }
 
-    /// Whether publishing waits for this region.
+    /// Whether this region blocks publishing.
     pub(crate) fn is_blocked_by(&self, region: &RegionName, now: Now) -> bool {
         self.publishing.receipts.is_blocked_by(region, now)
     }
@@ -281,13 +282,13 @@ impl Topic {
     }
 }
 
-/// The property of the cursor of such a link.
+/// The cursor property of a link that is catching up.
 pub(in crate::topic) fn catching_up_property(is_filling: bool) -> Option<(String, String)> {
     is_filling.then(|| (CATCHING_UP.to_owned(), "1".to_owned()))
 }
 
 impl OutLink {
-    /// The region confirmed something: a new one may have caught up, and counts from then on.
+    /// Called when the region confirmed entries: a new region counts for the bound once it has caught up.
     pub(in crate::topic) fn record_progress(&mut self, now: Now) {
         let Some(sender) = self.sender.as_ref().filter(|_| self.is_catching_up) else { return };
         let is_recent = |since_ms| now.wall_ms.saturating_sub(since_ms) <= CAUGHT_UP_MS;
@@ -296,7 +297,7 @@ impl OutLink {
 }
 
 impl Links {
-    /// What a region has confirmed of this topic, as its link knows at this moment.
+    /// What a region has confirmed for this topic, according to its link.
     fn confirmed(&self, region: &RegionName) -> Confirmed {
         let Some(link) = self.out.get(region) else {
             return Confirmed { is_exempt: self.declined.contains(region), ..Confirmed::default() };

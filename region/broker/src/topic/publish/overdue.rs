@@ -1,13 +1,12 @@
-//! Publishes that were accepted just before the disk or the metadata store was full: their producers hear of it.
+//! Timeout of publishes that were accepted just before the disk or the metadata store became full.
 //!
-//! **What**  The bookie refuses such an entry, and the log offers it again until there is space. Nobody knows when
-//! that is, so after [`FULL_TIMEOUT`] the producer gets the error that a new message would get. The entry stays in the
-//! log's queue, in its place: it may be stored later, as after any error or lost connection, and deduplication then knows it.
+//! The bookie rejects such an entry, and the log retries until there is space. That can take arbitrarily long, so after
+//! [`FULL_TIMEOUT`] the producer gets the error that a new message would get. The entry stays in the log's queue: it may be
+//! stored later, as after any error or lost connection, and deduplication then tracks it.
 //!
 //! **Invariants**
-//! - I1  a publish is answered once, with a receipt or with an error.
-//! - I2  no producer gets an error for one message and a receipt for another that it sent before that error
-//!   and that had no answer then.
+//! - I1  a publish gets exactly one response: a receipt or an error.
+//! - I2  a producer that gets this error for one message never gets a receipt for another one that was pending at that time.
 //!
 //! **Tests**  `overdue/tests.rs`.
 
@@ -22,26 +21,26 @@ use crate::topics::Topics;
 use base::Mono;
 use std::time::Duration;
 
-/// How long an accepted message waits while the disk is full. Clients give up after 30 s, which tells them nothing.
+/// How long an accepted message waits while the disk is full. Clients time out after 30 s without learning the cause.
 const FULL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whom to answer instead of the log.
+/// A timed-out publish that needs an error response.
 #[derive(Debug)]
 struct Overdue {
     source: Source,
     bytes: u64,
-    /// The answer to the producer's close, which waited for this one.
+    /// The producer's close event, sent after this response.
     on_close: Option<Box<ClientEvent>>,
 }
 
 impl PublishQueue {
-    /// Whether a client has waited for longer than [`FULL_TIMEOUT`].
+    /// Whether a client has waited longer than [`FULL_TIMEOUT`].
     fn has_overdue(&self, now: Mono) -> bool {
         let oldest = self.pending.iter().find(|pending| pending.source.producer().is_some());
         oldest.is_some_and(|pending| pending.since + FULL_TIMEOUT <= now)
     }
 
-    /// Every client that waits, when one of them is overdue (I2); they are not answered again (I1).
+    /// Takes all waiting client publishes if one is overdue (I2); they get no second response (I1).
     fn take_overdue(&mut self, now: Mono) -> Vec<Overdue> {
         if !self.has_overdue(now) {
             return Vec::new();
@@ -59,7 +58,7 @@ impl PublishQueue {
 }
 
 impl Topic {
-    /// Why the topic takes no messages, while the metadata store refuses its next ledger.
+    /// The error for new messages while the metadata store rejects the topic's next ledger.
     pub(crate) fn rollover_error(&self) -> Option<String> {
         self.ledger.rollover_error().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
     }
@@ -93,7 +92,7 @@ impl Topic {
 }
 
 impl Topics {
-    /// Called every now and then: while the disk is full, nobody waits for ever.
+    /// Called periodically, so that no publish waits for ever while the disk is full.
     pub(crate) fn fail_overdue(&mut self, env: &mut TopicEnv<'_>) {
         if !env.core.is_log_full() {
             return;

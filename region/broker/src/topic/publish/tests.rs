@@ -1,4 +1,4 @@
-//! Messages as large as the setting allows, with metadata of some KiB.
+//! Tests of messages at the maximum size, with several KiB of metadata.
 
 use crate::BrokerOptions;
 use crate::fixture::{TestBroker, options};
@@ -20,7 +20,7 @@ fn fixture() -> TestBroker {
     broker
 }
 
-/// Metadata with a property that is as long as it takes to fill a body of `body_bytes` around the payload.
+/// Metadata padded with a property so that the body has exactly `body_bytes`.
 fn padded_metadata(body_bytes: usize, payload: &[u8]) -> MessageMetadata {
     let with = |length: usize| MessageMetadata {
         partition_key: Some("k".repeat(1000)),

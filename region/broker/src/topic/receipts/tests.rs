@@ -1,4 +1,4 @@
-//! The rules of receipts against a log that remembers everything, and the cases that they were made for.
+//! Scenario and property tests of the receipt rules, against a model that records every message's age.
 
 use super::{BLOCKED_AFTER, BUCKETS_MAX, BUCKETS_PER_BOUND, BlockReason, Confirmed, Receipt, Receipts};
 use base::{EntryId, LedgerId, Mono, Now, Position, RegionName};
@@ -26,14 +26,14 @@ fn ms(time: u64) -> Duration {
     Duration::from_millis(time)
 }
 
-/// A log with regions that get it, and the receipts of its messages by their numbers.
+/// A log, its remote regions, and its receipts, identified by entry number.
 struct Model {
     receipts: Receipts<usize>,
     now: Now,
     accepted: Vec<Mono>,
     /// How many entries each region has.
     has: Vec<usize>,
-    /// What the link knows of the first entry that waits, where the receipts do not.
+    /// Whether the link knows the timestamp of the first unconfirmed entry.
     is_known: bool,
     catching_up: Option<usize>,
     sent: Vec<usize>,
@@ -85,7 +85,7 @@ impl Model {
         self.accepted.get(self.has[region]).map_or(Duration::ZERO, |taken| self.now.mono.since(*taken))
     }
 
-    /// Hears of every region, and lets receipts go.
+    /// Updates every region's progress and pops the receipts that may be sent.
     fn poll(&mut self) {
         let reported: Vec<Confirmed> = (0..self.has.len())
             .map(|index| Confirmed {
@@ -270,10 +270,10 @@ proptest! {
                     }
                 }
             }
-            // Publishing that waited for long leaves ages that are less exact, until all of it is confirmed.
+            // After a long block, ages are less exact until everything is confirmed.
             let stretches = model.receipts.buckets.len();
             is_coarse = stretches == BUCKETS_MAX || (is_coarse && stretches > 0);
-            // A stretch of an earlier, longer bound may make an entry look older than this.
+            // A bucket of an earlier, longer bound may make an entry look older than this.
             let strict = Duration::from_secs(1) - Duration::from_secs(3) / BUCKETS_PER_BOUND;
             if !is_coarse
                 && matches!(policy, GeoDurability::Bounded { .. }) && (0..3).all(|region| model.age(region) < strict) {

@@ -1,8 +1,8 @@
-//! Holds back the entries of a link that has just opened until the other region has their acknowledgements.
+//! Barrier that holds back the entries of a newly opened link until the other region has their acknowledgements.
 //!
-//! **What**  After a partition or an outage, a region has entries that the other region lacks and that consumers have already
-//! acknowledged. Entries and acknowledgements travel on different streams, so the entries wait until the acknowledgements are
-//! confirmed. A link whose pending entries nobody has acknowledged does not wait.
+//! After a partition or an outage, a region has entries that the other region lacks and that consumers have already acknowledged.
+//! Entries and acknowledgements travel on different streams, so the entries wait until the acknowledgements are confirmed. A link
+//! without acknowledged pending entries does not wait.
 //!
 //! **Invariants**
 //! - I1  a link waits at most [`WAIT_MAX`]: a region of an older version may never confirm.
@@ -29,7 +29,7 @@ impl AckBarriers {
         }
     }
 
-    /// Until when the entries for a region wait at the most; `None`: they do not.
+    /// The deadline of a region's barrier; `None` if it has none.
     pub(super) fn blocks_until(&self, now: Mono, region: &RegionName) -> Option<Mono> {
         self.0.get(region).map(|(_, until)| *until).filter(|until| *until > now)
     }

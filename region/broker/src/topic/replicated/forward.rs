@@ -1,7 +1,7 @@
 //! Subscribing through a standby region: the subscription is created in the primary region before the client is redirected there.
 //!
-//! **What**  Stock clients must get a success response before they can be redirected (`primary::topics`), and applications publish as
-//! soon as `subscribe` returns. This file connects `cursors::Forwarder` to the topic's link and to the waiting clients.
+//! Stock clients must get a success response before they can be redirected (`primary::topics`), and applications publish as soon
+//! as `subscribe` returns. This file connects `cursors::Forwarder` to the topic's link and to the waiting clients.
 //!
 //! **Invariants**
 //! - I1  a client gets its success response only when the subscription is durable in the primary region. The exceptions: that

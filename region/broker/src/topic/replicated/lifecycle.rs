@@ -1,11 +1,12 @@
-//! Creation and deletion of replicated subscriptions, and what another region's frames mean for them.
+//! Creation and deletion of replicated subscriptions, and the effect of another region's frames on them.
 //!
-//! **What**  A subscription that is created where one of its name was deleted has the next *generation*. The generation is part of
-//! the epoch (`cursors::Epoch`), so regions that still have the old subscription follow the new one as they follow a seek. A region
-//! that never knew the old subscription learns of its deletion from a `Declined` frame, and then raises the generation of its own.
+//! A subscription that is created where one of its name was deleted has the next *generation*. The generation is part of the
+//! epoch (`cursors::Epoch`), so regions that still have the old subscription follow the new one as they follow a seek. A region
+//! that never knew the old subscription learns of its deletion from a `Declined` frame, and then raises its own generation.
 //!
 //! **Invariants**
-//! - I1  a deleted subscription stays deleted, and one that an operator took out of replication stays local, whatever other regions
+//! - I1  a deleted subscription stays deleted, and one that an operator took out of replication stays local, whatever other
+//!   regions
 //!   send about the same or an older generation.
 //! - I2  acknowledgements of one generation never count in another.
 //! - I3  a new generation from another region does not skip the backlog of a region that is serving the subscription. The primary
@@ -29,7 +30,7 @@ impl Topic {
         self.property(id, EPOCH_START).and_then(EpochState::parse).unwrap_or_default()
     }
 
-    /// The reply leaves when the change is durable.
+    /// The reply is sent once the change is durable.
     pub(super) fn edit_cursor_properties(
         &mut self,
         id: SubId,
@@ -90,7 +91,7 @@ impl Topic {
         }
     }
 
-    /// Another region sends the acknowledgements of a subscription.
+    /// Applies the acknowledgements that another region sent for a subscription.
     pub(super) fn apply_ack_sync(
         &mut self,
         from: &RegionName,
@@ -127,7 +128,7 @@ impl Topic {
                 }
                 self.replicated.pending_replies.entry(id).or_default().push((from.clone(), link, reply));
             }
-            // It could not be moved; the region tells it again.
+            // The cursor could not be reset; the region will resend.
             Some(SyncAction::Seek { .. }) if attempt == Attempt::Retry => (),
             Some(SyncAction::Seek { epoch_state, first }) => {
                 self.follow_epoch(id, epoch_state, first, env);
@@ -163,14 +164,14 @@ impl Topic {
         self.with_sub(id, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
     }
 
-    /// The last thing that a region told waits until the cursor is there; the region repeats the others.
+    /// Defers a region's latest ack sync until the cursor is ready; the region resends the earlier ones.
     fn wait_for_cursor(&mut self, name: SubscriptionName, from: &RegionName, link: u64, sync: AckSync) {
         if self.replicated.deferred.len() < WAITING_MAX {
             self.replicated.deferred.insert((name, from.clone()), (link, sync));
         }
     }
 
-    /// A subscription that another region has is missing here.
+    /// Creates a subscription that so far exists only in another region.
     fn create_from_sync(&mut self, name: &SubscriptionName, sync: &AckSync, env: &mut TopicEnv<'_>) {
         let to = self.mark_delete_before(first_after(&sync.epoch_state.base, &self.cursor_view(None)));
         let standing = sync.epoch_state.clone().started_at(to, &self.log.origin_index);

@@ -10,10 +10,10 @@ use link::LinkSender;
 use std::collections::BTreeSet;
 
 impl Topic {
-    /// A region answers what was told on our link.
+    /// Handles a region's reply to a sync frame on our link.
     pub(crate) fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
         if self.replicated.links.get(from) != Some(&link) {
-            return; // Of an earlier link.
+            return; // It belongs to an earlier link.
         }
         if let Ok(response) = cursors::Announcement::decode(payload) {
             return self.handle_id_claim_confirmed(from, response);

@@ -1,7 +1,7 @@
 //! Creating a producer through a standby region while deduplication is on.
 //!
-//! **What**  A producer takes its next sequence id from its first success response, and only the primary region knows that id. Most
-//! clients follow a redirect that comes with an error. The Go client gives up instead, so the standby region fetches the id for it.
+//! A producer takes its next sequence id from its first success response, and only the primary region knows that id. Most clients
+//! follow a redirect that comes with an error. The Go client gives up instead, so the standby region fetches the id for it.
 //!
 //! **Invariants**
 //! - I1  a success response carries the primary region's last sequence id, read while no producer there had the name.
@@ -112,7 +112,7 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     }
 }
 
-/// In the primary region. Any other region stays silent, and is asked again.
+/// Handles a query in the primary region. Any other region does not respond, and the query is resent.
 pub(super) fn handle_request(
     topic: &Topic,
     (from, link): (&RegionName, u64),
@@ -126,7 +126,7 @@ pub(super) fn handle_request(
     }
 }
 
-/// In the standby region.
+/// Handles the response in the standby region.
 pub(super) fn handle_response(
     topic: &mut Topic,
     from: &RegionName,

@@ -9,9 +9,9 @@ use std::collections::BTreeSet;
 
 #[derive(Debug, Default)]
 pub(super) struct Suspended {
-    /// Of those that wait for a response, or for their turn to send.
+    /// Deadlines of subscriptions that wait for a response or for their next send.
     timers: Timers<SubId>,
-    /// Those that hold acknowledgements of entries that the log did not have when it ended at `log_end`.
+    /// Subscriptions with acknowledgements of entries that the log did not have when it ended at `log_end`.
     awaiting_entries: BTreeSet<SubId>,
     log_end: Option<Position>,
 }
@@ -31,7 +31,7 @@ impl Suspended {
         }
     }
 
-    /// Moves those that can continue to `active`.
+    /// Moves the subscriptions that can continue to `active`.
     pub(super) fn resume(&mut self, now: Mono, log_end: Position, active: &mut BTreeSet<SubId>) {
         active.extend(std::iter::from_fn(|| self.timers.pop_due(now)));
         if self.log_end.replace(log_end) != Some(log_end) {

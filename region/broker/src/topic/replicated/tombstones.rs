@@ -1,10 +1,10 @@
-//! Replicated subscriptions that were deleted in this region, with the generation that each had.
+//! Tombstones of replicated subscriptions that were deleted in this region, with the generation that each had.
 //!
-//! **What**  Other regions may still have such a subscription. A tombstone keeps them from recreating it here, and gives the next
+//! Other regions may still have such a subscription. A tombstone keeps them from recreating it here, and gives the next
 //! subscription of that name a higher generation. Tombstones are saved in the topic's checkpoint.
 //!
 //! **Invariants**
-//! - I1  at most [`COUNT_MAX`] names of together [`BYTES_MAX`] are kept; the oldest go first.
+//! - I1  at most [`COUNT_MAX`] names totalling [`BYTES_MAX`] are kept; the oldest are dropped first.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
@@ -18,7 +18,7 @@ pub(crate) struct Tombstones {
     /// Oldest first. Older versions know only this key.
     #[serde(rename = "ended", skip_serializing_if = "VecDeque::is_empty")]
     names: VecDeque<String>,
-    /// Of the names whose generation is not 0.
+    /// Only for names whose generation is not 0.
     #[serde(rename = "ended_generations", skip_serializing_if = "BTreeMap::is_empty")]
     generations: BTreeMap<String, u32>,
 }

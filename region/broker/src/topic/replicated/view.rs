@@ -1,10 +1,10 @@
-//! Presents a cursor and its log to the machines that merge acknowledgements (`cursors`).
+//! View of a cursor and its log for the ack merging state machines (`cursors`).
 
 use base::{LedgerId, Position};
 use cursors::{AckedSet, CursorView, OriginIndex};
 use managed::{Cursor, ManagedLedger};
 
-/// A cursor as the machines see it; without one, the copy alone.
+/// A cursor with its log; without a cursor, only the log.
 pub(in crate::topic) struct LocalCursor<'a> {
     pub(super) ledger: &'a ManagedLedger,
     pub(super) names: &'a OriginIndex,

@@ -1,4 +1,4 @@
-//! What a tenant has used, through crashes, unloading, trimming and deletion.
+//! Tests of usage accounting across crashes, unloading, trimming and deletion.
 
 use super::regions::{self, from_west, to_west};
 use crate::accounting::{Amount, Meter, Usage};
@@ -21,7 +21,7 @@ use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandAck, CommandProducer, CommandSubscribe, MessageMetadata};
 use wire::region::RegionFrame;
 
-/// Everything is written by then, also after a restart.
+/// All usage is written within this time, even after a restart.
 const SETTLED: Duration = Duration::from_secs(5);
 
 /// A producer on connection 1, and a consumer of this kind on connection 2.
@@ -46,7 +46,7 @@ fn publish(broker: &mut TestBroker, numbers: Range<u64>) {
     numbers.for_each(|number| broker.publish(1, number, "four"));
 }
 
-/// So many of those messages.
+/// The usage of `count` messages from `publish`.
 fn amount(count: u64) -> Amount {
     let metadata = MessageMetadata { producer_name: "p".to_owned(), ..MessageMetadata::default() };
     Amount(count, count * build_body(&metadata, b"four").len() as u64)

@@ -1,4 +1,4 @@
-//! What operators ask of a topic and its subscriptions.
+//! Tests of admin operations on a topic and its subscriptions.
 
 use crate::admin_command::{AdminReply, FailureKind, Force, StartAt, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -13,7 +13,7 @@ fn sub(name: &str) -> SubscriptionName {
     SubscriptionName::parse(name).unwrap()
 }
 
-/// A topic with a message of each of the last four seconds, and the consumer of `s`, which has permits for none.
+/// A topic with one message from each of the last four seconds, and a consumer of `s` without permits.
 fn fixture() -> TestBroker {
     let mut broker = TestBroker::new(options(), |_| ());
     broker.connect(1);
@@ -42,7 +42,7 @@ fn names(broker: &mut TestBroker) -> Vec<String> {
     names.clone()
 }
 
-/// What the consumer of `s` gets from now on, without what it has had.
+/// The further messages that the consumer of `s` gets.
 fn left(broker: &mut TestBroker) -> Vec<String> {
     broker.flow(2, 100);
     broker.lines(2)

@@ -1,4 +1,4 @@
-//! One region of three is gone: `east` is a whole broker, and a test plays `west`, which is lost, and `north`.
+//! Tests of backfill with three regions: `east` is a whole broker; the test plays `west`, which is lost, and `north`.
 
 use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -17,7 +17,7 @@ use wire::region::RegionFrame;
 
 const WEST: RegionId = RegionId(2);
 const NORTH: RegionId = RegionId(3);
-/// The numbers of their links.
+/// Link numbers of the two remote regions.
 const OF_WEST: u64 = 5 << 24 | 1;
 const OF_NORTH: u64 = 6 << 24 | 1;
 
@@ -25,7 +25,7 @@ fn region(name: &str) -> RegionName {
     RegionName::parse(name).unwrap()
 }
 
-/// An entry's place in the log of `west`, where it was published.
+/// An entry's position in the log of `west`, where it was published.
 fn at(entry: i64) -> Position {
     if entry < 0 { Position::EARLIEST } else { Position::new(LedgerId::compose(WEST, 9), entry) }
 }
@@ -59,7 +59,7 @@ fn receive(broker: &mut TestBroker, from: &str, frame: RegionFrame) {
     broker.handle(BrokerInput::Region(RegionEvent::Frame { from: region(from), frame }));
 }
 
-/// Frames of links that `north` was sent.
+/// Link frames sent to `north`.
 fn to_north(broker: &mut TestBroker) -> Vec<RegionFrame> {
     let sent = std::mem::take(&mut broker.sent).into_iter().filter(|(to, _)| *to == region("north"));
     let is_control = |frame: &RegionFrame| matches!(frame, RegionFrame::AckSync { .. } | RegionFrame::Policy { .. });
@@ -70,7 +70,7 @@ fn topic() -> TopicName {
     TopicName::parse(TOPIC).unwrap()
 }
 
-/// Entries of `west`, brought by one of the two.
+/// Delivers entries of `west`, sent by region `from`.
 fn entries(broker: &mut TestBroker, from: &str, link: u64, numbers: std::ops::Range<i64>) {
     for entry in numbers {
         let data =
@@ -79,7 +79,7 @@ fn entries(broker: &mut TestBroker, from: &str, link: u64, numbers: std::ops::Ra
     }
 }
 
-/// `north` says that it has so many of the entries of `west`.
+/// `north` reports how many entries of `west` it has.
 fn north_has(broker: &mut TestBroker, entries: u32) {
     let there = Position::new(LedgerId::compose(NORTH, 4), 0);
     let payload = PositionMap(vec![(at(0), there, entries)]).encode().into();

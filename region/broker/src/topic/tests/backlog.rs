@@ -1,4 +1,4 @@
-//! A subscription falls behind, and the topic has a quota for that.
+//! Tests of backlog quotas.
 
 use crate::admin_command::{AdminCommand, AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, BacklogQuotaType};
 use wire::pulsar::command_subscribe::SubType;
 
-/// Within this time a backlog is judged.
+/// A backlog is checked within this time.
 const SOON: Duration = Duration::from_millis(300);
 
 /// A producer, and a consumer that got ten messages of 100 bytes and acknowledged none.

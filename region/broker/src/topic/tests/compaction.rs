@@ -1,4 +1,4 @@
-//! Compacted topics: who sees what, and how operators hear of it.
+//! Tests of compaction: what consumers read, and the status that the admin API reports.
 
 use crate::admin_command::{AdminReply, CompactionStatus, FailureKind, Force, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -47,7 +47,7 @@ fn read_compacted(conn: u64) -> CommandSubscribe {
     }
 }
 
-/// What a new consumer gets, by connection: entry and text.
+/// Entry id and text of each message that a new consumer on `conn` gets.
 fn read(broker: &mut TestBroker, conn: u64, command: CommandSubscribe) -> Vec<String> {
     broker.connect(conn);
     broker.subscribe(conn, command);

@@ -1,4 +1,4 @@
-//! Deduplication by policy: from when on, what a restart knows, and how soon that is saved.
+//! Tests of the deduplication policy: toggling, recovery after a restart, and the snapshot interval.
 
 use crate::BrokerOptions;
 use crate::admin_command::{AdminReply, TopicOp};
@@ -11,7 +11,7 @@ use wire::payload::build_body;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandSend, MessageMetadata};
 
-/// A producer on connection 1 that has published the numbers 0 to 2.
+/// A producer on connection 1 that has published sequence ids 0 to 2.
 fn fixture(deduplication: Option<bool>) -> TestBroker {
     let mut broker = TestBroker::new(options(), |policies| policies.deduplication_enabled = deduplication);
     broker.connect(1);
@@ -30,7 +30,7 @@ fn switch_topic(broker: &mut TestBroker, deduplication_enabled: Option<bool>) {
     set_topic_policies(broker, TopicPolicies { deduplication_enabled, ..TopicPolicies::default() });
 }
 
-/// Whether a message with this number is stored again.
+/// Whether a message with this sequence id is dropped as a duplicate.
 #[track_caller]
 fn is_duplicate(broker: &mut TestBroker, sequence: u64) -> bool {
     broker.publish(1, sequence, "x");
@@ -116,8 +116,8 @@ fn replay_uses_the_sequence_ids_of_the_send_commands() {
     assert_eq!(broker.lines(1), ["producer 9 other"], "the name in the message is nobody's");
 }
 
-/// Small ledgers, a producer on connection 1, and a subscription that has acknowledged all seven messages: the log keeps what a
-/// restart would have to look at, and nothing else.
+/// Small ledgers, a producer on connection 1, and a subscription that has acknowledged all seven messages, so the log keeps only
+/// the entries that a restart would replay.
 fn consumed(snapshot_interval_s: Option<i32>) -> TestBroker {
     let mut broker = TestBroker::new(BrokerOptions { sim_overrides: Some(SMALL_LEDGERS), ..options() }, |policies| {
         policies.deduplication_enabled = Some(true);
@@ -129,7 +129,7 @@ fn consumed(snapshot_interval_s: Option<i32>) -> TestBroker {
     broker.flow(1, 100);
     for sequence in 0..7 {
         broker.publish(1, sequence, "x");
-        let entry = sequence % 3; // Of its ledger.
+        let entry = sequence % 3; // The entry id within its ledger.
         broker.ack(1, &[entry], None);
     }
     broker.take_commands(1);

@@ -1,4 +1,4 @@
-//! An operator deletes a topic.
+//! Tests of topic deletion.
 
 use crate::admin_command::{AdminReply, FailureKind, Force, TopicOp};
 use crate::fixture::clients::{earliest, named};

@@ -1,4 +1,4 @@
-//! When messages go to consumers: at their time, and as fast as the policies allow.
+//! Tests of delayed delivery, dispatch rates and selectors.
 
 use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -98,7 +98,7 @@ fn set_topic_policies(broker: &mut TestBroker, policies: TopicPolicies) {
     broker.put(key, &TopicPolicyRecord { policies, ..TopicPolicyRecord::default() });
 }
 
-/// Entries that a client gets in so many seconds.
+/// Entries that the consumer gets within `seconds`.
 fn entries_in(broker: &mut TestBroker, seconds: u32) -> usize {
     broker.take_commands(2);
     (0..seconds * 20)

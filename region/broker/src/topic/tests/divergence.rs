@@ -1,4 +1,4 @@
-//! Every state of a topic converges between two regions, or is reported until its remedy is applied.
+//! Tests of divergence: every topic state converges between two regions, or is reported until its remedy is applied.
 
 use super::primary;
 use super::replicated::{EAST, Regions, WEST, region};
@@ -41,7 +41,7 @@ fn status(regions: &mut Regions, at: usize) -> GeoStatus {
     }
 }
 
-/// Why a topic forbids a planned move to the other region.
+/// Why a topic blocks a switchover to the other region.
 fn blocker(regions: &mut Regions, at: usize, local: &str) -> Option<String> {
     let replies = regions.brokers[at].command(AdminCommand::Topic { topic: name(local), op: TopicOp::Drain });
     let [AdminReply::Drain(drain)] = &replies[..] else { panic!("{replies:?}") };
@@ -127,7 +127,7 @@ fn partitioned_here_and_plain_there_is_reported_in_both_and_the_remedy_keeps_the
 #[test]
 fn both_kinds_under_one_name_are_reported_until_the_plain_topic_is_deleted() {
     let mut regions = Regions::new();
-    // What a link of an older version left behind.
+    // The state that a link of an older version left behind.
     partition(&mut regions.brokers[EAST], "t", 2);
     assert_reported(&mut regions, EAST, "t", "both a partitioned and a non-partitioned topic");
     regions.brokers.iter_mut().for_each(|broker| delete(broker, "t"));

@@ -1,4 +1,4 @@
-//! Another node opens a topic's log: what was on its way is stored or not, and nobody here knows.
+//! Tests of a log that another node fences, which leaves the outcome of in-flight writes unknown.
 
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TestBroker, options};

@@ -1,4 +1,4 @@
-//! A replicated subscription that is deleted and created again, in two regions.
+//! Tests of a replicated subscription that is deleted and recreated, in two regions.
 
 use super::replicated::{EAST, Regions, WEST};
 use crate::admin_command::{AdminReply, Force, StartAt, TopicOp};

@@ -1,4 +1,4 @@
-//! What operators see of a topic on its way to another region, and proofs of what its log holds.
+//! Tests of a topic's replication status and of log digests.
 
 use super::regions::{fixture, from_west, to_west, west};
 use crate::admin_command::{AdminCommand, AdminReply, TopicOp};
@@ -87,7 +87,7 @@ fn equal_logs_have_equal_digests_which_omit_selectively_replicated_messages() {
     broker.send(1, 2, only, b"c");
     let regions = among(&["east", "west"]);
     let mut check = LogCheck::new(regions);
-    // The log beside itself.
+    // Compare the log with itself.
     while check.result().is_none() {
         for request in check.requests() {
             let response = digest_page(&mut broker, request.request);

@@ -1,4 +1,4 @@
-//! Replicated topics that nobody uses, between two whole brokers.
+//! Tests of inactive replicated topics, with two whole brokers.
 
 use super::regions::{self, to_west, west};
 use crate::fixture::clients::{earliest, named};
@@ -40,7 +40,7 @@ fn regions() -> [TestBroker; 2] {
     beds
 }
 
-/// Where the topic exists after so many seconds.
+/// Advances by `seconds` and returns in which regions the topic exists.
 fn pass(beds: &mut [TestBroker; 2], seconds: u32) -> [bool; 2] {
     for turn in 0..seconds as usize * 4 {
         let broker = &mut beds[turn % 2];
@@ -53,7 +53,7 @@ fn pass(beds: &mut [TestBroker; 2], seconds: u32) -> [bool; 2] {
     beds.each_ref().map(|broker| broker.broker.core.directory.has_topic(&topic()))
 }
 
-/// What a new subscription in one region gets of a new producer in the other.
+/// The messages that a new subscription in one region gets from a new producer in the other.
 fn crosses(beds: &mut [TestBroker; 2], from: usize) -> Vec<String> {
     beds.iter_mut().for_each(|broker| broker.connect(2));
     beds[from].produce(2, named(7, "q"));

@@ -1,4 +1,4 @@
-//! Entries come from another region.
+//! Tests of entries that arrive from another region.
 
 use super::regions::{fixture, from_west, to_west};
 use crate::admin_command::TopicOp;
@@ -15,7 +15,7 @@ use wire::region::RegionFrame;
 /// The other region's number for its link.
 const LINK: u64 = 5 << 24 | 1;
 
-/// A place in the other region's log; −1 is before the first entry.
+/// A position in the other region's log; −1 is before the first entry.
 fn at(entry: i64) -> Position {
     if entry < 0 { Position::EARLIEST } else { Position::new(LedgerId(9), entry) }
 }
@@ -24,7 +24,7 @@ fn open(topic: &str) -> RegionFrame {
     RegionFrame::Open { link: LINK, topic: TopicName::parse(topic).unwrap() }
 }
 
-/// Opens the link; answers up to where this region has everything.
+/// Opens the link and returns this region's watermark.
 fn opened(broker: &mut TestBroker) -> Option<Position> {
     from_west(broker, open(TOPIC));
     let frames = to_west(broker);
@@ -38,7 +38,7 @@ fn entry(broker: &mut TestBroker, previous: i64, entry: i64) {
     from_west(broker, RegionFrame::Entry { link: LINK, previous: at(previous), position: at(entry), data });
 }
 
-/// What the other region was told: up to where everything is stored, or from where on it shall send again.
+/// The acks, rewinds and rejections sent to the other region, as text.
 fn responses(broker: &mut TestBroker) -> Vec<String> {
     let text = |frame| match frame {
         RegionFrame::Ack { position, .. } => format!("stored {}", position.entry.0),
@@ -49,7 +49,7 @@ fn responses(broker: &mut TestBroker) -> Vec<String> {
     to_west(broker).into_iter().map(text).collect()
 }
 
-/// Subscribes on connection 2 and takes what there is.
+/// Subscribes on connection 2 and returns the delivered messages.
 fn read(broker: &mut TestBroker) -> Vec<String> {
     broker.connect(2);
     broker.subscribe(2, earliest(7, SubType::Shared));

@@ -1,4 +1,4 @@
-//! A topic whose log has many ledgers: clients see one row of messages.
+//! Tests of a log with many ledgers, which clients see as one sequence of messages.
 
 use crate::BrokerOptions;
 use crate::admin_command::{AdminReply, StartAt, TopicOp};

@@ -1,4 +1,4 @@
-//! Operators look into a log, and make it shorter.
+//! Tests of admin operations that inspect, trim and truncate a log.
 
 use super::regions::{self, from_west, to_west, west};
 use crate::admin_command::{AdminReply, FailureKind, StartAt, TopicOp};
@@ -37,7 +37,7 @@ fn entries(broker: &mut TestBroker) -> u64 {
     shape(broker).ledgers.iter().map(|ledger| ledger.entries).sum()
 }
 
-/// The answer that comes within ten seconds.
+/// The reply that arrives within ten seconds.
 fn await_reply(broker: &mut TestBroker) -> AdminReply {
     let after_a_while = |_| {
         broker.advance(Duration::from_millis(100));
@@ -109,7 +109,7 @@ fn i1_unreplicated_entries_are_neither_truncated_nor_trimmed() {
     broker.topic_op(TopicOp::Log(LogOp::Trim));
     assert_eq!(entries(&mut broker), 1);
     assert!(broker.topic_op(TRUNCATE).is_empty());
-    // The link has stalled meanwhile, and begins anew.
+    // The link has stalled meanwhile and reopens.
     broker.handle(BrokerInput::Region(RegionEvent::Down { region: west(), reason: "no route".to_owned() }));
     to_west(&mut broker);
     broker.handle(BrokerInput::Region(RegionEvent::Up { region: west() }));

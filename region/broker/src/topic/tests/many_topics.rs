@@ -1,4 +1,4 @@
-//! Thousands of topics on one broker: what each of them costs while nobody uses it, and that they take turns.
+//! Tests with many topics on one broker: memory per idle topic, and bounded work per step.
 
 use crate::close_limiter::CONCURRENT_CLOSES_MAX;
 use crate::fixture::clients::named;
@@ -26,12 +26,12 @@ fn fill(broker: &mut TestBroker, numbers: Range<usize>) {
     }
 }
 
-/// Bytes that a broker with so many topics holds, its metadata and storage aside.
+/// Memory that a broker with this many topics holds, excluding metadata and storage.
 fn bytes_held(topics: usize) -> usize {
     let mut fixture = TestBroker::new(options(), |_| ());
     fixture.connect(1);
     fill(&mut fixture, 0..topics);
-    // Topics that are only asked for push the others out of those with spare room.
+    // Topics that are merely opening evict the others from the set that may keep spare capacity.
     fixture.hold_meta = true;
     for number in topics..topics + UNSHRUNK_MAX {
         let (topic, producer_id) = (format!("{TOPIC}-{number}"), number as u64 + 1);
@@ -44,7 +44,7 @@ fn bytes_held(topics: usize) -> usize {
 #[test]
 fn an_idle_topic_with_a_subscription_a_producer_and_a_message_is_small() {
     assert!(size_of::<Topic>() <= 3_584, "the next size that the allocator has is 4,096 bytes");
-    // Of the 10,700 bytes that each of 100,000 topics has in a GiB, metadata, bookie and allocator need a third.
+    // With 100,000 topics per GiB each has 10,700 bytes, of which metadata, bookie and allocator need a third.
     let each = (bytes_held(300) - bytes_held(100)) / 200;
     assert!((size_of::<Topic>()..=6_500).contains(&each), "Topics I4: {each} bytes a topic");
 }

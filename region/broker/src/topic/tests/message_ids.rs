@@ -1,4 +1,4 @@
-//! Message ids of consumers and readers that move between east (region 1) and west (region 2).
+//! Tests of message ids for consumers and readers that move between east (region 1) and west (region 2).
 
 use super::replicated::{EAST, Regions, WEST, region};
 use crate::admin_command::{AdminReply, Force, TopicOp};

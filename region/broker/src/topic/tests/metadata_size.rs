@@ -1,4 +1,4 @@
-//! How much metadata a topic needs, the rollover settings, and clients of a region whose metadata store is full.
+//! Tests of metadata size per topic, the rollover settings, and a full metadata store.
 
 use crate::BrokerOptions;
 use crate::admin_command::{AdminReply, TopicOp};

@@ -1,4 +1,4 @@
-//! Topics, through a whole broker: what clients, operators and other regions see of them.
+//! Topic tests through a whole broker, from the view of clients, the admin API and other regions.
 
 mod accounts;
 mod admin;

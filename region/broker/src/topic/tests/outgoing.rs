@@ -1,4 +1,4 @@
-//! Entries go to another region.
+//! Tests of entries that are sent to another region.
 
 use super::regions::{fixture, from_west, to_west, west};
 use crate::admin_command::{AdminReply, FailureKind, Force, TopicOp};
@@ -11,7 +11,7 @@ use tenancy::{DispatchRate, Policies, TenantInfo, keys};
 use wire::pulsar::MessageMetadata;
 use wire::region::RegionFrame;
 
-/// Answers the open link, and says which one that is.
+/// Accepts the link's open request and returns the link number.
 fn open(broker: &mut TestBroker, watermark: Option<Position>) -> u64 {
     let frames = to_west(broker);
     let [RegionFrame::Open { link, topic }] = &frames[..] else { panic!("{frames:?}") };
@@ -20,7 +20,7 @@ fn open(broker: &mut TestBroker, watermark: Option<Position>) -> u64 {
     *link
 }
 
-/// Entries that were sent, each behind the one before it.
+/// The sent entries, as (previous, position).
 fn entries(broker: &mut TestBroker) -> Vec<(Position, Position)> {
     let entry = |frame| match frame {
         RegionFrame::Entry { previous, position, .. } => (previous, position),

@@ -1,4 +1,4 @@
-//! Policies change while clients are connected.
+//! Tests of policy changes while clients are connected.
 
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};

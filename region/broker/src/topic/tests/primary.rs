@@ -1,4 +1,4 @@
-//! A namespace with a home, in two regions: who is served, who is sent where, and what a move costs.
+//! Tests of a namespace with a primary region: serving, redirection, switchover and failover.
 
 use super::replicated::{EAST, Regions, WEST, region};
 use crate::admin_command::{AdminReply, TopicOp};
@@ -14,7 +14,7 @@ use wire::pulsar::{
     CommandConnect, CommandLookupTopic, CommandProducer, CommandSubscribe, KeyValue, ProducerAccessMode,
 };
 
-/// What a client that is sent to west, or to east, is told.
+/// The redirect URLs when west, or east, is primary.
 const TO_WEST: &str = "pulsar://west:6650,east:6650";
 pub(super) const TO_EAST: &str = "pulsar://east:6650,west:6650";
 
@@ -22,7 +22,7 @@ fn namespace() -> NamespaceName {
     NamespaceName::parse("acme/orders").unwrap()
 }
 
-/// Two regions that know each other's brokers, and the home of the namespace in east.
+/// Two regions with each other's broker URLs registered.
 pub(super) fn regions() -> Regions {
     let mut regions = Regions::new();
     for broker in &mut regions.brokers {
@@ -41,7 +41,7 @@ fn record(regions: &Regions, at: usize) -> PrimaryRecord {
     regions.brokers[at].broker.core().directory.primary(&namespace()).cloned().unwrap_or_default()
 }
 
-/// Somebody asks region `at` for a change.
+/// Applies a change of the primary record in region `at`.
 pub(super) fn change_primary(regions: &mut Regions, at: usize, request: PrimaryTransition) {
     let stamp = PrimaryAuthor { writer: region(at), by: None, now_ms: regions.brokers[at].now.wall_ms };
     let next = record(regions, at).apply(request, None, stamp).unwrap();
@@ -87,7 +87,7 @@ fn standby_clients_are_redirected_except_those_of_local_subscriptions() {
         regions.brokers[EAST].lines(1).is_empty() && regions.brokers[EAST].lines(2).is_empty(),
         "at home nobody notices"
     );
-    // Whoever comes back here is let in, and sent home again.
+    // A client that reconnects here gets a success response and is redirected again.
     regions.brokers[WEST].produce(1, named(9, "p"));
     let sent = ["producer 9 p".to_owned(), format!("moved producer 1 {TO_EAST}"), "close producer 1".to_owned()];
     assert_eq!(regions.brokers[WEST].lines(1), sent, "home I7");
@@ -95,7 +95,7 @@ fn standby_clients_are_redirected_except_those_of_local_subscriptions() {
     regions.settle();
     let sent = ["success 9".to_owned(), format!("moved consumer 1 {TO_EAST}"), "close consumer 1".to_owned()];
     assert_eq!(regions.brokers[WEST].lines(2), sent, "home I7");
-    // A subscription that is this region's own, and one that says that it is served everywhere.
+    // A local subscription, and one that asks to be served everywhere.
     regions.brokers[WEST].connect(3);
     regions.brokers[WEST].subscribe(
         3,
@@ -168,7 +168,7 @@ fn a_switchover_loses_nothing_and_delivers_nothing_twice() {
     regions.publish(EAST, &["a0", "a1"]);
     assert_eq!(regions.texts(EAST, 2), ["a0", "a1"]);
     regions.brokers[EAST].lines(1);
-    // One message is on its way to the disk.
+    // One message is in flight to the disk.
     regions.brokers[EAST].hold_storage = true;
     regions.brokers[EAST].publish(1, 2, "a2");
     start_switchover(&mut regions);
@@ -251,7 +251,7 @@ fn dispatch_resumes_after_a_cancelled_switchover() {
 fn an_old_primary_that_returns_after_a_failover_serves_no_client() {
     let mut regions = regions();
     set_primary(&mut regions, EAST, EAST);
-    // At its start a broker is shown homes before namespaces.
+    // At startup a broker loads primary records before namespaces.
     regions.brokers[EAST].set_policies(|policies| {
         policies.replication_clusters = BTreeSet::from([region(EAST), region(WEST)]);
     });
@@ -350,7 +350,7 @@ fn an_exclusive_producer_is_not_fenced_by_moving_region() {
         regions.brokers[at].close(5);
         said[0].strip_prefix("producer 9 x epoch ").unwrap_or_else(|| panic!("{said:?}")).parse::<u64>().unwrap()
     };
-    // Several had the place in east before the producer that moves took it in west.
+    // Several producers had exclusive access in east before the moving producer got it in west.
     let in_east = (0..3).map(|_| epoch_in(&mut regions, EAST, None)).max().unwrap();
     set_primary(&mut regions, EAST, WEST);
     let in_west = epoch_in(&mut regions, WEST, None);

@@ -1,4 +1,4 @@
-//! Producers wait for other regions, as the policies want it.
+//! Tests of geo durability: receipts that wait for other regions.
 
 use super::regions::{fixture as replicated_bed, from_west, to_west, west};
 use crate::admin_command::{AdminReply, TopicOp};
@@ -32,7 +32,7 @@ fn fixture(mode: GeoDurability) -> (TestBroker, u64) {
     (broker, link)
 }
 
-/// Answers the last question for a link.
+/// Accepts the link's last open request.
 fn open(broker: &mut TestBroker, watermark: Option<Position>) -> u64 {
     let asked = to_west(broker).into_iter().rev().find_map(|frame| match frame {
         RegionFrame::Open { link, .. } => Some(link),

@@ -1,4 +1,4 @@
-//! A namespace that this region shares with another one, `west`, which a test plays.
+//! Test fixture: a namespace replicated with region `west`, which the test plays.
 
 use crate::fixture::clients::named;
 use crate::fixture::{TestBroker, options};
@@ -32,8 +32,7 @@ pub(super) fn from_west(broker: &mut TestBroker, frame: RegionFrame) {
     broker.handle(BrokerInput::Region(RegionEvent::Frame { from: west(), frame }));
 }
 
-/// What the other region was sent about topics since the last call, but for what the two tell each other of acknowledgements and
-/// places (`everywhere`).
+/// Topic frames sent to the other region since the last call, except ack and position sync frames (`replicated`).
 pub(super) fn to_west(broker: &mut TestBroker) -> Vec<RegionFrame> {
     let sent = std::mem::take(&mut broker.sent).into_iter();
     let topics = sent.filter(|(to, frame)| {

@@ -1,4 +1,4 @@
-//! One subscription in two regions, each a whole broker.
+//! Tests of replicated subscriptions in two regions, each a whole broker.
 
 use crate::admin_command::{AdminReply, Force, StartAt, TopicOp};
 use crate::fixture::clients::named;
@@ -22,10 +22,10 @@ pub(super) fn region(index: usize) -> RegionName {
     RegionName::parse(NAMES[index]).unwrap()
 }
 
-/// Two regions that replicate the namespace of the bed's topic with each other, and a client in each.
+/// Two regions that replicate the fixture topic's namespace with each other, and a client in each.
 pub(super) struct Regions {
     pub(super) brokers: [TestBroker; 2],
-    /// Entries stay where they are.
+    /// Entry frames are held back instead of delivered.
     hold_entries: bool,
     held: Vec<(usize, RegionFrame)>,
     sent: u64,
@@ -83,7 +83,7 @@ impl Regions {
         }
     }
 
-    /// Frames go to and fro until half a second has passed.
+    /// Exchanges frames for half a second.
     pub(super) fn settle(&mut self) {
         for _ in 0..50 {
             for from in [EAST, WEST] {
@@ -279,7 +279,7 @@ fn an_acknowledged_entry_that_arrives_during_a_merge_is_not_delivered() {
     assert_eq!(regions.texts(WEST, 2), ["a3"], "merge I3");
 }
 
-/// What operators find who compare the subscriptions of both regions.
+/// Runs the admin comparison of both regions' subscriptions.
 fn compare(regions: &mut Regions) -> AckCheckResult {
     let mut check = AckCheck::new(vec![region(EAST), region(WEST)]);
     while check.result().is_none() {
@@ -311,7 +311,7 @@ fn the_ack_check_verifies_equal_acks_and_reports_differences() {
     regions.brokers[EAST].ack(2, &[0, 2], None);
     let verdict = compare(&mut regions);
     assert_eq!((verdict.difference, verdict.in_flight), (None, [(region(WEST), 2)].into()), "no link leads there");
-    // Nobody replicates it in one region any more.
+    // Disable replication of the subscription in one region.
     let op = TopicOp::SetReplicated { name: SubscriptionName::parse("s").unwrap(), on: false };
     assert!(matches!(regions.brokers[WEST].topic_op(op)[..], [AdminReply::Done]));
     assert_eq!(compare(&mut regions).missing_subscriptions, [("s".to_owned(), region(WEST))].into());
@@ -447,7 +447,7 @@ fn an_id_that_a_client_got_in_one_region_names_the_same_message_in_the_other() {
     let ack = CommandAck { consumer_id: 1, ack_type, message_id, request_id: Some(5), ..CommandAck::default() };
     regions.brokers[WEST].send_command(2, ack);
     assert_eq!((regions.brokers[WEST].lines(2), regions.backlog(WEST)), (vec!["acked 1 5".to_owned()], 4));
-    // The second names a message that the other region had from this one.
+    // The second id names a message that east replicated from west.
     for (conn, (id, rest)) in (3..).zip([(2, vec!["a0", "a1", "a2"]), (1, vec!["b1", "a0", "a1", "a2"])]) {
         let message_id = Some(ids[id].clone());
         let seek = CommandSeek { consumer_id: 1, request_id: 9, message_id, ..CommandSeek::default() };

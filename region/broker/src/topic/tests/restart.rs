@@ -1,4 +1,4 @@
-//! A topic opens again from its log after the process died.
+//! Tests of reopening a topic from its log after a crash.
 
 use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -34,7 +34,7 @@ fn restart(broker: &mut TestBroker) {
     broker.connect(1);
 }
 
-/// The number of the last message of an entry, as an operator sees it.
+/// The index of an entry's last message, from the admin API.
 fn index(broker: &mut TestBroker, entry: u64) -> u64 {
     let replies = broker.topic_op(TopicOp::Entry { position: position(&broker.id(entry)) });
     let [AdminReply::Entry(found)] = &replies[..] else { panic!("{replies:?}") };
@@ -68,7 +68,7 @@ fn message_indexes_continue_with_or_without_a_full_replay() {
 
 #[test]
 fn a_producer_gets_its_last_sequence_id_and_duplicates_are_detected() {
-    // With and without a checkpoint, and with some messages behind it.
+    // With and without a checkpoint, and with messages after it.
     for (before, after) in [(0, 0), (31, 0), (31, 1)] {
         let mut broker = fixture(|policies| policies.deduplication_enabled = Some(true));
         broker.advance(Duration::from_secs(before));

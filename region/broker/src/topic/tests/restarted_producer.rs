@@ -1,4 +1,4 @@
-//! Deduplication when a producer restarts under its name and continues from the sequence id that it is told.
+//! Tests of deduplication when a producer restarts under its name and continues from the sequence id that it is given.
 
 use super::replicated::{EAST, Regions, WEST};
 use crate::admin_command::TopicOp;

@@ -1,4 +1,4 @@
-//! A region that is started from an old copy of its disk.
+//! Tests of a region that is started from an old copy of its disk.
 
 use super::regions::{fixture, from_west, to_west};
 use super::replicated::{EAST, Regions, WEST};
@@ -60,7 +60,7 @@ fn restored(has_clock: bool) -> Regions {
     regions
 }
 
-/// What is wrong with a region's link, and how many messages wait.
+/// The error message and the backlog of a region's link.
 fn link_of(regions: &mut Regions, at: usize) -> (Option<String>, u64) {
     let replies = regions.brokers[at].topic_op(TopicOp::Stats);
     let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };

@@ -1,4 +1,4 @@
-//! Thousands of consumers or subscriptions on one topic: work is counted, grows with the job, and is spread over steps.
+//! Tests with thousands of consumers or subscriptions on one topic: work is metered, scales linearly and is spread over steps.
 
 use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -55,7 +55,7 @@ fn topic(broker: &TestBroker) -> &Topic {
     broker.broker.topics.by_slot.values().next().unwrap()
 }
 
-/// Consumers that are looked at while `act` runs.
+/// The number of consumers visited while `act` runs.
 fn visits(act: impl FnOnce()) -> usize {
     let before = VISITS.get();
     act();

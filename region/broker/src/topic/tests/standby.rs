@@ -1,4 +1,4 @@
-//! Producers and consumers that connect through a standby region.
+//! Tests of producers and consumers that connect through a standby region.
 
 use super::primary::{TO_EAST, change_primary, regions, set_primary};
 use super::replicated::{EAST, Regions, WEST, region};

@@ -1,4 +1,4 @@
-//! What stats and metrics say of a topic while subscriptions, topics and the storage come and go.
+//! Tests of topic stats and metrics across deletions, restarts and stalled storage.
 
 use crate::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
 use crate::fixture::clients::{earliest, named};
@@ -10,7 +10,7 @@ use std::time::Duration;
 use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
 
-/// Three messages that were delivered 9, 6 and 3 seconds ago, and by the clock of their producer published at 1000, 1001 and 1002.
+/// Three messages stored 9, 6 and 3 seconds ago, with publish times 1000, 1001 and 1002.
 fn fixture() -> TestBroker {
     let mut broker = TestBroker::new(options(), |_| ());
     broker.connect(1);
@@ -36,7 +36,7 @@ fn metrics(broker: &mut TestBroker) -> Vec<TopicMetrics> {
     list.clone()
 }
 
-/// The topic is loaded, and none of its entries is in memory.
+/// Reloads the topic and empties its cache.
 fn make_cold(broker: &mut TestBroker) {
     broker.restart();
     broker.topic_op(TopicOp::Stats);

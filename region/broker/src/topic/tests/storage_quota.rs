@@ -1,4 +1,4 @@
-//! A tenant stores as much as it may.
+//! Tests of the tenant storage quota.
 
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
@@ -11,7 +11,7 @@ fn limit(broker: &mut TestBroker, max_stored_bytes: Option<u64>) {
     broker.set_tenant(&TenantInfo { max_stored_bytes, ..TenantInfo::default() });
 }
 
-/// Ten messages of some 140 bytes that nobody has consumed.
+/// Ten unconsumed messages of about 140 bytes.
 fn fixture(most: Option<u64>) -> TestBroker {
     let mut broker = TestBroker::new(options(), |_| ());
     limit(&mut broker, most);

@@ -1,4 +1,4 @@
-//! An operator ends a topic for producers.
+//! Tests of topic termination.
 
 use crate::admin_command::{AdminReply, MessageIdView, TopicOp};
 use crate::fixture::clients::{earliest, named};

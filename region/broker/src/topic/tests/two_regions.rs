@@ -1,4 +1,4 @@
-//! Producers, schemas and deletions in two regions, each a whole broker.
+//! Tests of producers, schemas and deletions in two regions, each a whole broker.
 
 use super::replicated::{EAST, Regions, WEST};
 use crate::admin_command::{AdminReply, Force, TopicOp};
@@ -12,14 +12,14 @@ use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandGetSchema, CommandProducer, CommandSend, MessageMetadata, Schema, schema};
 use wire::region::RegionFrame;
 
-/// What the region says of a producer that connects: where it was.
+/// Connects a producer and returns the response, which has its last sequence id.
 fn connect_producer(regions: &mut Regions, at: usize, conn: u64, name: &str) -> Vec<String> {
     regions.brokers[at].connect(conn);
     regions.brokers[at].produce(conn, named(7, name));
     regions.brokers[at].lines(conn)
 }
 
-/// A message that its producer has numbered.
+/// Sends a message with the given sequence id.
 fn send(regions: &mut Regions, at: usize, conn: u64, number: u64, name: &str) {
     let metadata = MessageMetadata { producer_name: name.to_owned(), sequence_id: number, ..Default::default() };
     let command = CommandSend { producer_id: 1, sequence_id: number, ..CommandSend::default() };
@@ -120,7 +120,7 @@ fn a_declined_link_is_retried_periodically() {
     assert!(!topic_exists(&regions, WEST));
 }
 
-/// Comes with a schema of one field, whose version is told.
+/// Connects a producer with a one-field schema and returns the schema version.
 fn register(regions: &mut Regions, at: usize, conn: u64, field: &'static str) -> String {
     let definition =
         format!(r#"{{"type":"record","name":"R","fields":[{{"name":"{field}","type":"int","default":0}}]}}"#);
@@ -137,7 +137,7 @@ fn register(regions: &mut Regions, at: usize, conn: u64, field: &'static str) ->
     said[0].strip_prefix(&format!("producer 7 {name} schema ")).unwrap_or_else(|| panic!("{said:?}")).to_owned()
 }
 
-/// The field of a version, if there is an answer.
+/// The field name in a schema version; `None` if there is no response yet.
 fn definition(regions: &mut Regions, at: usize, version: u64) -> Option<Result<String, String>> {
     regions.brokers[at].connect(9);
     let schema_version = Some(version.to_be_bytes().to_vec().into());
@@ -162,7 +162,7 @@ fn schema_response(regions: &mut Regions, at: usize) -> Option<Result<String, St
 fn a_schema_is_known_in_the_other_region_by_the_same_version() {
     let mut regions = Regions::new();
     assert_eq!(register(&mut regions, EAST, 3, "one"), "1");
-    // The message that names it may come first.
+    // A message with this version may arrive before the schema.
     assert_eq!(definition(&mut regions, WEST, 1), None);
     regions.settle();
     assert_eq!(schema_response(&mut regions, WEST), Some(Ok("one".to_owned())));

@@ -1,4 +1,4 @@
-//! An operator unloads a topic: clients are told in the right order, and find everything when they come back.
+//! Tests of unloading a topic: clients are closed in the right order, and lose nothing when they reconnect.
 
 use crate::admin_command::{AdminCommand, AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};

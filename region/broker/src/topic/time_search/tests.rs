@@ -1,4 +1,4 @@
-//! Producers whose clocks run wrong, and what is decided by time beside them.
+//! Tests of seeks and expiry by time when producer clocks are wrong.
 
 use crate::admin_command::{AdminReply, StartAt, TopicOp};
 use crate::fixture::{TestBroker, options};
@@ -76,7 +76,7 @@ fn a_seek_to_its_publish_time_finds_a_message_whose_producers_clock_is_ahead() {
     let mut broker = fixture(|_| ());
     let mut published = Vec::new();
     for sequence in 0..60 {
-        // Three producers, one of which is right.
+        // Three producers, one of which has a correct clock.
         let time = broker.now.wall_ms + [0, 900, 37][usize::try_from(sequence % 3).unwrap()];
         publish(&mut broker, sequence, time);
         published.push(time);

@@ -4,10 +4,10 @@ use super::*;
 use proptest::prelude::*;
 use wire::bookie::{EntryRange, LimboLedger, LimboStatus};
 
-/// Ledgers in one answer of the model, so that there are pages.
+/// Ledgers per response of the model, small enough to force paging.
 const PAGE: usize = 3;
 
-/// What bookies answer to questions about their losses; `Err` for another question.
+/// The model bookie's response to limbo-related requests; `Err` for any other request.
 pub(super) fn respond(
     node: NodeId,
     held: Option<&mut BTreeMap<(LedgerId, EntryId), EntryData>>,
@@ -144,7 +144,7 @@ fn a_single_node_reports_lost_ledgers_and_lifts_limbo_of_intact_ones() {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
 
-    /// Whatever was lost: what some bookie still has is back everywhere, the limbo of nothing else is lifted.
+    /// For any losses: entries that some bookie still has are restored everywhere, and the other ledgers stay in limbo.
     #[test]
     fn what_has_a_copy_comes_back_and_what_has_none_stays_in_limbo(
         losses in proptest::collection::vec((1..4_u64, 0..8_u64, 0..12_i64, 0..12_i64), 0..20)

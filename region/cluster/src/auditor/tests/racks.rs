@@ -1,11 +1,11 @@
-//! Where a lost copy is made again, when operators have said where bookies stand.
+//! Tests of rack and affinity placement during re-replication.
 
 use super::*;
 use crate::PlacementRule;
 use base::NamespaceName;
 use serde_json::{Value, from_value, json};
 
-/// Who has the ledgers of nodes 1 to 3 after node 3 is lost for good.
+/// The bookies that hold the ledgers of nodes 1 to 3 after node 3 is permanently lost.
 fn after_a_loss(racks: Value, local: Value) -> BTreeSet<u64> {
     let mut world = World::new(6);
     for node in (1..=6).map(NodeId) {

@@ -4,7 +4,7 @@ use super::*;
 
 type Held = BTreeMap<(LedgerId, EntryId), EntryData>;
 
-/// The answer of a bookie without space to an entry that it does not hold.
+/// The response of a full bookie to an add of a new entry.
 pub(super) fn refuse(
     node: NodeId,
     held: Option<&Held>,
@@ -84,7 +84,7 @@ fn i7_an_unrepairable_ledger_backs_off_and_alarms_once_while_others_are_repaired
     assert!((5..20).contains(&stats.failed_repairs_total), "Auditor I7: {stats:?}");
     assert_eq!(world.alarms.len(), 1, "{:?}", world.alarms);
     assert!(world.alarms[0].contains("2 of the entries 4 to 9 of ledger 100"), "{:?}", world.alarms);
-    // A copy is back.
+    // One replica is restored.
     world.bookies.get_mut(&NodeId(3)).unwrap().extend(lost.into_iter().zip(gone));
     world.run(1_000);
     assert!(world.metadata(100).fragments.iter().all(|fragment| fragment.bookies == nodes([1, 2, 3])));

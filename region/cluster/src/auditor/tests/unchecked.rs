@@ -3,7 +3,7 @@
 use super::*;
 
 impl World {
-    /// A ledger of `entries` entries that a recovery closed; these bookies lack these of them.
+    /// A ledger of `entries` entries closed by a recovery; `lacks` lists the entries missing per bookie.
     fn recovered(&mut self, ledger: u64, bookies: &[NodeId], entries: i64, lacks: &[(u64, std::ops::Range<i64>)]) {
         self.ledger(ledger, bookies, entries);
         let unchecked = LedgerMetadata { unchecked: true, ..self.metadata(ledger) };

@@ -32,7 +32,7 @@ impl World {
         namespaces.iter().for_each(|namespace| self.set_local(namespace, json!({ "antiAffinityGroup": "g" })));
     }
 
-    /// So many more bundles of a namespace are looked up.
+    /// Looks up `count` more bundles of a namespace.
     fn look_up(&mut self, namespace: &str, count: usize, units: u64) {
         for _ in 0..count {
             let bundle = (named(namespace), bundle(self.traffic.len()).1);

@@ -1,17 +1,17 @@
-//! The process dies at any step of building, receiving, installing and purging a snapshot, and starts again from what is on disk.
+//! Crash tests at every step of building, receiving, installing and purging a snapshot.
 
 use super::*;
 use openraft::storage::{RaftLogStorage as _, Snapshot};
 use openraft::{RaftSnapshotBuilder as _, StorageHelper};
 use std::collections::BTreeSet;
 
-/// A folder as a process that died has left it.
+/// A directory as a crashed process left it.
 struct CrashImage {
     step: String,
     dir: TempDir,
 }
 
-/// Takes the folder as it is, and with drafts of which only a part was written.
+/// Copies the directory as it is, and again with each kind of partly written draft.
 fn crash(step: &str, dir: &Path, images: &mut Vec<CrashImage>) {
     let drafts = ["", "snapshot.new", "snapshot.received"];
     for draft in drafts {
@@ -40,7 +40,7 @@ async fn leaders_snapshot(last: LogId) -> Snapshot<RaftTypes> {
     machine.get_current_snapshot().await.unwrap().unwrap()
 }
 
-/// A follower with a log of its own, of which a part is applied and in a snapshot; `purged` when the log was purged behind that.
+/// A follower with a partly applied log; with `purged`, the applied part is snapshotted and purged.
 async fn follower(dir: &Path, entries: u64, applied: u64, purged: bool) -> (LogStore, StateMachine) {
     let (mut log, mut machine) = open_covered(dir);
     log.save_vote(&Vote::new_committed(1, 2)).await.unwrap();
@@ -56,8 +56,8 @@ async fn follower(dir: &Path, entries: u64, applied: u64, purged: bool) -> (LogS
     (log, machine)
 }
 
-/// Starts from the remains as openraft does. It finds the state before the snapshot with all its log, or the snapshot; and it
-/// goes on from there.
+/// Restarts from a crash image as openraft does. It must find either the old state with its whole log or the snapshot, and
+/// continue from there.
 async fn restart_from(images: CrashImage, old_last: Option<LogId>, snapshot: &Snapshot<RaftTypes>) -> Option<LogId> {
     let CrashImage { step, dir } = images;
     let (mut log, mut machine) = open_covered(dir.path());
@@ -91,7 +91,7 @@ async fn restart_from(images: CrashImage, old_last: Option<LogId>, snapshot: &Sn
 
 #[tokio::test]
 async fn a_follower_that_dies_while_it_installs_a_snapshot_starts_again() {
-    // Its log ends before the snapshot, goes on behind it, or has other entries there; with a snapshot of its own or none.
+    // The log ends before the snapshot, extends past it, or conflicts with it; with and without a local snapshot.
     for (entries, applied, purged, last) in [
         (0, 0, false, log_id(1, 40)),
         (20, 10, false, log_id(1, 40)),

@@ -1,4 +1,4 @@
-//! The process or the machine dies at any byte of the log: what was confirmed is there, and nothing else is invented.
+//! Crash tests at every byte of the log: all confirmed data survives, and nothing else appears.
 
 use super::*;
 use crate::wal::{FILE_HEADER_LEN, scan};
@@ -54,11 +54,11 @@ async fn run(log: &mut LogStore, steps: &[Step]) -> Vec<Confirmed> {
             Step::Truncate { back } if first + back <= next => log.truncate(log_id(term, next - back)).await.unwrap(),
             Step::Purge { forward } if first + forward <= next => {
                 log.purge(log_id(term, first + forward - 1)).await.unwrap();
-                continue; // Nobody waits for a purge.
+                continue; // A purge is not fsynced.
             }
             Step::Committed => {
                 log.save_committed(last).await.unwrap();
-                continue; // Nor for this.
+                continue; // A commit mark is not fsynced.
             }
             Step::Truncate { .. } | Step::Purge { .. } => continue,
         }
@@ -68,7 +68,7 @@ async fn run(log: &mut LogStore, steps: &[Step]) -> Vec<Confirmed> {
     confirmed
 }
 
-/// What a start makes of these groups of the file.
+/// The log state that startup recovers from these groups.
 fn replay(file: &[u8], bodies: &[Range<usize>]) -> MemLog {
     let mut memory = MemLog::default();
     for body in bodies {

@@ -111,8 +111,8 @@ impl RaftLogStorage<RaftTypes> for ReopeningLog {
     }
 }
 
-/// Opens the state machine from disk before each call, whenever all that was applied stands in the snapshot. What was
-/// applied since lives in memory by design: the log brings it back.
+/// Reopens the state machine from disk before each call, if the snapshot covers everything applied. Later entries live only in
+/// memory by design: the log restores them.
 struct ReopeningMachine {
     machine: StateMachine,
 }

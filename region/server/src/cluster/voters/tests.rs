@@ -1,4 +1,4 @@
-//! Which change follows from which members and nodes.
+//! Membership changes for given members and nodes.
 
 use super::{Change, DownSince, Members, NodeHealth};
 use base::NodeId;
@@ -63,7 +63,7 @@ fn i3_a_voter_that_stays_down_gives_its_vote_to_a_live_node() {
         Some(Change::Demote(NodeId(2))),
         "three that live can lose one"
     );
-    // It came back in between: some other vote is one too many.
+    // The node came back in between, so another voter is demoted.
     assert_eq!(next(&four(UP, UP), &[1, 2, 3, 4], &[]), Some(Change::Demote(NodeId(4))));
 }
 

@@ -1,4 +1,4 @@
-//! Which ways to log in follow from the settings, and what is said when one lacks something.
+//! Provider selection from the settings, and errors for incomplete providers.
 
 use super::AuthProvider;
 use crate::config::{ServerConfig, Settings, read_key};
@@ -10,7 +10,7 @@ const SECRET: &str = "+/+/nwap0HviFbwnTvEYgypdxG+WOaDLcuUMt95B6BM=";
 /// Password `a`.
 const ALICE: &str = "alice:$apr1$saltsalt$OEnK0QmmvoDzFw9W2yFYT/";
 
-/// What a `broker.conf` with these lines makes.
+/// Loads a `broker.conf` with these lines.
 fn read(lines: &str) -> Result<ServerConfig, String> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("broker.conf");
@@ -21,7 +21,7 @@ fn read(lines: &str) -> Result<ServerConfig, String> {
     settings.finish().map(|(config, _)| config).map_err(|error| error.to_string())
 }
 
-/// The ways that a server with these lines names to somebody who uses none, or why it does not start.
+/// The error for an unknown method, which lists the enabled providers, or the startup error.
 fn offered(lines: &str) -> String {
     match read(lines).and_then(|config| config.authenticator().map_err(|error| error.to_string())) {
         Ok(authenticator) => authenticator.authenticate("odd", b"", None, "127.0.0.1:9", 0).unwrap_err().to_string(),

@@ -1,4 +1,4 @@
-//! `[audit]`: what is remembered of refusals and changes, and where.
+//! `[audit]`: audit log destination and rotation.
 
 use super::value::{flag, number};
 use super::{Setting, settings};

@@ -1,4 +1,4 @@
-//! `[auth]`: who may connect and do what.
+//! `[auth]`: authentication and authorization.
 
 use super::value::{flag, list, number, text};
 use super::{Setting, settings};
@@ -42,7 +42,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "auth" "authentication_refresh_check_seconds" "authenticationRefreshCheckSeconds" |s, v| number(&mut s.config.auth_check_s, v);
 };
 
-/// Pulsar's class names, with or without their package, and the short words.
+/// Accepts Pulsar's class names, with or without their package, and the short names.
 fn parse_provider(name: &str) -> Result<AuthProvider, String> {
     let word = name.rsplit('.').next().unwrap_or(name).to_lowercase();
     match word.strip_prefix("authenticationprovider").unwrap_or(&word) {
@@ -54,7 +54,7 @@ fn parse_provider(name: &str) -> Result<AuthProvider, String> {
     }
 }
 
-/// Pulsar's class names, with or without their package, and the short words.
+/// Accepts Pulsar's class names, with or without their package, and the short names.
 fn is_multi_roles(provider: &str) -> Result<bool, String> {
     match provider.trim().rsplit('.').next().unwrap_or(provider).to_lowercase().as_str() {
         "" | "default" | "pulsarauthorizationprovider" => Ok(false),

@@ -1,4 +1,4 @@
-//! `[deduplication]`: what holds where no policy says anything else.
+//! `[deduplication]`: defaults for topics without a deduplication policy.
 
 use super::value::{flag, number};
 use super::{Setting, settings};

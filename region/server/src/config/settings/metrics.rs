@@ -1,4 +1,4 @@
-//! `[metrics]`: how much `/metrics` tells.
+//! `[metrics]`: the level of detail of `/metrics`.
 
 use super::value::{flag, number, put};
 use super::{Setting, settings};

@@ -1,4 +1,4 @@
-//! `[node]`: one node of several, and how they share the work.
+//! `[node]`: membership, repair and load balancing in a multi-node region.
 
 use super::value::{flag, list, number, text};
 use super::{Setting, settings};

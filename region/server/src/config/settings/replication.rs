@@ -1,4 +1,4 @@
-//! `[replication]`: the line to other regions.
+//! `[replication]`: the links to other regions.
 
 use super::value::{flag, put};
 use super::{Setting, settings};

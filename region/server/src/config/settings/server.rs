@@ -1,4 +1,4 @@
-//! `[server]`: where the server listens and what it is called.
+//! `[server]`: addresses, ports and the region's name.
 
 use super::value::{flag, ip_address, number, port, put, region_number, text};
 use super::{Setting, settings};

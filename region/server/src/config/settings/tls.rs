@@ -1,4 +1,4 @@
-//! `[tls]`: the encrypted ports.
+//! `[tls]`: the TLS ports.
 
 use super::value::{flag, list, number, path, port};
 use super::{Setting, Settings, settings};
@@ -6,7 +6,7 @@ use crate::config::tls::{HTTPS_PORT, PULSAR_TLS_PORT};
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    // Pulsar's old switch stands behind the ports in its files, and counts when they say nothing.
+    // Pulsar's deprecated switch follows the ports in its files, and applies only if no TLS port is set.
     "tls" "enabled" "tlsEnabled" enable_default_ports;
     "tls" "pulsar_port" "brokerServicePortTls" |s, v| port(&mut s.config.tls.pulsar_port, v);
     "tls" "https_port" "webServicePortTls" |s, v| port(&mut s.config.tls.https_port, v);
@@ -25,7 +25,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "keystore" "tlsEnabledWithKeyStore" |_, v| keystore(v);
 };
 
-/// The examples in Pulsar's files stand in brackets.
+/// Parses a list, which Pulsar's example files put in brackets.
 fn names(value: &str) -> Vec<String> {
     list(value.trim_start_matches('[').trim_end_matches(']')).collect()
 }

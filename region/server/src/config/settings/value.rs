@@ -1,4 +1,4 @@
-//! What the text of a setting means.
+//! Parsers for setting values.
 
 use base::RegionId;
 use std::net::IpAddr;
@@ -20,7 +20,7 @@ pub(super) fn number<T: FromStr>(target: &mut T, value: &str) -> Result<(), Stri
     Ok(())
 }
 
-/// A port, or nothing for none: so Pulsar's files say that it is off.
+/// Parses a port. An empty value disables it, as in Pulsar's files.
 pub(super) fn port(target: &mut Option<u16>, value: &str) -> Result<(), String> {
     if value.is_empty() {
         *target = None;

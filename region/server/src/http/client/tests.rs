@@ -1,4 +1,4 @@
-//! Clients that leave.
+//! HTTP clients that disconnect.
 
 use super::*;
 use broker::event::{ClientEvent, LookupResult};
@@ -40,7 +40,7 @@ fn local_owner() -> LookupResult {
     }
 }
 
-/// A client that consumes a topic of this home, and what the node hears of it.
+/// A client that consumes a topic with this owner, and the node's input channel.
 async fn consumer(owner: LookupResult) -> (Client, mpsc::Receiver<ShardInput>) {
     let (node, inputs) = NodeHandle::channel();
     let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false };
@@ -64,7 +64,7 @@ async fn consumer(owner: LookupResult) -> (Client, mpsc::Receiver<ShardInput>) {
 
 #[tokio::test]
 async fn an_acknowledgement_counts_though_its_client_leaves_at_once() {
-    // Which of both is seen first is left to chance.
+    // `select!` picks randomly whether the message or the disconnect is seen first.
     for _ in 0..20 {
         let (mut client, mut inputs) = consumer(local_owner()).await;
         let (to, pieces) = mpsc::channel(1);
@@ -82,7 +82,7 @@ async fn an_acknowledgement_counts_though_its_client_leaves_at_once() {
     }
 }
 
-/// Another node, which has one client: how many acknowledgements it hears until that has left.
+/// A fake remote node with one client. Returns the number of acknowledgements received until it disconnects.
 async fn other_node(listener: TcpListener) -> usize {
     let (mut stream, _) = listener.accept().await.unwrap();
     let (mut splitter, mut buffer) = (FrameSplitter::new(FrameLimits::connected(1 << 20)), BytesMut::new());

@@ -1,4 +1,4 @@
-//! The sender after an outage or a restore.
+//! Tests of the sender after an outage or a restore.
 
 use super::*;
 

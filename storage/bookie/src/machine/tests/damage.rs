@@ -1,10 +1,10 @@
-//! Damage is answered "unknown", never "no such".
+//! Corruption tests: damaged entries read as `Unknown`, never as absent.
 
 use super::*;
 use crate::disk::FileId;
 use std::ops::Range;
 
-/// Where the content of the only entry of this ledger stands.
+/// The file and byte range of an entry's body.
 fn locate(world: &TestBookie, ledger: u64, entry: i64, len: usize) -> (FileId, Range<usize>) {
     let wanted = data(ledger, entry, len).body;
     for (file, content) in &world.disk.files {
@@ -120,7 +120,7 @@ fn limbo_survives_compaction_of_its_record() {
     assert_eq!(world.add(50, 0, 10), AddOutcome::Stored);
 }
 
-/// A world whose cleaner could not copy entry 0 of ledger 1 out of its file.
+/// A fixture whose cleaner could not relocate entry 0 of ledger 1.
 fn half_cleaned() -> (TestBookie, FileId) {
     let mut world = small();
     for entry in 0..6 {
@@ -165,7 +165,7 @@ fn i2_damaged_entries_are_reported_until_a_recovery_add_rewrites_them() {
             assert_eq!(world.damage.len(), 1, "said once");
         }
         assert_eq!(world.limbo(), [LimboLedger { ledger: LedgerId(1), loss: 0 }]);
-        // A scan names the place only, and with it those that are found from the same point of the index.
+        // The startup scan reports only an offset, so the whole run counts as damaged.
         let missing = if restart { (0, 4) } else { (1, 2) };
         assert_eq!(world.missing(1, 4), (vec![missing], 4), "Damaged I3");
         assert_eq!(world.bookie.stats().limbo_ledgers, 1);

@@ -1,4 +1,4 @@
-//! Reads of ledgers that were written in turns: how many bytes they read and keep in memory.
+//! Read amplification and memory use when reading interleaved ledgers.
 
 use super::*;
 

@@ -1,11 +1,11 @@
-//! A start that may have lost anything: nothing is denied until a repair says so, whatever happens in between.
+//! Limbo tests: after possible data loss there are no negative responses until a repair completes.
 
 use super::*;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 
-/// Ledgers 1 and 2 with two entries each; then the process comes back in doubt.
+/// Writes two entries each to ledgers 1 and 2, then restarts with `MayHaveLost`.
 fn restarted_in_limbo() -> TestBookie {
     let mut world = TestBookie::new();
     for (ledger, entry) in [(1, 0), (1, 1), (2, 0), (2, 1)] {
@@ -156,7 +156,7 @@ fn op() -> impl Strategy<Value = Op> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
-    /// Against a model of who is in limbo: files are written, emptied and given back under the marks.
+    /// Compares against a model of the limbo set while files with marks are written, compacted and freed.
     #[test]
     fn b8_a_ledger_in_limbo_never_gets_a_negative_response(ops in vec(op(), 1..60)) {
         let layout = LayoutOptions { file_bytes: 64 << 10, group_bytes_max: 16 << 10 };

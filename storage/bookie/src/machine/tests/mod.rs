@@ -1,4 +1,4 @@
-//! The bookie against a disk in memory: single rules, damage and space, and random histories against a reference model.
+//! Bookie tests on an in-memory disk: individual rules, damage, space, and random histories against a model.
 
 mod damage;
 mod interleaved;
@@ -35,7 +35,7 @@ fn options() -> BookieOptions {
     }
 }
 
-/// Content follows from the identity, so that an invented or mixed up entry is noticed.
+/// Content is derived from the ids, so that a phantom or misplaced entry is detected.
 fn data(ledger: u64, entry: i64, len: usize) -> EntryData {
     let seed = ledger.wrapping_mul(131).wrapping_add(entry.unsigned_abs()) | 1;
     let body: Vec<u8> =
@@ -53,9 +53,9 @@ struct TestBookie {
     now: Now,
     responses: Vec<BookieResponse>,
     damage: Vec<crate::options::Damage>,
-    /// Of which ledgers the metadata was asked, and not answered yet.
+    /// Ledgers with a pending metadata lookup.
     lookups: Vec<LedgerId>,
-    /// Whether it is answered at once, as for ledgers that are newer than the listing.
+    /// Whether `settle` completes lookups with `Exists`, as for ledgers newer than the listing.
     auto_lookup: bool,
     seq: u64,
 }
@@ -131,7 +131,7 @@ impl TestBookie {
         {}
     }
 
-    /// Lets time pass as the cleaner asks for it.
+    /// Advances time through the next `steps` deadlines.
     fn clean(&mut self, steps: usize) {
         for _ in 0..steps {
             self.tick();
@@ -152,7 +152,7 @@ impl TestBookie {
         self.crash_into(BookieStart::Clean)
     }
 
-    /// kill -9, and a start that says this of the disk.
+    /// Simulates `kill -9` and a restart with `start`.
     fn crash_into(self, start: BookieStart) -> Self {
         let options = BookieOptions { start, ..self.bookie.options.clone() };
         let (disk, log) = self.disk.crash();
@@ -177,7 +177,7 @@ impl TestBookie {
         self.settle();
     }
 
-    /// Answers what was asked of the metadata; whether there was something.
+    /// Completes the pending metadata lookups; returns whether there were any.
     fn complete_lookups(&mut self, existence: LedgerExistence) -> bool {
         let lookups = std::mem::take(&mut self.lookups);
         for ledger in &lookups {
@@ -245,7 +245,7 @@ impl TestBookie {
         }
     }
 
-    /// Says that a ledger is repaired; whether its limbo is lifted.
+    /// Reports a ledger as repaired; returns whether it left limbo.
     fn repaired(&mut self, ledger: u64) -> bool {
         let loss = self.limbo().into_iter().find(|one| one.ledger.0 == ledger).map_or(0, |one| one.loss);
         self.repaired_of(ledger, loss)
@@ -261,7 +261,7 @@ impl TestBookie {
         }
     }
 
-    /// What the bookie says it may lack; nothing while it cannot say.
+    /// The ledgers that the bookie reports as in limbo; empty while the loss is unmeasured.
     fn limbo(&mut self) -> Vec<LimboLedger> {
         let (mut all, mut after) = (Vec::new(), LedgerId(0));
         loop {
@@ -281,7 +281,7 @@ impl TestBookie {
         }
     }
 
-    /// What is missing of entries `0..end`, and up to where that is said.
+    /// The missing entries in `0..end`, and the entry id up to which the list is complete.
     fn missing(&mut self, ledger: u64, end: i64) -> (Vec<(i64, i64)>, i64) {
         let (id, range) = (self.id(), EntryRange { first: EntryId(0), end: EntryId(end) });
         self.send(BookieRequest::Missing { id, ledger: LedgerId(ledger), range });

@@ -1,4 +1,4 @@
-//! Random histories with crashes, cleaning and lost plans, against a model that knows only what was answered.
+//! Random histories with crashes, cleaning and torn writes, checked against a model built only from responses.
 
 use super::*;
 use proptest::prelude::*;
@@ -36,7 +36,7 @@ fn op() -> impl Strategy<Value = Op> {
     ]
 }
 
-/// What one ledger's clients know. `generation` makes a new ledger id after each deletion.
+/// The clients' view of one ledger. `generation` yields a new ledger id after each deletion.
 #[derive(Default)]
 struct LedgerModel {
     generation: u64,
@@ -53,7 +53,7 @@ enum SentRequest {
         recovery: bool,
         fenced_before: bool,
     },
-    /// What was stored when the question was asked must be found.
+    /// An entry that was stored when the request was sent must be found.
     Read {
         ledger: u64,
         from: i64,
@@ -72,7 +72,7 @@ enum SentRequest {
 
 struct Model {
     world: TestBookie,
-    /// Deletions that were answered.
+    /// Acknowledged deletions.
     gone: BTreeSet<u64>,
     ledgers: BTreeMap<u64, LedgerModel>,
     sent: BTreeMap<RequestId, SentRequest>,
@@ -146,7 +146,7 @@ impl Model {
         self.sent.insert(id, SentRequest::Add { ledger: real, entry, recovery, fenced_before });
     }
 
-    /// The ledger of the model behind a real id, if it is still the present generation.
+    /// The model of the ledger with this real id, if it is still the current generation.
     fn present(&mut self, real: u64) -> Option<&mut LedgerModel> {
         self.ledgers.get_mut(&(real % 10)).filter(|known| known.generation == real / 10)
     }
@@ -233,7 +233,7 @@ impl Model {
         }
     }
 
-    /// The accounting of files agrees with the index, and the cleaner left nothing behind that is worth its while.
+    /// Checks that the file accounting matches the index and that no file is still worth cleaning.
     fn check_files(&self) {
         let bookie = &self.world.bookie;
         let mut pins: BTreeMap<u32, u64> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! What is deleted because the metadata does not list it.
+//! Garbage collection of ledgers that the metadata does not list.
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn retain(world: &mut TestBookie, listing: &LedgerListing) {
     world.settle();
 }
 
-/// Ledgers 1 to 4, found at boot by a bookie that lets orphans live for an hour.
+/// Ledgers 1 to 4, found at startup by a bookie with an orphan grace period of one hour.
 fn found_at_boot() -> TestBookie {
     let options = BookieOptions { orphan_grace: Duration::from_secs(3600), ..options() };
     let mut world = TestBookie::with(options, LAYOUT, Files::new());

@@ -1,4 +1,4 @@
-//! One rule of the bookie each.
+//! One test per bookie rule.
 
 use super::*;
 

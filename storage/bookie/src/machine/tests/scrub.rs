@@ -1,4 +1,4 @@
-//! Rot is found, named, and answered `Unknown`; the pace is kept.
+//! Scrubber tests: bit rot is found, reported and read as `Unknown`, within the configured rate.
 
 use super::*;
 use crate::options::Damage;
@@ -16,7 +16,7 @@ fn filled() -> TestBookie {
     world
 }
 
-/// Plays until a pass has ended; the damage reported.
+/// Runs until a pass has ended; returns the reported damage.
 fn pass(world: &mut TestBookie) -> Vec<Damage> {
     let passes = world.bookie.stats().scrub_passes_total;
     for _ in 0..1_000 {
@@ -28,7 +28,7 @@ fn pass(world: &mut TestBookie) -> Vec<Damage> {
     panic!("a pass ends");
 }
 
-/// Flips a bit so many bytes before the body of an odd entry (the next even one has the same content).
+/// Flips a bit `before` bytes before the body of an odd entry (the next even one has the same content).
 fn flip(world: &mut TestBookie, entry: i64, before: usize) {
     let wanted = data(1, entry, 9000).body;
     for content in world.disk.files.values_mut() {
@@ -95,7 +95,7 @@ fn damage_to_dead_records_is_ignored_but_a_lost_file_is_reported() {
     assert_eq!(world.read(1, 0, 1), ReadOutcome::Unknown);
 }
 
-/// Damage after some days; a log without sealed files has no pass.
+/// The number of damage reports after several days. A log without sealed files never completes a pass.
 fn damage_after_waiting(world: &mut TestBookie) -> usize {
     world.clean(200);
     world.damage.len()

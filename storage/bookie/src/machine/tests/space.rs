@@ -1,4 +1,4 @@
-//! Space comes back, and a full disk is no catastrophe.
+//! Space reclamation and behaviour on a full disk.
 
 use super::*;
 
@@ -69,7 +69,7 @@ fn a_read_follows_an_entry_that_the_cleaner_moves() {
     }
     world.delete(2);
     let id = world.send_read(1, 0, 1, false);
-    // The read stays on its way while the file is emptied and given back.
+    // The read stays in flight while the file is compacted and freed.
     let waiting = std::mem::take(&mut world.disk.reads);
     world.clean(100);
     world.disk.reads = waiting;

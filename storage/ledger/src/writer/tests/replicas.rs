@@ -1,9 +1,9 @@
-//! Copies beyond the ack quorum: who gets them, and what the metadata says of those that lack.
+//! Tests of replicas beyond the ack quorum, and of how the metadata records missing ones.
 
 use super::*;
 use crate::Fragment;
 
-/// Bookie 3 refuses, and its place is offered to bookie 4; bookies 1 and 2 confirm entries `0..count` meanwhile.
+/// Bookie 3 is read-only and bookie 4 is proposed instead; bookies 1 and 2 confirm entries `0..count` meanwhile.
 fn changing(count: u64) -> Setup {
     let mut setup = Setup::new(3, 3, 2, 1);
     setup.add(0, 0);

@@ -1,4 +1,4 @@
-//! The owner's note, and what it keeps from being trimmed.
+//! Tests of the owner's annotation, and of how metering holds back trimming.
 
 use super::fixture::{TestLog, options};
 use crate::ManagedOptions;
@@ -18,7 +18,7 @@ fn an_annotation_is_as_durable_as_its_ack_across_summaries_and_snapshots() {
         assert_eq!(rig.result(ctx), Ok(()));
         assert_eq!(rig.log.durable_annotation(), Some(number.to_string().as_str()));
         if number % 7 == 3 {
-            // A record without a note, and so a snapshot that has to bring it along.
+            // Write a record without an annotation, so that the snapshot must carry it over.
             rig.reopen();
             rig.cursor(&number.to_string(), Position::EARLIEST);
             rig.reopen();

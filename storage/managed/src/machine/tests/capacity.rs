@@ -1,4 +1,4 @@
-//! When ledgers roll over, and what a log does while the metadata store is full.
+//! Tests of ledger rollover, and of behaviour while the metadata store is full.
 
 use super::fixture::{TestLog, data, options};
 use crate::{ManagedEffect, ManagedEvent, ManagedOptions, Retention};
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// Three full ledgers behind a cursor, in a store that takes no more.
+/// Three full ledgers held by a cursor, in a full metadata store.
 fn full_store() -> (TestLog, Vec<Position>) {
     let mut rig = TestLog::new(options());
     rig.cursor("s", Position::EARLIEST);

@@ -1,4 +1,4 @@
-//! What must hold after every event, after every step and at rest.
+//! Invariant checks after every event, after every step and at quiescence.
 
 use super::model::{State, positions};
 use super::world::{Check, World};
@@ -26,19 +26,19 @@ impl World {
         let owner = &self.owners[&id];
         let Some(history) = owner.history.clone() else { return Ok(()) };
         if history.frozen.is_some() {
-            // It gives ledgers up in memory; the commit will not succeed.
+            // A replaced owner trims only in memory; its commit will fail.
             return Ok(());
         }
         let positions = positions(&owner.log).into_iter().collect();
         self.check_missing(&positions, history.possible())
     }
 
-    /// What was durable once and is not there now.
+    /// Entries that were once durable and are now absent.
     pub(super) fn missing(&self, present: &BTreeSet<Position>) -> Vec<Position> {
         self.durable.iter().filter(|p| !present.contains(p) && !self.gone.contains(p)).copied().collect()
     }
 
-    /// Everything durable is there, or nobody needs it in any state that may be on disk.
+    /// Checks that every durable entry is present, or is not needed in any state that may be on disk.
     pub(super) fn check_missing(&mut self, present: &BTreeSet<Position>, states: &[State]) -> Check {
         let required = self.options.checkpoint == CheckpointRule::Required;
         for position in self.missing(present) {
@@ -62,7 +62,7 @@ impl World {
         Ok(())
     }
 
-    /// Numbers ascend with positions, for every owner by itself.
+    /// Checks that each owner's numbers ascend with their positions.
     pub(super) fn check_order(&self) -> Check {
         for owner in self.owners.values() {
             let own = self.content.values().filter(|number| owner.numbers.contains(number));

@@ -1,9 +1,9 @@
-//! Crashes and takeovers between any two effects, lost and reordered answers, against the model.
+//! Simulation of crashes and takeovers between any two effects, with lost and reordered responses, against the model.
 //!
-//! **What**  One seed is one run: owners come and go (also while the one before still believes to own the log), every
-//! request and every answer travels alone, in any order, some never. After each run everything heals and must come to
-//! rest. Checked: nothing persisted is lost or moves, nothing is stored twice, order per owner, the cursors are exactly
-//! a state that the answers allow, trimming takes only what everybody can do without.
+//! One seed is one run. Owners come and go (even while the previous one still considers itself the owner), and requests and
+//! responses are delivered individually, in any order, or never. Then all faults are healed and the system must quiesce. Checked:
+//! nothing persisted is lost, moved or stored twice; order per owner; the cursors are in a state that the completions allow;
+//! trimming removes only entries that are no longer needed.
 
 use super::model::positions;
 use super::world::{Check, World};
@@ -13,14 +13,14 @@ use base::{NodeId, Position};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl World {
-    // ---- what fate does ----
+    // ---- faults ----
 
-    /// The newest owner dies, is replaced while alive, closes, or a bookie goes or comes.
+    /// Crashes, replaces or closes the newest owner, or stops or restarts a bookie.
     fn inject_fault(&mut self) -> Check {
         let Some(newest) = self.newest() else { return Ok(()) };
         match self.rng.below(8) {
             0..3 => {
-                // A crash: what it asked for may still happen, but it hears of nothing any more.
+                // A crash: its requests may still be executed, but it receives no more responses.
                 if let Some(owner) = self.owners.get_mut(&newest) {
                     (owner.stopped, owner.dead) = (true, true);
                 }
@@ -55,7 +55,7 @@ impl World {
         }
     }
 
-    /// Everything works again: the newest owner comes to rest with nothing unanswered.
+    /// Heals all faults and runs until the newest owner has nothing pending.
     fn heal(&mut self) -> Check {
         (self.healing, self.down) = (true, None);
         for _ in 0..400 {

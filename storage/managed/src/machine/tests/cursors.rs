@@ -74,8 +74,8 @@ fn the_cursor_ledger_is_replaced_when_it_has_grown_and_the_old_one_goes() {
     assert_eq!(cursor.individually_acked().count(), 49);
 }
 
-/// An owner acknowledges every other of 200 entries one by one and dies; the next one must know of all. Tells how many entries
-/// it has read. Each has its own `summary_every`.
+/// One owner acks every other of 200 entries individually and crashes; the next owner must recover all acks. Returns how many
+/// cursor records it read. `writer` and `reader` are their `summary_every`.
 fn read_at_takeover(writer: u32, reader: u32, checkpoint_bytes: usize) -> usize {
     let with = |summary_every| ManagedOptions { summary_every, ledger_entries_max: 1000, ..options() };
     let mut rig = TestLog::new(with(writer));
@@ -196,7 +196,7 @@ fn operations_that_come_while_a_record_is_written_share_the_next_one() {
     for (n, position) in positions.iter().enumerate() {
         rig.log.ack_each(rig.now, id, &[(*position, None)], 1000 + n as u64, &mut rig.fx);
     }
-    // One record for the first, one for all others, three copies each.
+    // One record for the first ack and one for all others, with three replicas each.
     let mut adds = 0;
     while !rig.fx.is_empty() {
         for effect in rig.fx.take() {

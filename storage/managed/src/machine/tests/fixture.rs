@@ -1,4 +1,4 @@
-//! One log on its storage, driven to rest after every call.
+//! Test fixture: one log on in-memory storage, run to quiescence after every call.
 
 use crate::testing::Storage;
 use crate::{
@@ -54,7 +54,7 @@ impl TestLog {
         std::mem::take(&mut self.events)
     }
 
-    /// The owner dies; another opens.
+    /// Crashes the owner and opens the log with a new one.
     pub(super) fn reopen(&mut self) -> Option<Checkpoint> {
         self.owner += 1;
         let (options, nodes) = (self.log.options().clone(), self.storage.nodes());
@@ -82,7 +82,7 @@ impl TestLog {
         self.ctx
     }
 
-    /// Adds entries with the numbers `from..to`; answers their positions.
+    /// Adds entries with these numbers; returns their positions.
     pub(super) fn add(&mut self, numbers: std::ops::Range<u64>) -> Vec<Position> {
         for n in numbers {
             self.log.add(self.now, n, data(n), &mut self.fx).unwrap();

@@ -1,4 +1,4 @@
-//! Encrypted logs: what bookies get, what readers get, and what happens without the key.
+//! Tests of encrypted logs: what bookies and readers receive, and behaviour without the key.
 
 use super::fixture::{KEY, TestLog, options};
 use crate::{ManagedEffect, ManagedEvent, ManagedOptions, ManagedRecord, Read, ReadError};
@@ -8,7 +8,7 @@ use crypt::{Entropy, KeyRecord, KeyVersion, LogKeys, MasterKey, Secret};
 use std::sync::Arc;
 use wire::bookie::BookieRequest;
 
-/// The first `versions` of the key that `seed` leads to.
+/// The first `versions` versions of the key derived from `seed`.
 fn keys(seed: u8, versions: u32) -> Arc<LogKeys> {
     let secret = Secret::filled(|bytes| bytes.first_mut().map(|first| *first = seed).ok_or(())).unwrap();
     let (masters, entropy) = ([MasterKey::new(secret.clone())], Entropy::new(secret));

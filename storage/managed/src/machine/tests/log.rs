@@ -147,7 +147,7 @@ fn consumed_ledgers_are_trimmed_and_their_replicas_deleted() {
     rig.log.delete_cursor(rig.now, b, ctx, &mut rig.fx);
     rig.result(ctx).unwrap();
     assert_eq!(rig.log.first_position(), positions[8]);
-    // What is left is the open ledger; all of it is consumed, so it goes when it is old enough.
+    // Only the open ledger is left; it is fully consumed, so it is trimmed once it is old enough.
     rig.advance_time(Duration::from_secs(601));
     assert_eq!(rig.log.total_entries(), 0);
     assert_eq!(rig.log.last_confirmed(), positions[9]);
@@ -255,7 +255,7 @@ fn unavailable_metadata_delays_but_does_not_lose() {
         for effect in rig.fx.take() {
             match effect {
                 ManagedEffect::Meta { id, request } => {
-                    // Even times the request is lost, odd times only its answer.
+                    // Even attempts lose the request, odd ones only the response.
                     if refused % 2 == 1 {
                         rig.storage.meta().apply(&request);
                     }
@@ -309,7 +309,7 @@ fn a_ledger_id_that_is_not_above_the_log_is_asked_for_again() {
 fn adds_wait_until_there_are_bookies_for_a_ledger() {
     let mut rig = TestLog::new(options());
     let nodes = rig.storage.nodes();
-    // Two would do for 3/3/2, with one seat vacant.
+    // Two would suffice for 3/3/2, with one slot vacant.
     rig.log.set_bookies(rig.now, nodes[..1].to_vec(), &mut rig.fx);
     assert_eq!(rig.add(0..2), []);
     assert_eq!(rig.log.pending_adds(), 2);

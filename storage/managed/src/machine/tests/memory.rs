@@ -1,4 +1,4 @@
-//! What a log keeps in memory for its readers.
+//! Tests of the tail cache and read-ahead.
 
 use super::fixture::{TestLog, options};
 use crate::{ManagedEffect, ManagedOptions, Read};
@@ -51,7 +51,7 @@ fn prefetches_run_concurrently_and_fetch_nothing_twice() {
         in_flight_max = in_flight_max.max(requests.count());
         if let Read::Ready(entries) = read {
             assert_eq!(entries[0].position, positions[next]);
-            // Several reads in a row, as a reader makes them that is faster than the disk.
+            // Several reads in a row, like a reader that is faster than the disk.
             next += entries.len();
             if next % 3 != 0 {
                 continue;

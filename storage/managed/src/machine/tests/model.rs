@@ -1,4 +1,4 @@
-//! What a log must hold and its cursors must remember, kept without ledgers, records or crashes.
+//! Reference model of a log's cursors and checkpoint, without ledgers, records or crashes.
 
 use crate::{AckSet, Checkpoint, ManagedLedger};
 use base::Position;
@@ -32,7 +32,7 @@ impl CursorModel {
     }
 }
 
-/// Everything durable beside the entries.
+/// All durable state except the entries.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct State {
     pub(super) cursors: BTreeMap<String, CursorModel>,
@@ -73,7 +73,7 @@ impl State {
         None
     }
 
-    /// Whether everybody can do without this entry.
+    /// Whether no cursor or checkpoint needs this entry.
     pub(super) fn may_lose(&self, position: Position, checkpoint_required: bool) -> bool {
         let covered = self.checkpoint.as_ref().is_some_and(|checkpoint| position <= checkpoint.position);
         self.cursors.values().all(|cursor| cursor.acked.contains(&position)) && (covered || !checkpoint_required)
@@ -96,9 +96,9 @@ pub(super) struct History {
     pub(super) states: Vec<State>,
     /// Operation → its state.
     pub(super) by_ctx: BTreeMap<u64, usize>,
-    /// Answered as durable.
+    /// The index of the last state reported as durable.
     pub(super) done: usize,
-    /// What the next owner found: nothing beyond may be answered as durable.
+    /// The state that the next owner recovered: no later one may be reported as durable.
     pub(super) frozen: Option<usize>,
 }
 
@@ -121,12 +121,12 @@ impl History {
         &self.states[self.done..]
     }
 
-    /// Records an answer; a complaint when it must not have come.
+    /// Records a completion; an error if it must not have happened.
     pub(super) fn record_completion(&mut self, ctx: u64) -> Result<(), String> {
         let index = self.by_ctx[&ctx];
         self.done = self.done.max(index);
         match self.frozen {
-            // What changed nothing needs no writing: an owner may answer it without noticing that it was replaced.
+            // A no-op needs no write, so an owner may complete it without noticing that it was replaced.
             Some(frozen) if index > frozen && self.states[index] != self.states[frozen] => {
                 Err(format!("operation {index} answered, the next owner found {frozen}"))
             }

@@ -46,7 +46,7 @@ fn read_as_old_version(rig: &mut TestLog) -> serde_json::Result<OldRecord> {
     serde_json::from_slice(&rig.storage.meta().get(KEY).unwrap().value)
 }
 
-/// Ledgers of 50,000 entries, with ids below those that the rig draws.
+/// Ledgers of 50,000 entries, with ids below those that the fixture allocates.
 fn closed_ledgers(count: u64) -> Vec<LedgerRecord> {
     let (closed_ms, bookies) = (Some(1_800_000_000_000), [1, 2, 3].map(NodeId));
     let ledger = |n| LedgerRecord {

@@ -1,4 +1,4 @@
-//! What users of the log do, each operation remembered in the model.
+//! Random user operations on the log, each recorded in the model.
 
 use super::model::{CursorModel, State, positions, positions_up_to};
 use super::world::{Check, World};
@@ -86,7 +86,7 @@ impl World {
         });
     }
 
-    /// Remembers an operation unless it was refused.
+    /// Records an operation unless it was rejected.
     pub(super) fn log_op(&mut self, id: u64, ctx: u64, change: impl FnOnce(&mut State)) {
         let Some(owner) = self.owners.get_mut(&id) else { return };
         let refused = |effect: &ManagedEffect| match effect {

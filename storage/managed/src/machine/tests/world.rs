@@ -1,4 +1,4 @@
-//! A region in one thread: owners of one log, its storage, the network between, and what was promised so far.
+//! Single-threaded simulation of a region: the owners of one log, its storage, the network, and the expected state.
 
 use super::model::{History, State, positions};
 use crate::testing::{Executed, Storage, StorageResponse};
@@ -56,7 +56,7 @@ pub(super) struct World {
     pub(super) durable: BTreeSet<Position>,
     /// How often each kind of event came, so that a run that did nothing is noticed.
     pub(super) events: BTreeMap<&'static str, u64>,
-    /// Positions that a check has found rightly gone.
+    /// Positions that a check has verified as legitimately trimmed.
     pub(super) gone: BTreeSet<Position>,
 }
 
@@ -133,7 +133,7 @@ impl World {
         self.owners.keys().next_back().copied()
     }
 
-    /// Takes the effects of an owner: events are checked at once, requests travel.
+    /// Takes an owner's effects: events are checked immediately, requests go to the network.
     pub(super) fn collect(&mut self, id: u64) -> Check {
         let Some(owner) = self.owners.get_mut(&id) else { return Ok(()) };
         for effect in owner.fx.take() {
@@ -195,11 +195,11 @@ impl World {
         Ok(())
     }
 
-    /// A new owner: its cursors are a state that the answers of the one before allow.
+    /// Checks that a new owner's cursors match a state that the previous owner's completions allow.
     pub(super) fn handle_opened(&mut self, id: u64, checkpoint: Option<Checkpoint>) -> Check {
         let epoch = |id: &u64| self.owners[id].log.epoch();
         if self.latest.is_some_and(|latest| epoch(&latest) > epoch(&id)) {
-            // Overtaken while it opened: it may believe to own the log, but nothing it writes may be answered.
+            // Superseded while opening: it may consider itself the owner, but none of its writes may complete.
             if let Some(owner) = self.owners.get_mut(&id) {
                 (owner.opened, owner.overtaken) = (true, true);
             }
@@ -283,7 +283,7 @@ impl World {
         }
     }
 
-    /// Time passes until some owner wants to be called.
+    /// Advances time to the earliest deadline of any owner.
     pub(super) fn tick(&mut self) -> Check {
         let due = self.owners.values().filter(|owner| !owner.dead).filter_map(|owner| owner.log.next_deadline()).min();
         let Some(due) = due.filter(|due| *due < Mono::MAX) else { return Ok(()) };

@@ -1,4 +1,4 @@
-//! A broker whose only bookie runs out of space while messages are on their way.
+//! Tests with a single bookie that runs out of space while publishes are in flight.
 
 use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::{TestBroker, options};
@@ -28,7 +28,7 @@ fn stored(broker: &mut TestBroker) -> u64 {
 #[test]
 fn a_publish_pending_on_a_full_disk_fails_once_and_is_later_stored_in_order() {
     let mut broker = fixture();
-    broker.is_bookie_full = true; // The broker hears of it a moment later.
+    broker.is_bookie_full = true; // The broker is notified a moment later.
     broker.publish(1, 1, "x");
     broker.publish(1, 2, "x");
     broker.set_disk_full(true);
