@@ -35,7 +35,7 @@ pub struct Providers {
 
 /// Authenticates clients.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "a broker has one, which stays where it is")]
+#[expect(clippy::large_enum_variant, reason = "one per broker, never moved")]
 pub enum Authenticator {
     /// Authentication is off: every client is accepted.
     Off,

@@ -77,7 +77,7 @@ impl BasicUsers {
             let (user, hash) = line.split_once(':').ok_or_else(|| refuse("it is not user:hash"))?;
             check_role(user).map_err(|_| refuse("the user name is empty or holds a control character"))?;
             if users.insert(user.to_owned(), PasswordHash::parse(hash).map_err(refuse)?).is_some() {
-                return Err(refuse("the user is there already"));
+                return Err(refuse("the user is listed twice"));
             }
         }
         Ok(Self { users, ..Self::default() })
@@ -259,9 +259,9 @@ mod tests {
                 "B1: {data}"
             );
         }
-        assert_eq!(rounds, 5000, "who is not heard costs nothing");
+        assert_eq!(rounds, 5000, "a throttled attempt costs no rounds");
         assert!(log_in(&users, "alice:a", NOW_MS + 100, &mut rounds).is_ok());
-        assert!(log_in(&users, "bob:a", NOW_MS + 1100, &mut rounds).is_ok(), "a second later there is time");
+        assert!(log_in(&users, "bob:a", NOW_MS + 1100, &mut rounds).is_ok(), "the budget has refilled a second later");
     }
 
     #[test]

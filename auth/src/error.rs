@@ -39,7 +39,9 @@ pub enum AuthError {
         "the token's claim '{claim}' does not name this server's audience '{audience}': ask for a token made for it"
     )]
     WrongAudience { claim: String, audience: String },
-    #[error("the token's claim '{claim}' is missing, which OpenID Connect demands: ask its issuer for it")]
+    #[error(
+        "the token's claim '{claim}' is missing, but OpenID Connect requires it: configure the issuer to include it"
+    )]
     ClaimMissing { claim: &'static str },
     #[error("the token's issuer (claim 'iss') is not one that this server allows: ask {allowed} for a token")]
     IssuerRefused { allowed: String },
@@ -62,7 +64,7 @@ pub enum AuthError {
     BasicMalformed,
     #[error("the connection carries no client certificate with a common name: connect over TLS with one")]
     NoCertificate,
-    #[error("the new credentials are those of another role than this connection's: open a new connection for it")]
+    #[error("the new credentials are for another role than this connection's: open a new connection for it")]
     RoleChanged,
 }
 
@@ -84,9 +86,7 @@ pub enum ConfigError {
     NoKey,
     #[error("{count} token keys, the limit is {limit}: remove keys that no longer sign")]
     TooManyKeys { count: usize, limit: usize },
-    #[error(
-        "secret and public token keys together: a verifier takes either kind, so that one cannot stand in for the other"
-    )]
+    #[error("secret and public token keys cannot be combined: configure only one kind, to prevent algorithm confusion")]
     MixedKeys,
     #[error(
         "the token secret key is {bytes} bytes long, at least {least} are needed: make one with `meridian token keygen`"
@@ -98,17 +98,15 @@ pub enum ConfigError {
     SecretIsKey,
     #[error("the token key is unusable ({rule}): make one with `meridian token keygen`")]
     BadKey { rule: &'static str },
-    #[error("no issuer: name those whose tokens are believed in openIDAllowedTokenIssuers")]
+    #[error("no issuer: list the trusted issuers in openIDAllowedTokenIssuers")]
     NoIssuer,
     #[error("{count} issuers, the limit is {limit}: remove some from openIDAllowedTokenIssuers")]
     TooManyIssuers { count: usize, limit: usize },
-    #[error(
-        "no audience: name in openIDAllowedAudiences for whom tokens must be made, or those made for others would do"
-    )]
+    #[error("no audience: set openIDAllowedAudiences, or tokens issued for other services would be accepted")]
     NoAudience,
     #[error(
-        "the issuer '{issuer}' is no https address: write one, or set openIDRequireIssuersUseHttps=false for http, \
-         where anybody on the way can forge tokens"
+        "the issuer '{issuer}' is not an https URL: use one, or set openIDRequireIssuersUseHttps=false for http, \
+         which lets an on-path attacker forge tokens"
     )]
     BadIssuer { issuer: String },
     #[error("unknown key algorithm '{0}': use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512 or EdDSA")]

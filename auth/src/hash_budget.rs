@@ -127,7 +127,7 @@ mod tests {
             flood(&mut budget, START_MS, 10_000, |count| format!("10.{}.{}.1:9", count / 250 % 250, count % 250));
         let rate = COMMON_RATE + RESERVED_RATE;
         assert!(rounds <= rate * (10_000 + BURST_MS) + 2 * LOGIN, "W1: {rounds}");
-        assert!(rounds >= rate * 9_000, "what may be used is used: {rounds}");
+        assert!(rounds >= rate * 9_000, "the budget is used fully: {rounds}");
     }
 
     #[test]

@@ -54,13 +54,15 @@ impl<'a> SignedToken<'a> {
             return Err(AuthError::TokenTooLarge { bytes: token.len(), limit: TOKEN_BYTES_MAX });
         }
         let parts: Vec<&str> = token.splitn(4, '.').collect();
-        let [header, claims, signature] = parts.as_slice() else { return Err(malformed("it has not three parts")) };
+        let [header, claims, signature] = parts.as_slice() else {
+            return Err(malformed("it does not have three parts"));
+        };
         let message = token.get(..header.len() + 1 + claims.len()).unwrap_or_default();
         let header = URL_SAFE_NO_PAD.decode(header).map_err(|_| malformed("its header is not base64url"))?;
         let header: TokenHeader =
             serde_json::from_slice(&header).map_err(|_| malformed("its header is not JSON with an algorithm"))?;
         if header.crit.is_some() {
-            return Err(malformed("its header demands extensions, which are not supported"));
+            return Err(malformed("its header requires extensions, which are not supported"));
         }
         let key_id = header.kid.as_ref().and_then(Value::as_str).map(str::to_owned);
         Ok(Self { message, claims, signature, algorithm: Algorithm::parse(&header.alg), key_id }) // I1
@@ -94,7 +96,7 @@ pub fn token_parts(text: &str) -> Result<(String, String), AuthError> {
     let (Some(Some(header)), Some(Some(claims))) = (parts.next(), parts.next()) else {
         return Err(malformed("its header and claims are not base64url with a dot between them"));
     };
-    let text = |bytes| String::from_utf8(bytes).map_err(|_| malformed("its header and claims are no text"));
+    let text = |bytes| String::from_utf8(bytes).map_err(|_| malformed("its header and claims are not UTF-8"));
     Ok((text(header)?, text(claims)?))
 }
 
@@ -164,9 +166,9 @@ impl Claims {
             Some(Value::String(role)) => role,
             Some(Value::Array(roles)) => match roles.first() {
                 Some(Value::String(role)) => role,
-                Some(_) | None => return Err(refuse("its list does not start with a text")),
+                Some(_) | None => return Err(refuse("its list does not start with a string")),
             },
-            Some(_) => return Err(refuse("it is not a text")),
+            Some(_) => return Err(refuse("it is not a string")),
         };
         check_role(role).map_err(refuse)?;
         let token_id = self.text("jti").filter(|id| id.len() <= TOKEN_ID_BYTES_MAX).map(str::to_owned);
@@ -193,5 +195,5 @@ pub(crate) fn check_role(role: &str) -> Result<(), &'static str> {
     if role.is_empty() {
         return Err("it is empty");
     }
-    if role.chars().any(char::is_control) { Err("it holds a control character") } else { Ok(()) }
+    if role.chars().any(char::is_control) { Err("it contains a control character") } else { Ok(()) }
 }

@@ -173,7 +173,7 @@ impl SigningKey {
                     Family::Ec => EncodingKey::from_ec_pem(&pem),
                     Family::Ed => EncodingKey::from_ed_pem(&pem),
                 };
-                let rule = "it is no private key of the named algorithm, or one with a password";
+                let rule = "it is not a private key for the named algorithm, or it is password-protected";
                 Ok((alg.algorithm(), opened.map_err(|_| ConfigError::BadKey { rule })?))
             }
         }
@@ -204,12 +204,12 @@ fn open_public(alg: PublicAlg, pem_or_der: &[u8]) -> Result<DecodingKey, ConfigE
     let bad = |rule| ConfigError::BadKey { rule };
     let pem = as_pem(pem_or_der, KeyKind::Public);
     if !contains(&pem, b"PUBLIC KEY") {
-        return Err(bad("it is a PEM document, but no public key"));
+        return Err(bad("it is a PEM document, but not a public key"));
     }
     let (opened, rule) = match alg.family() {
-        Family::Rsa => (DecodingKey::from_rsa_pem(&pem), "it is no RSA public key"),
-        Family::Ec => (DecodingKey::from_ec_pem(&pem), "it is no EC public key"),
-        Family::Ed => (DecodingKey::from_ed_pem(&pem), "it is no Ed25519 public key"),
+        Family::Rsa => (DecodingKey::from_rsa_pem(&pem), "it is not an RSA public key"),
+        Family::Ec => (DecodingKey::from_ec_pem(&pem), "it is not an EC public key"),
+        Family::Ed => (DecodingKey::from_ed_pem(&pem), "it is not an Ed25519 public key"),
     };
     let key = opened.map_err(|_| bad(rule))?;
     let raw = key.try_get_as_bytes().map_err(|_| bad(rule))?;
@@ -225,7 +225,7 @@ fn open_public(alg: PublicAlg, pem_or_der: &[u8]) -> Result<DecodingKey, ConfigE
         (Family::Rsa, None) => match rsa_modulus_bytes(raw) {
             Some(bytes) if bytes >= RSA_MODULUS_BYTES_MIN => Ok(key), // I2
             Some(_) => Err(bad("its RSA modulus is shorter than 2048 bits")),
-            None => Err(bad("it is no RSA public key")),
+            None => Err(bad("it is not an RSA public key")),
         },
         (Family::Ec | Family::Ed, None) => Ok(key),
     }

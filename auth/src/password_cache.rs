@@ -50,7 +50,7 @@ impl PasswordCache {
             }
         }
         self.by_user.insert(user.to_owned(), digest);
-        assert!(self.by_user.len() <= CACHED_MAX, "RightPasswords P2");
+        assert!(self.by_user.len() <= CACHED_MAX, "PasswordCache P2");
     }
 }
 
@@ -85,7 +85,7 @@ mod tests {
             for (user, digest) in &users {
                 hits += usize::from(cache.contains(user, digest));
                 cache.insert(user, *digest);
-                assert!(cache.contains(user, digest), "whoever came last is remembered");
+                assert!(cache.contains(user, digest), "the latest user is cached");
             }
         }
         assert_eq!(cache.by_user.len(), CACHED_MAX); // P2

@@ -210,7 +210,7 @@ fn iat_is_reported_but_not_validated_as_in_pulsar() {
     assert_eq!((ahead.issued_at_ms, ahead.token_id.as_deref()), (Some(NOW_MS + 3_600_000), Some("t-1")));
     assert_eq!(issued(json!({})).issued_at_ms, None);
     let silent = hmac().verify(&signed(&json!({"sub": "a", "jti": "x".repeat(2000)})), NOW_MS).unwrap();
-    assert_eq!((silent.issued_at_ms, silent.token_id), (None, None), "a name of that length is none");
+    assert_eq!((silent.issued_at_ms, silent.token_id), (None, None), "an oversized jti is ignored");
 }
 
 #[test]

@@ -35,7 +35,7 @@ impl EntryData {
         };
         let checksum = combine(checksum(&head, &body[..front_bytes]), suffix_crc, suffix_bytes);
         let entry = Self::with_checksum(head, body, checksum);
-        debug_assert!(entry.is_intact(), "EntryData: the checksum of the end was compared with its bytes");
+        debug_assert!(entry.is_intact(), "EntryData: the suffix checksum matches its bytes");
         entry
     }
 
@@ -93,7 +93,7 @@ mod tests {
         let made = EntryData::new(Bytes::from_static(b"head"), Bytes::from_static(b"body"));
         assert!(made.is_intact() && EntryData::default().is_intact());
         let moved = EntryData::new(Bytes::from_static(b"hea"), Bytes::from_static(b"dbody"));
-        assert_eq!(moved.checksum(), made.checksum(), "it covers the bytes, not the border between the parts");
+        assert_eq!(moved.checksum(), made.checksum(), "it covers the bytes, not the boundary between the parts");
         let changed = EntryData::with_checksum(made.head.clone(), Bytes::from_static(b"bodY"), made.checksum());
         assert!(!changed.is_intact());
     }

@@ -26,7 +26,7 @@ impl<K: Ord, V> SmallMap<K, V> {
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         let (key, value) = match &mut self.first {
             None => {
-                assert!(self.rest.is_empty(), "SmallMap I1: without a first entry there is none");
+                assert!(self.rest.is_empty(), "SmallMap I1: `rest` is empty when `first` is");
                 self.first = Some((key, value));
                 return None;
             }

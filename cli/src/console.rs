@@ -152,7 +152,7 @@ impl Console {
     async fn access(&self, request: &PageRequest, node: Option<u64>) -> HandlerResult<ClientConfig> {
         // Forwarding drops this header, which would give the request all the proxy's permissions.
         if request.headers.contains_key("x-original-principal") {
-            return Err(reject(StatusCode::FORBIDDEN, "what a proxy asks for somebody else is not passed on"));
+            return Err(reject(StatusCode::FORBIDDEN, "requests with X-Original-Principal are not passed on"));
         }
         let listing = read(request, "nodes").await?;
         let id = node.or_else(|| listing["here"].as_u64()).unwrap_or_default();
@@ -179,7 +179,7 @@ async fn read(request: &PageRequest, what: &str) -> HandlerResult<Value> {
     }
     let body = to_bytes(response.into_body(), RESPONSE_BYTES_MAX).await.unwrap_or_default();
     serde_json::from_slice(&body)
-        .map_err(|_| reject(StatusCode::INTERNAL_SERVER_ERROR, "this node's answer is no JSON"))
+        .map_err(|_| reject(StatusCode::INTERNAL_SERVER_ERROR, "this node's response is not JSON"))
 }
 
 fn header_value<'a>(request: &'a PageRequest, name: &str) -> Option<&'a str> {

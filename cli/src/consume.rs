@@ -82,7 +82,7 @@ async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
     while args.count == 0 || taken < args.count {
         let message = if args.timeout > 0 {
             let next = tokio::time::timeout(Duration::from_secs(args.timeout), consumer.next()).await;
-            next.map_err(|_| Failure::refused(format!("nothing came within {} s ({taken} before)", args.timeout)))??
+            next.map_err(|_| Failure::refused(format!("no message within {} s ({taken} received)", args.timeout)))??
         } else {
             consumer.next().await?
         };

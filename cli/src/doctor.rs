@@ -125,7 +125,9 @@ fn before_start(server: &ServerArgs) -> Vec<Finding> {
     match server.settings() {
         Ok((config, ignored)) => start::evaluate(&machine::inspect(&config, ignored, clock::wall_ms())),
         Err(error) => vec![
-            Level::Problem.of("config", error.to_string()).remedy("mend it, and ask again: the other checks need it"),
+            Level::Problem
+                .of("config", error.to_string())
+                .remedy("fix it and run the doctor again: the other checks need it"),
         ],
     }
 }
@@ -136,14 +138,14 @@ fn certificate(name: &str, location: &str, ends_s: u64, now_s: u64) -> Finding {
         "region" => {
             ("the region's certificate", "`meridian identity renew --region NAME --out DIR`, and copy it to every node")
         }
-        _ => ("the certificate of the ports for TLS", "put a new one in its place: it is used without a restart"),
+        _ => ("the certificate of the TLS listeners", "replace it: it is used without a restart"),
     };
     let date = tls::date(ends_s);
     match ends_s.checked_sub(now_s).map(|left_s| left_s / DAY_S) {
-        None => Level::Problem.of("certificate", format!("{what}{location} ended on {date}")).remedy(remedy),
+        None => Level::Problem.of("certificate", format!("{what}{location} expired on {date}")).remedy(remedy),
         Some(days) if days < WARN_BEFORE_DAYS => Level::Warning
-            .of("certificate", format!("{what}{location} ends on {date}, in {}", pluralize(days, "day")))
+            .of("certificate", format!("{what}{location} expires on {date}, in {}", pluralize(days, "day")))
             .remedy(remedy),
-        Some(_) => Level::Ok.of("certificate", format!("{what}{location} holds until {date}")),
+        Some(_) => Level::Ok.of("certificate", format!("{what}{location} is valid until {date}")),
     }
 }

@@ -60,7 +60,7 @@ async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
         let response = match other.security == access.web.security {
             true => query(other).await,
             // Credentials sent over TLS are never sent in plaintext.
-            false => Err(Failure::refused("it is reached in another way than the first: ask it with --admin-url")),
+            false => Err(Failure::refused("it uses another URL scheme than the first node: query it with --admin-url")),
         };
         nodes.push(response.unwrap_or_else(|failure| json!({ "url": url, "error": failure.reason() })));
     }
@@ -88,7 +88,7 @@ fn render(tenant: &str, nodes: &[Value]) -> Vec<String> {
     for node in nodes {
         let mut own: Vec<String> = list(&node["throttles"]).flat_map(throttle).collect();
         if node["heldBytes"].as_u64().is_some_and(|bytes| bytes > 0) {
-            own.push(format!("  {} bytes of its producers wait", node["heldBytes"]));
+            own.push(format!("  {} bytes from its producers are queued", node["heldBytes"]));
         }
         own.extend(list(&node["quotas"]).map(quota));
         if let Some(error) = node["error"].as_str() {
@@ -102,7 +102,7 @@ fn render(tenant: &str, nodes: &[Value]) -> Vec<String> {
 }
 
 fn throttle(one: &Value) -> [String; 3] {
-    let verb = if one["active"] == true { "bites" } else { "has bitten" };
+    let verb = if one["active"] == true { "is throttling" } else { "was throttling" };
     let since = template::rfc3339(one["since"].as_u64().unwrap_or(0));
     let longest = one["longestWaitMs"].as_u64().filter(|ms| *ms > 0).map(|ms| format!(", waits of up to {ms} ms"));
     [

@@ -141,7 +141,8 @@ impl HttpClient {
             let next = WebUrl::parse(server)?;
             if url.security == Security::Tls && next.security == Security::Plaintext {
                 let reason = format!(
-                    "the server sends this request on to {location}, in clear: ask that address if that is meant"
+                    "the server redirects this request to {location}, in plaintext: use that address directly \
+                         if that is intended"
                 );
                 return Err(Failure::refused(reason));
             }

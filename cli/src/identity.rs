@@ -14,8 +14,8 @@ pub(crate) enum IdentityCommand {
 }
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Copy the folder to every node of the region and name it in node.toml:\n  \
-[node]\n  identity = \"/etc/meridian/identity\"\n\nWhoever has it can speak as this region.\n\n\
+#[command(after_help = "Copy the directory to every node of the region and name it in node.toml:\n  \
+[node]\n  identity = \"/etc/meridian/identity\"\n\nKeep it secret: its holder can impersonate this region.\n\n\
 Example:\n  meridian identity create --region east --out ./identity")]
 pub(crate) struct CreateArgs {
     /// The region, as in the nodes' configuration
@@ -28,8 +28,8 @@ pub(crate) struct CreateArgs {
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Nodes that run show the new certificate within seconds. Copy cert.pem and key.pem to every node of the \
-region.\n\nExample:\n  meridian identity renew --region east --out ./identity"
+    after_help = "Running nodes present the new certificate within seconds. Copy cert.pem and key.pem to every node of the \
+         region.\n\nExample:\n  meridian identity renew --region east --out ./identity"
 )]
 pub(crate) struct RenewArgs {
     /// The region, as in the nodes' configuration

@@ -9,9 +9,9 @@ use std::path::PathBuf;
 pub(crate) enum MasterKeyCommand {
     /// Create a master key
     #[command(
-        after_help = "Copy the file to every node of the region, outside of the data folder, and name it in node.toml:\n  \
-[encryption]\n  master_key_file = \"/etc/meridian/master.key\"\n\nKeep a copy: without it no encrypted message can be read.\n\n\
-Example:\n  meridian master-key create --out master.key"
+        after_help = "Copy the file to every node of the region, outside of the data directory, and name it in node.toml:\n  \
+             [encryption]\n  master_key_file = \"/etc/meridian/master.key\"\n\nKeep a copy: without it no encrypted \
+             message can be read.\n\nExample:\n  meridian master-key create --out master.key"
     )]
     Create {
         /// The file, which must not exist

@@ -52,7 +52,7 @@ impl NodeClient {
     pub(crate) fn other(&self, url: &str) -> Result<Self, Failure> {
         match WebUrl::parse(url)? {
             next if self.security == Security::Tls && next.security == Security::Plaintext => {
-                Err(Failure::refused(format!("{url} is not encrypted: ask it with --admin-url, if that is meant"))) // I1
+                Err(Failure::refused(format!("{url} is not encrypted: query it with --admin-url if that is intended"))) // I1
             }
             next => Ok(Self::new(next, self.caller.clone())),
         }
@@ -78,7 +78,7 @@ fn ensure_success(response: HttpResponse) -> Result<HttpResponse, Failure> {
     }
     match response.reason() {
         reason if response.status == 404 && reason.starts_with("no such path: /admin/v2/meridian/") => {
-            Err(Failure::refused("the node is of an older version, which does not know this question: upgrade it"))
+            Err(Failure::refused("the node is of an older version, which does not support this request: upgrade it"))
         }
         reason => Err(Failure::refused(reason)),
     }
@@ -87,7 +87,7 @@ fn ensure_success(response: HttpResponse) -> Result<HttpResponse, Failure> {
 /// Parses a successful response as JSON.
 pub(crate) fn read<T: DeserializeOwned>(response: HttpResponse) -> Result<T, Failure> {
     let response = ensure_success(response)?;
-    let parse_error = |error| Failure::refused(format!("the answer is not one of Meridian's admin API ({error})"));
+    let parse_error = |error| Failure::refused(format!("the response is not from Meridian's admin API ({error})"));
     serde_json::from_slice(&response.body).map_err(parse_error)
 }
 

@@ -89,7 +89,7 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     if !ignored.is_empty() {
         tracing::warn!(
             keys = ignored.join(" "),
-            "{} keys of --broker-conf mean nothing here and are ignored",
+            "{} keys of --broker-conf are not supported and are ignored",
             ignored.len()
         );
     }

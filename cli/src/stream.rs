@@ -33,7 +33,7 @@ impl Stream {
         stream.set_nodelay(true)?;
         let Some(tls) = tls else { return Ok(Self::Plaintext(stream)) };
         let name = ServerName::try_from(host(authority).to_owned()).map_err(|_| {
-            io::Error::other(format!("'{}' is no host name that a certificate can have", host(authority)))
+            io::Error::other(format!("'{}' is not a valid host name for a certificate", host(authority)))
         })?;
         let stream = TlsConnector::from(tls).connect(name, stream).await.map_err(handshake_error)?;
         Ok(Self::Tls(Box::new(stream)))
@@ -49,7 +49,7 @@ fn host(authority: &str) -> &str {
 /// Explains a failed handshake.
 fn handshake_error(error: io::Error) -> io::Error {
     if error.get_ref().is_none() && error.kind() == io::ErrorKind::UnexpectedEof {
-        return io::Error::new(error.kind(), "the server hung up during the handshake: is this its port for TLS?");
+        return io::Error::new(error.kind(), "the server hung up during the handshake: is this its TLS port?");
     }
     explain(error)
 }

@@ -51,8 +51,8 @@ const OF_NODE: [(&str, &str); 8] = [
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "For super users. It holds names of tenants, topics, roles and hosts; no messages, and no keys, tokens or \
-passwords.\nExit code 0: written; 1: written, and something is missing in it.\n\nExamples:\n  meridian bundle\n  \
-journalctl -u meridian > node.log; meridian bundle --config node.toml --log node.log --topic acme/orders/paid"
+         passwords.\nExit code 0: written; 1: written, but incomplete.\n\nExamples:\n  meridian bundle\n  journalctl \
+         -u meridian > node.log; meridian bundle --config node.toml --log node.log --topic acme/orders/paid"
 )]
 pub(crate) struct BundleArgs {
     /// The archive, which must not exist [default: meridian-bundle-TIME.tar.gz]
@@ -112,12 +112,11 @@ pub(crate) fn run(args: &BundleArgs) -> Result<(), Failure> {
     } else {
         let (path, files, size) = (path.display(), entries.len(), parity::format_bytes(packed.len() as u64));
         let lines = missing.iter().map(|(name, reason)| format!("missing: {name}: {reason}"));
-        let last = format!(
-            "{path}: {files} files, {size}. Secrets are removed, names are not: look into it before you send it"
-        );
+        let last =
+            format!("{path}: {files} files, {size}. Secrets are removed, names are not: review it before you send it");
         term::output(&lines.chain([last]).map(|line| one_line(&line)).collect::<Vec<_>>().join("\n"))?;
     }
-    if missing.is_empty() { Ok(()) } else { Err(Failure::refused("the bundle is written, and not whole")) }
+    if missing.is_empty() { Ok(()) } else { Err(Failure::refused("the bundle was written, but is incomplete")) }
 }
 
 /// The files of the archive, and why others are missing.

@@ -68,7 +68,9 @@ pub(crate) fn paint(code: &str, text: &str) -> String {
 /// Unless the reply is yes.
 pub(crate) fn confirm(prompt: &str, yes_flag: &str) -> Result<(), Failure> {
     if !io::stdin().is_terminal() {
-        return Err(Failure::usage(format!("{prompt} Nobody can be asked here: add {yes_flag}. Nothing was changed")));
+        return Err(Failure::usage(format!(
+            "{prompt} There is no terminal to confirm on: add {yes_flag}. Nothing was changed"
+        )));
     }
     error_line(&format!("{prompt} [y/N]"));
     let mut reply = String::new();

@@ -194,7 +194,7 @@ fn absolute(path: &Path) -> String {
 
 /// Parses `30s`, `15m`, `1h`, `7d`, `2w`, `1y`; a bare number is seconds.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
-    let bad = || format!("'{text}' is no time: write 30s, 15m, 1h, 7d or 1y");
+    let bad = || format!("'{text}' is not a duration: write 30s, 15m, 1h, 7d or 1y");
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let number: u64 = number.parse().map_err(|_| bad())?;
     let seconds = match unit {

@@ -22,9 +22,9 @@ const TITLES: [&str; 9] =
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Rates are those of about the last minute. At a terminal it goes on until Ctrl-C; elsewhere it prints once.\n\
-For super users; with --tenant for that tenant's admins, too.\n\nExamples:\n  meridian top --sort backlog\n  \
-meridian top --tenant acme --json"
+    after_help = "Rates are those of about the last minute. On a terminal it refreshes until Ctrl-C; elsewhere it prints \
+         once.\nFor super users; with --tenant for that tenant's admins, too.\n\nExamples:\n  meridian top --sort \
+         backlog\n  meridian top --tenant acme --json"
 )]
 pub(crate) struct TopArgs {
     /// Sort key for topics
@@ -102,7 +102,7 @@ fn check_complete(snapshot: &Snapshot, is_last: bool) -> Result<(), Failure> {
 }
 
 async fn take_snapshot(node: &NodeClient, args: &TopArgs) -> Result<Snapshot, Failure> {
-    let by = RankBy::parse(&args.sort).ok_or_else(|| Failure::usage(format!("nothing is sorted by {}", args.sort)))?;
+    let by = RankBy::parse(&args.sort).ok_or_else(|| Failure::usage(format!("cannot sort by {}", args.sort)))?;
     let tenant = args.tenant.as_ref().map(|tenant| format!("/{}", encode(tenant))).unwrap_or_default();
     let path = &format!("/admin/v2/meridian/top{tenant}?by={}&limit={}", args.sort, args.limit);
     let first: TopTopics = node.get(path).await?;

@@ -24,10 +24,10 @@ use std::collections::BTreeMap;
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "An id is LEDGER:ENTRY[:PARTITION[:INDEX]] as Java and Go print it, (LEDGER,ENTRY,PARTITION,INDEX) as Python \
-and C++ do, or Base64.\nFor whoever may consume the topic; super users may leave the topic out.\n\
-Exit code 0: found; 1: no such message.\n\nExamples:\n  meridian trace 1099511627777:41 --topic acme/orders/paid\n  \
-meridian trace '(1099511627777,41,-1,3)' --json"
+    after_help = "An id is LEDGER:ENTRY[:PARTITION[:INDEX]] as Java and Go print it, (LEDGER,ENTRY,PARTITION,INDEX) as \
+         Python and C++ do, or Base64.\nFor roles that may consume the topic; super users may leave the topic \
+         out.\nExit code 0: found; 1: no such message.\n\nExamples:\n  meridian trace 1099511627777:41 --topic \
+         acme/orders/paid\n  meridian trace '(1099511627777,41,-1,3)' --json"
 )]
 pub(crate) struct TraceArgs {
     #[arg(value_name = "MESSAGE-ID")]
@@ -117,13 +117,13 @@ async fn owner(node: &NodeClient, id: MessageId) -> Result<TopicName, Failure> {
 async fn query_region(node: &NodeClient, region: &str, path: &str) -> Result<RegionTrace, Failure> {
     let response = node.request(&format!("/admin/v2/clusters/{}", encode(region))).await?;
     if response.status == 401 {
-        return Err(Failure::refused("only super users are told its address: ask it with --admin-url"));
+        return Err(Failure::refused("only super users may read its address: query it with --admin-url"));
     }
     let cluster: Value = read(response)?;
     let url = cluster[if node.security == Security::Tls { "serviceUrlTls" } else { "serviceUrl" }]
         .as_str()
         .filter(|url| !url.is_empty());
     let url =
-        url.ok_or_else(|| Failure::refused("it is registered without such an address: ask it with --admin-url"))?;
+        url.ok_or_else(|| Failure::refused("it is registered without such an address: query it with --admin-url"))?;
     node.other(url)?.get(path).await
 }

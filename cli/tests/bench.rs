@@ -205,26 +205,26 @@ fn a_stalled_server_fails_the_run_with_1_also_during_a_write() {
     let server = Server::start();
     // The second load's messages exceed any socket buffer, and its next send is due long before a receipt times out.
     let runs = [
-        ("a", "latency --seconds 3600 --rate 10", "no answer within 10 s"),
+        ("a", "latency --seconds 3600 --rate 10", "no response within 10 s"),
         ("b", "latency --seconds 3600 --rate 2 --message-size 5000000", "did not take what was sent within 10 s"),
-        ("c", ENDLESS_FAN_OUT, "no answer within 10 s"),
+        ("c", ENDLESS_FAN_OUT, "no response within 10 s"),
     ];
     let runs = runs.map(|(name, args, reason)| (server.loaded_by(name, &format!("{args} --timeout 10")), reason));
     server.process.signal(Signal::STOP);
     for (run, reason) in runs {
         run.fails(1, reason);
     }
-    server.bench("topics --timeout 1").fails(1, "while connecting: no answer within 1 s");
+    server.bench("topics --timeout 1").fails(1, "while connecting: no response within 1 s");
 }
 
 #[test]
 fn a_rejection_is_reported_with_the_server_message() {
     let server = Server::start();
-    server.bench("catch-up --topic no/such/namespace").fails(1, "the server said no");
+    server.bench("catch-up --topic no/such/namespace").fails(1, "the server rejected the request");
     server
         .bench("catch-up --batch 1 --message-size 6000000 --backlog-mib 1")
         .fails(1, "1 of a producer's 1 sends unanswered");
-    Run::start("all --rows fan-out --volume-mib 1 --topic no/such/namespace").fails(1, "last said");
+    Run::start("all --rows fan-out --volume-mib 1 --topic no/such/namespace").fails(1, "last logged");
     Run::start("all --program /bin/false").fails(1, "did not get ready");
 }
 
@@ -264,13 +264,13 @@ fn absurd_arguments_are_refused() {
         ("publish --peer name=", "write [NAME=]pulsar://"),
         ("publish --peer-pid nobody=1", "names no peer"),
         (&format!("publish --peer server={}", server.url), "two servers are called"),
-        ("catch-up --server-data nowhere", "is no folder"),
+        ("catch-up --server-data nowhere", "is not a directory"),
         ("all --rows many-topics", "started for it"),
         ("all --program nowhere", "name the file"),
     ] {
         server.bench(args).fails(2, reason);
     }
-    server.bench("publish --out nowhere/raw.json").fails(70, "a folder that exists");
+    server.bench("publish --out nowhere/raw.json").fails(70, "an existing directory");
 }
 
 #[test]

@@ -158,7 +158,7 @@ fn deny(principal: Option<&Principal>, op: Operation, on: Object<'_>) -> Denied 
     let who = principal.map_or_else(|| "an unknown caller".to_owned(), describe);
     let role = principal.map_or("ROLE", |own| own.role.as_str());
     let (missing, remedy) = match (op.needs(), on.tenant(), on.namespace()) {
-        _ if principal.is_none() => ("it has no proven identity".to_owned(), "authenticate first".to_owned()),
+        _ if principal.is_none() => ("it is not authenticated".to_owned(), "authenticate first".to_owned()),
         _ if !op.applies_to(on) => {
             ("the operation does not apply to it".to_owned(), "name the right object".to_owned())
         }
@@ -192,7 +192,8 @@ fn missing_grant_text(actions: &[Action], namespace: &NamespaceName, role: &str,
     match on.subscription() {
         Some(subscription) => (
             format!(
-                "it needs {needed} on the topic or the namespace, and a place on the list of {subscription} if it has one"
+                "it needs {needed} on the topic or the namespace, and must be in the role list of {subscription} if \
+                 it has one"
             ),
             remedy,
         ),

@@ -68,8 +68,8 @@ pub enum Interface {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallerError {
     #[error(
-        "role '{proxy}' is one of proxyRoles and may ask for others only, but no original principal was named: let the \
-         proxy pass on who its client is, or use a role that is no proxy"
+        "role '{proxy}' is one of proxyRoles and may only act for other roles, but no original principal was named: \
+         configure the proxy to forward its client's role, or use a role that is not a proxy"
     )]
     NoOriginalPrincipal { proxy: String },
     #[error(

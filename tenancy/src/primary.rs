@@ -91,18 +91,18 @@ pub struct PrimaryAuthor {
 /// Why a change of the primary region is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PrimaryError {
-    #[error("there is no home to leave: settle it in a region first")]
+    #[error("it has no primary region to switch over from: set one first")]
     NoPrimary,
     #[error(
-        "its home is {home}, which alone decides about planned moves: ask region {home}, or take it over from there if that \
-         region is lost"
+        "its primary region is {home}, and only the primary can make a planned change: ask region {home}, or fail \
+         over if that region is lost"
     )]
     NotPrimary { home: RegionName },
-    #[error("its home is {home} already: name another region to move to")]
+    #[error("its primary region is {home} already: name another region to switch over to")]
     SameRegion { home: RegionName },
     #[error("it is moving from {home} to {to}: settle it in one of the two first")]
     Moving { home: RegionName, to: RegionName },
-    #[error("a record of term {term} and step {step} is none that a region writes: numbers go up to {COUNT_MAX}")]
+    #[error("a record of term {term} and step {step} is out of range: numbers go up to {COUNT_MAX}")]
     OutOfRange { term: u64, step: u64 },
 }
 

@@ -59,7 +59,9 @@ impl<K: Copy + Ord, T> DeficitRoundRobin<K, T> {
             let is_fresh = !self.fresh.is_empty();
             let list = if is_fresh { &mut self.fresh } else { &mut self.served };
             let class = *list.front()?;
-            let Some(queue) = self.queues.get_mut(&class) else { unreachable!("Turns: who is listed has a queue") };
+            let Some(queue) = self.queues.get_mut(&class) else {
+                unreachable!("DeficitRoundRobin: a listed class has a queue")
+            };
             let is_in_debt = queue.credit <= 0;
             if is_in_debt {
                 queue.credit += queue.weighted_quantum; // I2

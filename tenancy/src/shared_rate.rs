@@ -134,6 +134,6 @@ fn fair_share(total: u64, mut others: Vec<u64>) -> u64 {
             (left, among) = (left - used, among - 1);
         }
     }
-    assert!(left / among >= total / nodes, "SharedRate I1: nobody has less than an even share");
+    assert!(left / among >= total / nodes, "SharedRate I1: no node gets less than an even share");
     (left / among).max(1)
 }

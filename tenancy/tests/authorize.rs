@@ -157,7 +157,7 @@ fn every_cell_of_the_matrix_is_as_written() {
             let result = check(&directory, role, *what, fitting[0]);
             assert_eq!(result.is_ok(), allowed(*what).contains(&role), "{role} {what:?}: {result:?}");
         }
-        assert!(authorize(&directory, None, &rules(), *what, fitting[0]).is_err(), "nobody at all: {what:?}");
+        assert!(authorize(&directory, None, &rules(), *what, fitting[0]).is_err(), "unauthenticated: {what:?}");
     }
 }
 
@@ -341,7 +341,8 @@ fn a_denial_names_caller_operation_reason_and_remedy() {
     let nobody = authorize(&directory, None, &rules(), Operation::Lookup, Object::Topic(&name)).unwrap_err();
     assert_eq!(
         nobody.to_string(),
-        "an unknown caller may not look up topic persistent://acme/orders/t: it has no proven identity; authenticate first"
+        "an unknown caller may not look up topic persistent://acme/orders/t: it is not authenticated; authenticate \
+         first"
     );
 }
 

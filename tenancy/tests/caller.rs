@@ -60,7 +60,7 @@ fn a_proxy_acts_for_others_and_other_roles_for_themselves() {
     assert_eq!(
         pair(&Authorization::Off, Interface::Binary, "p1", None),
         Ok(()),
-        "without rights there is nothing to mix up"
+        "role pairs are not checked without authorization"
     );
 }
 
@@ -119,7 +119,7 @@ fn a_named_original_principal_is_rejected_if_all_its_tokens_are_revoked() {
     let named = Principal::new("app", AuthMethod::Anonymous);
     let subject = RevocationTarget::Subject("app".to_owned());
     revoke(&mut directory, &subject, &Revocation { issued_before: Some(5), ..Revocation::default() });
-    assert_eq!(directory.revocations().check(&named, NOW_MS), Ok(()), "nobody knows when its token was issued");
+    assert_eq!(directory.revocations().check(&named, NOW_MS), Ok(()), "its token's issue time is unknown");
     revoke(&mut directory, &subject, &Revocation::default());
     let refused = Err(RevokedToken::Subject { subject: "app".to_owned() });
     assert_eq!(directory.revocations().check(&named, NOW_MS), refused);

@@ -74,7 +74,7 @@ fn a_damaged_record_counts_as_absent_and_is_reported() {
     let change = directory.apply("/namespaces/a/b", Some(b"{not json"));
     assert!(matches!(&change, DirectoryChange::Damaged { key, .. } if key == "/namespaces/a/b"), "{change:?}");
     assert!(directory.namespace(&namespace("a/b")).is_none(), "I2");
-    assert!(directory.generation() > generation, "answers kept elsewhere are old now");
+    assert!(directory.generation() > generation, "cached decisions are stale now");
     assert!(matches!(directory.apply("/dynamic-config/a", Some(b"\xff")), DirectoryChange::Damaged { .. }));
     assert_eq!(directory.dynamic_config("a"), None);
 }
@@ -180,7 +180,11 @@ fn topic_policies_hold_for_all_partitions_and_win_over_the_namespace() {
     let plain = directory.effective(&topic("a/b/d")).unwrap();
     assert_eq!(plain.rates.topic_publish.messages, Some(10), "this region's rate, not the neighbour's");
     assert_eq!(plain.limits.producers_per_topic, Some(5));
-    assert_eq!(plain.limits.unacked_messages_per_consumer, Some(50_000), "the broker where nobody says anything");
+    assert_eq!(
+        plain.limits.unacked_messages_per_consumer,
+        Some(50_000),
+        "the broker default applies where nothing is set"
+    );
     assert_eq!(directory.effective_of_namespace(&namespace("a/b")), Some(plain));
     assert_eq!(directory.effective(&topic("a/none/d")), None);
 }

@@ -15,7 +15,7 @@ fn charges_within(limiter: &mut RateLimiter, start: Mono, span: Duration, size: 
     let mut rng = Rng::new(7);
     let (mut now, mut charges) = (start, 0);
     while now < start + span {
-        let until = limiter.try_charge(now, size.0, size.1).expect("the payer waited");
+        let until = limiter.try_charge(now, size.0, size.1).expect("the caller waited");
         charges += 1;
         now = until + Duration::from_micros(rng.below(late_ms * 1000 + 1));
     }

@@ -90,7 +90,7 @@ fn a_switchover_can_only_complete_or_abort() {
 fn an_overdue_switchover_is_aborted() {
     let leaving = at_east().apply(switchover("west", 10_000), None, author("east", 2)).unwrap();
     assert_eq!(leaving.abort_if_overdue(&region("east"), 9_999), None);
-    assert_eq!(leaving.abort_if_overdue(&region("west"), 10_000), None, "only the home itself");
+    assert_eq!(leaving.abort_if_overdue(&region("west"), 10_000), None, "only the primary aborts it");
     let back = leaving.abort_if_overdue(&region("east"), 10_000).unwrap();
     assert_eq!(
         (back.phase, back.home.clone(), back.step),

@@ -28,7 +28,7 @@ proptest! {
         }
         let each: Vec<u64> = got.iter().zip(&classes).map(|(got, (weight, _))| got / u64::from(*weight)).collect();
         let spread = each.iter().max().unwrap() - each.iter().min().unwrap();
-        prop_assert!(spread <= 900 + 2 * u64::from(QUANTUM), "Turns I2: {each:?}");
+        prop_assert!(spread <= 900 + 2 * u64::from(QUANTUM), "DeficitRoundRobin I2: {each:?}");
     }
 }
 
@@ -39,7 +39,7 @@ fn a_newly_active_class_goes_before_a_flood_and_each_keeps_its_order() {
     assert_eq!(serve(&mut drr), Some((0, 200)));
     drr.push(1, 1, 7);
     drr.push(1, 1, 8);
-    assert_eq!([(); 3].map(|()| serve(&mut drr).unwrap()), [(1, 7), (1, 8), (0, 201)], "Turns I1");
+    assert_eq!([(); 3].map(|()| serve(&mut drr).unwrap()), [(1, 7), (1, 8), (0, 201)], "DeficitRoundRobin I1");
     assert_eq!(drr.take_overdue(|cost| *cost < 204), [(0, 202), (0, 203)]);
     assert_eq!((drr.len(), drr.has_waiting(0), drr.has_waiting(1)), (96, true, false));
 }

@@ -40,7 +40,7 @@ pub enum PeerFrameError {
     Truncated,
     #[error("{0} bytes follow the last field of the frame")]
     TrailingBytes(usize),
-    #[error("the checksum says {stored:#010x}, the bytes give {computed:#010x}")]
+    #[error("checksum mismatch: stored {stored:#010x}, computed {computed:#010x}")]
     ChecksumMismatch { stored: u32, computed: u32 },
     #[error("frame version {0} is unknown to this build")]
     UnknownVersion(u8),
@@ -48,15 +48,15 @@ pub enum PeerFrameError {
     UnknownKind(u8),
     #[error("outcome {0} is unknown to this build")]
     UnknownOutcome(u8),
-    #[error("{0} is neither yes (1) nor no (0)")]
+    #[error("flag value {0} is neither 0 nor 1")]
     BadFlag(u8),
-    #[error("an entry in the frame cannot be unpacked")]
+    #[error("an entry in the frame cannot be decompressed")]
     BadCompression,
     #[error("a text in the frame is not UTF-8")]
     BadText,
     #[error("entry id {0} is out of range")]
     BadEntryId(i64),
-    #[error("a name in the frame is refused: {0}")]
+    #[error("a name in the frame is invalid: {0}")]
     BadName(#[from] NameError),
 }
 

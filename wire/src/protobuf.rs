@@ -14,7 +14,7 @@ pub enum FieldError {
     BadNumber,
     #[error("wire type {0} is not used by this protocol")]
     BadWireType(u8),
-    #[error("field {0} has another wire type than the protocol gives it")]
+    #[error("field {0} has the wrong wire type")]
     WrongType(u32),
 }
 

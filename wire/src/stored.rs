@@ -72,7 +72,7 @@ pub enum StoredError {
     UnknownFormat(u8),
     #[error("{0} bytes follow the stored head")]
     TrailingBytes(usize),
-    #[error("the stored head names a producer that is no UTF-8")]
+    #[error("the stored head has a producer name that is not UTF-8")]
     InvalidProducerName,
 }
 

@@ -61,7 +61,7 @@ fn stored_heads_have_fixed_bytes() {
     here.encode_with_dedup_key(sent, &mut out);
     assert_eq!(to_hex(&out), to_hex(&bytes));
     assert_eq!(StoredHead::decode_with_dedup_key(&bytes), Ok((here, Some(sent))));
-    assert_eq!(StoredHead::decode(&bytes), Ok(here), "most readers do not ask");
+    assert_eq!(StoredHead::decode(&bytes), Ok(here), "decode ignores the deduplication key");
     assert_eq!(StoredHead::decode(&bytes[..30]), Err(StoredError::Truncated));
     assert_eq!(StoredHead::decode(&[&bytes[..], &[0xff]].concat()), Err(StoredError::InvalidProducerName));
     assert!(table.is_empty());

@@ -56,7 +56,7 @@ pub(crate) fn run(root: &Path, mode: Mode) -> Result<()> {
 /// The text of the output file.
 fn generate(root: &Path) -> Result<String> {
     let proto = root.join(PROTO);
-    let include: PathBuf = proto.parent().context("the proto file has no folder")?.to_path_buf();
+    let include: PathBuf = proto.parent().context("the proto file has no parent directory")?.to_path_buf();
     let descriptors = protox::compile([&proto], [&include]).with_context(|| format!("{PROTO} does not compile"))?;
     let envelope = envelope_conversions(&descriptors)?;
 

@@ -75,5 +75,5 @@ fn main() -> Result<ExitCode> {
 /// The directory of the workspace's Cargo.toml.
 fn workspace_root() -> Result<PathBuf> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    Ok(here.parent().context("xtask has no parent folder")?.to_path_buf())
+    Ok(here.parent().context("xtask has no parent directory")?.to_path_buf())
 }

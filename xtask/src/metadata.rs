@@ -92,7 +92,7 @@ impl Metadata {
         if !output.status.success() {
             bail!("cargo metadata failed: {}", String::from_utf8_lossy(&output.stderr).trim());
         }
-        serde_json::from_slice(&output.stdout).context("cannot read the answer of cargo metadata")
+        serde_json::from_slice(&output.stdout).context("cannot read the output of cargo metadata")
     }
 
     /// The workspace's package of this name.

@@ -45,7 +45,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     let python = steps.run("python environment", || python_environment(root));
     // Tests switch features on that a release lacks.
     let check = ["check", "--profile", PROFILE, "-p", "meridian"];
-    steps.run("the program alone", || steps::execute(steps::cargo(root).args(check)));
+    steps.run("the binary without test features", || steps::execute(steps::cargo(root).args(check)));
     steps.run("unit and property tests", || steps::execute(steps::cargo(root).args(TESTS).arg("--no-fail-fast")));
     steps.run("simulator campaign", || campaign(root, &metadata));
     let mut skipped = Vec::new();

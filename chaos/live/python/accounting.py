@@ -161,7 +161,7 @@ def check_quota(region, books):
     admin(node, "admin tenants update acme --quota stored-bytes=1K")
     until("producers are refused", lambda: is_refused(client))
     _, told, _ = run("explain", "throttle", "acme", "--admin-url", f"http://127.0.0.1:{node.ports['http']}")
-    assert "maxStoredBytes of tenant acme bites" in told, told
+    assert "maxStoredBytes of tenant acme is throttling" in told, told
     reader = client.create_reader(TOPICS[0], pulsar.MessageId.earliest, receiver_queue_size=1)
     reader.read_next(30_000)
     reader.close()

@@ -98,7 +98,7 @@ def a_killed_backup_leaves_no_harm(cluster, client, operator):
     slow(cluster, "acme/orders/small", 1)
     backup = operator.start("backup", "--tenant", "acme", "--apply-tenant-limits")
     until("pieces are written", lambda: len(files(f"{operator.place}/pieces")) >= 2 and readers(cluster, "acme/orders/small"))
-    operator.refused("was under way", "prune", "--keep", "1", code=75)
+    operator.refused("was running", "prune", "--keep", "1", code=75)
     backup.kill()
     backup.wait()
     until("its subscription is gone", lambda: list(subscriptions(cluster, "acme/orders/small")) == ["s"])

@@ -24,7 +24,7 @@ def main():
         before = files(disk)
         publish(client, "acme/orders/t", numbered(10, 210, 100_000))
         said = operator.refused("No space left", "backup", code=70)
-        assert "make room" in said and "No backup was made" in said, said
+        assert "free some space" in said and "No backup was made" in said, said
         assert files(disk) == before
         assert "whole: 10 messages" in operator.do("verify")
         subprocess.run(["mount", "-o", "remount,size=32M", disk], check=True)

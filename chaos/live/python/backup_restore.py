@@ -281,7 +281,7 @@ def main():
         elsewhere.restore()
         is_the_same(source, client, target, other, "acme")
         elsewhere.refused("are not in the backup", "restore", "--verify")
-        elsewhere.refused("a place of its own", "backup")
+        elsewhere.refused("its own repository", "backup")
         boss.restore("--tenant", "acme", "--into", "copy")
         source.http("POST", path("copy/orders/holes/subscription/s/skip/1"))
         boss.refused("subscription s has acknowledged other", "restore", "--verify", "--tenant", "acme", "--into", "copy")

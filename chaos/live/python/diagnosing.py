@@ -66,7 +66,7 @@ def check_before_a_start(folder):
 
     certificate, key = Authority(folder).issue("localhost", SERVER, days=3)
     tls = ["--data", data, *ANY_PORTS, "--pulsar-tls-port", "0", "--https-port", "0", "--tls-cert", certificate]
-    assert "TLS ends on" in causes(told("doctor", *tls, "--tls-key", key, "--strict", code=1), "warning")["certificate"]
+    assert "TLS listeners expires on" in causes(told("doctor", *tls, "--tls-key", key, "--strict", code=1), "warning")["certificate"]
     assert "certificate" in causes(told("doctor", *tls, code=1), "problem"), "the key is missing"
 
     few = subprocess.run(
@@ -85,7 +85,7 @@ def check_before_a_start(folder):
         )
         until(
             "the end is told",
-            lambda: "TLS on node 1 ends on" in causes(told("doctor", *at(alone)), "warning").get("certificate", ""),
+            lambda: "TLS listeners on node 1 expires on" in causes(told("doctor", *at(alone)), "warning").get("certificate", ""),
         )
     finally:
         alone.stop()
@@ -126,7 +126,7 @@ def check_trace(cluster, client):
     )
     assert found["subscriptions"]["busy"]["consumer"] == "busy-1" and len(found["copies"]["nodes"]) == 3, found
     ledger = batch[0].message_id().ledger_id()
-    assert "copies: 3 of 3" in run("trace", f"{ledger}:0", TOPIC, *at(node))[1]
+    assert "replicas: 3 of 3" in run("trace", f"{ledger}:0", TOPIC, *at(node))[1]
     for words, code, why in (
         (f"{ledger}:7", 1, "holds no entry"),
         (f"{ledger}:0:-1:3", 1, "none of index 3"),
@@ -206,7 +206,7 @@ def check_losses(folder, cluster, ledger):
     others[0].kill()
     until("the loss is told", lambda: "is down" in causes(doctor(last), "problem").get("nodes", ""))
     assert "2 of 3 voters" in causes(told("doctor", *at(last), code=1), "warning")["quorum"]
-    until("so are its copies", lambda: "copies: 2 of 3" in run("trace", f"{ledger}:0", TOPIC, *at(last))[1])
+    until("so are its copies", lambda: "replicas: 2 of 3" in run("trace", f"{ledger}:0", TOPIC, *at(last))[1])
     until("and their repair", lambda: "repair" in causes(doctor(last), "warning"), 90)
     out = os.path.join(folder, "hurt.tar.gz")
     assert "it is down" in told("bundle", "--out", out, *at(last), code=1)["missing"].values() and "doctor.json" in opened(out)
@@ -262,7 +262,7 @@ def check_two_regions(folder):
             ), back
         assert told("trace", str(local), *at(east))["regions"] == {"west": "excluded"}
         assert "lag" in causes(told("doctor", *at(east)), "ok")
-        assert "retention has let it go" in run("trace", f"{sent.ledger_id() - 1}:0", TOPIC, *at(east))[2]
+        assert "retention deleted it" in run("trace", f"{sent.ledger_id() - 1}:0", TOPIC, *at(east))[2]
 
         moved = "persistent://acme/moved/t"
         for region in (east, west):

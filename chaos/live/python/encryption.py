@@ -201,7 +201,7 @@ def three_nodes(folder):
     texts += publish(region, ORDERS, "canary3")
     read(region, ORDERS, texts)
     with_second(owner)
-    assert f"has not said that it has master key {second_id}" in admin(owner, "master-keys rewrap", REFUSED)
+    assert f"has not announced that it has master key {second_id}" in admin(owner, "master-keys rewrap", REFUSED)
     assert admin(owner, "tenants rotate-key acme")["masterKey"] == first_id, "the others can unwrap it"
     for count, node in enumerate((node for node in region.nodes if node is not owner), 2):
         node.stop()

@@ -193,7 +193,7 @@ def check_rights():
     first.http("POST", f"{NAMESPACE}/permissions/app", ["produce"])
     expect("left", "problem", "no-right", "--role app --actions consume", token=app)
     expect("left", "problem", "no-right", "role 'app'", "--role", "app", token=owner)
-    assert "--role cannot be seen" in explain("left", "--role", "owner", token=app)[2]
+    assert "cannot read the permissions of --role" in explain("left", "--role", "owner", token=app)[2]
     # An admin of a tenant does not learn who is a super user.
     expect("left", "problem", "no-right", "role 'admin'", "--role", "admin", token=owner)
     first.http("POST", f"{NAMESPACE}/permissions/app", ["consume"])

@@ -78,7 +78,7 @@ def check_quota(teams, acme):
     assert 0.9 * RATE < rate < 1.1 * RATE and sent > 100, (rate, sent)
     told = teams.run("explain throttle acme", acme["token"])
     print(told, flush=True)
-    assert told.count(f"publishRate of tenant acme bites: {RATE} messages/s") == 3 and "80 % or more" in told, told
+    assert told.count(f"publishRate of tenant acme is throttling: {RATE} messages/s") == 3 and "80 % or more" in told, told
     assert teams.run("explain throttle globex") == "tenant globex is not throttled\n"
     assert "admin role" in teams.run("explain throttle globex", acme["token"], code=1)
     assert any(f"of its {RATE} messages/s" in node.logged() for node in teams.cluster.nodes)

@@ -49,7 +49,7 @@ assert status["regions"]["west"]["lag"]["messages"] == 0, status
 # As silent as a link that is cut.
 west.freeze()
 publish(east, 50)
-until("the way to west is not well", lambda: geo("status", "--namespace", "acme/orders")[0] == 1)
+until("the way to west is unhealthy", lambda: geo("status", "--namespace", "acme/orders")[0] == 1)
 code, [status] = geo("status")
 way = status["regions"]["west"]
 assert code == 1 and way["lag"]["messages"] == 50 and way["lag"]["bytes"] > 0 and way["lag"]["ageMs"] > 0, way
@@ -57,7 +57,7 @@ assert [row["name"] for row in way["laggingTopics"]] == [TOPIC] and way["advice"
 assert [row["name"] for row in way["namespaces"]["rows"]] == ["acme/orders"], way
 assert status["onlyHere"]["lag"]["messages"] == 50, status
 code, said, why = run("geo", "status", "--admin-url", address)
-assert code == 1 and "50 messages" in said and "what to do: " in said and "west is not well" in why, (code, said, why)
+assert code == 1 and "50 messages" in said and "what to do: " in said and "west is unhealthy" in why, (code, said, why)
 print(said)
 west.thaw()
 until("the way to west is well again", lambda: geo("status")[0] == 0)

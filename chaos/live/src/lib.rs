@@ -63,7 +63,7 @@ pub fn run(scenario: &str) -> anyhow::Result<()> {
 
 /// Waits for a process group's leader, and kills the rest of the group. `None`: it timed out, and was aborted to dump its stacks.
 fn wait(mut child: Child, timeout: Duration) -> anyhow::Result<Option<ExitStatus>> {
-    let group = i32::try_from(child.id()).ok().and_then(Pid::from_raw).context("a process without a number")?;
+    let group = i32::try_from(child.id()).ok().and_then(Pid::from_raw).context("the child has no valid pid")?;
     let (sender, ended) = sync_channel(1);
     thread::spawn(move || sender.send(child.wait()));
     let status = ended.recv_timeout(timeout).ok();

@@ -11,10 +11,10 @@ pub type NamedPredicate = (&'static str, fn(&Scenario, &State) -> bool);
 /// Safety properties, most severe first.
 pub const SAFETY: [NamedPredicate; 5] = [
     ("no confirmed entry is missing after the close", no_confirmed_entry_is_missing),
-    ("nobody believes in another end", clients_agree_on_last_entry),
-    ("a closed ledger has an ack quorum of copies of each entry", entries_have_ack_quorum),
-    ("no two copies of a closed entry differ", replicas_agree),
-    ("no rule is broken on the way", |_, state| state.violation().is_none()),
+    ("all clients agree on the last entry", clients_agree_on_last_entry),
+    ("a closed ledger has an ack quorum of replicas of each entry", entries_have_ack_quorum),
+    ("no two replicas of a closed entry differ", replicas_agree),
+    ("no invariant is violated", |_, state| state.violation().is_none()),
 ];
 
 /// States that a search must reach, so that the safety properties do not hold vacuously.

@@ -112,6 +112,6 @@ pub enum SearchMode {
 pub fn replication(ensemble: u32, write_quorum: u32, ack_quorum: u32) -> ReplicationConfig {
     match ReplicationConfig::new(ensemble, write_quorum, ack_quorum) {
         Ok(replication) => replication,
-        Err(error) => panic!("Scene: {error}"),
+        Err(error) => panic!("Scenario: {error}"),
     }
 }

@@ -95,7 +95,7 @@ impl State {
         let ensemble = (1..=u64::from(scene.replication.ensemble())).map(NodeId).collect();
         let metadata = match LedgerMetadata::new(scene.replication, ensemble, 0) {
             Ok(metadata) => metadata,
-            Err(error) => panic!("State: the first ensemble is as large as it must be: {error}"),
+            Err(error) => panic!("State: the initial ensemble has the configured size: {error}"),
         };
         let store = VersionedMetadata { metadata, version: 1 };
         let writer = Hashed::new(Client::writer(scene, store.clone()));
@@ -230,7 +230,7 @@ impl State {
             Action::Deliver(hash) | Action::DeliverDropResponse(hash) => {
                 match self.messages.binary_search_by_key(&hash, Hashed::hash) {
                     Ok(index) if action == Action::Deliver(hash) => format!("{:?}", *self.messages[index]),
-                    Ok(index) => format!("without its answer: {:?}", *self.messages[index]),
+                    Ok(index) => format!("response dropped: {:?}", *self.messages[index]),
                     Err(_) => format!("{action:?}"),
                 }
             }

@@ -20,7 +20,7 @@ const SCENARIOS: [&str; 6] = [
 ];
 
 /// Searches the small scenarios until one exposes the bug.
-#[expect(clippy::print_stdout, reason = "what it took is this test's result")]
+#[expect(clippy::print_stdout, reason = "the search cost is this test's result")]
 fn assert_found(bug: SeededBug) {
     let limbo_denies = bug == SeededBug::LimboDenies;
     let all = Scenario::all();

@@ -48,7 +48,7 @@ impl Contexts {
             Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
                 let location = path.display();
                 Failure::config(format!(
-                    "{location} is damaged: {error}; mend it, or remove it and add your contexts again"
+                    "{location} is damaged: {error}; repair it, or remove it and add your contexts again"
                 ))
             })?,
             // A missing or inaccessible file means no contexts.
@@ -82,7 +82,7 @@ impl Contexts {
     /// # Errors
     /// If there is no configuration directory or the write fails.
     pub(crate) fn save(&self) -> Result<(), Failure> {
-        let missing = || Failure::config("there is no folder for contexts: set HOME or XDG_CONFIG_HOME");
+        let missing = || Failure::config("there is no directory for contexts: set HOME or XDG_CONFIG_HOME");
         let path = self.file.as_ref().ok_or_else(missing)?;
         let text = serde_json::to_string_pretty(&self.stored).map_err(Failure::config)?;
         let temp_path = path.with_extension("new");

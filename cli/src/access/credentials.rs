@@ -62,11 +62,11 @@ impl Credentials {
         match word.strip_prefix("authentication").unwrap_or(&word) {
             "token" => match params.token() {
                 Some(token) => parsed(Self::Token(token)),
-                None => Err(Failure::config("authParams: the login by token needs token:… or file:///path")),
+                None => Err(Failure::config("authParams: token authentication needs token:… or file:///path")),
             },
             "basic" => match (params.get("userId"), params.get("password")) {
                 (Some(user), Some(password)) => parsed(Self::Basic { user, password }),
-                _ => Err(Failure::config("authParams: the login by password needs userId and password")),
+                _ => Err(Failure::config("authParams: basic authentication needs userId and password")),
             },
             "tls" => {
                 let certificate = params.get("tlsCertFile").map(|file| (file, params.get("tlsKeyFile")));
@@ -122,7 +122,8 @@ fn read_token(source: &str) -> Result<String, String> {
         return Ok(bare.to_owned());
     }
     let content = server::config::read_key("the token", source).map_err(|error| error.to_string())?;
-    let text = auth::read_value(&content).ok_or_else(|| format!("{source} holds no token: it is no text"))?;
+    let text =
+        auth::read_value(&content).ok_or_else(|| format!("{source} contains no token: it is not a text file"))?;
     Ok(auth::trim_token(&text).to_owned())
 }
 

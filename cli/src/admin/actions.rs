@@ -64,7 +64,7 @@ fn read_body(file: &str) -> Result<Value, Failure> {
     let invalid = |reason: String| Failure::config(format!("{file}: {reason}"));
     let mut body: Value = yaml::read(&yaml::read_text(file)?, std::marker::PhantomData).map_err(invalid)?;
     if !body.is_object() {
-        return Err(invalid("it holds no object with keys".to_owned()));
+        return Err(invalid("expected an object with keys".to_owned()));
     }
     // The API takes a schema definition as a string; users write it as an object.
     if let Some(definition) = body.get_mut("schema").filter(|definition| definition.is_object()) {
@@ -185,7 +185,9 @@ async fn progress(api: &Api, request: &Request) -> Result<Value, Failure> {
         let state = api.send(request).await?;
         match state["status"].as_str().filter(|_| request.is("wait")) {
             Some("RUNNING") => tokio::time::sleep(POLL_INTERVAL).await,
-            Some("ERROR") => return Err(Failure::refused(format!("it has failed: {}", scalar(&state["lastError"])))),
+            Some("ERROR") => {
+                return Err(Failure::refused(format!("the operation has failed: {}", scalar(&state["lastError"]))));
+            }
             _ => return Ok(state),
         }
     }

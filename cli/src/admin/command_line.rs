@@ -128,12 +128,12 @@ fn find(noun: Option<&Noun>, word: &str) -> Result<Verb, Failure> {
     Err(match noun.map(|noun| first(noun.names)) {
         Some(noun) => {
             let meant = suggestion(word, names);
-            Failure::usage(format!("`{noun} {word}` is unknown{meant}; `meridian admin {noun}` lists what there is"))
+            Failure::usage(format!("`{noun} {word}` is unknown{meant}; `meridian admin {noun}` lists the commands"))
         }
         None if is_among(UNSUPPORTED_NOUNS, word) => Failure::unsupported(&format!("meridian admin {word}")),
         None => {
             let meant = suggestion(word, names.chain(NOUNS.iter().map(|noun| first(noun.names))));
-            Failure::usage(format!("'{word}' is unknown{meant}; `meridian admin` lists what there is"))
+            Failure::usage(format!("'{word}' is unknown{meant}; `meridian admin` lists the commands"))
         }
     })
 }

@@ -7,9 +7,9 @@ pub(super) fn of_nouns() -> String {
     let nouns: String = NOUNS.iter().map(|noun| format!("  {:<21}{}\n", first(noun.names), noun.help)).collect();
     let files: String = files().iter().map(|verb| format!("  {:<21}{}\n", verb.names, verb.help)).collect();
     format!(
-        "Nouns:\n{nouns}\nFiles:\n{files}\nA noun alone lists its verbs; --help behind a verb explains it.\n\nExamples:\n  \
-         meridian admin tenants list\n  meridian admin namespaces set-retention acme/orders --time 3h --size 10G\n  \
-         meridian admin topics stats persistent://acme/orders/new -o json"
+        "Nouns:\n{nouns}\nFiles:\n{files}\nA noun alone lists its verbs; --help after a verb explains \
+         it.\n\nExamples:\n  meridian admin tenants list\n  meridian admin namespaces set-retention acme/orders \
+         --time 3h --size 10G\n  meridian admin topics stats persistent://acme/orders/new -o json"
     )
 }
 
@@ -46,11 +46,13 @@ pub(super) fn of_verb(noun: &str, verb: &Verb) -> String {
     parts.push(format!("Examples:\n  {example}\n  {example} {more}"));
     parts.push(match verb.action {
         Action::Unsupported(reason) => format!("Output:\n  Exit code 64: {reason}."),
-        _ if verb.prints.is_empty() => "Output:\n  Nothing; exit code 0 says that it is done.".to_owned(),
+        _ if verb.prints.is_empty() => "Output:\n  Nothing; exit code 0 means success.".to_owned(),
         _ => format!("Output:\n  {}.", verb.prints),
     });
-    parts
-        .push("Times: 30s, 15m, 3h, 7d. Sizes: 10K, 5M, 2G. Addresses and logins: `meridian admin --help`.".to_owned());
+    parts.push(
+        "Times: 30s, 15m, 3h, 7d. Sizes: 10K, 5M, 2G. Addresses and authentication: `meridian admin --help`."
+            .to_owned(),
+    );
     parts.join("\n\n")
 }
 
@@ -69,15 +71,13 @@ fn option(field: &Field) -> String {
 fn permission(who: Permission) -> &'static str {
     match who {
         Permission::Anybody => "None",
-        Permission::Role => "Any role that is logged in",
+        Permission::Role => "Any authenticated role",
         Permission::Client => "produce or consume, an admin of the tenant, or a super user",
         Permission::Producer => "produce, an admin of the tenant, or a super user",
         Permission::Consumer => "consume, an admin of the tenant, or a super user",
         Permission::Admin => "An admin of the tenant, or a super user",
         Permission::Super => "A super user",
-        Permission::Owner => {
-            "An admin of the tenant for what is inside of it; a super user for tenants and resource groups"
-        }
+        Permission::Owner => "An admin of the tenant for its contents; a super user for tenants and resource groups",
     }
 }
 

@@ -72,7 +72,7 @@ pub(super) async fn apply(api: &Api, request: &Request, form: OutputFormat) -> R
         steps = plan_steps(api, file, &wanted).await?;
         if diff(&steps) != shown {
             return Err(Failure::refused(
-                "somebody has changed the region meanwhile: apply again. Nothing was changed",
+                "another client has changed the region meanwhile: apply again. Nothing was changed",
             ));
         }
     }
@@ -137,7 +137,7 @@ fn report(steps: &[Step], form: OutputFormat) -> Result<(), Failure> {
     if failed.is_empty() {
         return Ok(());
     }
-    let message = format!("{}{summary}; applying the file again makes only the rest", failed.concat());
+    let message = format!("{}{summary}; apply the file again for the remaining changes", failed.concat());
     let is_lost = steps.iter().any(|step| matches!(step.outcome, Outcome::Unknown(_)));
     Err(if is_lost { Failure::unreachable(message) } else { Failure::refused(message) })
 }

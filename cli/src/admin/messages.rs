@@ -38,7 +38,7 @@ struct Message {
 pub(super) async fn peek(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
     let number = |key: &str| {
         let number = request.local[key].as_u64().and_then(|number| usize::try_from(number).ok());
-        number.filter(|number| *number > 0).ok_or_else(|| Failure::usage(format!("--{key} is 1 or more")))
+        number.filter(|number| *number > 0).ok_or_else(|| Failure::usage(format!("--{key} must be 1 or more")))
     };
     let (count, first, mut messages) = (number("count")?, number("position")?, Vec::new());
     for position in first.. {

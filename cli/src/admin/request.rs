@@ -84,7 +84,7 @@ fn apply_defaults<'a>(verb: &'a Verb, given: &mut FlagValues<'a>, now_ms: u64) -
     let either: Vec<&str> =
         verb.fields.iter().filter(|field| field.presence == Presence::Either).map(Field::name).collect();
     if !either.is_empty() && given.iter().filter(|(field, _)| field.presence == Presence::Either).count() != 1 {
-        return Err(format!("say what it shall be, with one of {}", either.join(", ")));
+        return Err(format!("specify exactly one of {}", either.join(", ")));
     }
     for field in &verb.fields {
         match field.presence {
@@ -174,7 +174,7 @@ pub(crate) fn argument(name: &str, text: &str) -> Result<String, UsageError> {
             let (domain, rest) = full.split_once("://").unwrap_or(("persistent", &full));
             let rest = joined(rest.splitn(3, '/').collect(), 3).filter(|_| base::Domain::parse(domain).is_some());
             let rest =
-                rest.ok_or_else(|| format!("'{text}' is no topic: write persistent://tenant/namespace/topic"))?;
+                rest.ok_or_else(|| format!("'{text}' is not a topic name: write persistent://tenant/namespace/topic"))?;
             Ok(if name == "topic" { format!("{domain}/{rest}") } else { rest })
         }
         _ if text.is_empty() => Err(format!("{name} is empty")),

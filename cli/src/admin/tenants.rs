@@ -10,10 +10,10 @@ use crate::http::encode;
 use crate::token::{self, CreateArgs};
 use serde_json::{Value, json};
 
-pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. A second: publish-messages, publish-bytes, dispatch-messages, \
-    dispatch-bytes, replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, connects, admin-requests. At most: \
-    burst (seconds), topics, producers, consumers, connections, stored-bytes, message-size, subscriptions-per-topic, unacked. Beside others: weight. \
-    Shared with the other regions: regions=all";
+pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. Per second: publish-messages, publish-bytes, dispatch-messages, dispatch-bytes, \
+     replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, connects, admin-requests. \
+     Maximums: burst (seconds), topics, producers, consumers, connections, stored-bytes, message-size, \
+     subscriptions-per-topic, unacked. Share among tenants: weight. Shared with the other regions: regions=all";
 
 /// Quota name, record field, nested field for a rate, and value type.
 const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
@@ -56,8 +56,10 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
     let Some(team) = team else { return Ok(response) };
     let tenant = request.text("tenant");
     let namespace = Request::new("PUT", format!("/admin/v2/namespaces/{}/default", encode(tenant)), Some(json!({})));
-    let left =
-        format!("tenant {tenant} is made; go on with `meridian admin namespaces create` and `meridian token create`");
+    let left = format!(
+        "tenant {tenant} was created; continue with `meridian admin namespaces create` and `meridian token \
+             create`"
+    );
     api.send(&namespace).await.map_err(|failure| failure.hint(&left))?;
     Ok(team)
 }

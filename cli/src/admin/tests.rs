@@ -155,7 +155,7 @@ fn usage_errors_are_explained() {
         ("namespaces set-retention a/b --time 1h", "--size SIZE is missing"),
         ("namespaces policies a", "not TENANT/NAMESPACE"),
         ("topics stats a --nonsense", "--nonsense is unknown here"),
-        ("namespaces set-deduplication a/b", "say what it shall be"),
+        ("namespaces set-deduplication a/b", "specify exactly one of"),
         ("namespaces set-deduplication a/b -e -d", "one of --enable, --disable"),
         ("namespaces get-retension a/b", "did you mean get-retention?"),
         ("topics stats a --get-precise-backlg", "did you mean --get-precise-backlog?"),

@@ -48,21 +48,21 @@ const fn noun(names: &'static str, verbs: fn() -> Vec<Verb>, help: &'static str)
 }
 
 pub(super) const NOUNS: &[Noun] = &[
-    noun("tenants|properties", tenants, "Teams, their admins and their regions"),
+    noun("tenants|properties", tenants, "Tenants, their admin roles and their regions"),
     noun("namespaces", namespaces::all, "Groups of topics, with their policies and permissions"),
     noun("topics|persistent|non-persistent", topics::all, "Topics, subscriptions and messages"),
-    noun("topicPolicies|topic-policies", topics::policies, "What holds for one topic"),
-    noun("schemas", topics::schemas, "The form of a topic's messages"),
+    noun("topicPolicies|topic-policies", topics::policies, "Topic-level policies"),
+    noun("schemas", topics::schemas, "Message schemas of topics"),
     noun("resourcegroups", region::resource_groups, "Rates that several namespaces share"),
-    noun("resource-quotas", region::resource_quotas, "The load that a bundle is expected to bring"),
+    noun("resource-quotas", region::resource_quotas, "Expected load of bundles"),
     noun("ns-isolation-policy", region::isolation, "Which nodes serve which namespaces"),
-    noun("clusters", region::clusters, "The regions that this one knows"),
+    noun("clusters", region::clusters, "Regions known to this region"),
     noun("cluster", region::nodes, "The nodes of this region"),
     noun("brokers", region::brokers, "Health and settings of servers"),
-    noun("broker-stats", region::broker_stats, "Figures of the node that is asked"),
+    noun("broker-stats", region::broker_stats, "Statistics of the contacted node"),
     noun("bookies", region::bookies, "The nodes that store entries, and their racks"),
-    noun("master-keys", encryption::master_keys, "What wraps the keys of encrypted tenants"),
-    noun("tokens", region::tokens, "Tokens that are no longer believed"),
+    noun("master-keys", encryption::master_keys, "Master keys for encryption at rest"),
+    noun("tokens", region::tokens, "Token revocation"),
 ];
 
 fn tenants() -> Vec<Verb> {

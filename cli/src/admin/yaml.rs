@@ -25,7 +25,7 @@ pub(super) fn read_text(file: &str) -> Result<String, Failure> {
     };
     let mut bytes = Vec::new();
     if source.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(failed)? > FILE_BYTES_MAX {
-        return Err(Failure::config(format!("{file} has more than {} MiB: divide it", FILE_BYTES_MAX >> 20)));
+        return Err(Failure::config(format!("{file} has more than {} MiB: split it", FILE_BYTES_MAX >> 20)));
     }
     let text = tls::plain_text(&bytes).filter(|text| !text.contains('\0'));
     text.ok_or_else(|| {

@@ -32,7 +32,7 @@ pub(super) enum BackupCommand {
 #[derive(Debug, clap::Args)]
 pub(super) struct CreateArgs {
     /// Backup repository: a directory, or s3://BUCKET/PREFIX
-    #[arg(long, value_name = "PLACE", required = true)]
+    #[arg(long, value_name = "REPOSITORY", required = true)]
     pub(super) to: Option<String>,
     /// One tenant [default: the whole region]
     #[arg(long, value_parser = TenantName::parse)]
@@ -138,7 +138,7 @@ pub(super) enum Existing {
 #[derive(Debug, clap::Args)]
 pub(super) struct SourceArgs {
     /// Backup repository: a directory, or s3://BUCKET/PREFIX
-    #[arg(long, value_name = "PLACE")]
+    #[arg(long, value_name = "REPOSITORY")]
     pub(super) from: String,
     #[command(flatten)]
     pub(super) s3: S3Args,

@@ -55,7 +55,8 @@ impl Catalog {
             Err(Unreadable::Missing) => Err("is not there: the backup was pruned, or has never finished".to_owned()),
             Err(archived) => Err(archived.to_string()),
         };
-        let read = read.and_then(|read| if read.id == *id { Ok(read) } else { Err(format!("is that of {}", read.id)) });
+        let read =
+            read.and_then(|read| if read.id == *id { Ok(read) } else { Err(format!("belongs to backup {}", read.id)) });
         Ok(read.map_err(|problem| format!("the manifest {}/backups/{id} {problem}", self.store)))
     }
 
@@ -79,9 +80,9 @@ impl Catalog {
         let listing = self.store.list("pieces").await?;
         let missing = contents.pieces().filter(|(_, segment)| !is_present(segment, &listing));
         let problems: Vec<String> =
-            missing.map(|(topic, segment)| self.describe_problem(topic, segment, "is missing or cut")).collect();
+            missing.map(|(topic, segment)| self.describe_problem(topic, segment, "is missing or truncated")).collect();
         if !problems.is_empty() {
-            return Err(Failure::refused(format!("pieces are lacking:\n{}", first_lines(&problems).trim_end())));
+            return Err(Failure::refused(format!("segments are missing:\n{}", first_lines(&problems).trim_end())));
         }
         let to_probe = contents.pieces().filter(|(_, segment)| probes(tier(segment, &listing)));
         let probed = stream::iter(to_probe).map(async |(topic, segment)| {
@@ -95,7 +96,7 @@ impl Catalog {
         if problems.is_empty() {
             Ok(())
         } else {
-            Err(Failure::refused(format!("pieces are archived:\n{}", first_lines(&problems).trim_end())))
+            Err(Failure::refused(format!("segments are archived:\n{}", first_lines(&problems).trim_end())))
         }
     }
 

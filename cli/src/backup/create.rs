@@ -55,7 +55,7 @@ pub(super) async fn run(args: &CreateArgs) -> Result<(), Failure> {
     let region = Region::discover(&args.region, args.tenant.as_ref()).await?;
     let mut random = [0; 4];
     rustix::rand::getrandom(&mut random[..], rustix::rand::GetRandomFlags::empty())
-        .map_err(|error| Failure::io("cannot draw an id", error))?;
+        .map_err(|error| Failure::io("cannot generate an id", error))?;
     let id = BackupId::new(clock::wall_ms(), u32::from_le_bytes(random));
     let progress = Progress { region: region.name.clone(), tenant: args.tenant.clone(), ..Progress::default() }.into();
     let (superseded, finished_before) = (vec![id.clone()].into(), catalog.ids().await?);
@@ -85,7 +85,7 @@ pub(super) async fn run(args: &CreateArgs) -> Result<(), Failure> {
     published.map_err(|failure| failure.hint("`meridian backup list` shows whether the backup was made"))?;
     manifest.notes.iter().for_each(|text| note(text));
     if !manifest.contents.encrypted.is_empty() {
-        note("the backup holds messages in clear that the region encrypts at rest");
+        note("the backup contains unencrypted messages that the region encrypts at rest");
     }
     let (seconds, size, added) = ((clock::now() - began).as_secs_f64(), manifest.contents.size(), manifest.added());
     let (id, topics) = (&manifest.id, manifest.contents.settings.topics.len());
@@ -160,7 +160,10 @@ impl BackupJob<'_> {
             let (mut manifest, trimmed_early) = self.round(&before).await?;
             if trimmed_early.is_empty() || round == ROUNDS_MAX {
                 manifest.notes.extend(trimmed_early.iter().map(|topic| {
-                    format!("{topic} let go of messages before they were copied: by then they were acknowledged, expired or deleted")
+                    format!(
+                        "{topic} trimmed messages before they were copied: by then they were acknowledged, expired \
+                         or deleted"
+                    )
                 }));
                 self.catalog.check_presence(&manifest.contents, |_| false).await?;
                 return Ok(manifest);
@@ -177,7 +180,7 @@ impl BackupJob<'_> {
             let is_same = |other: &Progress| other.region == self.region.name && other.tenant == self.args.tenant;
             let Some(progress) = self.catalog.progress(&id).await?.filter(is_same) else { continue };
             if !self.args.full && Some(&id) > last_id.as_ref() {
-                note(&format!("resuming from the pieces of the unfinished backup {id}"));
+                note(&format!("resuming from the segments of the unfinished backup {id}"));
                 logs.extend(progress.logs);
             }
             self.superseded.borrow_mut().push(id);
@@ -192,7 +195,7 @@ impl BackupJob<'_> {
                 Ok(other) if other.region != self.region.name => {
                     let (place, own) = (&self.catalog.store, &self.region.name);
                     let message =
-                        format!("{place} holds backups of region {}: give {own} a place of its own", other.region);
+                        format!("{place} holds backups of region {}: give {own} its own repository", other.region);
                     return Err(Failure::refused(message));
                 }
                 Ok(last) if last.tenant == self.args.tenant => return Ok(Some(last)),
@@ -210,7 +213,7 @@ impl BackupJob<'_> {
             before.values().flat_map(|log| &log.pieces).filter(|segment| tier(segment, &stored) == Tier::Archive);
         if let count @ 1.. = archived.count() {
             note(&format!(
-                "{count} pieces of the last backup are in an archive storage class: their messages are copied again"
+                "{count} segments of the last backup are in an archive storage class: their messages are copied again"
             ));
         }
         let begun_ms = clock::wall_ms();
@@ -229,7 +232,8 @@ impl BackupJob<'_> {
             self.args.without.iter().map(|part| format!("of {part} only the settings are kept")).collect();
         if second.values().any(|snapshot| !snapshot.has_all_acks) {
             notes.push(
-                "a server of an earlier version told no acknowledgements behind a hole: those messages come again"
+                "a server of an earlier version reported no acknowledgements after a hole: those messages are \
+                 redelivered"
                     .to_owned(),
             );
         }

@@ -183,6 +183,9 @@ mod tests {
         assert!(!cut.lost_backlog(&subscribed(half.clone(), up_to(7, 3))) && !cut.lost_backlog(&half));
         let all = subscribed(log(5, [segment(7, 0, 4), segment(8, 0, 2)]), Acks::default());
         assert!(!cut.lost_backlog(&all));
-        assert!(Cut::of(Some(shape(&[(7, 3)], &[])), second).lost_backlog(&all), "7:3 came and went unseen");
+        assert!(
+            Cut::of(Some(shape(&[(7, 3)], &[])), second).lost_backlog(&all),
+            "7:3 was written and trimmed between the snapshots"
+        );
     }
 }

@@ -48,7 +48,7 @@ pub(super) async fn list(args: &ListArgs) -> Result<(), Failure> {
     }
     for (id, alive_ms) in unfinished.iter().filter(|(id, _)| !ids.contains(id)) {
         let alive = time::format_ms(*alive_ms);
-        let line = format!("{id}  unfinished: under way or killed, last sign of life at {alive}");
+        let line = format!("{id}  unfinished: running or killed, last heartbeat at {alive}");
         rows.push((json!({ "id": id, "state": "unfinished", "alive": alive }), line));
     }
     let (value, lines): (Vec<Value>, Vec<String>) = rows.into_iter().unzip();
@@ -104,7 +104,7 @@ pub(super) async fn verify(args: &VerifyArgs) -> Result<(), Failure> {
     if broken == 0 {
         return Ok(());
     }
-    let remedy = "make a new one with `meridian backup --full`; what is whole in them can be restored with --only";
+    let remedy = "make a new one with `meridian backup --full`; their intact parts can be restored with --only";
     Err(Failure::refused(format!("{broken} of {} backups are damaged: {remedy}", ids.len())))
 }
 
@@ -130,7 +130,7 @@ pub(super) async fn prune(args: &PruneArgs) -> Result<(), Failure> {
     files.extend(catalog.store.list("progress").await?);
     refuse_while_running(&catalog, now_ms, args).await?;
     let read = async |id: &BackupId| {
-        let remedy = "which pieces it needs is not known: delete that file, or repair it. Nothing was deleted";
+        let remedy = "which segments it needs is not known: delete that file, or repair it. Nothing was deleted";
         catalog.manifest(id).await?.map_err(|problem| Failure::refused(problem).hint(remedy))
     };
     let mut ages = Vec::new();
@@ -175,7 +175,7 @@ async fn refuse_while_running(catalog: &Catalog, now_ms: u64, args: &PruneArgs) 
         |(_, alive_ms): &(BackupId, u64)| u128::from(now_ms.saturating_sub(*alive_ms)) < args.dead_after.as_millis();
     let Some((id, alive_ms)) = catalog.unfinished().await?.into_iter().find(is_alive) else { return Ok(()) };
     let message = format!(
-        "backup {id} was under way at {}: prune when it has ended. If it was killed, wait, or say --dead-after 0s",
+        "backup {id} was running at {}: prune when it has ended. If it was killed, wait, or pass --dead-after 0s",
         time::format_ms(alive_ms)
     );
     Err(Failure::with_code(75, message))

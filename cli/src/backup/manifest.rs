@@ -130,10 +130,10 @@ pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T,
     let words: Vec<&str> = line.split_whitespace().collect();
     let (format, checksum) = match words[..] {
         [first, format, checksum, ..] if first == magic => (format, checksum),
-        _ => return Err("does not begin as a manifest does".to_owned()),
+        _ => return Err("has no manifest header".to_owned()),
     };
     if format != FORMAT.to_string() {
-        return Err(format!("has format {format:.10}, and this program reads {FORMAT}: use a newer one"));
+        return Err(format!("has format {format:.10}, and this binary reads {FORMAT}: use a newer one"));
     }
     if checksum != format!("{:08x}", crc32c::crc32c(json)) {
         return Err("is damaged: its checksum is wrong".to_owned());
@@ -146,7 +146,7 @@ impl Log {
     pub(super) fn check(&self, topic: &TopicName) -> Result<(), String> {
         let is_valid = |segment: &Segment| segment.entries > 0 && (0..1 << 48).contains(&segment.first);
         if !self.pieces.iter().all(is_valid) || !self.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
-            return Err(format!("has the pieces of {topic} out of order"));
+            return Err(format!("has the segments of {topic} out of order"));
         }
         Ok(())
     }
@@ -170,7 +170,7 @@ impl Manifest {
         let foreign = settings.tenants.keys().find(|name| self.tenant.as_ref().is_some_and(|own| own != *name));
         let orphan = settings.namespaces.keys().find(|name| !settings.tenants.contains_key(name.tenant()));
         if let Some(tenant) = foreign.or_else(|| orphan.map(base::NamespaceName::tenant)) {
-            return Err(format!("names tenant {tenant}, which it is no backup of"));
+            return Err(format!("names tenant {tenant}, which is outside its scope"));
         }
         let mut topics = settings.topics.keys().chain(schemas.keys()).chain(logs.keys());
         if let Some(topic) = topics.find(|topic| !settings.namespaces.contains_key(topic.namespace())) {
@@ -294,6 +294,6 @@ mod tests {
         assert!(Manifest::decode(&twice.encode()).unwrap_err().contains("out of order"));
         let json = serde_json::to_string(&sample()).unwrap().replace("19700101T000000Z-00000000", "../..");
         let file = format!("meridian-backup 1 {:08x}\n{json}", crc32c::crc32c(json.as_bytes()));
-        assert!(Manifest::decode(file.as_bytes()).unwrap_err().contains("no id of a backup"));
+        assert!(Manifest::decode(file.as_bytes()).unwrap_err().contains("not a backup id"));
     }
 }

@@ -35,7 +35,7 @@ impl BackupId {
         if text.len() == FORM.len() && text.bytes().zip(FORM.bytes()).all(fits) {
             return Ok(Self(text.to_owned()));
         }
-        Err(format!("'{text:.40}' is no id of a backup: `meridian backup list` shows them"))
+        Err(format!("'{text:.40}' is not a backup id: `meridian backup list` shows them"))
     }
 }
 

@@ -65,9 +65,10 @@ impl<'a> Reader<'a> {
                     // An admin may have moved this reader forward, e.g. by clearing the backlog; resubscribe.
                     Failure::unreachable(format!("the server sent entry {} in place of {}", entry.position, span.next))
                 }
-                Ok(None) => {
-                    Failure::unreachable(format!("entry {} does not come: is a dispatch rate used up?", span.next))
-                }
+                Ok(None) => Failure::unreachable(format!(
+                    "entry {} was not delivered: is a dispatch rate limit exhausted?",
+                    span.next
+                )),
                 Err(failure) => {
                     self.connection = None;
                     failure

@@ -114,7 +114,7 @@ impl Region {
             if info.is_null() {
                 return Ok(None);
             }
-            let unexpected = || Failure::refused(format!("{topic} is partitioned now, or its server is no Meridian"));
+            let unexpected = || Failure::refused(format!("{topic} is partitioned now, or its server is not Meridian"));
             let part = parse_snapshot(&info).ok_or_else(unexpected)?;
             match &mut shape {
                 // A topic that was deleted and created again meanwhile has other acknowledgements.
@@ -194,8 +194,8 @@ impl Region {
             Some(url) => {
                 Box::pin(Connection::open(&ServiceUrl::parse(url)?, &self.caller)).await.map_err(classify_error)
             }
-            None if owner.is_null() => Err(Failure::unreachable("no server has it")),
-            None => Err(Failure::config("its server has no port for TLS: name one in clear with --service-url")),
+            None if owner.is_null() => Err(Failure::unreachable("no server owns it")),
+            None => Err(Failure::config("its server has no TLS port: give a plaintext one with --service-url")),
         }
     }
 }
@@ -253,7 +253,7 @@ pub(super) fn schemas_of(topic: &TopicName) -> String {
 }
 
 fn read<T: DeserializeOwned>(value: &Value, what: &str) -> Result<T, Failure> {
-    T::deserialize(value).map_err(|error| Failure::refused(format!("the server's answer is odd, in {what}: {error}")))
+    T::deserialize(value).map_err(|error| Failure::refused(format!("unexpected server response in {what}: {error}")))
 }
 
 fn schema_of(shown: &Value) -> Option<Schema> {

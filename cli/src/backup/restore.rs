@@ -66,7 +66,9 @@ pub(super) async fn run(args: &RestoreArgs) -> Result<(), Failure> {
     let what = format!("{namespaces} namespaces, {topics} topics, {subscriptions} subscriptions");
     if args.verify {
         let messages = compare::all(&restoring, &found, args.existing).await?;
-        return term::output(&escape_controls(&format!("the same as {from} {flags}: {what}, {messages} messages")));
+        return term::output(&escape_controls(&format!(
+            "verified: matches {from} {flags}: {what}, {messages} messages"
+        )));
     }
     let claim = restoring.claim(&found, &flags, args).await?;
     if args.dry_run {
@@ -118,13 +120,14 @@ impl Restorer {
         let replicated = claim::replicated(wanted, found);
         if !args.replicate && !replicated.is_empty() {
             let remedy =
-                "Restore --into another tenant, or say --replicate: other regions then get the messages as new ones";
+                "Restore --into another tenant, or pass --replicate: other regions then get the messages as new ones";
             return Err(reject("these namespaces are replicated", &replicated, remedy));
         }
         if args.existing.is_none() && claim.stage != Stage::Filled {
             let differences = setup::differences(&self.region.api, &claim.of_others(wanted).file()).await?;
             if !differences.is_empty() {
-                let remedy = "Say which hold: --existing keep for the region's, --existing replace for the backup's";
+                let remedy =
+                    "Choose which settings win: --existing keep for the region's, --existing replace for the backup's";
                 return Err(reject("the backup would change settings that the region has", &differences, remedy));
             }
         }

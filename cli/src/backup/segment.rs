@@ -92,7 +92,7 @@ impl SegmentBuilder {
     }
 
     pub(super) fn finish(self) -> (Segment, Bytes) {
-        let bytes = u32::try_from(self.file.len()).expect("a piece and a frame are below 4 GiB");
+        let bytes = u32::try_from(self.file.len()).expect("a segment and a frame are below 4 GiB");
         let (crc32c, last_crc32c) = (crc32c::crc32c(&self.file), crc32c::crc32c(&self.file[self.last..]));
         (Segment { bytes, crc32c, last_crc32c, ..self.segment }, self.file.freeze())
     }
@@ -110,7 +110,7 @@ pub(super) fn entries(segment: &Segment, mut file: Bytes) -> Result<Vec<Bytes>, 
         return Err("is damaged: its checksum is wrong".to_owned());
     }
     if !file.starts_with(MAGIC) {
-        return Err("does not begin as a piece does".to_owned());
+        return Err("has no segment header".to_owned());
     }
     file.advance(MAGIC.len());
     let mut entries = Vec::new();

@@ -71,7 +71,7 @@ struct NamespaceInFile {
 impl Settings {
     pub(super) fn of_file(file: Value) -> Result<Self, Failure> {
         let invalid =
-            |error: &dyn std::fmt::Display| Failure::refused(format!("the region's settings are odd: {error}"));
+            |error: &dyn std::fmt::Display| Failure::refused(format!("the region's settings are invalid: {error}"));
         let file: File = serde_json::from_value(file).map_err(|error| invalid(&error))?;
         let mut settings = Self { resource_groups: file.resource_groups, ..Self::default() };
         for (tenant, TenantInFile { namespaces, record }) in file.tenants {

@@ -47,7 +47,9 @@ impl ObjectStore {
             Some((scheme, path)) if scheme.eq_ignore_ascii_case("s3") => {
                 Ok(Self::S3(Box::new(S3::new(path, s3, variable)?)))
             }
-            _ => Err(Failure::usage(format!("'{text}' is no place for backups: name a folder, or s3://BUCKET/PREFIX"))),
+            _ => Err(Failure::usage(format!(
+                "'{text}' is not a backup repository: use a directory, or s3://BUCKET/PREFIX"
+            ))),
         }
     }
 

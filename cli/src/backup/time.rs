@@ -32,7 +32,7 @@ fn parse_time_at(text: &str, now_ms: u64) -> Result<u64, String> {
     };
     found.ok_or_else(|| {
         let rule =
-            "write a date with seconds and zone like 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for so long ago";
+            "write a date with seconds and zone like 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for two hours ago";
         if date(&format!("{text}Z")).is_some() { "the zone is missing: add Z for UTC, or +02:00" } else { rule }
             .to_owned()
     })

@@ -63,7 +63,7 @@ fn first_sides(args: &AllArgs) -> Result<Vec<Side>, Failure> {
     if servers.common.service.names_a_server() {
         sides.push(Side::from_args(servers)?);
     } else if !servers.common.server_pid.is_empty() || servers.server_data.is_some() {
-        return Err(Failure::usage("--server-pid and --server-data describe a server that runs: add --service-url"));
+        return Err(Failure::usage("--server-pid and --server-data describe a running server: add --service-url"));
     }
     for program in &args.program {
         sides.push(Side::of_binary(program)?);

@@ -65,7 +65,7 @@ impl Drop for Block {
 
 /// Starts the processes and drives them with the connections, window and duration of `load`.
 pub(super) fn run(harness: &Harness, load: Load) -> Result<BareResult, Failure> {
-    assert_eq!(load.batch_bytes(), BLOCK_BYTES, "bare copies: a block is a batch");
+    assert_eq!(load.batch_bytes(), BLOCK_BYTES, "bare replicas: a block is a batch");
     let (mut nodes, mut addresses) = (Vec::new(), Vec::<String>::new());
     for replica in 1..=REPLICAS {
         let dir = harness.scratch.join(format!("bare-{replica}"));
@@ -84,7 +84,8 @@ pub(super) fn run(harness: &Harness, load: Load) -> Result<BareResult, Failure> 
                 (0..load.connections).map(|_| scope.spawn(|| send(owner, load, start, harness.timeout))).collect();
             loads.into_iter().map(|load| load.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))).sum()
         });
-        blocks.map_err(|error| Failure::io("the bare copies failed", error).hint(&nodes[REPLICAS - 1].last_log_line()))
+        blocks
+            .map_err(|error| Failure::io("the bare replicas failed", error).hint(&nodes[REPLICAS - 1].last_log_line()))
     })?;
     Ok(BareResult { bytes: load.payload_bytes(blocks), took: start.elapsed(), used })
 }

@@ -21,8 +21,8 @@ use std::time::Duration;
 const SUBSCRIPTION: &str = "bench";
 /// Messages per second of the concurrent publisher.
 const LIVE_RATE: f64 = 1000.0;
-const NO_DATA_DIR_NOTE: &str = "the floor is a file of the same size, and the server may have read from the page cache: \
-                              name its folder with --server-data or --peer-data";
+const NO_DATA_DIR_NOTE: &str = "the baseline is a file of the same size, and the server may have read from the page cache: give its data \
+     directory with --server-data or --peer-data";
 const METRICS: &[Metric] = &[
     Metric::new("MB/s", "/mb_per_s"),
     Metric::new("raw read, buffered, MB/s", "/buffered_read_mb_per_s"),

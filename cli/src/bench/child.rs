@@ -64,7 +64,7 @@ impl Child {
         let last_line = log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("nothing");
         let runs =
             Usage::of(&[self.pid()]).map_or_else(|gone| format!("{gone}, and"), |_| format!("process {}", self.pid()));
-        format!("{runs} last said: {last_line}")
+        format!("{runs} last logged: {last_line}")
     }
 }
 
@@ -93,5 +93,5 @@ pub(super) fn kill_all() -> MutexGuard<'static, Vec<Pid>> {
 }
 
 pub(super) fn this_binary() -> Result<PathBuf, Failure> {
-    std::env::current_exe().map_err(|error| Failure::io("cannot find this program's file", error))
+    std::env::current_exe().map_err(|error| Failure::io("cannot find the current executable", error))
 }

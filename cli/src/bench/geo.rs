@@ -32,7 +32,7 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
         permits: 10_000,
     };
     let producer = harness.block_on(Producer::open(&from.url, &from.caller, &harness.topic, None));
-    let mut producer = producer.map_err(|error| from.failed("while a producer was made", error))?;
+    let mut producer = producer.map_err(|error| from.failed("while creating a producer", error))?;
     let consumer = harness.block_on(Consumer::open(&to.url, &to.caller, &options));
     let consumer = consumer.map_err(|error| to.failed("while subscribing", error))?;
     let wanted = u64::from(args.rate) * args.seconds;

@@ -37,7 +37,7 @@ impl Harness {
         if out.is_dir() || !out.parent().is_some_and(is_dir) {
             return Err(Failure::io(
                 format!("cannot write {}", out.display()),
-                "--out takes a file in a folder that exists",
+                "--out takes a file in an existing directory",
             ));
         }
         raise_open_file_limit();
@@ -82,7 +82,7 @@ impl Harness {
         self.runtime.spawn(async move {
             if signals.recv().await.is_some() {
                 let _guard = child::kill_all();
-                term::error_line("meridian: interrupted: the run ends without figures");
+                term::error_line("meridian: interrupted: the run ends without results");
                 remove(&scratch);
                 std::process::exit(128 + kind.as_raw_value());
             }

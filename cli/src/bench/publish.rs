@@ -190,7 +190,7 @@ pub(super) struct Publisher {
 impl Publisher {
     /// Creates the producer, and with it the topic. `seed` chooses the payloads.
     pub(super) async fn open(target: &Target, topic: &str, load: Load, seed: u64) -> Result<Self, Failure> {
-        let failed = |error| target.failed(&format!("while a producer of {topic} was made"), error);
+        let failed = |error| target.failed(&format!("while creating a producer on {topic}"), error);
         let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await.map_err(failed)?;
         connection.create_producer(1, topic, None).await.map_err(failed)?;
         let mut rng = Rng::new(seed);

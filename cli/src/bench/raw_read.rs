@@ -38,7 +38,7 @@ impl BacklogFiles {
         if files.is_empty() {
             let dir = dir.display();
             return Err(io::Error::other(format!(
-                "no file in {dir} has got the backlog: name the server's data folder"
+                "no file in {dir} has got the backlog: name the server's data directory"
             )));
         }
         files.sort();
@@ -91,7 +91,7 @@ impl BacklogFiles {
             evict(&file)?;
         }
         if bytes == 0 {
-            return Err(io::Error::other("the files hold no backlog: name the server's data folder"));
+            return Err(io::Error::other("the files hold no backlog: name the server's data directory"));
         }
         Ok((bytes, mb_per_s(bytes, took)))
     }

@@ -69,7 +69,7 @@ fn logged_round(harness: &mut Harness, row: &Row, side: &Side, step: &str) -> Re
     let label = format!("{}, {}: {step}", row.name, side.name);
     term::error_line(&label);
     let mut raw = round(harness, row, side)
-        .map_err(|failure| failure.hint(&format!("The run ends without figures ({label}).")))?;
+        .map_err(|failure| failure.hint(&format!("The run ends without results ({label}).")))?;
     raw["machine"] = machine();
     Ok(raw)
 }
@@ -80,7 +80,7 @@ fn round(harness: &mut Harness, row: &Row, side: &Side) -> Result<Value, Failure
             let raw = round(harness, target)?;
             harness.block_on(target.check_alive()).map(|()| raw)
         }
-        (Servers::Running(_), Measure::OwnNode(_)) => unreachable!("a side with an obstacle has no turn"),
+        (Servers::Running(_), Measure::OwnNode(_)) => unreachable!("skipped sides are not scheduled"),
         (Servers::Own(binary), measure) => {
             let nodes = if matches!(measure, Measure::ThreeNodes(_)) { 3 } else { 1 };
             let mut region = LocalRegion::start(harness, binary, nodes)?;

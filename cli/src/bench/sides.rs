@@ -49,7 +49,7 @@ impl Side {
     pub(super) fn of_binary(arg: &str) -> Result<Self, Failure> {
         let (name, file) = named(arg);
         let binary = std::fs::canonicalize(file).map_err(|error| {
-            Failure::usage(format!("--program {file}: {error}; name the file of a meridian program"))
+            Failure::usage(format!("--program {file}: {error}; name the file of a meridian binary"))
         })?;
         Ok(Self { name: name.unwrap_or(file).to_owned(), servers: Servers::Own(binary) })
     }
@@ -74,7 +74,7 @@ impl Target {
         }
         if let Some(data) = self.data.as_ref().filter(|data| !data.is_dir()) {
             return Err(Failure::usage(format!(
-                "{} is no folder: name that of the data of {}",
+                "{} is not a directory: give the data directory of {}",
                 data.display(),
                 self.url
             )));

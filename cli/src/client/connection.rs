@@ -176,7 +176,7 @@ impl Connection {
             (Security::Tls, None, Some(url)) if url.starts_with("pulsar+ssl://") => ServiceUrl::parse(url),
             (Security::Tls, None, Some(url)) => {
                 let reason = format!(
-                    "the topic's server has no port for TLS, only {url}: connect to that if it may be in clear"
+                    "the topic's server has no TLS port, only {url}: connect to that if plaintext is acceptable"
                 );
                 Err(ClientError::Config(reason))
             }
@@ -393,10 +393,7 @@ fn code_name(code: i32) -> String {
 }
 
 pub(super) fn unexpected(what: &str) -> ClientError {
-    ClientError::Refused {
-        code: "UnknownError".to_owned(),
-        message: format!("the answer to {what} is of another kind"),
-    }
+    ClientError::Refused { code: "UnknownError".to_owned(), message: format!("unexpected response to {what}") }
 }
 
 fn timed_out(waited: Duration) -> ClientError {

@@ -28,9 +28,9 @@ pub(crate) enum ClientError {
     Io(#[from] std::io::Error),
     #[error("the server closed the connection")]
     Closed,
-    #[error("the server said no: {message} ({code})")]
+    #[error("the server rejected the request: {message} ({code})")]
     Refused { code: String, message: String },
-    #[error("the server sent bytes that are not its protocol: {0}")]
+    #[error("the server sent an invalid Pulsar frame: {0}")]
     Frame(#[from] FrameError),
     #[error("a message cannot be read: {0}")]
     Payload(#[from] PayloadError),
@@ -39,7 +39,7 @@ pub(crate) enum ClientError {
     /// A local configuration problem, not a server error.
     #[error("{0}")]
     Config(String),
-    #[error("no answer within {0} s")]
+    #[error("no response within {0} s")]
     Timeout(u64),
     #[error("the server did not take what was sent within {0} s")]
     WriteTimeout(u64),

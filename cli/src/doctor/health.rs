@@ -17,11 +17,11 @@ const OFFSET_MAX_MS: i64 = 5_000;
 /// Metrics that are 0 while all replicas exist, with the finding for a nonzero value.
 #[rustfmt::skip]
 const REPLICA_METRICS: [(&str, Level, &str, &str); 5] = [
-    ("meridian_ledgers_without_copies", Problem, "ledgers have entries that no copy gives", "start the node that has them: the leader's log names them"),
-    ("meridian_entries_below_ack_quorum", Problem, "entries have fewer copies than a receipt needs", "start the node that is away at once"),
+    ("meridian_ledgers_without_copies", Problem, "ledgers have entries with no readable replica", "start the node that has them: the leader's log names them"),
+    ("meridian_entries_below_ack_quorum", Problem, "entries have fewer replicas than the ack quorum", "start the missing node immediately"),
     ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on one node", "if that lasts, look at its disk and at the leader's log"),
-    ("meridian_under_replicated_entries", Warning, "entries lack a copy", "restart no node until that is 0; if it lasts, start or replace the node that is away"),
-    ("meridian_ledgers_unchecked", Warning, "ledgers were recovered, and their copies are not all checked", "restart no node until that is 0"),
+    ("meridian_under_replicated_entries", Warning, "entries are under-replicated", "restart no node until that is 0; if it lasts, start or replace the missing node"),
+    ("meridian_ledgers_unchecked", Warning, "ledgers were recovered, and their replicas are not all checked", "restart no node until that is 0"),
 ];
 
 pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
@@ -59,12 +59,12 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
         let node = format!("node {} ({})", member.id, member.http_url);
         match facts.reports.get(&member.id) {
             None => found.push(Problem.of("nodes", format!("{node} is down")).remedy(format!(
-                "start it on its data folder; if that is gone for good: meridian admin cluster remove-node {}",
+                "start it on its data directory; if that is lost: meridian admin cluster remove-node {}",
                 member.id
             ))),
             Some(Err(reason)) => found.push(
                 Problem
-                    .of("nodes", format!("{node} counts as up, and gives no answer: {reason}"))
+                    .of("nodes", format!("{node} is recorded as up but does not respond: {reason}"))
                     .remedy("see whether it runs, and whether this machine reaches its address"),
             ),
             Some(Ok(report)) => {
@@ -72,7 +72,7 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
                 found.extend(errors.map(|reason| {
                     Warning.of("nodes", format!("{node} is not checked in full: {reason}")).remedy("ask again")
                 }));
-                found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is giving its topics away"))));
+                found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is draining its topics"))));
             }
         }
     }
@@ -96,7 +96,7 @@ fn quorum(facts: &Facts) -> Finding {
             .remedy("start the nodes that are down"),
         None => Problem
             .of("quorum", format!("{votes}, and none of them leads"))
-            .remedy("ask again in a moment; if it lasts, see whether nodes reach each other's peer_port"),
+            .remedy("check again in a moment; if it lasts, see whether nodes reach each other's peer_port"),
         Some(_) if up == majority && voters.len() > 1 => Warning
             .of("quorum", format!("{votes}: the next loss stops the region"))
             .remedy("have three voters running before any is restarted"),
@@ -106,7 +106,7 @@ fn quorum(facts: &Facts) -> Finding {
 
 fn storage(facts: &Facts) -> Vec<Finding> {
     let failed = reports(facts).filter_map(|(id, report)| Some((id, report.probe.as_ref().err()?)));
-    let remedy = "it needs a majority, and room on enough nodes; a restart mends neither";
+    let remedy = "it needs a majority, and free space on enough nodes; a restart fixes neither";
     let mut found: Vec<Finding> = failed
         .map(|(id, reason)| {
             Problem.of("storage", format!("node {id} cannot store a message and read it back: {reason}")).remedy(remedy)
@@ -159,8 +159,8 @@ fn repair(facts: &Facts) -> Vec<Finding> {
     let leads = |id: u64| facts.status.nodes.iter().any(|member| member.id == id && member.metadata == "leader");
     if found.is_empty() {
         found.push(match samples(facts, REPLICA_METRICS[0].0).any(|(id, ..)| leads(id)) {
-            true => Level::Ok.of("repair", "no entry is known to lack a copy"),
-            false => Note.of("repair", "not known: no leader tells of copies"),
+            true => Level::Ok.of("repair", "no entry is known to be under-replicated"),
+            false => Note.of("repair", "not known: no leader reports replica counts"),
         });
     }
     found
@@ -184,7 +184,7 @@ fn lag(facts: &Facts) -> Vec<Finding> {
                 .of(
                     "lag",
                     format!(
-                        "the way to region {name}: {}; it lacks {}",
+                        "replication to region {name}: {}; it lacks {}",
                         remote.state,
                         pluralize(remote.lag.messages, "message")
                     ),
@@ -194,7 +194,7 @@ fn lag(facts: &Facts) -> Vec<Finding> {
                 .of("lag", format!("{behind}; publishing to {} waits for it", pluralize(held, "topic")))
                 .remedy(advice),
             (true, 0) if remote.lag.age_ms > LAG_MAX_MS => Warning.of("lag", behind).remedy(advice),
-            (true, 0) => Level::Ok.of("lag", format!("the way to region {name}: {}", remote.state)),
+            (true, 0) => Level::Ok.of("lag", format!("replication to region {name}: {}", remote.state)),
         }
     };
     total.into_iter().flat_map(|total| total.regions).map(judge).collect()
@@ -210,16 +210,16 @@ fn clocks(facts: &Facts) -> Option<Finding> {
     let (fast, least, _) = bounds.iter().max_by_key(|(_, least, _)| *least)?;
     let (slow, _, most) = bounds.iter().min_by_key(|(.., most)| *most)?;
     let (remedy, offset) =
-        ("keep all clocks by NTP: tokens, expiry, delays and retention go by them", (*least).max(-most));
+        ("synchronize all clocks with NTP: tokens, expiry, delays and retention depend on them", (*least).max(-most));
     Some(match least - most {
         skew if skew > SKEW_MAX_MS => Warning
             .of(
                 "clock",
-                format!("that of node {fast} is {} ahead of that of node {slow}", format_duration(skew.unsigned_abs())),
+                format!("the clock of node {fast} is {} ahead of node {slow}", format_duration(skew.unsigned_abs())),
             )
             .remedy(remedy),
         _ if offset > OFFSET_MAX_MS => Warning
-            .of("clock", format!("the region's is {} off this machine's", format_duration(offset.unsigned_abs())))
+            .of("clock", format!("the region's clock is {} off this machine's", format_duration(offset.unsigned_abs())))
             .remedy(remedy),
         _ => Level::Ok.of("clock", "the clocks agree"),
     })
@@ -315,9 +315,9 @@ mod tests {
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 8e8\nmeridian_metadata_limit_bytes{} 1e9"), &[], ""),
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 9e8\nmeridian_metadata_limit_bytes{} 1e9"), &[(Warning, "metadata")], "858 of 953 MiB"),
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 1e9\nmeridian_metadata_limit_bytes{} 1e9"), &[(Problem, "metadata")], "shorten retention"),
-            (|f| add_metric(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries lack a copy"),
+            (|f| add_metric(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries are under-replicated"),
             (|f| add_metric(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),
-            (|f| add_metric(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS on node 1 ends"),
+            (|f| add_metric(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS listeners on node 1 expires"),
             (|f| f.unused_policies = Ok(vec![UnusedPolicy { warning: "x has no effect".into(), count: 3, examples: vec!["a/b".into()] }]), &[(Warning, "policies")], "x has no effect. It is set on a/b and 2 more"),
             (|f| f.unused_policies = Err("too old".into()), &[(Note, "policies")], "not checked: too old"),
             (|f| single_node_with(f, false, 1), &[(Problem, "lag")], "lacks 3 messages"),

@@ -20,10 +20,11 @@ const OPEN_FILES_LOW: u64 = 8192;
 const EARLIEST_MS: u64 = 1_767_225_600_000;
 /// Allowed difference between file timestamps and the system clock.
 const AHEAD_MAX_MS: u64 = 60_000;
-const CLOCK_REMEDY: &str = "set the clock, and keep it by NTP: tokens, certificates, expiry and retention go by it";
+const CLOCK_REMEDY: &str =
+    "set the clock, and synchronize it with NTP: tokens, certificates, expiry and retention depend on it";
 
 const MEMORY: &str = "it is memory: everything is lost with a restart of the machine";
-const REMOTE: &str = "its syncs and locks depend on another program, or on the network";
+const REMOTE: &str = "its fsyncs and locks depend on another process, or on the network";
 const COPY_ON_WRITE: &str = "it copies on write, so a start on a full disk cannot be promised";
 /// By the type numbers of statfs(2).
 const FILE_SYSTEMS: [(u32, &str, Level, &str); 13] = [
@@ -48,7 +49,7 @@ pub(super) fn evaluate(machine: &Machine) -> Vec<Finding> {
     match &machine.volume {
         Ok(volume) => found.extend([space("", volume.free_bytes, volume.bytes), file_system(volume.kind)]),
         Err(error) => found
-            .push(Problem.of("disk", format!("its volume cannot be looked at: {error}")).remedy("name another --data")),
+            .push(Problem.of("disk", format!("its volume cannot be inspected: {error}")).remedy("name another --data")),
     }
     found.extend(machine.fsync.as_ref().ok().map(|time| sync(*time)));
     found.extend([limits(machine), clock(machine)]);
@@ -72,10 +73,7 @@ fn config(machine: &Machine) -> Vec<Finding> {
     found.extend(machine.warnings.iter().map(|warning| Warning.of("config", warning)));
     if !machine.ignored.is_empty() {
         found.push(
-            Note.of(
-                "config",
-                format!("keys of --broker-conf that mean nothing here: {}", short_list(&machine.ignored)),
-            ),
+            Note.of("config", format!("keys of --broker-conf that are ignored: {}", short_list(&machine.ignored))),
         );
     }
     found
@@ -86,10 +84,10 @@ fn data_dir(machine: &Machine) -> Finding {
     match (&machine.fsync, &machine.directories) {
         _ if machine.is_running => Problem
             .of("data-folder", format!("a server is running on {data}"))
-            .remedy("stop it or name another --data; `meridian doctor --admin-url URL` checks the one that runs"),
+            .remedy("stop it or name another --data; `meridian doctor --admin-url URL` checks the running server"),
         (Err(error), _) => Problem
             .of("data-folder", format!("{data} cannot be written: {error}"))
-            .remedy("name a folder with room, and give it to the user who runs the server"),
+            .remedy("use a directory with free space, owned by the user who runs the server"),
         (_, Err(reason)) => Problem.of("data-folder", reason),
         (Ok(_), Ok(())) => Level::Ok.of("data-folder", format!("{data} can be used")),
     }
@@ -115,18 +113,18 @@ fn file_system(kind: u32) -> Finding {
     match FILE_SYSTEMS.iter().find(|(number, ..)| *number == kind) {
         Some((_, name, Level::Ok, _)) => Level::Ok.of("file-system", *name),
         Some((_, name, level, reason)) => {
-            level.of("file-system", format!("{name}: {reason}")).remedy("put the data folder on ext4 or XFS")
+            level.of("file-system", format!("{name}: {reason}")).remedy("put the data directory on ext4 or XFS")
         }
-        None => Note.of("file-system", format!("of the kind {kind:#x}, of which nothing is known here")),
+        None => Note.of("file-system", format!("unknown type {kind:#x}")),
     }
 }
 
 fn sync(time: Duration) -> Finding {
-    let cause = format!("a write with its sync takes {:.1} ms", time.as_secs_f64() * 1000.0);
+    let cause = format!("a write and fsync takes {:.1} ms", time.as_secs_f64() * 1000.0);
     match time < SYNC_SLOW {
         true => Level::Ok.of("sync", cause),
         false => Warning
-            .of("sync", format!("{cause}, and every receipt waits for one"))
+            .of("sync", format!("{cause}, and every publish waits for one"))
             .remedy("use a disk that is faster, or less busy"),
     }
 }
@@ -154,11 +152,12 @@ fn clock(machine: &Machine) -> Finding {
     let now = rfc3339(machine.now_ms);
     if machine.now_ms < EARLIEST_MS {
         return Warning
-            .of("clock", format!("it says {now}, which is before this program was made"))
+            .of("clock", format!("it says {now}, which is before this binary was built"))
             .remedy(CLOCK_REMEDY);
     }
     if let Some(written_ms) = machine.written_ms.filter(|at| *at > machine.now_ms + AHEAD_MAX_MS) {
-        let cause = format!("it says {now}, and the data folder was written at {}: it went back", rfc3339(written_ms));
+        let cause =
+            format!("it says {now}, and the data directory was written at {}: it went back", rfc3339(written_ms));
         return Warning.of("clock", cause).remedy(CLOCK_REMEDY);
     }
     match machine.clock_source.as_deref() {

@@ -94,9 +94,9 @@ pub(super) fn of_error(topic: &TopicName, status: u16, reason: &str) -> Option<F
             "see how producers spell it, and in which region: meridian admin topics list {}",
             quoted(topic.namespace())
         )),
-        503 => {
-            Problem.of("unavailable", reason).remedy("`meridian doctor --admin-url URL` tells what the region lacks")
-        }
+        503 => Problem
+            .of("unavailable", reason)
+            .remedy("`meridian doctor --admin-url URL` shows what is wrong with the region"),
         _ => return None,
     })
 }
@@ -123,14 +123,17 @@ pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
         }
     }
     found.sort_by_key(|finding| Reverse(finding.level));
-    assert!(!found.is_empty(), "causes I1: a backlog or the lack of one is always told");
+    assert!(!found.is_empty(), "causes I1: a backlog or the lack of one is always reported");
     found
 }
 
 fn suspended(topic: &TopicName) -> Finding {
     let tenant = topic.tenant();
     Problem
-        .of("suspended", format!("tenant {tenant} is suspended: nobody produces or consumes, and its data is kept"))
+        .of(
+            "suspended",
+            format!("tenant {tenant} is suspended: clients cannot produce or consume, and its data is kept"),
+        )
         .remedy(format!("a super user ends that: meridian admin tenants resume {}", quoted(tenant)))
 }
 
@@ -164,8 +167,8 @@ fn no_subscription(evidence: &Evidence<'_>) -> Finding {
     let has = if others.is_empty() { "none".to_owned() } else { short_list(others) };
     let remedy = match evidence.topic.is_persistent() {
         true => format!(
-            "start its consumer, and see how that spells it. A new subscription begins at the end, unless it is made so: \
-             meridian admin topics create-subscription {} -s {} -m earliest",
+            "start its consumer, and check the subscription name that it uses. A new subscription begins at the \
+             end, unless it is created like this: meridian admin topics create-subscription {} -s {} -m earliest",
             quoted(evidence.topic),
             quoted(&evidence.name)
         ),
@@ -180,11 +183,15 @@ fn no_subscription(evidence: &Evidence<'_>) -> Finding {
 fn availability(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<Finding> {
     let primary = evidence.stats.home.as_ref().filter(|primary| evidence.is(|state| state.region != **primary));
     if evidence.is(|state| state.dispatch.paused) || (own.is_replicated && primary.is_some()) {
-        let location = primary
-            .map_or_else(|| "is moving to another region".to_owned(), |primary| format!("is at home in {primary}"));
+        let location = primary.map_or_else(
+            || "is moving to another region".to_owned(),
+            |primary| format!("has the primary region {primary}"),
+        );
         let cause = format!("its namespace {location}, and nothing of it is delivered here");
         return Some(
-            Problem.of("elsewhere", cause).remedy("ask that region; `meridian geo status` shows homes and moves"),
+            Problem
+                .of("elsewhere", cause)
+                .remedy("query that region; `meridian geo status` shows primary regions and switchovers"),
         );
     }
     if evidence.is(|state| state.dispatch.resetting) {
@@ -198,8 +205,8 @@ fn availability(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<Find
             at_ms => format!("the last delivery was {}", evidence.ago(at_ms)),
         };
         Problem.of("no-consumer", format!("no consumer is connected; {last}")).remedy(
-            "start one. If one runs, see which region, topic and subscription it names, and whether its role is let in \
-             (--role ROLE; the audit log has refused logins)",
+            "start one. If one runs, see which region, topic and subscription it names, and whether its role is \
+             authorized (--role ROLE; the audit log has failed authentications)",
         )
     })
 }
@@ -240,8 +247,7 @@ fn idle_causes(evidence: &Evidence<'_>) -> Vec<Finding> {
     let last = evidence.ago(stats.last_publish_time_stamp);
     if evidence.is(|state| state.dispatch.terminated) {
         found.push(
-            Note.of("terminated", "the topic is terminated: it takes no more messages")
-                .remedy("go on with another topic"),
+            Note.of("terminated", "the topic is terminated: it takes no more messages").remedy("use another topic"),
         );
     } else if stats.publishers.is_empty() && stats.replication.is_empty() {
         let cause = format!("nothing waits, and no producer is connected; last message: {last}");
@@ -269,7 +275,7 @@ fn idle_causes(evidence: &Evidence<'_>) -> Vec<Finding> {
     let cut: Vec<&String> =
         stats.replication.iter().filter(|(_, link)| is_down(link)).map(|(region, _)| region).collect();
     if !cut.is_empty() {
-        let cause = format!("the link with {} is down: what is published there does not come", short_list(cut));
+        let cause = format!("the link with {} is down: messages published there do not arrive", short_list(cut));
         found.push(Warning.of("region-cut", cause).remedy("`meridian geo status` says what to do"));
     }
     found

@@ -23,7 +23,7 @@ const REQUESTS_MAX: usize = 16;
 const SHOWN_MAX: usize = 8;
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = "For whoever may consume the subscription; --role for admins of its tenant.\n\
+#[command(after_help = "For roles that may consume the subscription; --role for admins of its tenant.\n\
 Exit code 0: nothing holds messages back; 1: something does, and what to do is printed.\n\n\
 Examples:\n  meridian explain subscription acme/orders/paid billing\n  \
 meridian explain subscription acme/orders/paid billing --role billing-app --json")]
@@ -139,7 +139,7 @@ async fn permissions(
     let query = role.map(|role| format!("?role={}", encode(role))).unwrap_or_default();
     match node.get(&format!("/admin/v2/meridian/consumers/{}/{}{query}", topic_path(topic), encode(name))).await {
         Err(failure) if role.is_some() => {
-            Err(failure.map_reason(|reason| format!("the rights of --role cannot be seen: {reason}")))
+            Err(failure.map_reason(|reason| format!("cannot read the permissions of --role: {reason}")))
         }
         found => Ok(found.unwrap_or_default()),
     }

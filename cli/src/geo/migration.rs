@@ -25,12 +25,14 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-const SWITCHOVER_HELP: &str = "It may be interrupted at any moment and run again: it goes on where it was. What everybody has to wait for is \
-sent first; a namespace that is not ready in time stays where it is, and why is printed.\n\nExit code 0: all of them are there; 1: one is \
-not.\n\nExamples:\n  meridian geo switchover --to west --dry-run\n  meridian geo switchover --to west --namespace acme/orders\n  \
-meridian geo failback --to east --all";
-const FAILOVER_HELP: &str = "Ask a region that is well: --admin-url, --context or --region NAME=URL.\n\nExit code 0: all of them are there; 1: \
-one is not.\n\nExamples:\n  meridian geo failover --to west --dry-run --admin-url http://west:8080\n  meridian geo failover --to west --tenant acme";
+const SWITCHOVER_HELP: &str = "It may be interrupted at any moment and run again: it resumes where it stopped. The replication backlog is \
+     sent before clients are paused; a namespace that is not ready in time stays where it is, and why is \
+     printed.\n\nExit code 0: all of them are there; 1: one is not.\n\nExamples:\n  meridian geo switchover --to \
+     west --dry-run\n  meridian geo switchover --to west --namespace acme/orders\n  meridian geo failback --to east \
+     --all";
+const FAILOVER_HELP: &str = "Connect to a healthy region: --admin-url, --context or --region NAME=URL.\n\nExit code 0: all of them are \
+     there; 1: one is not.\n\nExamples:\n  meridian geo failover --to west --dry-run --admin-url http://west:8080\n  \
+     meridian geo failover --to west --tenant acme";
 
 /// Flags shared by the three commands.
 #[derive(Debug, clap::Args)]

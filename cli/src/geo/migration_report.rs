@@ -168,7 +168,7 @@ impl MoveTally {
             MoveOutcome::Moved { from, pause, redelivered, accepted, verification, .. } => {
                 let mut line = format!("{}    {namespace}  {}", paint("32", "moved"), route(from));
                 if !pause.is_zero() {
-                    line += &format!(", nobody was served for {} ms", millis(*pause));
+                    line += &format!(", unavailable for {} ms", millis(*pause));
                 }
                 if *redelivered > 0 {
                     line += &format!(", {} delivered again", pluralize(*redelivered, "message"));
@@ -182,7 +182,7 @@ impl MoveTally {
                 let by = if by.is_empty() { String::new() } else { format!(", by role {by}") };
                 let verification =
                     verification.as_ref().map(|verification| format!("; {verification}")).unwrap_or_default();
-                vec![format!("{}    {namespace}  at home in {to}{since}{by}{verification}", paint("32", "there"))]
+                vec![format!("{}    {namespace}  primary region {to}{since}{by}{verification}", paint("32", "there"))]
             }
             MoveOutcome::Rejected(obstacle) => {
                 vec![
@@ -194,7 +194,7 @@ impl MoveTally {
                 let mut lines = vec![format!("{}    {namespace}  {}", paint("36", "would"), route(from))];
                 lines.extend(steps.iter().enumerate().map(|(at, step)| format!("  {}. {step}", at + 1)));
                 for obstacle in blockers {
-                    lines.push(format!("  {} {obstacle}", paint("31", "in the way:")));
+                    lines.push(format!("  {} {obstacle}", paint("31", "blocked by:")));
                     lines.push(format!("    what to do: {}", obstacle.remedy()));
                 }
                 lines
@@ -213,7 +213,7 @@ impl MoveTally {
         }
         let Some((namespace, reason)) = &self.first else { return Ok(()) };
         let all = pluralize(self.moved + self.already_there + self.blocked, "namespace");
-        let reason = if self.is_json { format!(": {reason}") } else { ", as is said above".to_owned() };
+        let reason = if self.is_json { format!(": {reason}") } else { ", see above".to_owned() };
         Err(Failure::refused(format!("{} of {all} cannot move now, first {namespace}{reason}", self.blocked)))
     }
 
@@ -226,7 +226,7 @@ impl MoveTally {
             }
         }];
         if self.plan.kind != MoveKind::Failover && self.moved > 0 && !self.plan.is_dry_run {
-            parts.push(format!("nobody was served for {} ms at the longest", millis(self.longest_pause)));
+            parts.push(format!("unavailable for {} ms at the longest", millis(self.longest_pause)));
         }
         if self.already_there > 0 {
             parts.push(format!("{} there already", self.already_there));

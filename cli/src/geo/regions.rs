@@ -29,7 +29,7 @@ pub(super) struct Regions {
 pub(super) fn parse_region_arg(text: &str) -> Result<(RegionName, String), Failure> {
     let pair = text.split_once('=').filter(|(_, location)| !location.is_empty());
     let (name, location) = pair.ok_or_else(|| {
-        Failure::usage(format!("--region {text}: use NAME=URL, or NAME=CONTEXT where the login is another one"))
+        Failure::usage(format!("--region {text}: use NAME=URL, or NAME=CONTEXT for different credentials"))
     })?;
     Ok((RegionName::parse(name).map_err(Failure::usage)?, location.to_owned()))
 }
@@ -82,7 +82,7 @@ impl Regions {
                 found => return found,
             }
         }
-        Err(lost.hint("name a region that is well: --admin-url URL, or --region NAME=URL"))
+        Err(lost.hint("name a healthy region: --admin-url URL, or --region NAME=URL"))
     }
 
     pub(super) fn own(&self) -> Result<&HttpClient, Failure> {
@@ -138,7 +138,7 @@ impl Regions {
 }
 
 fn unknown(name: &RegionName, reason: &dyn std::fmt::Display) -> Failure {
-    Failure::refused(format!("region {name} has to be asked, and {reason}: say where it is with --region {name}=URL"))
+    Failure::refused(format!("region {name} must be queried, but {reason}: give its address with --region {name}=URL"))
 }
 
 /// The strings of a JSON array.

@@ -28,7 +28,7 @@ pub(super) async fn send(topology: &Topology, namespace: &NamespaceName, query: 
     match tokio::time::timeout(REQUEST_TIMEOUT, http.send(method, &path, body.as_ref())).await {
         Ok(Ok(response)) => parse_response(&query.request, &response),
         Ok(Err(failure)) => MoveResponse::Unreachable(failure.reason().to_owned()),
-        Err(_) => MoveResponse::Unreachable(format!("no answer within {} s", REQUEST_TIMEOUT.as_secs())),
+        Err(_) => MoveResponse::Unreachable(format!("no response within {} s", REQUEST_TIMEOUT.as_secs())),
     }
 }
 
@@ -68,7 +68,7 @@ fn parse_response(operation: &MoveRequest, response: &HttpResponse) -> MoveRespo
 fn read<T: DeserializeOwned>(response: &HttpResponse, make: fn(T) -> MoveResponse) -> MoveResponse {
     match serde_json::from_slice(&response.body) {
         Ok(value) => make(value),
-        Err(error) => MoveResponse::Rejected(format!("its answer is none of this version: {error}")),
+        Err(error) => MoveResponse::Rejected(format!("cannot parse its response: {error}")),
     }
 }
 

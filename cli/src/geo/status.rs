@@ -91,7 +91,7 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
             0 => Ok(()),
             unknown => Err(Failure::refused(format!("the lag of {} is not known", pluralize(unknown, "topic")))),
         },
-        (false, None) => Err(Failure::refused(format!("the way to {} is not well", unhealthy.join(", ")))),
+        (false, None) => Err(Failure::refused(format!("replication to {} is unhealthy", unhealthy.join(", ")))),
     }
 }
 
@@ -130,7 +130,7 @@ async fn fetch_survey(http: &HttpClient, path: &str) -> Result<GeoStatus, Failur
         return Err(Failure::refused(response.reason()));
     }
     serde_json::from_slice(&response.body)
-        .map_err(|error| Failure::refused(format!("{path}: the answer is none of this version ({error})")))
+        .map_err(|error| Failure::refused(format!("{path}: cannot parse the response ({error})")))
 }
 
 /// The text output.
@@ -174,7 +174,7 @@ fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, now_ms: u6
     let primaries: Vec<_> =
         primaries.iter().filter_map(|(name, record)| Some((name.to_string(), record.home.as_ref()?, record))).collect();
     if primaries.is_empty() {
-        return vec!["No namespace has a home: every region serves all of its clients.".to_owned()];
+        return vec!["No namespace has a primary region: every region serves all of its clients.".to_owned()];
     }
     let width = primaries.iter().skip(skipped).take(limit).map(|(name, _, _)| name.chars().count()).max().unwrap_or(0);
     let line = |(name, primary, record): &(String, &RegionName, &PrimaryRecord)| {
@@ -187,7 +187,7 @@ fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, now_ms: u6
             _ => format!("  {name:<width$}  {primary}{since}"),
         }
     };
-    let mut lines = vec!["Homes of namespaces; all others are served in every region:".to_owned()];
+    let mut lines = vec!["Primary regions of namespaces; all others are served in every region:".to_owned()];
     lines.extend(primaries.iter().skip(skipped).take(limit).map(line));
     let more = primaries.len().saturating_sub(skipped + limit);
     if more > 0 {
@@ -212,8 +212,8 @@ fn ago(at: Option<u64>, now_ms: u64) -> String {
 /// The line for topics whose producers wait for a region because of geoDurability.
 fn held(region: &str, topics: u64, first: &str) -> String {
     format!(
-        "  publishing to {} waits for {region}, {first} first: `meridian admin topics stats` tells why; to go on without {region}, \
-         set-geo-durability --mode async",
+        "  publishing to {} waits for {region}, {first} first: `meridian admin topics stats` shows why; to continue \
+         without {region}, set-geo-durability --mode async",
         pluralize(topics, "topic")
     )
 }
@@ -306,7 +306,7 @@ mod tests {
     fn output_shows_lag_potential_loss_and_remedy() {
         let lines = lines(&survey(12, false), 0, true);
         assert_eq!(lines[0], "east -> west: not connected for 12 s");
-        assert!(lines[1].starts_with("  what to do: look whether region west runs"), "{}", lines[1]);
+        assert!(lines[1].starts_with("  what to do: check that region west is running"), "{}", lines[1]);
         let behind = "  behind by 12 messages (12.0 KiB, the oldest 12 s old) in 1 of 1 topic, last progress 3.0 s ago";
         assert!(
             lines[2].contains("publishing to 1 topic waits for west, persistent://acme/orders/t first"),

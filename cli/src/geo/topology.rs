@@ -54,7 +54,7 @@ pub(super) async fn primaries(http: &HttpClient) -> Result<Primaries, Failure> {
         let after = records.last_key_value().map(|(last, _)| encode(&last.to_string())).unwrap_or_default();
         let page = read(http, &format!("{PRIMARIES_PATH}?after={after}&limit={PAGE_SIZE}")).await?;
         let page: Vec<ListedRecord> = serde_json::from_value(page)
-            .map_err(|error| Failure::refused(format!("the list of homes is none of this version: {error}")))?;
+            .map_err(|error| Failure::refused(format!("cannot parse the list of primary regions: {error}")))?;
         let is_last = page.len() < PAGE_SIZE;
         records.extend(page.into_iter().map(|one| (one.namespace, one.record)));
         if is_last {
@@ -128,7 +128,7 @@ impl Topology {
 async fn primary_record(http: &HttpClient, namespace: &NamespaceName) -> Result<PrimaryRecord, Failure> {
     let record = read(http, &format!("{PRIMARIES_PATH}/{}", namespace_path(namespace))).await?;
     serde_json::from_value(record)
-        .map_err(|error| Failure::refused(format!("the home of {namespace} is none of this version: {error}")))
+        .map_err(|error| Failure::refused(format!("cannot parse the primary region of {namespace}: {error}")))
 }
 
 async fn probe(http: HttpClient) -> Result<(HttpClient, Option<Primaries>), String> {
@@ -137,6 +137,6 @@ async fn probe(http: HttpClient) -> Result<(HttpClient, Option<Primaries>), Stri
         // Reachable, but records must be read one by one: a tenant admin may not list all of them.
         Ok(Err(failure)) if !failure.is_unreachable() => Ok((http, None)),
         Ok(Err(failure)) => Err(failure.reason().to_owned()),
-        Err(_) => Err(format!("no answer within {} s", PROBE_TIMEOUT.as_secs())),
+        Err(_) => Err(format!("no response within {} s", PROBE_TIMEOUT.as_secs())),
     }
 }

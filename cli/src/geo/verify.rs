@@ -26,9 +26,10 @@ use tokio::task::JoinSet;
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Regions are asked at the addresses with which they are registered (`meridian admin clusters get NAME`). They read \
-their logs slowly enough for publishers not to feel it.\n\nExit code 0: equal; 1: not, and the first difference is named.\n\n\
-Examples:\n  meridian geo verify --namespace acme/orders\n  meridian geo verify --topic acme/orders/new --region west=https://west:8443"
+    after_help = "Regions are contacted at their registered addresses (`meridian admin clusters get NAME`). They read their \
+         logs slowly enough not to affect publishers.\n\nExit code 0: equal; 1: not, and the first difference is \
+         named.\n\nExamples:\n  meridian geo verify --namespace acme/orders\n  meridian geo verify --topic \
+         acme/orders/new --region west=https://west:8443"
 )]
 pub(crate) struct VerifyArgs {
     #[command(flatten)]
@@ -241,8 +242,9 @@ fn parse_response<T: DeserializeOwned>(
     if !response.is_success() {
         return Err(Failure::refused(format!("region {name}, topic {topic}: {}", response.reason())));
     }
-    serde_json::from_slice(&response.body)
-        .map_err(|error| Failure::refused(format!("region {name} answers as no Meridian of this version: {error}")))
+    serde_json::from_slice(&response.body).map_err(|error| {
+        Failure::refused(format!("region {name} sent a response that this version cannot parse: {error}"))
+    })
 }
 
 /// Sends one request, then pauses as long as the region asks. `None` if it has no such topic.

@@ -106,15 +106,15 @@ fn explain(difference: &Difference, topic: &TopicName, names: &RegionNames<'_>) 
         Mismatch::LostAtOrigin => (
             format!("{entry} is missing in region {region}, which published it; {other} has it"),
             format!(
-                "the topic was deleted in {region} and made anew, or {region} runs on an older copy of its disk: read in {other} what \
-                 is still wanted; to begin alike, delete the topic in every region"
+                "the topic was deleted in {region} and recreated, or {region} runs on an older copy of its disk: \
+                 read in {other} what is still wanted; to realign them, delete the topic in every region"
             ),
         ),
         Mismatch::Changed => (
             format!("{entry} has another content in region {region} than in {other}"),
             format!("find out by its content which one is right, and look for a bad disk; if it is {other}'s, {again}"),
         ),
-        Mismatch::OutOfOrder => (format!("{entry} stands behind later ones in region {region}"), again),
+        Mismatch::OutOfOrder => (format!("{entry} is stored after later ones in region {region}"), again),
     }
 }
 
@@ -133,8 +133,8 @@ fn explain_acked(difference: &AckDifference, topic: &TopicName, names: &RegionNa
                     "{topic}: {entry} is acknowledged in region {other} and not in region {region}, subscription {subscription}{more}"
                 ),
                 format!(
-                    "nothing is lost: consumers in {region} would get it again; to begin alike, reset the subscription in one region, \
-                     the others follow"
+                    "nothing is lost: consumers in {region} would get it again; to realign them, reset the \
+                     subscription in one region, the others follow"
                 ),
             )
         }

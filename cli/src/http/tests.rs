@@ -94,7 +94,10 @@ async fn a_redirect_from_tls_to_plaintext_is_rejected() {
     };
     let (result, _) = tokio::join!(client.send("GET", "/a", None), serve);
     assert!(
-        result.unwrap_err().reason().starts_with("the server sends this request on to http://localhost:1/b, in clear")
+        result
+            .unwrap_err()
+            .reason()
+            .starts_with("the server redirects this request to http://localhost:1/b, in plaintext")
     );
 }
 

@@ -195,7 +195,7 @@ mod tests {
         (0..many).for_each(|number| lines.push(&line(number)));
         lines.flush(Duration::from_millis(10));
         let lost = lines.lock().lost;
-        assert!(lost > 0 && lines.lock().bytes.len() <= BUFFER_BYTES_MAX, "Lines I2");
+        assert!(lost > 0 && lines.lock().bytes.len() <= BUFFER_BYTES_MAX, "LogWriter I2");
         let mut read = vec![0; (many - usize::try_from(lost).unwrap()) * 100];
         reader.read_exact(&mut read).unwrap();
         assert!(read.chunks(100).all(|line| line.ends_with(b"\n")), "no line is cut");
@@ -211,7 +211,7 @@ mod tests {
         assert!(!lines.lock().writing && lines.lock().bytes.is_empty());
         lines.push(&line(10));
         lines.flush(TIMEOUT);
-        assert_eq!(reports.try_iter().count(), 0, "there is nobody to tell");
+        assert_eq!(reports.try_iter().count(), 0, "a closed pipe gets no report");
     }
 
     /// `/dev/full` refuses every byte as a full disk does.

@@ -33,14 +33,14 @@ impl DataDir {
     /// # Errors
     /// If it contains other files, or another playground is using it.
     pub(super) fn acquire(path: &Path, keep: Keep) -> Result<Self, Failure> {
-        let failed = |error: io::Error| Failure::io(format!("cannot use the folder {}", path.display()), error);
+        let failed = |error: io::Error| Failure::io(format!("cannot use the directory {}", path.display()), error);
         fs::create_dir_all(path).map_err(failed)?;
         let path = path.canonicalize().map_err(failed)?;
         let marker = path.join(MARKER);
         let foreign = !marker.exists() && fs::read_dir(&path).map_err(failed)?.next().is_some();
         if foreign {
             let reason =
-                format!("{} holds other things: give the playground a folder of its own with --data", path.display());
+                format!("{} contains other files: give the playground its own directory with --data", path.display());
             return Err(Failure::config(reason)); // I1
         }
         let lock = File::options().create(true).truncate(false).write(true).open(&marker).map_err(failed)?;

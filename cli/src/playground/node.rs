@@ -123,7 +123,7 @@ impl Node {
         if let Some((child, _)) = &mut self.process
             && let Ok(Some(status)) = child.try_wait()
         {
-            tracing::error!("{} ended by itself: {status}; its log is {}", self.spec.id, self.log().display());
+            tracing::error!("{} exited unexpectedly: {status}; its log is {}", self.spec.id, self.log().display());
             self.process = None;
             self.set_state(NodeState::Crashed, None);
         }
@@ -142,7 +142,8 @@ impl Node {
         if self.process.is_some() {
             return Err(self.wrong_state("start"));
         }
-        let binary = std::env::current_exe().map_err(|error| Failure::io("cannot find this program's file", error))?;
+        let binary =
+            std::env::current_exe().map_err(|error| Failure::io("cannot find the current executable", error))?;
         let log = std::fs::File::options().create(true).append(true).open(self.log());
         let log = log.map_err(|error| Failure::io(format!("cannot write {}", self.log().display()), error))?;
         let mut command = Command::new(binary);
@@ -179,7 +180,7 @@ impl Node {
 
     fn last_log_line(&self) -> String {
         let log = std::fs::read_to_string(self.log()).unwrap_or_default();
-        let last_line = log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("it said nothing");
+        let last_line = log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("its log is empty");
         format!("{last_line} (see {})", self.log().display())
     }
 

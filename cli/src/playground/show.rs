@@ -26,7 +26,7 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
         "              {FAILOVER_NAMESPACE}   the same; what is acknowledged in one region counts in all"
     ));
     lines.push("              globex/events   at most 100 messages/s".to_owned());
-    lines.push("              public/default  for everybody with a token".to_owned());
+    lines.push("              public/default  for every role with a token".to_owned());
     for role in ROLES {
         lines.push(format!("  token       {role:<7} {}", token_file(data, role).display()));
     }
@@ -80,10 +80,10 @@ fn tutorial(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
             "the other one takes over",
             format!("meridian geo failover --to {other} --namespace {FAILOVER_NAMESPACE} {admin}"),
         ),
-        ("it goes on with the third", read(3, there.client_url())),
+        ("consuming resumes with the third", read(3, there.client_url())),
         ("the region is back", format!("meridian playground start {lost}{port}")),
         (
-            "it gets what it missed, is compared, and is the home again",
+            "it catches up, is verified, and becomes the primary again",
             format!("meridian geo failback --to {lost} --namespace {FAILOVER_NAMESPACE} {admin}"),
         ),
     ];

@@ -238,7 +238,7 @@ impl World {
             return Err(Failure::refused(format!("loss {loss} is not between 0.0 and 1.0")));
         }
         if let Some(rate) = change.rate_mbit.filter(|rate| !rate.is_finite() || *rate < 0.0) {
-            return Err(Failure::refused(format!("rate_mbit {rate} is not a rate; 0 takes the limit away")));
+            return Err(Failure::refused(format!("rate_mbit {rate} is not a rate; 0 removes the limit")));
         }
         if let Some(delay) = change.delay_ms.filter(|delay| *delay > 60_000) {
             return Err(Failure::refused(format!("delay_ms {delay} is more than a minute")));

@@ -25,7 +25,7 @@ pub(super) fn pack(dir: &str, files: &BTreeMap<String, String>, now_s: u64) -> V
 }
 
 fn header(name: &str, bytes: usize, now_s: u64) -> [u8; BLOCK] {
-    assert!(name.len() <= NAME_BYTES_MAX, "archive: names are the program's own, and short");
+    assert!(name.len() <= NAME_BYTES_MAX, "archive: file names are generated and short");
     let mut head = [0; BLOCK];
     // Mode, owner, group, size, time, blanks for the checksum, and the kind: a file.
     let numbers = format!("{:07o}\0{:07o}\0{:07o}\0{bytes:011o}\0{now_s:011o}\0        0", 0o600, 0, 0);

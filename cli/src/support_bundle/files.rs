@@ -44,10 +44,7 @@ fn tail(path: &Path) -> io::Result<String> {
 fn from_toml(text: &str) -> Result<Value, String> {
     toml::from_str(text).map_err(|error: toml::de::Error| {
         let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-        format!(
-            "it is no TOML at line {}, so its secrets cannot be told from the rest",
-            before.matches('\n').count() + 1
-        )
+        format!("invalid TOML at line {}, so its secrets cannot be redacted", before.matches('\n').count() + 1)
     })
 }
 

@@ -42,9 +42,7 @@ pub(super) fn lines(here: &RegionTrace, others: &RemoteTraces) -> Vec<String> {
             other => {
                 lines.push(format!("region {region}: {}", remote_state(*state)));
                 lines.extend(
-                    other
-                        .and_then(|result| result.as_ref().err())
-                        .map(|reason| format!("  it tells nothing more: {reason}")),
+                    other.and_then(|result| result.as_ref().err()).map(|reason| format!("  no details: {reason}")),
                 );
             }
         }
@@ -68,7 +66,9 @@ fn of_region(trace: &RegionTrace) -> Vec<String> {
     let RegionTrace { topic, region, journey, copies } = trace;
     let mut lines =
         vec![format!("region {region}: stored {} as {}", rfc3339(journey.publication.stored_at), journey.position)];
-    lines.push(copies.as_ref().map_or_else(|| "  copies: the metadata does not tell now".to_owned(), replicas_line));
+    lines.push(
+        copies.as_ref().map_or_else(|| "  replicas: unknown, the metadata is unavailable".to_owned(), replicas_line),
+    );
     if journey.subscriptions.is_empty() {
         lines.push("  no subscription".to_owned());
     }
@@ -87,10 +87,10 @@ fn replicas_line(Replicas { wanted, ack_quorum, nodes }: &Replicas) -> String {
         nodes.iter().map(|node| format!("node {}{}", node.id, if node.up { "" } else { " (down)" })).collect();
     let advice = match up {
         _ if up >= *wanted => "",
-        _ if up >= *ack_quorum => "; it is made again when a node can take it",
-        _ => "; fewer than a receipt needs: start the nodes that are down",
+        _ if up >= *ack_quorum => "; it is re-replicated when a node is available",
+        _ => "; below the ack quorum: start the nodes that are down",
     };
-    format!("  copies: {up} of {wanted} within reach, on {}{advice}", labels.join(", "))
+    format!("  replicas: {up} of {wanted} reachable, on {}{advice}", labels.join(", "))
 }
 
 fn remote_state(state: ReplicationStatus) -> &'static str {
@@ -116,7 +116,7 @@ fn stage(topic: &str, name: &str, delivery: &DeliveryStatus) -> String {
         DeliveryStage::Offered => {
             format!("read for {who}, which gets some keys or the newest values only; not acknowledged")
         }
-        DeliveryStage::Delayed => "waits for its time".to_owned(),
+        DeliveryStage::Delayed => "delayed until its delivery time".to_owned(),
         DeliveryStage::Waiting => format!("waits for a consumer that can take it; {reason}"),
         DeliveryStage::Unread => format!("waits to be delivered; {reason}"),
     };
@@ -154,14 +154,14 @@ message 7:1 of persistent://a/b/t
   published 1970-01-01T00:00:01.000Z (its clock) by producer till in east
   sequence id 0, a batch of 3, 100 B
 region east: stored 1970-01-01T00:00:01.002Z as 7:1
-  copies: 2 of 3 within reach, on node 1, node 2, node 3 (down); it is made again when a node can take it
+  replicas: 2 of 3 reachable, on node 1, node 2, node 3 (down); it is re-replicated when a node is available
   subscription a: delivered to c (h:1), not acknowledged; came back 2 times
   subscription b c: waits to be delivered; `meridian explain subscription persistent://a/b/t 'b c'` says why
 region north: has not confirmed it yet: `meridian geo status` says why
 region south: has confirmed it
-  it tells nothing more: it is down
+  no details: it is down
 region west: stored 1970-01-01T00:00:01.002Z as 7:1
-  copies: 1 of 3 within reach, on node 1, node 2 (down), node 3 (down); fewer than a receipt needs: start the nodes that are down
+  replicas: 1 of 3 reachable, on node 1, node 2 (down), node 3 (down); below the ack quorum: start the nodes that are down
   subscription a: acknowledged, or passed over";
         assert_eq!(lines(&here, &others.into()).join("\n"), expected);
     }

@@ -86,7 +86,7 @@ pub(crate) fn dispatch(
     let (route, params) = match found.map_err(Clone::clone)? {
         RouteMatch::Route(route, params) => (route, params),
         RouteMatch::WrongMethod => {
-            return Err(ApiError::new(405, format!("{} is not answered to this method", truncated(&request.path))));
+            return Err(ApiError::new(405, format!("{} does not support this method", truncated(&request.path))));
         }
         RouteMatch::NotFound => {
             return Err(unknown_path(&request.path, path.as_deref().unwrap_or_default()));

@@ -202,7 +202,7 @@ impl AdminApi {
     ) {
         let mut audit = None;
         let next = if self.tasks.len() >= TASKS_MAX {
-            let reason = format!("{TASKS_MAX} admin requests are under way: try again in a moment"); // I3
+            let reason = format!("{TASKS_MAX} admin requests are in progress: try again in a moment"); // I3
             Err(ApiError::new(503, reason))
         } else {
             let (slot, warnings) = ((&mut self.limiter, id), self.warnings.begin(id, &request.path));
@@ -394,7 +394,7 @@ impl AdminApi {
             }
             Step::Broker { commands, then, .. } => self.start_commands(context, number, http, commands, then, fx),
             Step::Yield { .. } if !self.may_yield(http) => {
-                let error = ApiError::new(503, "others are asking for as much: try again in a moment");
+                let error = ApiError::new(503, "too many large requests are in progress: try again in a moment");
                 self.reply(http, error.into(), fx);
             }
             Step::Yield { then } => {
@@ -435,7 +435,7 @@ impl AdminApi {
             if self.tasks.get(&number).is_some_and(|task| task.deadline <= now.mono)
                 && let Some(task) = self.tasks.remove(&number)
             {
-                let reason = "no answer came in time and the outcome is not known: look before trying again";
+                let reason = "the request timed out and the outcome is not known: check the state before retrying";
                 self.reply(task.http, ApiError::new(503, reason).into(), fx);
             }
         }

@@ -100,7 +100,7 @@ pub(crate) fn with_outcome(event: Box<AuditEvent>, response: &HttpResponse) -> O
     let reason = match result {
         AuditResult::Allowed => String::new(),
         _ if SAFE_REASONS.contains(&response.status) => reason_of(response),
-        _ => "the answer says why; it may repeat what was sent, which is not kept here".to_owned(),
+        _ => "reason omitted because it may echo client input; see the response".to_owned(),
     };
     Some(Box::new(AuditEvent { result, code: response.status.to_string(), reason, ..*event }))
 }

@@ -64,7 +64,7 @@ pub(crate) fn leader(context: &Context<'_>, _call: Call) -> Next {
         (Some(view), Some(leader)) if view.node(leader).is_some() => {
             view.node(leader).map_or(&core.options.http_url, |record| &record.http_url)
         }
-        (Some(_), _) => return Err(ApiError::new(503, "the region elects its leader: try again")),
+        (Some(_), _) => return Err(ApiError::new(503, "a leader election is in progress: try again")),
     };
     Ok(Step::Reply(json(&object!({ "serviceUrl": url, "brokerId": address_of(url) }))))
 }

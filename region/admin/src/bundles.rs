@@ -193,7 +193,7 @@ fn move_to(view: &View, bundle: BundleId, to: NodeId) -> Next {
             Step::reply_when(moved, no_content())
         }
         MetaResponse::Unavailable { reason } => {
-            Err(ApiError::new(503, format!("the metadata store gave no answer ({reason}): try again")))
+            Err(ApiError::new(503, format!("the metadata store did not respond ({reason}): try again")))
         }
         _ => Err(busy()),
     })

@@ -43,7 +43,7 @@ pub(crate) fn segments(path: &str) -> Result<Vec<String>, ApiError> {
     let raw = path.split('/').filter(|segment| !segment.is_empty());
     raw.map(|segment| {
         keys::decode(segment)
-            .ok_or_else(|| ApiError::new(400, "the path holds a broken percent escape: encode it as UTF-8"))
+            .ok_or_else(|| ApiError::new(400, "the path has an invalid percent escape: encode it as UTF-8"))
     })
     .collect()
 }
@@ -92,7 +92,7 @@ impl Call {
     pub(crate) fn number<N: std::str::FromStr>(&self, name: &'static str) -> Result<N, ApiError> {
         self.param(name).parse().map_err(|_| {
             let shown: String = self.param(name).chars().take(64).collect();
-            ApiError::bad_value(format!("'{shown}' is no number that this path takes"))
+            ApiError::bad_value(format!("'{shown}' is not a valid number for this path"))
         })
     }
 
@@ -117,13 +117,14 @@ impl Call {
     /// # Errors
     /// 400 for an unknown encoding or a malformed object or array.
     pub(crate) fn json(&self) -> Result<Value, ApiError> {
-        let text = text_of(&self.body).ok_or_else(|| ApiError::new(400, "the body is not UTF-8: encode it so"))?;
+        let text =
+            text_of(&self.body).ok_or_else(|| ApiError::new(400, "the body is not UTF-8: encode it as UTF-8"))?;
         let text = text.trim_ascii();
         match parse_json(text) {
             Ok(value) => Ok(value),
             Err(_) if text.is_empty() => Ok(Value::Null),
             Err(error) if text.starts_with(['{', '[']) => {
-                Err(ApiError::new(400, format!("the body is no JSON: {error}")))
+                Err(ApiError::new(400, format!("the body is not valid JSON: {error}")))
             }
             Err(_) => Ok(text.into()),
         }
@@ -164,7 +165,7 @@ pub(crate) fn read<T: DeserializeOwned>(value: Value, what: &str) -> Result<T, A
 
 fn invalid_body(what: &str, error: &serde_json::Error) -> ApiError {
     // Truncated, because the error may quote the whole body.
-    ApiError::new(400, format!("the body is no {what}: {:.2000}", error.to_string()))
+    ApiError::new(400, format!("the body is not a valid {what}: {:.2000}", error.to_string()))
 }
 
 /// An integer from a JSON number or string.

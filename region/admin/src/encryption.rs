@@ -164,9 +164,7 @@ fn rewrap_after(context: &Context<'_>, after: Option<&TenantName>, mut failure: 
         (Some(last), failure) => {
             transact(compare, writes, conflict(), move |context| rewrap_after(context, Some(&last), failure))
         }
-        (None, Some(first)) => {
-            Err(ApiError::new(409, format!("{first}; it was done wherever nothing stood in the way")))
-        }
+        (None, Some(first)) => Err(ApiError::new(409, format!("{first}; keys without such an error were rewrapped"))),
         (None, None) => show_masters(context),
     }
 }

@@ -165,7 +165,7 @@ fn moved(replies: &[AdminReply]) -> (Vec<usize>, u64) {
 
 /// Stores the replies of a later round at their original indexes (I1).
 fn merge(replies: &mut [AdminReply], indexes: &[usize], later: Vec<AdminReply>) {
-    assert_eq!(indexes.len(), later.len(), "elsewhere I1: one answer for each command");
+    assert_eq!(indexes.len(), later.len(), "forwarding I1: one reply per command");
     for (index, reply) in indexes.iter().zip(later) {
         if let Some(slot) = replies.get_mut(*index) {
             *slot = reply;
@@ -211,7 +211,7 @@ pub(crate) fn redirect(broker: &Broker, node: NodeId, scheme: Scheme, target: &s
 
 /// The error for a required redirect that is not possible.
 pub(crate) fn unreachable(node: NodeId) -> ApiError {
-    ApiError::new(503, format!("node {node} serves this and does not say where it is reached: try again"))
+    ApiError::new(503, format!("node {node} serves this but advertises no URL: try again"))
 }
 
 #[cfg(test)]

@@ -147,7 +147,7 @@ pub(crate) fn policies(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn digest(context: &Context<'_>, call: Call) -> Next {
     let topic = single(context, &call)?;
     require_namespace(context, topic.namespace())?;
-    let request: parity::DigestRequest = call.required("question for proofs")?;
+    let request: parity::DigestRequest = call.required("digest request")?;
     let regions: BTreeSet<&RegionName> = request.among.iter().collect();
     if request.block_entries == 0
         || regions.is_empty()
@@ -167,7 +167,7 @@ pub(crate) fn digest(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn acked(context: &Context<'_>, call: Call) -> Next {
     let topic = single(context, &call)?;
     require_namespace(context, topic.namespace())?;
-    let request: parity::AckCheckRequest = call.required("question about acknowledgements")?;
+    let request: parity::AckCheckRequest = call.required("acknowledgement state request")?;
     Step::command(command(topic, TopicOp::Acked(Box::new(request))), |_, reply| match reply {
         AdminReply::Acked(response) => Ok(Step::Reply(json(&response))),
         _ => Err(unexpected()),

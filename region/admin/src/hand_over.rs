@@ -47,8 +47,8 @@ fn attempt(context: &Context<'_>, namespace: NamespaceName, moves: Moves, tries:
         }
         MetaResponse::Conflict { .. } => Err(ApiError::new(409, "the owners of its bundles keep changing: try again")),
         MetaResponse::Unavailable { reason } => {
-            Err(ApiError::new(503, format!("the metadata store gave no answer ({reason}): try again")))
+            Err(ApiError::new(503, format!("the metadata store did not respond ({reason}): try again")))
         }
-        other => Err(ApiError::new(500, format!("the metadata store answered out of turn: {other:?}"))),
+        other => Err(ApiError::new(500, format!("unexpected response from the metadata store: {other:?}"))),
     })
 }

@@ -49,9 +49,9 @@ fn check(node: NodeId, others: &BTreeSet<NodeId>, key: &str, value: &Versioned) 
     });
     let Some(fragment) = alone else { return Ok(()) };
     let reason = format!(
-        "ledger {ledger} may have entries, from {} on, of which no node that is up has a copy but node {node}: start the other \
-         nodes that have copies, or this one, and wait until meridian_under_replicated_entries and meridian_ledgers_unchecked \
-         are 0; or pass --force, which gives these entries up",
+        "ledger {ledger} may have entries, from {} on, whose only reachable replica is on node {node}: start the \
+         other nodes that have replicas, or this one, and wait until meridian_under_replicated_entries and \
+         meridian_ledgers_unchecked are 0; or pass --force, which may lose these entries",
         fragment.first_entry
     );
     Err(ApiError::new(412, reason))

@@ -79,7 +79,7 @@ fn find(call: &Call) -> Result<&'static Policy, ApiError> {
     let word = call.param("policy");
     let found = TABLE.iter().find(|policy| policy.path.eq_ignore_ascii_case(word));
     found.ok_or_else(|| match word {
-        "configversion" => ApiError::new(405, "configversion is answered by no broker: read replication instead"),
+        "configversion" => ApiError::new(405, "configversion is not supported: read replication instead"),
         _ => unknown("a namespace", word, TABLE.iter().map(|policy| policy.path)),
     })
 }

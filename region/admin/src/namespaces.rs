@@ -239,8 +239,8 @@ pub(crate) fn set_replication(_context: &Context<'_>, call: Call) -> Next {
             .filter(|primary| !clusters.contains(*primary) && record.policies.replication_clusters.contains(*primary))
         {
             return Err(ApiError::bad_value(format!(
-                "cluster {primary} is the home of namespace {namespace}, whose clients are served there: move the home with \
-                 `meridian geo switchover`, or keep {primary}"
+                "cluster {primary} is the primary region of namespace {namespace} and serves its clients: change \
+                 the primary with `meridian geo switchover`, or keep {primary}"
             )));
         }
         record.policies.replication_clusters.clone_from(&clusters);

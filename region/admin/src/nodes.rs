@@ -98,7 +98,7 @@ fn delete_node(node: NodeId, force: bool) -> Next {
             }
             None => Compare::Absent { key: alive },
         };
-        let moved = ApiError::new(409, format!("node {node} went up or down just now: look at it again"));
+        let moved = ApiError::new(409, format!("node {node} went up or down just now: check its state, then retry"));
         Ok(Edit { compare: vec![(condition, moved)], writes, response: no_content() })
     })
 }
@@ -112,7 +112,8 @@ fn check_removable(core: &BrokerContext, view: &View, node: NodeId, force: bool)
         && !view.bundles().any(|(bundle, _)| view.served_by(bundle) == Some(node));
     if !force && !drained && view.alive(node).is_some() {
         let reason = format!(
-            "node {node} is up: stop it first, so that it hands its topics over, or pass --force, which ends it at once"
+            "node {node} is up: stop it first, so that it hands its topics over, or pass --force, which stops it at \
+             once"
         );
         return Err(ApiError::new(412, reason));
     }

@@ -60,14 +60,18 @@ pub(crate) fn check(method: Method, call: &Call) -> Result<(), ApiError> {
         None => Ok(()),
         Some((_, SUBSCRIPTION, status)) => {
             let reason = format!(
-                "a subscription of the non-persistent topic {} is there while it has consumers: create it by a client",
+                "a subscription of the non-persistent topic {} exists only while it has consumers: create it from a \
+                 client",
                 call.topic()?
             );
             Err(ApiError::new(*status, reason))
         }
         Some((.., status)) => {
             let topic = call.topic()?;
-            Err(ApiError::new(*status, format!("{topic} is non-persistent: it keeps no messages, and this needs them")))
+            Err(ApiError::new(
+                *status,
+                format!("{topic} is non-persistent: it keeps no messages, and this operation needs them"),
+            ))
         }
     }
 }

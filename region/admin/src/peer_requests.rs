@@ -94,7 +94,7 @@ impl PeerRequests {
         command: AdminCommand,
         broker: &Broker,
     ) -> AdminEffect {
-        let AdminCommand::Topic { topic, op } = command else { unreachable!("elsewhere: only topics have owners") };
+        let AdminCommand::Topic { topic, op } = command else { unreachable!("forwarding: only topics have owners") };
         let request = PeerRequest { revision: broker.known_revision(), topic, op };
         self.outgoing.insert(number, Outgoing { node: to, deadline: now.mono + OUTGOING_TIME_MAX });
         // Encoding names, numbers and strings as JSON cannot fail.
@@ -108,7 +108,7 @@ impl PeerRequests {
         self.outgoing.remove(&number);
         Some(serde_json::from_slice(content).unwrap_or_else(|error| {
             let reason =
-                format!("the answer of node {from} cannot be read ({error}): do all nodes run the same version?");
+                format!("the response of node {from} cannot be decoded ({error}): do all nodes run the same version?");
             failed(FailureKind::Internal, reason)
         }))
     }
@@ -123,15 +123,14 @@ impl PeerRequests {
     /// Fails all pending requests to a node that went down.
     pub(crate) fn handle_node_down(&mut self, node: NodeId, broker: &Broker) -> Vec<(u64, AdminReply)> {
         let pending = self.outgoing.extract_if(.., |_, outgoing| outgoing.node == node);
-        let detail = "was lost before it answered, whether it was done there is not known";
+        let detail = "went down before it responded, so the outcome is not known";
         pending.map(|(number, _)| (number, unavailable(node, broker, detail))).collect()
     }
 
     /// Fails outgoing requests that timed out (I4).
     pub(crate) fn expire_outgoing(&mut self, now: Now, broker: &Broker) -> Vec<(u64, AdminReply)> {
         let late = self.outgoing.extract_if(.., |_, outgoing| outgoing.deadline <= now.mono);
-        let detail =
-            format!("gave no answer within {} s, whether it was done there is not known", OUTGOING_TIME_MAX.as_secs());
+        let detail = format!("did not respond within {} s, so the outcome is not known", OUTGOING_TIME_MAX.as_secs());
         late.map(|(number, outgoing)| (number, unavailable(outgoing.node, broker, &detail))).collect()
     }
 
@@ -150,12 +149,13 @@ impl PeerRequests {
             Ok(request) => request,
             Err(error) => {
                 let reason =
-                    format!("it does not understand the question ({error}): do all nodes run the same version?");
+                    format!("the owner cannot decode the request ({error}): do all nodes run the same version?");
                 return Some(respond(requester, &failed(FailureKind::Internal, reason)));
             }
         };
         if self.incoming.len() >= INCOMING_MAX {
-            let reason = format!("its node is busy with {INCOMING_MAX} questions of others: try again in a moment");
+            let reason =
+                format!("the owner is busy with {INCOMING_MAX} requests from other nodes: try again in a moment");
             return Some(respond(requester, &failed(FailureKind::Unavailable, reason))); // I3
         }
         let deadline = now.mono + INCOMING_TIME_MAX;
@@ -202,7 +202,7 @@ impl PeerRequests {
     pub(crate) fn expire_incoming(&mut self, now: Now) -> Vec<AdminEffect> {
         let late = self.incoming.extract_if(.., |_, one| one.deadline <= now.mono);
         let reason = format!(
-            "its node did not finish this within {} s, the outcome is not known: look before trying again",
+            "the owner did not finish within {} s and the outcome is not known: check the state before retrying",
             INCOMING_TIME_MAX.as_secs()
         );
         late.map(|(_, one)| respond(one.requester, &failed(FailureKind::Unavailable, reason.clone()))).collect()
@@ -235,14 +235,15 @@ fn respond(requester: Requester, reply: &AdminReply) -> AdminEffect {
         Ok(content) if content.len() <= RESPONSE_BYTES_MAX => content,
         Ok(content) => {
             let reason = format!(
-                "its answer has {} bytes, more than the {RESPONSE_BYTES_MAX} that nodes pass on: ask for this one by itself",
+                "the response has {} bytes, above the forwarding limit of {RESPONSE_BYTES_MAX}: query this topic \
+                 separately",
                 content.len()
             );
             encode_failure(FailureKind::TooMany, reason) // I3
         }
         Err(error) => encode_failure(
             FailureKind::Internal,
-            format!("its answer cannot be passed on ({error}): ask for it by itself"),
+            format!("the response cannot be forwarded ({error}): query this topic separately"),
         ),
     };
     AdminEffect::PeerResponse { to: requester, content: content.into() }

@@ -49,7 +49,7 @@ fn change<T: DeserializeOwned + Serialize + Default>(
         if matches!(&write, Write::Put { value, .. } if value.len() > RECORD_BYTES_MAX) {
             let kib = RECORD_BYTES_MAX >> 10; // I1
             return Err(ApiError::bad_value(format!(
-                "all of this kind together would have more than {kib} KiB: delete some"
+                "all entries of this kind would total more than {kib} KiB: delete some"
             )));
         }
         Ok(Edit { compare: Vec::new(), writes: vec![write], response: no_content() })

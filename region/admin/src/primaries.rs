@@ -100,7 +100,7 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
     let wish: ChangeBody =
-        call.required("change of a home ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})")?;
+        call.required("primary region change ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})")?;
     let by = call.identity.as_ref().map(|identity| identity.caller().role().to_owned());
     let key = keys::primary_key(&namespace);
     edit_record(key.clone(), move |context, found| {
@@ -138,7 +138,7 @@ fn decide(
         ChangeBody::Settle { home, seen } => (PrimaryTransition::Set { home: home.clone() }, *seen),
         ChangeBody::Take { home, seen } => (PrimaryTransition::Failover { home: home.clone() }, *seen),
         ChangeBody::Clear { seen } => (PrimaryTransition::Clear, *seen),
-        ChangeBody::Learn { .. } => unreachable!("homes: what is learnt is no wish"),
+        ChangeBody::Learn { .. } => unreachable!("primaries: the caller handles Learn"),
     };
     if (seen.term, seen.step) != (current.term, current.step) {
         return Ok(Err(outdated(namespace, current)));
@@ -156,14 +156,15 @@ fn decide(
 
 fn outdated(namespace: &NamespaceName, record: &PrimaryRecord) -> HttpResponse {
     let reason = format!(
-        "the home of namespace {namespace} was changed meanwhile and is at term {}, step {}: look at it, then decide again",
+        "the primary region of namespace {namespace} was changed meanwhile and is at term {}, step {}: read it \
+         again, then retry",
         record.term, record.step
     );
     HttpResponse { status: 409, ..json(&Outdated { reason, record }) }
 }
 
 fn rejected(namespace: &NamespaceName, error: &PrimaryError) -> ApiError {
-    ApiError::bad_value(format!("the home of namespace {namespace} stays as it is: {error}"))
+    ApiError::bad_value(format!("the primary region of namespace {namespace} is unchanged: {error}"))
 }
 
 /// Checks that a region may be the namespace's primary (I2).

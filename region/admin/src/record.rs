@@ -123,10 +123,10 @@ pub(crate) fn meta_error(key: &str, response: MetaResponse) -> ApiError {
     match response {
         MetaResponse::Unavailable { reason } => ApiError::new(
             503,
-            format!("the metadata store gave no answer ({reason}): look whether {key} changed, then try again"),
+            format!("the metadata store did not respond ({reason}): check whether {key} changed, then try again"),
         ),
         MetaResponse::Refused { reason } => ApiError::new(412, format!("the metadata store refuses {key}: {reason}")),
-        other => ApiError::new(500, format!("the metadata store answered {key} out of turn: {other:?}")),
+        other => ApiError::new(500, format!("unexpected metadata store response for {key}: {other:?}")),
     }
 }
 

@@ -33,7 +33,7 @@ pub(crate) fn json(value: &impl Serialize) -> HttpResponse {
         Ok(body) => {
             HttpResponse { status: 200, headers: Vec::new(), content_type: JSON, body: Bytes::from(body).into() }
         }
-        Err(error) => ApiError::new(500, format!("the answer cannot be written as JSON: {error}")).into(),
+        Err(error) => ApiError::new(500, format!("the response cannot be encoded as JSON: {error}")).into(),
     }
 }
 

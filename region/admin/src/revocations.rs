@@ -113,8 +113,8 @@ pub(crate) fn revoke(context: &Context<'_>, call: Call) -> Next {
     let record = Revocation { revoked_at: now_ms, revoked_by, issued_before, until, reason };
     let own = call.identity.iter().map(|identity| &identity.principal);
     if own.into_iter().any(|own| record.covers(&tokens, own, now_ms)) && !call.flag("force") {
-        let reason = "this would revoke the token that asks for it, and perhaps the last one that could undo it: use the \
-                      token of another super user, or --force";
+        let reason = "this would revoke the token used for this request, and perhaps the last one that could undo it: use \
+             the token of another super user, or --force";
         return Err(ApiError::new(409, reason));
     }
     if record.has_expired(now_ms) {
@@ -132,8 +132,8 @@ pub(crate) fn revoke(context: &Context<'_>, call: Call) -> Next {
         // I1
         None if !known && all.len() >= REVOKED_MAX => {
             let reason = format!(
-                "{REVOKED_MAX} revocations stand already: let some end, by 'until', or revoke whole subjects instead \
-                 of single tokens"
+                "{REVOKED_MAX} revocations exist already: let some expire with 'until', or revoke whole subjects \
+                 instead of single tokens"
             );
             Err(ApiError::bad_value(reason))
         }
@@ -147,7 +147,7 @@ fn put(key: String, record: Revocation, ended: Option<(String, u64)>) -> Next {
         let mut writes = vec![put_json(key.clone(), &record)?];
         let mut compare = Vec::new();
         if let Some((key, version)) = ended.clone() {
-            let changed = ApiError::new(409, "Concurrent modification: somebody revokes tokens as well, try again");
+            let changed = ApiError::new(409, "Concurrent modification: another request is revoking tokens, try again");
             compare.push((Compare::Version { key: key.clone(), version }, changed));
             writes.push(Write::Delete { key });
         }

@@ -26,7 +26,7 @@ const TRIES_MAX: u32 = 8;
 // ── Reading
 
 fn not_found(topic: &TopicName) -> ApiError {
-    ApiError::new(404, format!("Schema not found: topic {topic} has none such"))
+    ApiError::new(404, format!("Schema not found: topic {topic} has no such schema"))
 }
 
 fn shown(stored: &StoredSchema) -> Value {
@@ -196,7 +196,7 @@ fn submit(
             response.headers.extend(warning.as_deref().map(warning_header));
             Ok(Step::Reply(response))
         }
-        _ => Err(ApiError::new(500, "the broker gave no verdict on the schema")),
+        _ => Err(ApiError::new(500, "the broker returned no result for the schema")),
     })
 }
 
@@ -275,7 +275,7 @@ fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
         MetaResponse::Conflict { .. } => Err(ApiError::new(409, "Concurrent modification: try again")),
         _ => Err(ApiError::new(
             503,
-            "the metadata store gave no answer: look whether the schema is there, then try again",
+            "the metadata store did not respond: check whether the schema exists, then try again",
         )),
     })
 }

@@ -14,7 +14,7 @@ use tenancy::{RegionSetting, keys};
 const REASONS: [(&[&str], &str); 5] = [
     (
         &["superUser", "auth", "token", "tls", "brokerClient"],
-        "who is trusted is read at the start: change the configuration and restart",
+        "security settings are read at startup: change the configuration and restart",
     ),
     (
         &["loadBalance", "loadManager", "minUnload", "maxUnload"],
@@ -28,7 +28,7 @@ const REASONS: [(&[&str], &str); 5] = [
         &["dispatcher", "keyShared", "preciseDispatcher", "unblockStuck"],
         "it tunes Pulsar's dispatchers, and Meridian has its own",
     ),
-    (&["dispatchThrottlingOn"], "rates always count messages, and hold for every consumer"),
+    (&["dispatchThrottlingOn"], "rates always count messages, and apply to every consumer"),
 ];
 
 pub(crate) fn dynamic_names(_context: &Context<'_>, _call: Call) -> Next {
@@ -67,7 +67,7 @@ fn dynamic(context: &Context<'_>, call: &Call, verb: &str) -> Result<&'static Re
             "set it in the configuration and restart"
         } else {
             let known = REASONS.iter().find(|(starts, _)| starts.iter().any(|start| given.starts_with(start)));
-            known.map_or("nothing here would follow it", |(_, reason)| reason)
+            known.map_or("Meridian does not use it", |(_, reason)| reason)
         };
         let shown: String = given.chars().take(96).collect();
         ApiError::bad_value(format!(

@@ -102,7 +102,7 @@ impl Step {
         Self::commands(vec![command], move |context, mut replies| match replies.pop() {
             Some(AdminReply::Failed(failure)) => Err(failure.into()),
             Some(reply) => then(context, reply),
-            None => Err(ApiError::new(500, "the broker gave no answer")),
+            None => Err(ApiError::new(500, "the broker did not reply")),
         })
     }
 

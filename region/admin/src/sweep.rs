@@ -50,7 +50,7 @@ impl Sweep {
         let Some(topics) = self.next_batch(context) else {
             return match self.failure {
                 Some(first) => Err(ApiError {
-                    reason: format!("{}; it was done wherever nothing stood in the way", first.reason),
+                    reason: format!("{}; the operation was applied to all topics without an error", first.reason),
                     ..first
                 }),
                 None => then(context, ()),

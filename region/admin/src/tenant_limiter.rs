@@ -31,7 +31,7 @@ impl TenantLimiter {
         self.release(id);
         if self.holders.values().filter(|holder| **holder == tenant).count() >= CONCURRENT_MAX {
             let reason =
-                format!("tenant {tenant} has {CONCURRENT_MAX} admin requests under way: wait for their answers"); // I1
+                format!("tenant {tenant} has {CONCURRENT_MAX} admin requests in progress: wait for their responses"); // I1
             return Err(too_many(reason));
         }
         self.rates.try_take(context.now.mono, &tenant, context.directory()).map_err(|rate| {

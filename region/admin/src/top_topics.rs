@@ -172,5 +172,5 @@ fn add(_context: &Context<'_>, ranking: &mut Ranking, topics: Vec<TopicMetrics>)
         found.topics.push(row);
     }
     by.keep_top(&mut found.topics, *rows);
-    assert!(found.topics.len() <= *rows, "busiest I1");
+    assert!(found.topics.len() <= *rows, "top_topics I1");
 }

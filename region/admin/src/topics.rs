@@ -37,7 +37,7 @@ pub(crate) fn require_persistent(topic: &TopicName) -> Result<(), ApiError> {
     match topic.domain() {
         Domain::Persistent => Ok(()),
         Domain::NonPersistent => {
-            Err(ApiError::new(405, format!("{topic} is non-persistent: it has no log, and this needs one")))
+            Err(ApiError::new(405, format!("{topic} is non-persistent: it has no log, and this operation needs one")))
         }
     }
 }
@@ -47,7 +47,7 @@ pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, Ap
     let topic = call.topic()?;
     if context.directory().partitions(&topic).is_some_and(|count| count > 0) {
         let reason =
-            format!("{topic} is a partitioned topic: this is not supported on it, ask its partitions one by one");
+            format!("{topic} is a partitioned topic: this is not supported on it, query its partitions one by one");
         return Err(ApiError::new(405, reason));
     }
     Ok(topic)
@@ -57,7 +57,7 @@ pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, Ap
 pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic()?;
     match context.directory().partitions(&topic) {
-        Some(_) => Err(ApiError::new(404, format!("Topic {topic} not found: it is partitioned, ask its partitions"))),
+        Some(_) => Err(ApiError::new(404, format!("Topic {topic} not found: it is partitioned, query its partitions"))),
         None => Ok(topic),
     }
 }
@@ -424,5 +424,5 @@ pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn unexpected() -> ApiError {
-    ApiError::new(500, "the broker answered something else than it was asked")
+    ApiError::new(500, "unexpected reply from the broker")
 }

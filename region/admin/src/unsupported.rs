@@ -21,7 +21,7 @@ pub(crate) fn packages(_context: &Context<'_>, _call: Call) -> Next {
 }
 
 pub(crate) fn transactions(_context: &Context<'_>, _call: Call) -> Next {
-    unsupported("transactions", "turn deduplication on, so that what is sent again is stored once")
+    unsupported("transactions", "turn deduplication on, so that a resent message is stored once")
 }
 
 pub(crate) fn scalable_topics(_context: &Context<'_>, _call: Call) -> Next {
@@ -32,7 +32,7 @@ pub(crate) fn scalable_topics(_context: &Context<'_>, _call: Call) -> Next {
 }
 
 pub(crate) fn proxy(_context: &Context<'_>, _call: Call) -> Next {
-    unsupported("proxy", "ask the proxy itself if one stands before it; the stats of a topic list its connections")
+    unsupported("proxy", "query the proxy itself if you run one; the stats of a topic list its connections")
 }
 
 pub(crate) fn metadata_migration(_context: &Context<'_>, _call: Call) -> Next {

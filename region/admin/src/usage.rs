@@ -89,9 +89,10 @@ impl UsageScan {
 
 fn read_error(prefix: &str, response: MetaResponse) -> ApiError {
     match response {
-        MetaResponse::Unavailable { reason } => {
-            ApiError::new(503, format!("usage cannot be read, the metadata store gave no answer ({reason}): try again"))
-        }
+        MetaResponse::Unavailable { reason } => ApiError::new(
+            503,
+            format!("usage cannot be read, the metadata store did not respond ({reason}): try again"),
+        ),
         other => meta_error(prefix, other),
     }
 }

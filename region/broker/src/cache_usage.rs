@@ -78,7 +78,7 @@ impl CacheUsage {
     }
 
     fn subtract(&mut self, CachedTopic { class, age, bytes }: CachedTopic) {
-        let Some(account) = self.accounts.get_mut(&class) else { panic!("CacheUse I1: a topic is in its account") };
+        let Some(account) = self.accounts.get_mut(&class) else { panic!("CacheUsage I1: a topic is in its account") };
         account.by_age.remove(&age);
         account.bytes -= bytes;
         self.total -= bytes;
@@ -119,7 +119,7 @@ mod tests {
                 cache.forget(victim);
             }
         }
-        assert_eq!([1, 2].map(|class| cache.bytes_of(SchedulingClass(class))), [70, 30], "CacheUse I2");
+        assert_eq!([1, 2].map(|class| cache.bytes_of(SchedulingClass(class))), [70, 30], "CacheUsage I2");
         cache.record(OwnerId(1), share(1, 3), 100);
         assert_eq!(cache.next_victim(), Some(OwnerId(1)));
     }

@@ -27,7 +27,7 @@ impl CloseLimiter {
     /// Returns whether the topic may close now; otherwise queues it.
     pub(crate) fn try_begin(&mut self, slot: OwnerId) -> bool {
         let has_room = self.in_progress.len() < CONCURRENT_CLOSES_MAX;
-        assert!(!has_room || self.waiting.is_empty(), "Closings I1: nobody waits beside a free turn");
+        assert!(!has_room || self.waiting.is_empty(), "CloseLimiter I1: no topic waits below the limit");
         let set = if has_room { &mut self.in_progress } else { &mut self.waiting };
         set.insert(slot);
         has_room

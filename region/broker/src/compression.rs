@@ -30,7 +30,7 @@ pub(crate) fn decompress_within(
     size: u32,
     limit: usize,
 ) -> Result<Bytes, String> {
-    let too_large = |size| format!("it has {size} bytes when decompressed, and at most {limit} are");
+    let too_large = |size| format!("it has {size} bytes when decompressed, and the limit is {limit}");
     let size = size as usize;
     if kind == CompressionType::None {
         return Ok(payload.clone());

@@ -384,11 +384,11 @@ mod tests {
                 let distance = first_link_count(incarnation).abs_diff(first_link_count(incarnation + before));
                 assert!(
                     distance.min(all - distance) > 500_000,
-                    "lives {incarnation} and {}: {distance}",
+                    "incarnations {incarnation} and {}: {distance}",
                     incarnation + before
                 );
             }
         }
-        assert_eq!(first_link_count(0), 0, "a node that is alone has new connections in each life");
+        assert_eq!(first_link_count(0), 0, "a sole node gets new connections in each incarnation");
     }
 }

@@ -287,7 +287,7 @@ impl TestBroker {
             BrokerEffect::Region { to, frame, .. } => self.sent.push((to, frame)),
             BrokerEffect::Alarm { text } => self.alarms.push(text),
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
-            BrokerEffect::Spans(spans) => panic!("spans I1: nobody asked for {spans:?}"),
+            BrokerEffect::Spans(spans) => panic!("spans I1: tracing is off, but got {spans:?}"),
             BrokerEffect::Audit(event) => self.audited.push(*event),
             BrokerEffect::Stop => self.stopped = true,
         }
@@ -342,7 +342,7 @@ impl TestBroker {
         }
         let executed = self.storage.execute(ManagedEffect::Bookie { to, request });
         let Executed::Response(StorageResponse::Bookie { from, response }) = executed else {
-            panic!("a bookie answers");
+            panic!("expected a bookie response");
         };
         self.inbox.push_back(BrokerInput::Bookie { from, response });
     }
@@ -360,7 +360,7 @@ impl TestBroker {
         }
         let responses = self.inbox.drain(..).map(|input| match input {
             BrokerInput::Bookie { from, response } => (from, response),
-            other => panic!("{other:?} is no answer of a bookie"),
+            other => panic!("{other:?} is not a bookie response"),
         });
         let responses = responses.collect();
         self.handle(BrokerInput::Bookies(responses));

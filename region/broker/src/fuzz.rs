@@ -52,7 +52,7 @@ pub fn topic_pattern(data: &[u8]) {
     let name = format!("persistent://{name}");
     if let Ok(pattern) = TopicPattern::parse(text) {
         assert!(pattern.memory_bytes() <= 1 << 20);
-        assert!(pattern.matches(&name) || !pattern.watches(&name), "a watcher hears only of names that match");
+        assert!(pattern.matches(&name) || !pattern.watches(&name), "a watcher is notified only of matching names");
     }
     if let Ok(literal) = TopicPattern::parse(&regex_syntax::escape(&name)) {
         assert!(

@@ -112,7 +112,7 @@ impl Topics {
 /// Rejects a frame on an unknown link, so that the sender reopens it. After a route change, only one of the two regions may have
 /// noticed and closed its end of their links.
 fn reject_unknown_link(from: &RegionName, link: u64, out: &mut Outbox) {
-    let reason = "nobody receives on this link any more; open it again".to_owned();
+    let reason = "this link has no receiver any more; open it again".to_owned();
     let frame = RegionFrame::Refused { link, retry: true, reason };
     out.effect(BrokerEffect::Region { to: from.clone(), group: link_number(link), frame });
 }

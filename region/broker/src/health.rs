@@ -45,7 +45,7 @@ const LEDGER_AGE_MAX: Duration = Duration::from_secs(600);
 /// Longer than a probe takes.
 const RETENTION: Retention = Retention { bytes: None, time: Some(Duration::from_secs(60)) };
 
-const ISOLATED: &str = "this node has lost the majority of its region: start the other nodes, or mend the network";
+const ISOLATED: &str = "this node has lost the majority of its region: start the other nodes, or repair the network";
 
 type ProbeResult = Result<(), String>;
 
@@ -118,7 +118,9 @@ impl Health {
             (Some(probe), _) if probe.waiters.len() < WAITERS_MAX => probe.waiters.push(id), // I1, I2
             // A burst of callers must not make the node look unhealthy.
             (Some(_), Some((at, result))) if now < *at + PROBE_TIME_MAX => respond(id, result, env.out),
-            (Some(_), _) => respond(id, &Err(format!("{WAITERS_MAX} checks wait already: try again")), env.out),
+            (Some(_), _) => {
+                respond(id, &Err(format!("{WAITERS_MAX} health checks are already waiting: try again")), env.out)
+            }
             (None, Some((at, result))) if now < *at + RESULT_TTL => respond(id, result, env.out),
             (None, _) => {
                 let entry = EntryData::new(Bytes::new(), format!("health {}", now.0).into());
@@ -166,7 +168,7 @@ impl Health {
             }
             // Another node has cleared some of them.
             (Some(HealthRequest::Clear(_)), MetaResponse::Conflict { .. }, _) => self.restart(env),
-            (Some(_), ..) => self.fail("the metadata store takes no change: look at the nodes and their disks", env),
+            (Some(_), ..) => self.fail("the metadata store accepts no writes: check the nodes and their disks", env),
         }
     }
 
@@ -180,8 +182,7 @@ impl Health {
         if self.probe.as_ref().is_some_and(|probe| probe.until <= now) {
             self.drop_log();
             let seconds = PROBE_TIME_MAX.as_secs();
-            let text =
-                format!("a message was not stored and read within {seconds} s: look at the nodes and their disks");
+            let text = format!("a message was not stored and read within {seconds} s: check the nodes and their disks");
             self.finish(Err(text), env); // I2
         }
         if let Some((_, log)) = self.log.as_mut().filter(|(_, log)| log.next_deadline().is_some_and(|at| at <= now)) {
@@ -298,7 +299,7 @@ impl Health {
 
     fn compare(&mut self, read: &[Entry], env: &mut HealthEnv<'_>) -> ProbeResult {
         if read.first().map(|entry| &entry.data) != self.probe.as_ref().map(|probe| &probe.entry) {
-            return Err("another message was read than was stored: check the disks".to_owned());
+            return Err("the message read back differs from the one stored: check the disks".to_owned());
         }
         self.finish(Ok(()), env);
         Ok(())

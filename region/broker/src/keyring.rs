@@ -51,13 +51,13 @@ pub enum KeyringError {
     )]
     MissingMaster(MasterId),
     #[error(
-        "node {0} has not said that it has master key {1}: start it with that key and a version that encrypts, or remove it from \
-         the region"
+        "node {0} has not announced that it has master key {1}: start it with that key and a version that encrypts, \
+         or remove it from the region"
     )]
     NodeLacksMaster(NodeId, MasterId),
     #[error("the stored key does not unwrap: restore the metadata from a backup, or delete the tenant")]
     Corrupt,
-    #[error("the key has {} versions, which is the bound: the newest stays in use", crypt::VERSIONS_MAX)]
+    #[error("the key has {} versions, which is the maximum: the newest stays in use", crypt::VERSIONS_MAX)]
     TooManyVersions,
 }
 
@@ -316,5 +316,5 @@ fn unchanged(key: String, version: Option<u64>) -> Compare {
 
 fn json(record: &impl Serialize) -> Bytes {
     // These records hold only numbers, strings and lists.
-    serde_json::to_vec(record).unwrap_or_else(|error| panic!("a record of keys has a JSON form: {error}")).into()
+    serde_json::to_vec(record).unwrap_or_else(|error| panic!("a key record must serialize to JSON: {error}")).into()
 }

@@ -93,7 +93,7 @@ impl Broker {
                 self.record_alive(now, conn); // I2
                 continue;
             }
-            self.end_connection(conn, "no answer to a ping while another client waits for its place");
+            self.end_connection(conn, "no answer to a ping while another client waits to replace it");
             self.release_handles(now, conn);
             self.record_ended(now, conn);
         }

@@ -234,7 +234,7 @@ impl Bundles {
             // The view is stale; the missing change will arrive through the watch.
             MetaResponse::Conflict { .. } => return None,
             MetaResponse::Unavailable { reason } => return Some(format!("the metadata is unavailable: {reason}")),
-            other => return Some(format!("the metadata answered {other:?}")),
+            other => return Some(format!("unexpected metadata response {other:?}")),
         };
         for (key, value) in changes {
             self.handle_record(&key, version, value.as_deref(), env);
@@ -254,7 +254,7 @@ impl Bundles {
     ) -> bool {
         if key.starts_with(tenancy::keys::PLACEMENT) {
             if let Err(error) = placement::apply(key, value, env) {
-                let text = format!("metadata record {key} cannot be read and is not heeded: {error}");
+                let text = format!("metadata record {key} cannot be read and is ignored: {error}");
                 env.out.effect(BrokerEffect::Alarm { text });
             }
             return true;

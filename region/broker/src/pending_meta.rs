@@ -56,14 +56,14 @@ impl<T> PendingMeta<T> {
         }
         self.last += 1;
         let before = self.by_seq.insert(self.last, (tenant, then));
-        assert!(before.is_none(), "Waits I1: request {} is new", self.last);
+        assert!(before.is_none(), "PendingMeta I1: request {} is new", self.last);
         out.effect(BrokerEffect::Meta { id: RequestId::new(self.owner, self.last), request });
         Ok(())
     }
 
     /// Takes the continuation for a response; `None` if it was cancelled.
     pub(crate) fn take(&mut self, id: RequestId) -> Option<T> {
-        debug_assert_eq!(id.owner, self.owner, "the broker hands answers to whoever asked");
+        debug_assert_eq!(id.owner, self.owner, "the broker routes responses by owner id");
         let (tenant, then) = self.by_seq.remove(&id.seq)?;
         if let Some(tenant) = tenant {
             self.shares.release(&tenant, 1);

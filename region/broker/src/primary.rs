@@ -58,19 +58,20 @@ impl Routing<'_> {
         match self {
             Self::Local => format!("namespace {namespace} is served here"),
             Self::Remote(primary) if has_url => {
-                format!("namespace {namespace} has its home in region {primary}: go there")
+                format!("namespace {namespace} has its primary in region {primary}: connect to that region")
             }
             Self::Remote(primary) => format!(
-                "namespace {namespace} has its home in region {primary}, and no broker URL of it is registered here for this kind \
-                 of connection: register one with `clusters update {primary} --broker-url …`, or connect to region {primary}"
+                "namespace {namespace} has its primary in region {primary}, and no broker URL of it is registered \
+                 here for this kind of connection: register one with `clusters update {primary} --broker-url …`, or \
+                 connect to region {primary}"
             ),
             Self::Switchover(from, to) => {
                 let to = to.map_or_else(|| "another region".to_owned(), |to| format!("region {to}"));
                 format!("namespace {namespace} is moving from region {from} to {to}: try again in a moment")
             }
             Self::Unconfirmed => format!(
-                "this region has just started and asks the others whether namespace {namespace} still has its home here: try \
-                 again in a moment"
+                "this region has just started and is confirming that it is still the primary of namespace \
+                 {namespace}: try again in a moment"
             ),
         }
     }

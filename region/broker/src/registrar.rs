@@ -400,7 +400,7 @@ fn check_record(bytes: usize) -> Result<(), BrokerError> {
 }
 
 fn too_many(topic: &TopicName) -> BrokerError {
-    (ErrorCode::NotReady, format!("too many schemas are being registered, that of topic {topic} is not; try again"))
+    (ErrorCode::NotReady, format!("too many schemas are being registered to accept that of topic {topic}; try again"))
 }
 
 fn strategy_of(topic: &TopicName, core: &BrokerContext) -> SchemaCompatibility {

@@ -78,7 +78,7 @@ impl SchedulingClasses {
             self.by_name.remove(tenant);
             self.weights.remove(&class);
         }
-        assert!(self.weights.len() == self.by_name.len(), "Payers I1: each has one account");
+        assert!(self.weights.len() == self.by_name.len(), "SchedulingClasses I1: each class has one weight");
     }
 
     pub(crate) fn attach(&mut self, slot: OwnerId, tenant: &TenantName, directory: &Directory) {

@@ -29,7 +29,7 @@ impl TenantMemory {
             return None;
         }
         let sum = self.of(memory.class) + counted;
-        assert!(sum >= before, "Holdings I1: {before} bytes were counted");
+        assert!(sum >= before, "TenantMemory I1: {before} bytes were counted");
         match sum - before {
             0 => self.0.remove(&memory.class),
             sum => self.0.insert(memory.class, sum),

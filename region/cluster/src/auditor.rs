@@ -453,7 +453,7 @@ impl Auditor {
     fn repair_failed(&mut self, now: Now, ledger: LedgerId, error: RepairError, fx: &mut Effects<AuditorEffect>) {
         let unreadable = matches!(error, RepairError::Unreadable { .. });
         if self.backoff.failed(now, ledger, unreadable) {
-            fx.push(AuditorEffect::Alarm { text: format!("lost copies cannot be made again: {error}") });
+            fx.push(AuditorEffect::Alarm { text: format!("lost replicas cannot be restored: {error}") });
         }
         self.update_limbo_stats();
     }

@@ -327,7 +327,7 @@ impl Controller {
         if self.blocks.len() >= WRITES_MAX || self.blocks.contains_key(&key) {
             return; // I4
         }
-        assert!(self.leading.is_some(), "Controller I1: only a leader asks for anything");
+        assert!(self.leading.is_some(), "Controller I1: only a leader sends requests");
         self.seq += 1;
         self.blocks.insert(key, Block { reason: Blocked::InFlight(self.seq), assigned });
         fx.push(ControllerEffect { id: RequestId::new(self.owner, self.seq), request });

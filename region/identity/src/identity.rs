@@ -177,7 +177,7 @@ fn validate(ca: &str, cert: &str, key: &str, region: &RegionName) -> Result<Cert
     let presented = crate::trust::PresentedChain { leaf: &chain[0], intermediates: &chain[1..], now: UnixTime::now() };
     Trust::Pem(ca.to_owned()).verify(region, presented, &provider).map_err(|error| match error {
         rustls::Error::InvalidCertificate(CertificateError::Expired | CertificateError::ExpiredContext { .. }) => {
-            format!("cert.pem has ended: `meridian identity renew --region {region} --out DIR` makes a new one")
+            format!("cert.pem has expired: `meridian identity renew --region {region} --out DIR` makes a new one")
         }
         _ => format!(
             "cert.pem is not a certificate of region {region} issued by ca.pem ({error}); was the region renamed?"

@@ -55,7 +55,7 @@ impl Trust {
         for (byte, [high, low]) in fingerprint.iter_mut().zip(pairs) {
             let digit = |d: &u8| char::from(*d).to_digit(16).and_then(|v| u8::try_from(v).ok());
             let (Some(high), Some(low)) = (digit(high), digit(low)) else {
-                return Err(TrustError { rule: "the fingerprint has a character that is no hexadecimal digit" });
+                return Err(TrustError { rule: "the fingerprint has a character that is not a hexadecimal digit" });
             };
             *byte = high << 4 | low;
         }
@@ -155,7 +155,7 @@ mod tests {
         for (text, rule) in [
             ("", "it is neither PEM nor 64 hexadecimal digits"),
             ("abcd", "it is neither PEM nor 64 hexadecimal digits"),
-            (&"zz".repeat(32), "the fingerprint has a character that is no hexadecimal digit"),
+            (&"zz".repeat(32), "the fingerprint has a character that is not a hexadecimal digit"),
             ("-----BEGIN CERTIFICATE-----\n!!\n-----END CERTIFICATE-----", "the PEM is damaged"),
             ("-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----", "the PEM holds no certificate"),
         ] {

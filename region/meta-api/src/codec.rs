@@ -24,7 +24,7 @@ pub enum DecodeError {
     Tag { what: &'static str, tag: u8, offset: usize },
     #[error("{what} holds text that is not UTF-8 at byte {offset}")]
     Text { what: &'static str, offset: usize },
-    #[error("{what} has {extra} bytes behind its end")]
+    #[error("{what} has {extra} trailing bytes")]
     Trailing { what: &'static str, extra: usize },
 }
 

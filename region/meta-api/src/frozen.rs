@@ -110,7 +110,7 @@ impl FrozenView {
             out.put_u32_le(self.crc);
         }
         self.end = end;
-        assert!(!self.is_done || self.read == self.len, "FrozenView I1: what was read is what stood");
+        assert!(!self.is_done || self.read == self.len, "FrozenView I1: the view yields the state as of its creation");
         self.is_done
     }
 

@@ -27,7 +27,7 @@ pub enum SnapshotError {
     Checksum { actual: u32, computed: u32 },
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    #[error("the metadata snapshot breaks its own order at key {key:?}")]
+    #[error("the metadata snapshot has an invalid key order or version at key {key:?}")]
     Order { key: String },
 }
 

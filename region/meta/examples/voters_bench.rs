@@ -54,7 +54,7 @@ async fn main() -> Result<()> {
     let memory = Arc::new(Memory::default());
     let mut stores = open_three(&dir, &memory).await?;
     let (leader, follower) = (stores[0].handle(), stores[1].handle());
-    ensure!(leader.status().is_leader, "the founder lost its leadership while nothing happened");
+    ensure!(leader.status().is_leader, "the seed node lost its leadership while nothing happened");
 
     for (who, handle) in [("leader", &leader), ("follower", &follower)] {
         for (count, in_flight) in RUNS {
@@ -135,7 +135,7 @@ async fn create(handle: &MetaHandle, key: String) -> Result<()> {
 
 /// Stops the leader and measures the write that meets the election.
 async fn failover(memory: &Arc<Memory>, stores: &mut Vec<MetaStore>) -> Result<()> {
-    let leads = stores.iter().position(|store| store.handle().status().is_leader).context("somebody leads")?;
+    let leads = stores.iter().position(|store| store.handle().status().is_leader).context("no node is the leader")?;
     let leader = stores.remove(leads);
     let node = leader.handle().status().node;
     memory.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&node);

@@ -58,7 +58,7 @@ impl PeerClient {
     pub(crate) async fn call(&self, to: NodeId, request: PeerRequest) -> Result<PeerResponse, PeerError> {
         let limit = request.response_timeout();
         let response = tokio::time::timeout(limit, self.transport.exchange(to, request)).await;
-        response.unwrap_or_else(|_elapsed| Err(PeerError::unanswered(to, "it took too long")))
+        response.unwrap_or_else(|_elapsed| Err(PeerError::unanswered(to, "the request timed out")))
     }
 
     pub(crate) fn has_hung_up(&self, node: NodeId) -> bool {
@@ -94,7 +94,7 @@ impl PeerClient {
                 Err(error) if error.sent && offset == 0 && whole.len() <= FRAME_BYTES_MAX => {
                     return self.call(to, request).await;
                 }
-                Ok(_) => return Err(PeerError::not_sent(to, "its answer belongs to another request")),
+                Ok(_) => return Err(PeerError::not_sent(to, "unexpected response type")),
                 Err(error) => return Err(PeerError::not_sent(to, error.reason)),
             }
         }
@@ -120,7 +120,7 @@ impl Reassembler {
     pub(crate) fn push(&self, chunk: &RequestChunk) -> Result<Option<Vec<u8>>, &'static str> {
         let RequestChunk { from, number, leader: _, offset, total, bytes } = chunk;
         if *total > PEER_MESSAGE_BYTES_MAX {
-            return Err("a request in pieces is too large");
+            return Err("a chunked request is too large");
         }
         let mut partials = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let known = partials.iter().position(|partial| (partial.from, partial.number) == (*from, *number));
@@ -129,7 +129,7 @@ impl Reassembler {
             Some(partial) if partial.bytes.len() == *offset => partial,
             // A restarted sender reuses request numbers.
             Some(_) | None if *offset == 0 => PartialRequest { from: *from, number: *number, bytes: Vec::new() },
-            Some(_) | None => return Err("a piece of a request does not follow the one before"),
+            Some(_) | None => return Err("a request chunk is out of order"),
         };
         partial.bytes.extend_from_slice(bytes);
         if partial.bytes.len() >= *total {

@@ -106,7 +106,7 @@ impl LeadershipTransfer {
     async fn step_down(&self) -> bool {
         tracing::warn!(
             node = self.leader_tracker.node().0,
-            "the metadata log has no room: leaving the lead to another node"
+            "the metadata log has no room: transferring leadership to another node"
         );
         self.leader_tracker.set_resigning(true);
         drop(self.proposals.write().await);
@@ -116,7 +116,7 @@ impl LeadershipTransfer {
         let left = matches!(tokio::time::timeout(ELECTION_WAIT_MAX, left).await, Ok(Ok(_)));
         self.raft.runtime_config().heartbeat(true);
         self.leader_tracker.set_resigning(false);
-        tracing::info!(node = self.leader_tracker.node().0, left, "left the lead of the metadata, or nobody took it");
+        tracing::info!(node = self.leader_tracker.node().0, left, "metadata leadership transfer ended");
         left
     }
 }

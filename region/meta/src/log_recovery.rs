@@ -84,7 +84,7 @@ impl RecoveredLog {
         let mut body = BytesMut::new();
         for record in records {
             record.encode(&mut body);
-            self.memory.apply(record, 0).expect("FoundLog: truncations and purges are always in place");
+            self.memory.apply(record, 0).expect("RecoveredLog: truncations and purges always apply");
         }
         self.file.append(&[body.freeze()])
     }
@@ -107,12 +107,12 @@ impl RecoveredLog {
         let (mut body, mut memory) = (BytesMut::new(), MemLog::default());
         for record in records.into_iter().flatten() {
             record.encode(&mut body);
-            memory.apply(record, 0).expect("FoundLog: marks are always in place");
+            memory.apply(record, 0).expect("RecoveredLog: marks always apply");
         }
         self.file.replace(&[body.freeze()])?;
         self.memory = memory;
         tracing::warn!(
-            "{gap}: this node takes the metadata from the other voters again, and decides nothing until then"
+            "{gap}: this node fetches the metadata from the other voters again, and cannot become leader until then"
         );
         Ok(())
     }

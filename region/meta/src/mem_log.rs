@@ -166,7 +166,7 @@ impl MemLog {
         self.live_bytes -= purged.values().map(|stored| stored.bytes).sum::<u64>();
         assert!(
             self.entries.first_key_value().is_none_or(|(index, _)| *index == upto.index + 1),
-            "MemLog I2: what is left starts behind the purge mark"
+            "MemLog I2: the remaining entries start after the purge mark"
         );
         Purged(purged)
     }

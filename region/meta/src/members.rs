@@ -54,7 +54,7 @@ pub enum MemberError {
     Behind { node: NodeId, entries: u64 },
     #[error("node {node} is the only metadata voter: promote another one before it is removed")]
     LastVoter { node: NodeId },
-    #[error("the membership of the metadata was not changed, or not wholly; ask again: {reason}")]
+    #[error("the membership of the metadata was not changed, or only partly; try again: {reason}")]
     Unavailable { reason: String },
 }
 
@@ -178,7 +178,7 @@ impl WorkerParts {
         match self.leader_tracker.call(leader, PeerRequest::Change(change)).await {
             Ok(PeerResponse::Change(outcome)) => outcome,
             Ok(PeerResponse::NotLeader) => Err(unavailable("the metadata voters have no leader")),
-            Ok(_) => Err(unavailable(&format!("node {leader} answered something else"))),
+            Ok(_) => Err(unavailable(&format!("node {leader} sent an unexpected response"))),
             Err(error) => Err(unavailable(&error.to_string())),
         }
     }
@@ -197,7 +197,7 @@ impl WorkerParts {
             self.propose_voters(ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
             membership = self.committed_membership().await?;
         }
-        assert!(membership.get_joint_config().len() <= 1, "Members I1: a change starts from no joint membership");
+        assert!(membership.get_joint_config().len() <= 1, "Members I1: a change never starts from a joint membership");
         match change {
             MemberChange::AddLearner(node) if membership.get_node(&node.0).is_some() => Ok(()),
             MemberChange::AddLearner(node) => {

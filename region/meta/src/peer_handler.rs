@@ -22,9 +22,9 @@ use std::time::Duration;
 /// Error text when the log has no space for entries or a snapshot.
 const NO_SPACE: &str = "its metadata log has no room: free some space on its disk";
 /// Error text for a leader that resends a snapshot too soon.
-const STILL_WRITING: &str = "it still writes the snapshot that came before";
+const STILL_WRITING: &str = "it is still writing the previous snapshot";
 /// Error text for a candidate whose log ends below this node's vote floor.
-const BELOW_VOTE_FLOOR: &str = "it waits for the metadata that it had, which this candidate does not hold";
+const BELOW_VOTE_FLOOR: &str = "it is recovering log entries that this candidate does not have";
 /// Maximum bytes of conflicting values in one response. A write whose conflict does not fit gets `Unavailable`.
 const CONFLICT_BYTES_MAX: usize = FRAME_BYTES_MAX / 2;
 /// While entries or a snapshot are written, openraft responds to nothing and the leader sends no heartbeats.
@@ -124,7 +124,7 @@ async fn receive_chunk(parts: &HandleParts, chunk: &RequestChunk) -> Result<Peer
         return Ok(PeerResponse::ChunkAck);
     };
     match PeerRequest::decode(&whole) {
-        Ok(PeerRequest::Chunk(_)) => Err(failed(parts.node, "a piece holds pieces")),
+        Ok(PeerRequest::Chunk(_)) => Err(failed(parts.node, "a chunked request contains another chunk")),
         Ok(request) => Box::pin(handle_request(parts, request)).await,
         Err(error) => Err(failed(parts.node, error)),
     }
@@ -179,7 +179,7 @@ async fn write(parts: &HandleParts, batch: WriteBatch) -> Vec<WriteOutcome> {
             bytes += actual.value.len();
             if bytes > CONFLICT_BYTES_MAX {
                 let reason =
-                    "nothing was written: a condition did not hold, and what stands there is too large to send";
+                    "nothing was written: a condition did not hold, and the conflicting value is too large to send";
                 *outcome = WriteOutcome::Completed(MetaResponse::Unavailable { reason: reason.to_owned() });
             }
         }

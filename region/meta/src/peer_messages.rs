@@ -178,16 +178,16 @@ fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, PeerCodecError> {
     if bytes.len() > PEER_MESSAGE_BYTES_MAX {
         return Err(PeerCodecError::TooLarge { bytes: bytes.len() });
     }
-    let (checked, crc) = bytes.split_last_chunk::<CRC_LEN>().ok_or_else(|| damaged("it is cut"))?;
+    let (checked, crc) = bytes.split_last_chunk::<CRC_LEN>().ok_or_else(|| damaged("it is truncated"))?;
     if crc32c::crc32c(checked) != u32::from_le_bytes(*crc) {
-        return Err(damaged("its checksum does not fit"));
+        return Err(damaged("checksum mismatch"));
     }
     let (format, body) = checked.split_first().ok_or_else(|| damaged("it is empty"))?;
     if *format != FORMAT {
         return Err(PeerCodecError::Format { format: *format });
     }
     let (message, rest) = postcard::take_from_bytes(body).map_err(|error| damaged(&error.to_string()))?;
-    if rest.is_empty() { Ok(message) } else { Err(damaged("there are bytes behind its end")) }
+    if rest.is_empty() { Ok(message) } else { Err(damaged("it has trailing bytes")) }
 }
 
 #[cfg(test)]

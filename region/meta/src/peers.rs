@@ -138,7 +138,7 @@ impl PeerConnection {
     }
 
     fn unexpected_response<E: std::error::Error>(&self) -> CallError<E> {
-        self.unreachable("its answer belongs to another request")
+        self.unreachable("unexpected response type")
     }
 
     fn unreachable<E: std::error::Error>(&self, reason: &str) -> CallError<E> {

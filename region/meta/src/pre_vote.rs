@@ -30,7 +30,7 @@ pub(crate) async fn run(parts: Arc<HandleParts>) {
     let mut reached = parts.connectivity.subscribe();
     while reached.changed().await.is_ok() {
         if timeout(LEASE, wins_pre_vote(&parts)).await == Ok(true) {
-            tracing::info!(node = parts.node.0, "most voters say that the leader is gone: standing for election");
+            tracing::info!(node = parts.node.0, "a majority saw the leader exit: starting an election");
             // An error means that Raft has stopped, which its metrics report.
             let _ = parts.raft.trigger().elect().await;
         }

@@ -176,7 +176,7 @@ impl ReadIndexer {
         match self.leader_tracker.call(leader, PeerRequest::ReadIndex).await {
             Ok(PeerResponse::ReadIndex(read_index)) => Ok(read_index),
             Ok(PeerResponse::NotLeader) => Err(ReadIndexError::NotLeader),
-            Ok(_) => Err(ReadIndexError::Unavailable(format!("node {leader} answered something else"))),
+            Ok(_) => Err(ReadIndexError::Unavailable(format!("node {leader} sent an unexpected response"))),
             Err(error) => Err(ReadIndexError::Unavailable(error.to_string())),
         }
     }
@@ -189,7 +189,7 @@ impl ReadIndexer {
         tokio::select! {
             biased;
             waited = wait.applied_index_at_least(index, "a read is current") => {
-                let lags = || format!("this node has not applied what the leader has within {APPLY_WAIT_MAX:?}");
+                let lags = || format!("this node has not caught up with the leader within {APPLY_WAIT_MAX:?}");
                 waited.map(|_| read_index).map_err(|_| ReadIndexError::Unavailable(lags()))
             }
             Ok(_) = behind.wait_for(|behind| *behind), if self.leader_tracker.leader() != LeaderAt::Local => Err(ReadIndexError::Behind),

@@ -161,7 +161,7 @@ impl RoleTask {
             self.connectivity.mark_unchanged();
             let recheck = self.publish();
             if std::mem::take(&mut self.campaign_now) && self.is_silent_for(LEASE).await {
-                tracing::info!(node = self.node.0, "the leader's process is gone: standing for election");
+                tracing::info!(node = self.node.0, "the leader's process has exited: starting an election");
                 // An error means that Raft has stopped, which its metrics report.
                 let _ = self.raft.trigger().elect().await;
             }
@@ -191,7 +191,7 @@ impl RoleTask {
     pub(crate) fn publish(&mut self) -> Option<Duration> {
         if self.has_vote_floor && !self.parts.vote_floor.is_active() {
             self.has_vote_floor = false;
-            tracing::info!(node = self.node.0, "the metadata node has again what it had lost");
+            tracing::info!(node = self.node.0, "the metadata node has recovered its lost log entries");
         }
         let known = leadership_of(&self.raft.server_metrics().borrow(), self.node);
         let status = self.evaluate(known);
@@ -210,7 +210,7 @@ impl RoleTask {
         self.role.send_if_modified(|known| {
             let before = std::mem::replace(known, now);
             if before != now {
-                tracing::info!(node = self.node.0, %before, %now, "the metadata node's standing changed");
+                tracing::info!(node = self.node.0, %before, %now, "Raft role changed");
             }
             before != now
         });

@@ -127,7 +127,7 @@ impl Draft {
     }
 
     fn end(&mut self) -> Result<(), IoFailure> {
-        assert!(self.written == self.state_end, "Snapshots I1: a draft is whole before it gets the name");
+        assert!(self.written == self.state_end, "Snapshots I1: a draft is complete before it is renamed");
         self.append(&self.crc.to_le_bytes())?;
         self.file.set_len(self.written).map_err(|source| self.write_error(source))
     }

@@ -282,7 +282,7 @@ impl WriteQueueParts {
             }
             Err(error) if !error.sent => Batch { requests: sent.into_requests(), waiters },
             Ok(_) => {
-                fail_all(waiters, &format!("the outcome is unknown: node {leader} answered something else"));
+                fail_all(waiters, &format!("the outcome is unknown: node {leader} sent an unexpected response"));
                 Batch::empty()
             }
             Err(error) => {
@@ -363,7 +363,7 @@ impl Batch {
 }
 
 fn complete_each(waiters: Vec<Waiter>, outcomes: impl ExactSizeIterator<Item = WriteOutcome>) {
-    assert!(outcomes.len() == waiters.len(), "WriteQueue I1: each write gets its own answer");
+    assert!(outcomes.len() == waiters.len(), "WriteQueue I1: each write gets its own response");
     waiters.into_iter().zip(outcomes).for_each(|(waiter, outcome)| drop(waiter.outcome.send(outcome)));
 }
 

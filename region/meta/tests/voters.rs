@@ -102,7 +102,7 @@ async fn a_restarted_voter_that_is_still_unreachable_deposes_no_leader() {
         let (mut own, mut asked) =
             (cluster.node(moved.0).leadership(), cluster.network.sent_by_unreachable.subscribe());
         tokio::select! {
-            known = own.wait_for(|known| known.term > before.term) => panic!("it stood: {:?}", *known.unwrap()),
+            known = own.wait_for(|known| known.term > before.term) => panic!("it campaigned: {:?}", *known.unwrap()),
             // This many probes take several election timeouts.
             _ = asked.wait_for(|asked| *asked >= 100) => (),
         }

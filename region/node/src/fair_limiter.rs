@@ -66,7 +66,9 @@ impl<T> FairLimiter<T> {
     /// Completes a request; unknown ids are ignored.
     pub(crate) fn complete(&mut self, id: RequestId) {
         let Some((class, cost, _)) = self.in_flight.remove(&id) else { return };
-        let Some(sum) = self.by_class.get_mut(&class) else { panic!("Gate I3: what is under way is in the sums") };
+        let Some(sum) = self.by_class.get_mut(&class) else {
+            panic!("FairLimiter I3: every request in flight is counted")
+        };
         *sum -= cost;
         self.cost -= cost;
         if *sum == 0 {
@@ -135,7 +137,7 @@ mod tests {
         let mut limiter = FairLimiter::new(4, 1, WAIT_MAX);
         let mut in_flight = admit(&mut limiter, NOISY, 0..500);
         assert_eq!(in_flight, [0, 1, 2, 3]);
-        assert_eq!(admit(&mut limiter, HEAVY, 1_000..1_500), [1_000], "Gate I1");
+        assert_eq!(admit(&mut limiter, HEAVY, 1_000..1_500), [1_000], "FairLimiter I1");
         limiter.complete(id(1_000));
         for answered in 0..400 {
             limiter.complete(id(in_flight[answered]));
@@ -151,7 +153,7 @@ mod tests {
         admit(&mut limiter, NOISY, 0..5);
         let mut started = Vec::new();
         while let Some(at) = limiter.next_deadline() {
-            assert!(at <= Mono(0) + WAIT_MAX, "Gate I2");
+            assert!(at <= Mono(0) + WAIT_MAX, "FairLimiter I2");
             started.extend(limiter.on_deadline(at));
         }
         assert_eq!(started, [2, 3, 4]);

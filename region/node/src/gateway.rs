@@ -219,7 +219,7 @@ impl Gateway {
                 | RegionFrame::Entry { link, .. }
                 | RegionFrame::AckSync { link, .. },
             ) => {
-                reject_link(&from, *link, "nobody receives on this link any more; open it again", out);
+                reject_link(&from, *link, "this link has no receiver any more; open it again", out);
             }
             (None, _) => (),
         }

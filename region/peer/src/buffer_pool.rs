@@ -45,7 +45,7 @@ impl BufferPool {
 
     /// Adds a buffer to the pool by its empty tail.
     pub(crate) fn put(&mut self, end: BytesMut, size: usize) {
-        debug_assert!(end.is_empty(), "what is in it would be lost");
+        debug_assert!(end.is_empty(), "buffered bytes would be lost");
         self.used.push_back((end, size));
         self.bytes += size;
         while self.bytes > POOL_BYTES_MAX

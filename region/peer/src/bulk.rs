@@ -26,7 +26,7 @@ pub(crate) struct BulkReader {
     peer: Arc<PeerState>,
     reader: FrameReader,
     flow: TrafficMeter,
-    #[expect(dead_code, reason = "I1: holding it is its use")]
+    #[expect(dead_code, reason = "I1: held as a lock guard")]
     read_guard: OwnedMutexGuard<()>,
 }
 
@@ -99,7 +99,7 @@ impl BulkReader {
                     tracing::warn!(node = self.node.0, reason = rejection_reason(&body), "peer: node left");
                     return StopReason::Closed;
                 }
-                Ok(_) => return StopReason::Rejected("only frames belong on bulk".to_owned()),
+                Ok(_) => return StopReason::Rejected("only data frames are allowed on a bulk connection".to_owned()),
                 Err(ReadError::Protocol(reason)) => return StopReason::Rejected(reason),
                 Err(ReadError::Closed | ReadError::Socket(_)) => return StopReason::Closed,
             }

@@ -93,15 +93,18 @@ impl PeerLimits {
         let frame = self.frame_bytes_max;
         let rules = [
             ((1..=16 << 20).contains(&frame), "a frame has 1 byte to 16 MiB"),
-            (self.queue_bytes_max > 0, "the bound of queues is above 0"),
+            (self.queue_bytes_max > 0, "queue_bytes_max is above 0"),
             (self.inbound_bytes_max >= frame, "inbound_bytes_max holds one frame"),
             (self.control_inbound_bytes_max >= frame, "control_inbound_bytes_max holds one frame"),
             (self.inbound_bytes_max <= 1 << 30, "inbound_bytes_max is at most 1 GiB"),
             (self.control_inbound_bytes_max <= 1 << 30, "control_inbound_bytes_max is at most 1 GiB"),
-            (self.handshakes_max > 0 && self.single_calls_max > 0 && self.nodes_max > 0, "somebody may connect"),
+            (
+                self.handshakes_max > 0 && self.single_calls_max > 0 && self.nodes_max > 0,
+                "connection limits are above 0",
+            ),
             (self.calls_max > 0 && self.inbound_calls_max > 0, "at least one call is allowed"),
-            (self.ping_interval > Duration::ZERO, "pings have a pace"),
-            (self.ping_interval < self.silence_max, "pings come more often than silence_max"),
+            (self.ping_interval > Duration::ZERO, "ping_interval is above 0"),
+            (self.ping_interval < self.silence_max, "ping_interval is below silence_max"),
             (self.backoff_min <= Duration::from_millis(250), "backoff_min is at most 250 ms"),
             (self.backoff_max <= Duration::from_secs(1), "backoff_max is at most 1 s"),
         ];

@@ -112,7 +112,7 @@ async fn connect_any(
             }
             Some(Ok((Ok(Err(failure)), _))) => failure.explain(shared),
             Some(Ok((Err(_elapsed), _))) => timed_out(),
-            Some(Err(error)) => DialError::new(format!("the attempt itself failed: {error}")),
+            Some(Err(error)) => DialError::new(format!("the connect task failed: {error}")),
         };
         if !best_error.refused && !best_error.untrusted {
             best_error = error;
@@ -136,7 +136,7 @@ impl HandshakeError {
                 untrusted: false,
                 reason: format!("no connection ({error}): is the node running?"),
             },
-            Self::Tls(error) => DialError::new(format!("TLS cannot begin: {error}")),
+            Self::Tls(error) => DialError::new(format!("cannot start TLS: {error}")),
             Self::Socket(error) => DialError::from_socket(&error, shared),
         }
     }
@@ -170,7 +170,7 @@ async fn exchange_hellos(
     let HandshakeResponse { clear, hello } = welcome;
     if clear {
         if !opening.clear {
-            return Err(DialError::new("the other node wants to go on in clear, which was not offered".to_owned()));
+            return Err(DialError::new("the other node selected plaintext, which was not offered".to_owned()));
         }
         reader.socket().switch_to_plaintext();
     }
@@ -240,10 +240,10 @@ pub(crate) fn explain(error: &io::Error, shared: &Shared) -> String {
             | AlertDescription::DecryptError,
         )) => format!("the other side refused this node's certificate of region {region}; {remedy}"),
         Some(rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol)) => {
-            "the other side is no node-to-node port: correct the address".to_owned()
+            "the other side is not a node-to-node port: correct the address".to_owned()
         }
         Some(error) => format!("TLS failed: {error}"),
-        None => format!("the connection was lost while it opened ({error})"),
+        None => format!("the connection was lost during the handshake ({error})"),
     }
 }
 

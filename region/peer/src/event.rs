@@ -41,7 +41,7 @@ pub enum FrameKind {
 
 /// Holds part of a sender's inbound byte budget until dropped.
 #[derive(Debug)]
-pub struct FramePermit(#[expect(dead_code, reason = "dropping it is its use")] pub(crate) OwnedSemaphorePermit);
+pub struct FramePermit(#[expect(dead_code, reason = "held until dropped")] pub(crate) OwnedSemaphorePermit);
 
 /// A frame's payload as one or more chunks, written in sequence without copying.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -98,13 +98,13 @@ pub trait CallHandler: Send + Sync + 'static {
 pub enum CallError {
     #[error("there is no connection to the node")]
     Down,
-    #[error("too many calls to the node wait for answers")]
+    #[error("too many in-flight calls to the node")]
     Full,
     #[error("the call has {size} bytes, more than the {max} allowed")]
     TooLarge { size: usize, max: u32 },
     #[error("no answer within {0:?}")]
     Timeout(Duration),
-    #[error("the connection ended before the answer came")]
+    #[error("the connection closed before the response arrived")]
     Lost,
     /// The other node responded with an error.
     #[error("{0}")]

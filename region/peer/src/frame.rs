@@ -80,7 +80,7 @@ impl Header {
     /// # Errors
     /// When the header is truncated or its kind is unknown.
     pub(crate) fn decode(mut frame: Bytes) -> Result<(Self, Bytes), String> {
-        let truncated = |_| "a frame ends inside its head".to_owned();
+        let truncated = |_| "a frame ends inside its header".to_owned();
         let kind = frame.try_get_u8().map_err(truncated)?;
         let mut number = || frame.try_get_u64().map_err(truncated);
         let head = match kind {

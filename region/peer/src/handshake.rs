@@ -96,7 +96,7 @@ pub(crate) async fn read_request(reader: &mut FrameReader) -> Result<HandshakeRe
         (Header::Handshake, body) if body.len() <= HANDSHAKE_BYTES_MAX => {
             parse_request(&body).map_err(ReadError::Protocol)
         }
-        _ => Err(ReadError::Protocol("a connection begins with an opening".to_owned())),
+        _ => Err(ReadError::Protocol("the first frame must be a handshake request".to_owned())),
     }
 }
 
@@ -108,7 +108,7 @@ fn parse_request(body: &Bytes) -> Result<HandshakeRequest, String> {
         #[serde(default)]
         hello: serde_json::Value,
     }
-    let damaged = |error: serde_json::Error| format!("the opening cannot be read: {error}");
+    let damaged = |error: serde_json::Error| format!("cannot parse the handshake request: {error}");
     let Version { version, hello } = serde_json::from_slice(body).map_err(damaged)?;
     if version != VERSION {
         // Both nodes log this message.
@@ -131,7 +131,7 @@ pub(crate) async fn read_response(reader: &mut FrameReader) -> Result<HandshakeR
         (Header::Accepted, body) if body.len() <= HANDSHAKE_BYTES_MAX => serde_json::from_slice(&body)
             .map_err(|error| ReadError::Protocol(format!("the hello of the other node cannot be read: {error}"))),
         (Header::Rejected, body) => Err(ReadError::Protocol(rejection_reason(&body))),
-        _ => Err(ReadError::Protocol("the other node does not answer the opening".to_owned())),
+        _ => Err(ReadError::Protocol("the other node did not send a handshake response".to_owned())),
     }
 }
 
@@ -157,15 +157,15 @@ pub(crate) fn validate_hello(own: &Hello, other: &Hello, expected: Option<u64>) 
         && expected != other.cookie
     {
         return Err(format!(
-            "node {} joined with cookie {expected:016x} and {} shows {:016x}: a number belongs to one disk; start it with \
-             the disk of node {}, or with an empty one to join as a new node",
+            "node {} joined with cookie {expected:016x} and {} shows {:016x}: a node id belongs to one disk; start \
+             it with the disk of node {}, or with an empty one to join as a new node",
             node.0, other.address, other.cookie, node.0
         ));
     }
     if own.node == Some(node) && own.cookie != other.cookie {
         return Err(format!(
-            "{} and {} both call themselves node {}: a number belongs to one disk; empty the disk of the one that did not \
-             join with it",
+            "{} and {} both call themselves node {}: a node id belongs to one disk; empty the disk of the one that \
+             did not join with it",
             own.address, other.address, node.0
         ));
     }

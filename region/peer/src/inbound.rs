@@ -59,7 +59,7 @@ pub(crate) async fn serve(
             }
             return;
         }
-        Err(_) => return shared.log_rejection(from, "it did not say who it is in time"),
+        Err(_) => return shared.log_rejection(from, "the handshake timed out"),
     };
     drop(handshake_permit);
     match (admitted.request.lane, admitted.request.hello.node) {
@@ -67,7 +67,7 @@ pub(crate) async fn serve(
         (ConnectionKind::Control, Some(node)) => control(&shared, node, admitted).await,
         (ConnectionKind::Bulk, Some(node)) => bulk(&shared, node, admitted).await,
         (ConnectionKind::Control | ConnectionKind::Bulk, None) => {
-            let reason = "a node that has not joined may only ask: it needs a number first";
+            let reason = "a node that has not joined may only make single calls: it needs a node id first";
             reject(&shared, admitted.reader, from, reason).await;
         }
     }
@@ -76,7 +76,7 @@ pub(crate) async fn serve(
 /// Runs the TLS and node handshakes. An error includes the reader if the reason can still be sent to the peer.
 async fn admit(shared: &Shared, tcp: TcpStream, from: SocketAddr) -> Result<Admitted, (String, Option<FrameReader>)> {
     let end =
-        TlsSide::server(Arc::clone(&shared.server)).map_err(|error| (format!("TLS cannot begin: {error}"), None))?;
+        TlsSide::server(Arc::clone(&shared.server)).map_err(|error| (format!("cannot start TLS: {error}"), None))?;
     let socket = Socket::open(tcp, end, BUFFER_LIMITS).await;
     let socket = socket.map_err(|error| (explain(&error, shared), None))?;
     let mut reader = FrameReader::new(socket, shared.limits.frame_bytes_max);
@@ -84,7 +84,7 @@ async fn admit(shared: &Shared, tcp: TcpStream, from: SocketAddr) -> Result<Admi
         Ok(request) => request,
         Err(ReadError::Protocol(reason)) => return Err((reason, Some(reader))),
         Err(ReadError::Socket(error)) => return Err((explain(&error, shared), None)),
-        Err(ReadError::Closed) => return Err(("it left before it said who it is".to_owned(), None)),
+        Err(ReadError::Closed) => return Err(("the peer closed the connection during the handshake".to_owned(), None)),
     };
     let checked = shared.validate_hello(&request.hello);
     match checked.and_then(|()| handshake::check_target(&shared.hello(), request.to)) {
@@ -115,17 +115,17 @@ struct InboundControl<'a> {
 async fn control(shared: &Arc<Shared>, node: NodeId, admitted: Admitted) {
     let Admitted { mut reader, request, from } = admitted;
     let Some(peer) = shared.peer(node) else {
-        return reject(shared, reader, from, "this node knows too many others: nodes_max is reached").await;
+        return reject(shared, reader, from, "too many peer nodes: nodes_max is reached").await;
     };
     let order = (request.hello.incarnation, request.session);
     let Some(mut stop) = peer.open_session(order, request.hello.cookie, &request.hello.address) else {
-        let reason = format!("node {} has a newer connection here: this one, or its process, is an old one", node.0);
+        let reason = format!("node {} has a newer connection here: this connection or its process is stale", node.0);
         return reject(shared, reader, from, &reason).await;
     };
     let new_conn = InboundControl { shared, node, peer };
     let reason = tokio::select! {
         reason = new_conn.serve_control(&mut reader) => reason,
-        _ = stop.changed() => Some(format!("node {} opened a newer connection, or may no longer be here", node.0)),
+        _ = stop.changed() => Some(format!("node {} opened a newer connection, or is no longer admitted", node.0)),
     };
     new_conn.peer.close_session(order);
     if let Some(reason) = reason {
@@ -163,7 +163,7 @@ async fn serve_bulk(
 ) -> Option<(FrameReader, String)> {
     let read_guard = peer.bulk.read_lock().await; // PeerState I2
     if plaintext && !reader.switch_to_plaintext() {
-        return Some((reader, "it sent more before it was welcomed".to_owned()));
+        return Some((reader, "the peer sent data before the handshake was accepted".to_owned()));
     }
     if !send_accept(shared, &reader, plaintext).await {
         return None;
@@ -216,7 +216,7 @@ impl InboundControl<'_> {
                             });
                         }
                         None => {
-                            let busy = Bytes::from_static(b"too many calls are being answered: come again");
+                            let busy = Bytes::from_static(b"too many calls in progress: retry later");
                             let _ = outbox.push(Header::Failed(id), busy.into());
                         }
                     }
@@ -228,7 +228,7 @@ impl InboundControl<'_> {
                 | Header::Pong(_)
                 | Header::Response(_)
                 | Header::Failed(_) => {
-                    return Some("this frame does not belong on a connection that its sender dialled".to_owned());
+                    return Some("unexpected frame kind on an inbound control connection".to_owned());
                 }
             }
         }
@@ -245,7 +245,7 @@ impl InboundControl<'_> {
 async fn serve_single_call(shared: &Shared, admitted: Admitted) {
     let Admitted { mut reader, request, from } = admitted;
     let Ok(_permit) = Arc::clone(&shared.inbound_single_calls).try_acquire_owned() else {
-        return reject(shared, reader, from, "too many nodes are asking: come again").await;
+        return reject(shared, reader, from, "too many single-call connections: retry later").await;
     };
     let exchange = async {
         if !send_accept(shared, &reader, false).await {

@@ -169,7 +169,7 @@ impl Link {
         let current = lock(&self.state.current).take();
         if let Some(current) = current {
             current.close();
-            self.emit_down(Disconnect::other("the node is no longer of this region"));
+            self.emit_down(Disconnect::other("the node is no longer a member of this region"));
         }
     }
 
@@ -257,7 +257,7 @@ impl Link {
             }
             disconnect = ping_loop(&self.shared, node, &current) => disconnect,
             _ = self.address.changed() => Disconnect::other("its address changed"),
-            _ = self.hello.changed() => Disconnect::other("this node says other things of itself now"),
+            _ = self.hello.changed() => Disconnect::other("this node's hello changed"),
         };
         lock(&self.state.current).take();
         current.close();
@@ -328,7 +328,7 @@ async fn read_control(
             }
             Header::Rejected => return Disconnect::other(rejection_reason(&body)),
             Header::Handshake | Header::Accepted | Header::Ping(_) | Header::Call(_) | Header::Data(_) => {
-                return Disconnect::other("the other node sent what belongs on a connection that it dials");
+                return Disconnect::other("the other node sent an unexpected frame kind on the control connection");
             }
         }
         shared.record_activity(state.node, &state.peer);
@@ -339,7 +339,7 @@ async fn read_control(
 async fn read_bulk(mut reader: FrameReader) -> Disconnect {
     match reader.next().await {
         Ok((Header::Rejected, body)) => Disconnect::other(rejection_reason(&body)),
-        Ok(_) => Disconnect::other("the other node sent something on a connection that it only reads"),
+        Ok(_) => Disconnect::other("the other node sent data on the one-way bulk connection"),
         Err(end) => end.into(),
     }
 }

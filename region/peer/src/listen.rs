@@ -28,12 +28,12 @@ pub(crate) async fn run(shared: Arc<Shared>, listener: TcpListener) {
                     exhausted = false;
                     match Arc::clone(&handshakes).try_acquire_owned() {
                         Ok(permit) => drop(connections.spawn(inbound::serve(Arc::clone(&shared), tcp, from, permit))),
-                        Err(_) => shared.log_rejection(from, "too many connections have not said who they are"),
+                        Err(_) => shared.log_rejection(from, "too many pending handshakes"),
                     }
                 }
                 Err(error) => {
                     if !std::mem::replace(&mut exhausted, true) {
-                        tracing::warn!(%error, "peer: no connection can be accepted; trying on");
+                        tracing::warn!(%error, "peer: cannot accept connections; retrying");
                     }
                     tokio::time::sleep(EXHAUSTED_PAUSE).await;
                 }

@@ -40,6 +40,6 @@ impl OwnerThread {
 
 impl fmt::Debug for OwnerThread {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Near").field("has_time", &self.is_available()).finish_non_exhaustive()
+        f.debug_struct("OwnerThread").field("has_time", &self.is_available()).finish_non_exhaustive()
     }
 }

@@ -136,11 +136,11 @@ async fn calls_are_bounded_on_both_sides_and_end_at_their_deadline() {
     assert_eq!(fourth, Err(CallError::Full));
     assert!(matches!(first, Ok(_) | Err(CallError::Timeout(_))));
     assert_eq!(second, Ok(Bytes::from_static(b"x")));
-    assert!(matches!(third, Err(CallError::Failed(reason)) if reason.contains("come again")));
+    assert!(matches!(third, Err(CallError::Failed(reason)) if reason.contains("retry later")));
 }
 
 #[tokio::test]
-async fn unconsumed_bulk_frames_are_bounded_and_do_not_delay_calls() {
+async fn unconsumed_bulk_frames_are_bounded_and_delay_neither_calls_nor_cluster_frames() {
     let region = Region::new("eu");
     let bind = "127.0.0.1:0".parse().unwrap();
     let small = PeerLimits {

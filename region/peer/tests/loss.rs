@@ -101,7 +101,7 @@ async fn a_node_that_left_the_region_is_disconnected() {
     let (mut a, _b) = Region::new("eu").pair().await;
     a.dial(&[]);
     let (reason, refused) = a.until_down(2).await;
-    assert!(!refused && reason.contains("no longer of this region"), "{reason}");
+    assert!(!refused && reason.contains("no longer a member of this region"), "{reason}");
     assert_eq!(a.endpoint.status(), []);
     assert_eq!(a.endpoint.send(NodeId(2), FrameKind::Cluster, Bytes::new()), SendOutcome::Down);
 }

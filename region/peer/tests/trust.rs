@@ -22,7 +22,7 @@ async fn a_certificate_of_another_authority_is_refused_with_the_remedy() {
     let (reason, refused) = a.until_down(2).await;
     assert!(reason.contains("comes from another authority than that of region eu"), "{reason}");
     assert!(reason.contains("copy the directory of a member"), "{reason}");
-    assert!(!refused, "somebody is there");
+    assert!(!refused, "the port is open");
     let asked = b.endpoint.call_address(&a.address().to_string(), Bytes::new(), TIMEOUT).await;
     assert!(matches!(asked, Err(CallError::Unreachable { refused: false, untrusted: true, .. })), "{asked:?}");
 }

@@ -126,7 +126,7 @@ impl Acceptor {
 
     async fn tls_handshake(&self, tcp: TcpStream, tls: &ServerTls) -> Result<AcceptedConn, Rejection> {
         let end =
-            TlsSide::server(tls.config()).map_err(|error| Rejection::new(format!("TLS cannot begin: {error}")))?;
+            TlsSide::server(tls.config()).map_err(|error| Rejection::new(format!("cannot start TLS: {error}")))?;
         let mut reader = Socket::secure(tcp, end, BUFFER_LIMITS).map_err(connection_lost)?;
         match reader.handshake(BUFFER_LIMITS.read_bytes_max, &self.handshake_permits).await {
             Ok(()) => {

@@ -155,7 +155,7 @@ impl Shared {
         if wall_ms.saturating_sub(told_ms) >= WARN_INTERVAL_MS {
             self.warned_ms.store(wall_ms, Ordering::Relaxed);
             tracing::warn!(
-                "the audit log cannot be written as fast as it grows: changes go to this log meanwhile, refusals are \
+                "the audit log queue is full: changes go to this log meanwhile, refusals are \
                  only counted ({DROPPED}); is the disk slow?"
             );
         }
@@ -216,8 +216,8 @@ impl Sink {
         let written = (self.append)(line);
         match &written {
             Err(error) if !self.is_broken => tracing::error!(
-                "the audit log {} cannot be written: {error}; the server goes on. Changes go to this log until it can \
-                 be, refusals are only counted ({DROPPED}): make room, or set [audit] folder",
+                "the audit log {} cannot be written: {error}; the server keeps running. Until it recovers, changes \
+                 go to this log and refusals are only counted ({DROPPED}): free disk space, or set [audit] folder",
                 self.name
             ),
             Ok(()) if self.is_broken => tracing::info!("the audit log {} is written again", self.name),

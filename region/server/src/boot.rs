@@ -218,7 +218,7 @@ impl Server {
             let _ = done.send(());
         });
         if waiter.is_ok() && finished.recv_timeout(Duration::from_secs(8)).is_err() {
-            tracing::warn!("topics did not close within 8 s; ending all the same: nothing answered is lost");
+            tracing::warn!("topics did not close within 8 s; exiting anyway: no acknowledged data is lost");
         }
         self.last_spans.wait();
         drop(self.meta);

@@ -96,7 +96,7 @@ impl Certificates {
             "`meridian identity renew --region {name} --out {}` makes a new one, which the region's other nodes need too",
             dir.display()
         );
-        let expiry = ExpiryWarning::new("region", "the certificate by which nodes and regions know each other", remedy);
+        let expiry = ExpiryWarning::new("region", "the region certificate", remedy);
         let files = FileWatcher::new(Identity::files(&dir).into());
         self.region = Some(RegionCertificate { identity, name, dir, files, expiry });
     }
@@ -136,7 +136,7 @@ impl Certificates {
 
 impl ExpiryWarning {
     fn report(&mut self, ends_s: u64, now_s: u64, metrics: &ServerMetrics) {
-        let help = "When the certificate ends, in Unix time.";
+        let help = "Expiry time of the certificate, in Unix time.";
         metrics.gauge("meridian_certificate_end_seconds", help, &[("certificate", self.certificate)], ends_s as f64);
         if let Some(warning) = self.due(ends_s, now_s) {
             tracing::warn!("{warning}");
@@ -161,7 +161,7 @@ impl ListenerCertificate {
         let mut warnings = Vec::new();
         let tls = ServerTls::load(options, &mut warnings)?;
         let remedy = "put a new one in its place, it is used without a restart".to_owned();
-        let expiry = ExpiryWarning::new("client-port", "the certificate of the ports for TLS", remedy);
+        let expiry = ExpiryWarning::new("client-port", "the certificate of the TLS ports", remedy);
         let ports = Self { tls, expiry, host };
         ports.warn(warnings);
         Ok(ports)

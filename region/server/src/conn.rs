@@ -131,5 +131,5 @@ async fn close_timeout(write_buffer: &WriteBuffer) -> io::Result<()> {
 }
 
 fn peer_not_reading() -> io::Error {
-    io::Error::other("the peer does not take what it is sent")
+    io::Error::other("the peer is not reading")
 }

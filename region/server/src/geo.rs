@@ -60,7 +60,7 @@ impl GeoHandle {
             Err(refused) if refused.frame.is_non_persistent() => return Err(refused.frame),
             Err(refused) if refused.kind == SendErrorKind::Overflow => {
                 // The other side notices the gap and asks for what is missing.
-                tracing::debug!("a frame to region {to} is dropped: too much waits for it");
+                tracing::debug!("a frame to region {to} is dropped: its send queue is full");
             }
             Ok(_) | Err(_) => (),
         }
@@ -129,7 +129,7 @@ pub(crate) async fn forward_events(mut events: mpsc::Receiver<QuicEvent>, node: 
                 let repairs = repairs.entry(region.clone()).or_insert(0_u32);
                 *repairs += 1;
                 let labels = [("remote_cluster", region.as_str())];
-                let help = "Connections to the region that were made anew because nothing moved.";
+                let help = "Connections to the region that were reopened because they stalled.";
                 metrics.counter("meridian_replication_connection_repairs_total", help, &labels, f64::from(*repairs));
                 continue;
             }

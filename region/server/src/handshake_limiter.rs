@@ -88,9 +88,13 @@ impl HandshakeLimiter {
         let (number, evicted) = (pending.last_number, Arc::new(Notify::new()));
         pending.by_number.insert(number, (address, Arc::clone(&evicted)));
         pending.by_address.entry(address).or_default().insert(number);
-        assert!(pending.by_number.len() <= self.limits.total_max, "Entrance I1: {} guests", pending.by_number.len());
+        assert!(
+            pending.by_number.len() <= self.limits.total_max,
+            "HandshakeLimiter I1: {} connections",
+            pending.by_number.len()
+        );
         let same = pending.by_address.get(&address).map_or(0, BTreeSet::len);
-        assert!(same <= self.limits.per_address_max, "Entrance I2: {same} guests from {address}");
+        assert!(same <= self.limits.per_address_max, "HandshakeLimiter I2: {same} connections from {address}");
         drop(pending);
         UnauthenticatedConn { limiter: Arc::clone(self), number, evicted }
     }
@@ -100,7 +104,7 @@ impl HandshakeLimiter {
             listener = self.listener,
             newest = %address,
             evictions,
-            "too many connections that have not said who they are ({} allowed, {} from one address): closing the oldest",
+            "too many unauthenticated connections ({} allowed, {} from one address): closing the oldest",
             self.limits.total_max,
             self.limits.per_address_max
         );
@@ -145,7 +149,7 @@ mod tests {
         let other = entrance.admit(address(1));
         let flood: Vec<UnauthenticatedConn> = (0..10_000).map(|_| entrance.admit(address(2))).collect();
         let left = flood.iter().filter(|conn| is_evicted(conn)).count();
-        assert_eq!(left, 10_000 - 3, "Entrance I2");
+        assert_eq!(left, 10_000 - 3, "HandshakeLimiter I2");
         assert!(!is_evicted(&other) && !is_evicted(flood.last().unwrap()));
     }
 
@@ -154,7 +158,7 @@ mod tests {
         let entrance = limiter(4, 3);
         let flood: Vec<UnauthenticatedConn> = (0..6).map(|n| entrance.admit(address(n))).collect();
         let gone: Vec<bool> = flood.iter().map(is_evicted).collect();
-        assert_eq!(gone, [true, true, false, false, false, false], "Entrance I1");
+        assert_eq!(gone, [true, true, false, false, false, false], "HandshakeLimiter I1");
     }
 
     #[test]
@@ -168,6 +172,6 @@ mod tests {
         assert_eq!(notified.as_mut().poll(&mut Context::from_waker(Waker::noop())), Poll::Pending);
         drop(rest);
         let pending = entrance.pending.lock().unwrap();
-        assert!(pending.by_number.is_empty() && pending.by_address.is_empty(), "nothing is kept of who has gone");
+        assert!(pending.by_number.is_empty() && pending.by_address.is_empty(), "closed connections leave no state");
     }
 }

@@ -134,7 +134,7 @@ async fn serve_connection(
     pending: UnauthenticatedConn,
 ) {
     if let Err(error) = sessions::enable_keepalive(&stream) {
-        tracing::debug!("an HTTP client that dies may not be noticed: {error}");
+        tracing::debug!("cannot enable TCP keepalive for an HTTP client: {error}");
     }
     let Ok(local) = stream.local_addr() else { return };
     let Some(AcceptedConn { reader, tls, tls_common_name }) = acceptor.accept(stream, from).await else { return };
@@ -257,10 +257,10 @@ async fn render(admin_response: HttpResponse, metrics: &ServerMetrics, encoding:
     let Some(body) = metrics.body(admin_response.body, encoding).await else {
         return error_response(
             StatusCode::SERVICE_UNAVAILABLE,
-            "too many are reading the metrics: try again in a moment",
+            "too many concurrent metrics requests: try again in a moment",
         );
     };
     response.body(body).unwrap_or_else(|_| {
-        error_response(StatusCode::INTERNAL_SERVER_ERROR, "the answer holds a header that HTTP cannot carry")
+        error_response(StatusCode::INTERNAL_SERVER_ERROR, "the response contains an invalid HTTP header")
     })
 }

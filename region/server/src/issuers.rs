@@ -57,7 +57,7 @@ impl IssuerClient {
         let tls = match client_config(&options, &mut warnings) {
             Ok(tls) => Ok(tls),
             Err(_) if config.trust.is_none() && !config.rules.require_https => {
-                Err("nobody vouches for it: set openIDTokenIssuerTrustCertsFilePath".to_owned())
+                Err("no trusted CA is configured: set openIDTokenIssuerTrustCertsFilePath".to_owned())
             }
             Err(error) => return Err(ConfigError::new("openIDTokenIssuerTrustCertsFilePath", error.to_string())),
         };
@@ -84,7 +84,7 @@ impl IssuerClient {
     async fn get(&self, url: &str, accept: &str) -> Result<Bytes, IssuerError> {
         let failed = |cause: String| IssuerError::Unreachable(format!("{url}: {cause}"));
         let request = Request::get(url).header(ACCEPT, accept).body(Bytes::new());
-        let request = request.map_err(|_| failed("this is no address".to_owned()))?;
+        let request = request.map_err(|_| failed("invalid URL".to_owned()))?;
         let response = self.http.send(request).await.map_err(|error| match error.kind() {
             ErrorKind::Timeout => {
                 failed(format!("no whole answer within {} ms", self.http.config().response_timeout.as_millis()))
@@ -96,7 +96,7 @@ impl IssuerClient {
             _ if status.is_success() => return Ok(response.into_body()),
             _ if status.is_redirection() => ", and redirects are not followed: write the address that it leads to",
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
-                ", but must serve this without a login: in Kubernetes, bind the cluster role \
+                ", but must serve this without authentication: in Kubernetes, bind the cluster role \
                  system:service-account-issuer-discovery to the group system:unauthenticated"
             }
             _ => "",
@@ -222,12 +222,12 @@ impl KeyRefresher {
         let cause = fetched.as_ref().map_or_else(ToString::to_string, |keys| format!("{} keys", keys.count()));
         let until = match health {
             IssuerHealth::Healthy => return tracing::info!("the issuer {} answers again: {cause}", self.issuer),
-            IssuerHealth::Stale => "those known so far stay good until they end",
-            IssuerHealth::NoKeys => "nobody can log in with its tokens until it answers",
+            IssuerHealth::Stale => "the cached keys stay valid until they expire",
+            IssuerHealth::NoKeys => "its tokens are rejected until it responds",
         };
         tracing::warn!(
-            "the keys of the issuer {} cannot be fetched: {cause}; {until}. Look at openIDAllowedTokenIssuers, at \
-             openIDTokenIssuerTrustCertsFilePath, and at the way from here to there",
+            "the keys of the issuer {} cannot be fetched: {cause}; {until}. Check openIDAllowedTokenIssuers, \
+             openIDTokenIssuerTrustCertsFilePath and the network path to the issuer",
             self.issuer
         );
     }

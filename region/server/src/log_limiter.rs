@@ -53,7 +53,11 @@ mod tests {
         let address = |last: u8| IpAddr::from([10, 0, 0, last]);
         assert_eq!(limiter.should_log(start, address(1), "no TLS"), Some(0));
         assert_eq!(limiter.should_log(start, address(1), "no TLS"), None);
-        assert_eq!(limiter.should_log(start, address(1), "an unknown authority"), Some(1), "the next mistake is news");
+        assert_eq!(
+            limiter.should_log(start, address(1), "an unknown authority"),
+            Some(1),
+            "a different reason is logged"
+        );
         assert_eq!(limiter.should_log(start, address(2), "no TLS"), Some(0));
         let flood = (3..=250).filter(|last| limiter.should_log(start, address(*last), "no TLS").is_some()).count();
         assert_eq!(flood, LINES_MAX - 3);

@@ -111,7 +111,7 @@ impl ServerMetrics {
     /// Renders a response body. The metrics page gets these metrics appended and `encoding` applied. `None`: too many scrapes.
     pub(crate) async fn body(&self, answer: HttpBody, encoding: Encoding) -> Option<Body> {
         match answer {
-            HttpBody::Compressed(_) => unreachable!("an answer is unpacked before it is rendered"),
+            HttpBody::Compressed(_) => unreachable!("a response is unpacked before it is rendered"),
             HttpBody::Whole(bytes) => Some(Body::from(bytes)),
             HttpBody::Metrics(page) => self.scrapes.body(page, self.process.clone(), self.text(), encoding),
             HttpBody::Report(report) => {
@@ -161,6 +161,6 @@ mod tests {
         for index in 0..2 * LABELS_MAX {
             metrics.gauge("meridian_a", "Help.", &[("n", &index.to_string())], 1.0);
         }
-        assert_eq!(metrics.text().lines().count(), 2 + LABELS_MAX, "ShellNumbers I1");
+        assert_eq!(metrics.text().lines().count(), 2 + LABELS_MAX, "ServerMetrics I1");
     }
 }

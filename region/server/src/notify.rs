@@ -39,7 +39,7 @@ fn notify(message: &str) {
     let Some(name) = std::env::var_os("NOTIFY_SOCKET").filter(|name| !name.is_empty()) else { return };
     if let Err(error) = send(&name, message) {
         let name = name.display();
-        tracing::warn!("the service manager cannot be told how the server stands (NOTIFY_SOCKET={name}): {error}");
+        tracing::warn!("cannot notify the service manager (NOTIFY_SOCKET={name}): {error}");
     }
 }
 

@@ -167,8 +167,8 @@ impl Exporter {
         self.update_metrics();
         if !std::mem::replace(&mut self.is_failing, true) {
             tracing::warn!(
-                "the collector {} takes no spans: {}. They are dropped meanwhile, and no message waits for that; look at \
-                 [tracing] endpoint, which is one for OTLP over HTTP, and at the collector",
+                "the collector {} takes no spans: {}. Spans are dropped meanwhile, and messages are not delayed; \
+                 check the collector, and that [tracing] endpoint is its OTLP/HTTP endpoint",
                 self.collector.name(),
                 error.reason
             );
@@ -178,12 +178,12 @@ impl Exporter {
     fn update_metrics(&self) {
         self.metrics.counter(
             "meridian_spans_exported_total",
-            "Spans that the collector took.",
+            "Spans accepted by the collector.",
             &[],
             self.exported as f64,
         );
         for (reason, count) in [("queue", self.overflowed.load(Ordering::Relaxed)), ("collector", self.rejected)] {
-            let help = "Spans that found the queue full, or that the collector did not take.";
+            let help = "Spans dropped because the queue was full or the collector did not accept them.";
             self.metrics.counter("meridian_spans_dropped_total", help, &[("reason", reason)], count as f64);
         }
     }

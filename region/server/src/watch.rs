@@ -28,7 +28,7 @@ fn apply_node_change(address_book: &AddressBook, me: LocalNode, key: &str, value
     let node = match Key::parse(key) {
         Some(Key::Node(node)) => node,
         Some(Key::Alive(node)) if value.is_none() => {
-            return tracing::info!("node {} is given up: the others take its topics over", node.0);
+            return tracing::info!("node {} is declared dead: the other nodes take over its topics", node.0);
         }
         _ => return,
     };
@@ -101,7 +101,7 @@ pub(crate) async fn watch(
             }
             // In a graceful shutdown, the node thread exits before the metadata store.
             Err(_) if node.is_gone() => return,
-            Err(reason) => stop::storage_failed("the view of the metadata ended", &reason),
+            Err(reason) => stop::storage_failed("the metadata watch ended", &reason),
         }
     }
 }

@@ -43,7 +43,7 @@ pub fn start(config: &ServerConfig) -> io::Result<()> {
     Ok(())
 }
 
-#[expect(clippy::disallowed_methods, reason = "it waits for nothing: to beat in time is all that it does")]
+#[expect(clippy::disallowed_methods, reason = "a dedicated thread that only sends periodic heartbeats")]
 fn send_heartbeats(mut child: Child, every: Duration) {
     let Some(mut pipe) = child.stdin.take() else { return };
     while pipe.write_all(&[0]).is_ok() {

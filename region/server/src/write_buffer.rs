@@ -92,7 +92,7 @@ impl WriteBuffer {
     /// Takes all queued data. The writer calls it after writing what it took before.
     pub(crate) fn take(&self) -> VecDeque<Outgoing> {
         let mut state = self.state();
-        assert!(state.socket.is_none(), "Outlet I2: the node writes to this socket");
+        assert!(state.socket.is_none(), "WriteBuffer I2: the node writes to this socket");
         (state.bytes, state.tls_pending, state.is_slow) = (0, false, false);
         let taken = std::mem::take(&mut state.queue);
         state.writing = !taken.is_empty();

@@ -41,9 +41,9 @@ async fn a_socket_is_not_lent_while_the_writer_holds_bytes() {
     let (near, _far) = pair().await;
     let outlet = write_buffer();
     assert_eq!(outlet.push_all([one(1)].into_iter()), 0);
-    assert!(!outlet.lend(&near), "Outlet I2: a byte waits");
+    assert!(!outlet.lend(&near), "WriteBuffer I2: a byte waits");
     assert_eq!(outlet.take().len(), 1);
-    assert!(!outlet.lend(&near), "Outlet I2: the writer has not come back");
+    assert!(!outlet.lend(&near), "WriteBuffer I2: the writer has not come back");
     assert!(outlet.take().is_empty() && outlet.lend(&near));
     assert_eq!(outlet.push_all([one(1)].into_iter()), 1);
 }
@@ -54,7 +54,7 @@ async fn large_data_is_queued_and_not_overtaken() {
     let outlet = write_buffer();
     assert!(outlet.lend(&near));
     assert_eq!(outlet.push_all([one(1 << 20)].into_iter()), 0);
-    assert_eq!(outlet.push_all([one(1)].into_iter()), 0, "Outlet I2");
+    assert_eq!(outlet.push_all([one(1)].into_iter()), 0, "WriteBuffer I2");
     outlet.reclaim();
     assert_eq!(outlet.take().len(), 2);
 }
@@ -72,7 +72,7 @@ async fn a_stalled_peer_never_blocks_and_is_aborted_beyond_the_limit() {
     let _ = outlet.push_all([one(QUEUED_BYTES_MAX as usize - (16 << 10))].into_iter());
     assert!(!outlet.is_aborted());
     let _ = outlet.push_all([one(16 << 10), one(1)].into_iter());
-    assert!(outlet.is_aborted(), "Outlet I1");
+    assert!(outlet.is_aborted(), "WriteBuffer I1");
 }
 
 #[tokio::test]
@@ -86,9 +86,9 @@ async fn under_tls_a_record_that_is_half_sent_is_the_writers_and_nothing_overtak
         let receipt = Outgoing::One(Bytes::from(pushed.to_be_bytes().repeat(2500)));
         assert_eq!(outlet.push_all([receipt].into_iter()), 10_000, "it is sealed, if not sent");
     }
-    assert_eq!(outlet.push_all([one(4)].into_iter()), 0, "Outlet I2: the session holds something");
+    assert_eq!(outlet.push_all([one(4)].into_iter()), 0, "WriteBuffer I2: the session holds something");
     outlet.reclaim();
-    assert!(!outlet.lend(near), "Outlet I2");
+    assert!(!outlet.lend(near), "WriteBuffer I2");
     let writing = async {
         near.write(&mut VecDeque::new()).await.unwrap();
         let waiting = outlet.take();

@@ -178,7 +178,7 @@ impl CertFile {
         }
         if label.ends_with("PRIVATE KEY") {
             let der = decode(body).ok_or(DAMAGED)?;
-            self.keys.push(PrivateKeyDer::try_from(der).map_err(|_| "is no key of a kind that is known here")?);
+            self.keys.push(PrivateKeyDer::try_from(der).map_err(|_| "is not a supported kind of key")?);
         }
         if label == "X509 CRL" {
             self.has_damaged_crl |= !decode(body).is_some_and(|der| self.revoked.add(&der));
@@ -278,9 +278,9 @@ fn unreadable(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::NotFound => "there is no such file".to_owned(),
         io::ErrorKind::PermissionDenied => {
-            "this process may not read it: give the file (and its folders) to the user that runs it".to_owned()
+            "this process may not read it: give the file (and its directories) to the user that runs it".to_owned()
         }
-        io::ErrorKind::IsADirectory => "it is a folder: name a file".to_owned(),
+        io::ErrorKind::IsADirectory => "it is a directory: name a file".to_owned(),
         _ => format!("it cannot be read: {error}"),
     }
 }

@@ -67,8 +67,8 @@ pub fn client_config(
 fn system_trust(provider: &CryptoProvider) -> Result<TrustStore, FileError> {
     let found = rustls_native_certs::load_native_certs();
     if found.certs.is_empty() {
-        let cause = "this machine has no list of authorities: install its package ca-certificates, or name the file of the \
-                     server's authority";
+        let cause = "this machine has no system trust store: install the package ca-certificates, or name the server's CA \
+             file";
         return Err(FileError::new(Path::new("/etc/ssl/certs"), cause));
     }
     Ok(TrustStore::of(found.certs, provider))

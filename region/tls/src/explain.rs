@@ -25,15 +25,15 @@ pub(crate) enum Unusable {
 pub fn explain_server(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            "nobody whom this client trusts vouches for the server's certificate: name the file of the authority that issued it"
+            "the server's certificate is signed by an unknown CA: name the file of the authority that issued it"
                 .to_owned()
         }
         Error::InvalidCertificate(CertificateError::NotValidForNameContext { expected, presented }) => {
             let host = expected.to_str();
             match names(presented).as_str() {
                 "" => format!(
-                    "the server's certificate names no host (it has no subject alternative name), so not {host} either: \
-                     it has to be made anew with one"
+                    "the server's certificate names no host (it has no subject alternative name), so not {host} \
+                     either: it has to be reissued with one"
                 ),
                 names => format!("the server's certificate is for {names} and not for {host}: connect by a name that it has"),
             }
@@ -55,7 +55,7 @@ pub fn explain_server(error: &Error) -> String {
             "the server says that this client's certificate is revoked: ask for a new one".to_owned()
         }
         Error::AlertReceived(AlertDescription::CertificateExpired) => {
-            "the server says that this client's certificate has ended".to_owned()
+            "the server says that this client's certificate has expired".to_owned()
         }
         other => certificate_or(other, "the server's certificate"),
     }
@@ -68,10 +68,10 @@ pub fn explain_client(error: &Error) -> String {
             "it does not speak TLS: this port is for pulsar+ssl:// and https://, the plain ones are others".to_owned()
         }
         Error::NoCertificatesPresented => {
-            "it brought no certificate, and tlsRequireTrustedClientCertOnConnect demands one".to_owned()
+            "it presented no certificate, and tlsRequireTrustedClientCertOnConnect demands one".to_owned()
         }
         Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            "nobody in tlsTrustCertsFilePath vouches for its certificate".to_owned()
+            "its certificate is not signed by a CA in tlsTrustCertsFilePath".to_owned()
         }
         Error::AlertReceived(
             AlertDescription::UnknownCA | AlertDescription::BadCertificate | AlertDescription::CertificateUnknown,
@@ -79,7 +79,7 @@ pub fn explain_client(error: &Error) -> String {
               name that the certificate has"
             .to_owned(),
         Error::AlertReceived(AlertDescription::CertificateExpired) => {
-            "it says that this server's certificate has ended, or that it is not valid yet".to_owned()
+            "it says that this server's certificate has expired, or that it is not valid yet".to_owned()
         }
         Error::PeerIncompatible(_) => {
             "it has no version or cipher suite in common with this server, which speaks TLS 1.2 and 1.3".to_owned()
@@ -91,7 +91,7 @@ pub fn explain_client(error: &Error) -> String {
 fn certificate_or(error: &Error, subject: &str) -> String {
     match error {
         Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
-            format!("{subject} ended on {}", date(not_after.as_secs()))
+            format!("{subject} expired on {}", date(not_after.as_secs()))
         }
         Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
             format!("{subject} is valid from {} only: is the clock right?", date(not_before.as_secs()))
@@ -100,7 +100,7 @@ fn certificate_or(error: &Error, subject: &str) -> String {
             format!("{subject} was issued for another purpose (extended key usage)")
         }
         Error::InvalidCertificate(CertificateError::BadEncoding) => {
-            format!("{subject} is of an old or unusual form: it has to be made anew as X.509 version 3")
+            format!("{subject} is of an old or unusual form: it has to be reissued as X.509 version 3")
         }
         Error::InvalidCertificate(CertificateError::Revoked) => {
             format!("{subject} or an intermediate is in a revocation list of the trust file: issue a new certificate")

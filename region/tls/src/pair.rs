@@ -90,7 +90,7 @@ pub(crate) fn validity_warning(file: &Path, validity: Validity, now_s: u64) -> O
     let name = file.display();
     if validity.not_after_s < now_s {
         let ended = date(validity.not_after_s);
-        Some(format!("{name}: the certificate ended on {ended}, clients refuse it: put a new one in its place"))
+        Some(format!("{name}: the certificate expired on {ended}, clients refuse it: put a new one in its place"))
     } else if validity.not_before_s > now_s {
         let begins = date(validity.not_before_s);
         Some(format!(

@@ -63,7 +63,7 @@ pub fn ensure_certificates(dir: &Path, names: &BTreeSet<String>) -> Result<Gener
 }
 
 fn generate_ca(trust: &Path, key_path: &Path) -> Result<(), FileError> {
-    let failed = |error: rcgen::Error| FileError::new(trust, format!("it cannot be made: {error}"));
+    let failed = |error: rcgen::Error| FileError::new(trust, format!("it cannot be generated: {error}"));
     let key = KeyPair::generate().map_err(failed)?;
     // A suffix distinguishes two such CAs in one trust store.
     let number: String = key.public_key_raw().iter().rev().take(4).map(|byte| format!("{byte:02x}")).collect();
@@ -88,7 +88,7 @@ fn issue_server_certificate(
     ca: &CertificateDer<'_>,
     names: &BTreeSet<String>,
 ) -> Result<(), FileError> {
-    let failed = |error: rcgen::Error| FileError::new(&own.server, format!("it cannot be made: {error}"));
+    let failed = |error: rcgen::Error| FileError::new(&own.server, format!("it cannot be generated: {error}"));
     let wrong_key = || {
         let name = own.trust.display();
         let cause = format!(

@@ -60,7 +60,7 @@ impl ProtocolSettings {
             _ => None,
         };
         self.versions = pick(names, known, ignored).ok_or_else(|| {
-            format!("none of {} is spoken here: use TLSv1.2 and TLSv1.3, or leave the setting out", names.join(", "))
+            format!("none of {} is supported: use TLSv1.2 and TLSv1.3, or leave the setting out", names.join(", "))
         })?;
         Ok(())
     }
@@ -77,7 +77,7 @@ impl ProtocolSettings {
         self.suites = pick(names, known, ignored).ok_or_else(|| {
             let all: Vec<&str> = SUITES.iter().map(|(_, iana, _)| *iana).collect();
             format!(
-                "none of {} is spoken here: use some of {}, or leave the setting out",
+                "none of {} is supported: use some of {}, or leave the setting out",
                 names.join(", "),
                 all.join(", ")
             )
@@ -133,7 +133,7 @@ mod tests {
         rules.set_versions(&names(&["TLSv1.2"]), &mut ignored).unwrap();
         assert_eq!(rules.versions(), [&rustls::version::TLS12]);
         let refused = rules.set_versions(&names(&["TLSv1"]), &mut ignored).unwrap_err();
-        assert_eq!(refused, "none of TLSv1 is spoken here: use TLSv1.2 and TLSv1.3, or leave the setting out");
+        assert_eq!(refused, "none of TLSv1 is supported: use TLSv1.2 and TLSv1.3, or leave the setting out");
         rules.set_versions(&[], &mut ignored).unwrap();
         assert_eq!(rules.versions().len(), 2, "all");
     }
@@ -151,6 +151,6 @@ mod tests {
         assert_eq!(offered, expected);
         assert_eq!(ignored, ["TLS_RSA_WITH_AES_128_CBC_SHA"]);
         let refused = rules.set_suites(&names(&["RC4"]), &mut ignored).unwrap_err();
-        assert!(refused.starts_with("none of RC4 is spoken here: use some of TLS_AES_128_GCM_SHA256, "), "{refused}");
+        assert!(refused.starts_with("none of RC4 is supported: use some of TLS_AES_128_GCM_SHA256, "), "{refused}");
     }
 }

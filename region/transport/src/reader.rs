@@ -198,7 +198,7 @@ impl SocketReader {
     fn fill(&mut self) -> io::Result<()> {
         let room = self.staged_bytes_max.saturating_sub(self.staged.len());
         if room == 0 {
-            return Err(invalid(rustls::Error::General("what it says in its handshake has no end".to_owned())));
+            return Err(invalid(rustls::Error::General("the handshake exceeds the size limit".to_owned())));
         }
         match self.socket.tcp.try_read(&mut self.staged.room(room)[..room]).and_then(nonzero_read) {
             Ok(read) => {
@@ -216,7 +216,7 @@ impl SocketReader {
 
 /// Maps a zero-byte read, which means EOF, to an error.
 fn nonzero_read(read: usize) -> io::Result<usize> {
-    if read == 0 { Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it ended without a word")) } else { Ok(read) }
+    if read == 0 { Err(io::Error::new(io::ErrorKind::UnexpectedEof, "connection closed by peer")) } else { Ok(read) }
 }
 
 #[cfg(test)]

@@ -183,7 +183,7 @@ async fn a_handshake_without_end_is_refused_at_its_bound() {
         }
     };
     let error = tokio::join!(opening, speaking).0.unwrap_err();
-    assert!(error.to_string().contains("no end"), "{error}");
+    assert!(error.to_string().contains("exceeds the size limit"), "{error}");
 }
 
 #[tokio::test]

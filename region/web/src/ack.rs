@@ -35,8 +35,9 @@ impl AckParams {
         let body = strip_bom(body);
         if matches!(body.trim_ascii_start().first(), Some(b'{' | b'[' | b'"')) {
             for named in serde_json::Deserializer::from_slice(body).into_iter::<MessageIds>() {
-                let MessageIds(ids) = named
-                    .map_err(|error| WebError::bad_request(format!("the body is no JSON of message ids: {error}")))?;
+                let MessageIds(ids) = named.map_err(|error| {
+                    WebError::bad_request(format!("the body is not valid JSON with message ids: {error}"))
+                })?;
                 ids.into_iter().try_for_each(|id| self.add(id))?;
             }
         } else {
@@ -64,7 +65,7 @@ fn too_many() -> String {
 }
 
 fn id_of(text: &str) -> Result<MessageId, String> {
-    let id = MessageId::parse(text).ok_or_else(|| format!("'{}' is no message id that was sent", shorten(text)))?;
+    let id = MessageId::parse(text).ok_or_else(|| format!("'{}' is not a valid message id", shorten(text)))?;
     if id.has_unknown_batch_size() {
         return Err(format!("'{}' {UNKNOWN_BATCH_ERROR}", shorten(text)));
     }

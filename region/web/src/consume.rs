@@ -69,7 +69,7 @@ impl ConsumerSpec {
         let begins_with_one = matches!(self.start, StartAt::Position(_) | StartAt::After(_));
         if topics.len() > 1 && begins_with_one {
             let text = format!(
-                "a message id names a place in one partition, and topic {} has {}: read one of them",
+                "a message id names a position in one partition, and topic {} has {}: read one of them",
                 topics[0].partitioned(),
                 topics.len()
             );

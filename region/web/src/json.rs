@@ -144,5 +144,5 @@ pub(crate) fn line_of(message: &Message, format: PayloadFormat, topic: Option<&s
         chunk: message.raw.as_deref().and_then(|raw| raw.chunk.as_ref()),
         error: message.raw.as_deref().and_then(|raw| raw.error.as_deref()),
     };
-    serde_json::to_string(&line).expect("web: texts and numbers make JSON")
+    serde_json::to_string(&line).expect("web: strings and numbers always serialize")
 }

@@ -109,7 +109,7 @@ impl ProducerMessage {
     /// When they are incomplete or invalid.
     pub(crate) fn encryption(&self) -> Result<PayloadEncryption, WebError> {
         let param = self.encryption_param.as_deref().unwrap_or_default();
-        let param = decode_base64(param).map_err(|_| WebError::bad_request("encryptionParam is no Base64"))?;
+        let param = decode_base64(param).map_err(|_| WebError::bad_request("encryptionParam is not valid Base64"))?;
         let word = self.compression_type.as_deref().unwrap_or("NONE");
         let by_number = word.parse::<i32>().ok().and_then(|number| CompressionType::try_from(number).ok());
         let compression = by_number.or_else(|| CompressionType::from_str_name(&word.to_ascii_uppercase()));

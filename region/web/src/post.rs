@@ -109,7 +109,7 @@ impl Handler for PostHandler {
             }
             ClientEvent::ProducerClosed { producer_id } => {
                 let lost = self.publisher.handle_lost(producer_id);
-                return self.fail_unknown(lost, WebError::new(503, "the topic is opened anew or served elsewhere"));
+                return self.fail_unknown(lost, WebError::new(503, "the topic was reloaded or has moved"));
             }
             ClientEvent::Rejected { code, text, .. } | ClientEvent::ConnectionError { code, text } => {
                 return self.abort((code, text).into());

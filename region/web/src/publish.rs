@@ -81,7 +81,8 @@ impl ProducerSpec {
         if let Some(text) = query.base64("encryptionKeys") {
             let keys = decode_base64(&text).ok().and_then(|json| serde_json::from_slice(&json).ok());
             let keys: BTreeMap<String, ClientKey> = keys.filter(|keys: &BTreeMap<_, _>| !keys.is_empty()).ok_or_else(|| {
-                let text = "encryptionKeys is no Base64 of {\"NAME\":{\"keyValue\":\"…\"}}: the server has no keys of its own";
+                let text = "encryptionKeys is not valid Base64 of {\"NAME\":{\"keyValue\":\"…\"}}: the server has no keys \
+                     of its own";
                 WebError::bad_request(text)
             })?;
             self.keys = keys.into_iter().map(|(name, key)| key.named(name)).collect::<Result<_, _>>()?;
@@ -102,7 +103,8 @@ struct ClientKey {
 impl ClientKey {
     fn named(self, name: String) -> Result<EncryptionKeys, WebError> {
         let value = decode_base64(&self.key_value);
-        let value = value.map_err(|_| WebError::bad_request("keyValue of an encryption key is no Base64"))?.into();
+        let value =
+            value.map_err(|_| WebError::bad_request("keyValue of an encryption key is not valid Base64"))?.into();
         let metadata = self.metadata.unwrap_or_default().into_iter().map(|(key, value)| KeyValue { key, value });
         Ok(EncryptionKeys { key: name, value, metadata: metadata.collect() })
     }

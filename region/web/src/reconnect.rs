@@ -72,7 +72,7 @@ mod tests {
         assert_eq!(
             (reconnects.next_deadline(), reconnects.take_due(start + RECONNECT_TIMEOUT)),
             (Some(start + RECONNECT_TIMEOUT), None),
-            "Moves I1"
+            "Reconnects I1"
         );
         reconnects.remove(3);
         assert_eq!((reconnects.is_lost(3), reconnects.next_deadline()), (false, None));

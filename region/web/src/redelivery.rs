@@ -30,7 +30,7 @@ impl RedeliveryTracker {
         }
         let (_, first) = self.by_time.pop_first()?;
         self.times.remove(&first);
-        assert!(self.times.len() <= TRACKED_MAX, "Returns I1: {} entries", self.times.len());
+        assert!(self.times.len() <= TRACKED_MAX, "RedeliveryTracker I1: {} entries", self.times.len());
         Some(first)
     }
 
@@ -80,6 +80,6 @@ mod tests {
         let early = (0..=TRACKED_MAX as i64).filter_map(|entry| {
             tracker.schedule((0, Position::new(LedgerId(1), entry)), Mono(u64::try_from(entry).unwrap()))
         });
-        assert_eq!(early.collect::<Vec<_>>(), [(0, Position::new(LedgerId(1), 0))], "Returns I1");
+        assert_eq!(early.collect::<Vec<_>>(), [(0, Position::new(LedgerId(1), 0))], "RedeliveryTracker I1");
     }
 }

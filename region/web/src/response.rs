@@ -24,7 +24,7 @@ impl JsonResponse {
     pub(crate) fn json(value: &impl Serialize) -> Self {
         match serde_json::to_string(value) {
             Ok(body) => Self { status: 200, headers: Vec::new(), body },
-            Err(error) => WebError::new(500, format!("the answer cannot be written as JSON: {error}")).into(),
+            Err(error) => WebError::new(500, format!("the response cannot be written as JSON: {error}")).into(),
         }
     }
 

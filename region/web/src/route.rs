@@ -201,10 +201,7 @@ fn topics<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<R
         (Verb::Post, []) => Ok(RequestParams::new(topic, Operation::Post(Box::new(PostParams::of(&query)?)))),
         (Verb::Post, ["partitions", partition]) => {
             let partition = partition.parse().map_err(|_| {
-                WebError::bad_request(format!(
-                    "'{}' is no number of a partition: they count from 0",
-                    shorten(partition)
-                ))
+                WebError::bad_request(format!("'{}' is not a partition number: they count from 0", shorten(partition)))
             })?;
             Ok(RequestParams {
                 target: Target::Topic(topic, Some(partition)),
@@ -223,7 +220,7 @@ fn topics<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<R
             Ok(RequestParams::new(topic, Operation::Ack(AckParams::new(subscription))))
         }
         (_, [] | ["partitions", _] | ["subscription", _] | ["subscription", _, "ack"]) => {
-            Err(WebError::new(405, format!("this path is not answered to that method: {TOPICS}")))
+            Err(WebError::new(405, format!("this method is not allowed on this path: {TOPICS}")))
         }
         _ => Err(WebError::new(404, format!("no such path: {TOPICS}"))),
     }

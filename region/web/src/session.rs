@@ -406,7 +406,7 @@ impl Session {
         let end = match outcome {
             Ok(Transition::Wait | Transition::Lost(_) | Transition::Open(_)) => return,
             Ok(Transition::Begin) => {
-                assert!(!self.accepted, "session I1: a client is let in once");
+                assert!(!self.accepted, "session I1: a client is accepted once");
                 self.accepted = true;
                 return fx.push(Effect::Begin);
             }

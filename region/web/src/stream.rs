@@ -167,6 +167,6 @@ impl Handler for StreamHandler {
     fn on_deadline(&mut self, now: Now, fx: &mut Effects<HandlerAction>) -> HandlerResult {
         self.watch.on_deadline(now.mono, fx);
         let is_over = self.end_at().is_some_and(|at| at <= now.mono);
-        Ok(if is_over { Transition::Done("nothing more is wanted, or comes") } else { Transition::Wait })
+        Ok(if is_over { Transition::Done("end of stream") } else { Transition::Wait })
     }
 }

@@ -115,7 +115,7 @@ impl UnpackedEntry {
             Some(Ok(size)) if (1..=BATCH_MESSAGES_MAX).contains(&size) => {
                 Rest::Batch { view: BatchView::new(plain.clone(), size), whole: plain, size, next: 0 }
             }
-            Some(_) => self.as_raw(payload, Some("it declares a batch of no such size".to_owned())),
+            Some(_) => self.as_raw(payload, Some("it declares an invalid batch size".to_owned())),
         }
     }
 

@@ -232,7 +232,7 @@ mod tests {
         assert_eq!(second.acked, one(2));
         assert!(!sender.is_confirmed());
         assert!(!sender.handle_reply(first.seq, false) && !sender.handle_reply(second.seq, false));
-        assert!(sender.is_confirmed() && sender.next_deadline().is_none(), "nobody wakes up for nothing");
+        assert!(sender.is_confirmed() && sender.next_deadline().is_none(), "an idle sender has no deadline");
     }
 
     #[test]
@@ -244,8 +244,8 @@ mod tests {
         assert_eq!(sender.next_deadline(), Some(late));
         assert!(sender.step(late).unwrap().wants_floors);
         assert!(!sender.handle_reply(2, false), "too late");
-        assert!(sender.step(late + REPLY_TIMEOUT).unwrap().wants_floors, "asked again");
-        assert!(!sender.handle_reply(3, true) && !sender.is_streaming(), "the answer to an earlier question");
+        assert!(sender.step(late + REPLY_TIMEOUT).unwrap().wants_floors, "probed again");
+        assert!(!sender.handle_reply(3, true) && !sender.is_streaming(), "the reply to an earlier probe");
         assert!(sender.handle_reply(4, true));
     }
 
@@ -267,7 +267,7 @@ mod tests {
         });
         assert!(
             !sender.is_streaming() && sender.next_deadline() == Some(START + REPLY_TIMEOUT),
-            "too much: it asks again later"
+            "overflow: it probes again later"
         );
     }
 

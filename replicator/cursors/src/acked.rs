@@ -284,7 +284,7 @@ mod tests {
             prop_assert_eq!(&one, &other);
             prop_assert_eq!(messages(&one), messages(&a).union(&messages(&b)).copied().collect());
             one.merge(&b);
-            prop_assert_eq!(one, other, "told twice");
+            prop_assert_eq!(one, other, "merging is idempotent");
         }
 
         #[test]

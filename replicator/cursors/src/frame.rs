@@ -13,15 +13,15 @@ const NAME_BYTES_MAX: usize = 4 << 10;
 /// Decoding error of a frame or checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    #[error("it ends too early")]
+    #[error("the frame is truncated")]
     Truncated,
-    #[error("{0} bytes follow it")]
+    #[error("the frame has {0} trailing bytes")]
     TrailingBytes(usize),
-    #[error("a number in it is out of its range")]
+    #[error("a number in the frame is out of range")]
     OutOfRange,
-    #[error("its format is unknown to this build")]
+    #[error("the frame format is unknown to this build")]
     UnknownFormat,
-    #[error("the name of its subscription is no text")]
+    #[error("the subscription name is not UTF-8 or is too long")]
     InvalidName,
 }
 

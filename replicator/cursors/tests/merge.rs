@@ -272,7 +272,7 @@ impl World {
                     replica.epoch_state = epoch_state.started_at(replica.mark_delete(), &replica.index);
                     self.cursors[to].start_epoch(self.now, replica.epoch_state.clone(), replica);
                 }
-                SyncAction::InboxFull => panic!("so little finds room"),
+                SyncAction::InboxFull => panic!("the inbox cannot be full in this test"),
             },
         }
         self.apply_ready(to);
@@ -341,7 +341,7 @@ impl World {
     /// Delivers all entries and frames without loss until the regions converge.
     fn settle(&mut self) {
         for round in 0.. {
-            assert!(round < 1_000, "they never come to rest");
+            assert!(round < 1_000, "the regions do not converge");
             for (from, to) in (0..REGIONS).flat_map(|a| (0..REGIONS).map(move |b| (a, b))).filter(|(a, b)| a != b) {
                 (0..self.replicas[from].log.len()).for_each(|_| self.forward(from, to));
             }

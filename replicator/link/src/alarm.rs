@@ -36,42 +36,42 @@ impl fmt::Display for LinkAlarm {
         match self {
             Self::RemoteLostAcked { acked, watermark } => write!(
                 f,
-                "the remote copy acknowledged up to {acked} but now holds {}; sending the rest again",
+                "the remote replica acknowledged up to {acked} but now holds {}; resending the rest",
                 describe_watermark(watermark)
             ),
             Self::Halted { acked, watermark, trimmed_up_to } => write!(
                 f,
-                "the remote copy acknowledged up to {acked} but now holds {}, and entries up to {trimmed_up_to} are \
-                 trimmed here; replication of the topic is halted: restore the remote copy, or delete it there and \
-                 create it again: it then gets what is retained",
+                "the remote replica acknowledged up to {acked} but now holds {}, and entries up to {trimmed_up_to} \
+                 are trimmed here; replication of the topic is halted: restore the remote replica, or delete it \
+                 there and create it again: it then gets what is retained",
                 describe_watermark(watermark)
             ),
             Self::RemoteReplaced { was, now, watermark } => write!(
                 f,
-                "the remote copy {was} was replaced by {now}, which holds {}; sending it the rest",
+                "the remote replica {was} was replaced by {now}, which holds {}; sending it the rest",
                 describe_watermark(watermark)
             ),
             Self::HistoryMissing { watermark, trimmed_up_to } => write!(
                 f,
-                "the remote copy holds {} and will lack what is trimmed here up to {trimmed_up_to}",
+                "the remote replica holds {} and will lack what is trimmed here up to {trimmed_up_to}",
                 describe_watermark(watermark)
             ),
             Self::BackfillTrimmed { watermark, trimmed_up_to } => write!(
                 f,
-                "the remote copy holds up to {watermark} and entries up to {trimmed_up_to} are trimmed here: it waits until \
-                 the region that published them is back"
+                "the remote replica holds up to {watermark} and entries up to {trimmed_up_to} are trimmed here: it \
+                 waits until the region that published them is back"
             ),
             Self::OriginBehind { resumed_after, watermark } => write!(
                 f,
-                "the remote copy holds entry {watermark}, which this log does not have: this region runs on an older copy \
-                 of its disk. Everything after {resumed_after} is sent and may arrive twice; read the lost entries in the \
-                 remote region"
+                "the remote replica holds entry {watermark}, which this log does not have: this region runs on an \
+                 older copy of its disk. Everything after {resumed_after} is sent and may arrive twice; read the \
+                 lost entries in the remote region"
             ),
             Self::Refused { reason } => write!(f, "the remote region refuses the topic: {reason}"),
             Self::Stalled { unacked_bytes } => {
-                write!(f, "no progress with {unacked_bytes} bytes unacknowledged; opening the link anew")
+                write!(f, "no progress with {unacked_bytes} bytes unacknowledged; reopening the link")
             }
-            Self::ProtocolViolation { rule } => write!(f, "the remote broke a rule of the link: {rule}"),
+            Self::ProtocolViolation { rule } => write!(f, "the remote violated the link protocol: {rule}"),
         }
     }
 }

@@ -114,7 +114,11 @@ impl LinkReceiver {
         data: &EntryData,
         fx: &mut Effects<ReceiverEffect>,
     ) -> EntryAction {
-        assert!(self.storing.is_none(), "LinkReceiver I1: {:?} was judged and its end never told", self.storing);
+        assert!(
+            self.storing.is_none(),
+            "LinkReceiver I1: {:?} got Store and its outcome was never reported",
+            self.storing
+        );
         self.used = true;
         match self.check(tracker, previous, position) {
             EntryOrder::Duplicate => self.ack_duplicate(tracker, position, fx),
@@ -126,7 +130,7 @@ impl LinkReceiver {
 
     /// The last entry that got [`EntryAction::Store`] was handed to the log.
     pub fn handle_added(&mut self, tracker: &mut OriginTracker, position: Position, data: &EntryData) {
-        assert_eq!(self.storing.take(), Some(position), "LinkReceiver I1: only what was judged is added");
+        assert_eq!(self.storing.take(), Some(position), "LinkReceiver I1: only an entry that got Store is added");
         tracker.accept(Origin { region: self.region, position });
         self.pending.push_back((position, entry_cost(data)));
         self.pending_bytes += entry_cost(data);

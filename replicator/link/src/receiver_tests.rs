@@ -119,7 +119,7 @@ fn a_gap_requests_one_rewind_and_drops_entries_until_the_successor_arrives() {
     assert_eq!(fixture.frames(), [rewind(Some(at(0)))]);
     fixture.add(at(0), at(1));
     assert_eq!(fixture.entry(at(2), at(3), 10), EntryAction::Drop);
-    assert_eq!(fixture.frames(), [rewind(Some(at(1)))], "a new gap is asked about anew");
+    assert_eq!(fixture.frames(), [rewind(Some(at(1)))], "a new gap causes a new rewind");
 }
 
 #[test]
@@ -184,5 +184,5 @@ fn a_receiver_opened_by_a_dead_process_is_superseded_by_the_new_one() {
     let mut receiver = LinkReceiver::open(of(9), RegionId(1), 1, options, &OriginTracker::new(), &mut fx);
     assert!(receiver.is_superseded_by(of(1)) && !receiver.is_superseded_by(of(9)) && !receiver.is_superseded_by(1));
     receiver.mark_used();
-    assert!(!receiver.is_superseded_by(of(1)), "what is in use is not ended by a late frame");
+    assert!(!receiver.is_superseded_by(of(1)), "a late frame does not close a receiver in use");
 }

@@ -91,7 +91,7 @@ impl RelayRouter {
     pub fn handle_up(&mut self, region: RegionName, out: &mut Vec<RelayEffect>) {
         self.reset_neighbour(&region);
         self.routes.connect(region);
-        self.apply_route_changes("a shorter way was found", out);
+        self.apply_route_changes("a shorter route was found", out);
     }
 
     pub fn handle_down(&mut self, region: &RegionName, reason: &str, out: &mut Vec<RelayEffect>) {
@@ -114,7 +114,7 @@ impl RelayRouter {
             RegionFrame::Routes { routes } => {
                 self.received.remove(&from); // The neighbour may no longer relay through this region.
                 self.routes.handle_advertisement(&from, routes);
-                self.apply_route_changes("its way changed", out);
+                self.apply_route_changes("its route changed", out);
             }
             RegionFrame::Relay { from: source, to, hops, group, frame } => {
                 self.handle_relayed(&from, RelayHeader { source, to, hops, group }, *frame, out);

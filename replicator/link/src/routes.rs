@@ -124,10 +124,10 @@ mod tests {
         let mut routes = RouteTable::new(region("a"));
         routes.connect(region("c"));
         routes.handle_advertisement(&region("c"), vec![route("d e"), route("e")]);
-        assert_eq!((to(&routes, "e"), to(&routes, "d")), ("c e".to_owned(), String::new()), "d ends no way");
+        assert_eq!((to(&routes, "e"), to(&routes, "d")), ("c e".to_owned(), String::new()), "no route ends at d");
         routes.connect(region("b"));
         routes.handle_advertisement(&region("b"), vec![route("e")]);
-        assert_eq!(to(&routes, "e"), "c e", "an equal way is no reason to change");
+        assert_eq!(to(&routes, "e"), "c e", "an equally short route causes no change");
         routes.disconnect(&region("c"));
         assert_eq!((to(&routes, "e"), to(&routes, "c")), ("b e".to_owned(), String::new()));
         routes.connect(region("e"));
@@ -143,6 +143,6 @@ mod tests {
         assert_eq!(routes.best().len(), 1);
         assert!(!routes.reaches(&region("b"), &region("c")) && routes.reaches(&region("b"), &region("b")));
         routes.handle_advertisement(&region("x"), vec![route("c")]);
-        assert_eq!(routes.best().len(), 1, "who is not connected tells nothing");
+        assert_eq!(routes.best().len(), 1, "routes from an unconnected region are ignored");
     }
 }

@@ -105,21 +105,21 @@ impl Pair {
 
     /// Completes the oldest outstanding read with up to `count` entries.
     fn read(&mut self, count: usize) {
-        let PendingRead { id, from } = self.reads.pop_front().expect("a read is under way");
+        let PendingRead { id, from } = self.reads.pop_front().expect("a read is outstanding");
         let entries = (0..self.entries).map(entry).filter(|entry| entry.position >= from).take(count).collect();
         self.sender.handle_read(self.now, id, Ok(entries), &mut self.fx);
         self.take_effects();
     }
 
     fn fail_read(&mut self) {
-        let PendingRead { id, .. } = self.reads.pop_front().expect("a read is under way");
+        let PendingRead { id, .. } = self.reads.pop_front().expect("a read is outstanding");
         self.sender.handle_read(self.now, id, Err(ReadFailed), &mut self.fx);
         self.take_effects();
     }
 
     /// Delivers the next frame to the receiver.
     fn deliver_frame(&mut self) {
-        let frame = self.to_receiver.pop_front().expect("a frame is under way");
+        let frame = self.to_receiver.pop_front().expect("a frame is in flight");
         let mut fx = Effects::new();
         match frame {
             RegionFrame::Open { link, .. } => {
@@ -299,7 +299,7 @@ fn no_entry_is_skipped_when_a_read_completes_after_a_rewind() {
         let mut pair = Pair::new(6);
         pair.open();
         pair.read(3);
-        assert_eq!(pair.reads.len(), 1, "the next read is under way");
+        assert_eq!(pair.reads.len(), 1, "the next read is outstanding");
         pair.rejects = true;
         pair.deliver_frame();
         pair.rejects = false;

@@ -8,7 +8,7 @@ use world::{Disposition, Setup, World};
 
 fn fault_free_world(seed: u64, trim: bool) -> World {
     let setup = Setup { cut_one_in: 0, crash_one_in: 0, reject: 0, steps: 300, trim, ..Setup::cutting() };
-    World::run(seed, setup).expect("a calm run")
+    World::run(seed, setup).expect("a fault-free run")
 }
 
 fn forwarded(world: &World) -> Vec<Position> {
@@ -92,7 +92,7 @@ fn a_halted_link_resumes_once_the_replica_is_recreated() {
     world.remote.incarnation += 1;
     world.remote.starts_after = world.origin.view().trimmed_up_to;
     publish(&mut world);
-    world.heal().expect("the new copy gets what there is");
+    world.heal().expect("the new replica gets what is retained");
     assert!(world.alarms.iter().any(|a| matches!(a, LinkAlarm::HistoryMissing { .. })), "{:?}", world.alarms);
     let after = world.remote.starts_after;
     let expected: Vec<_> = forwarded(&world).into_iter().filter(|p| *p > after).collect();
@@ -142,7 +142,7 @@ fn a_new_replica_of_a_trimmed_log_gets_what_is_retained_and_an_alarm_names_the_r
         world.remote.starts_after = world.origin.view().trimmed_up_to;
         world.cursor_is_checked = false;
         publish(&mut world);
-        world.heal().expect("the new copy gets what there is");
+        world.heal().expect("the new replica gets what is retained");
         let trimmed_up_to = world.remote.starts_after;
         assert!(
             world.alarms.contains(&LinkAlarm::HistoryMissing { watermark: None, trimmed_up_to }),

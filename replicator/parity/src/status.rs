@@ -325,7 +325,7 @@ impl RemoteStatus {
             (false, _, _) if self.topics == 0 => (true, "nothing is replicated there".to_owned(), None),
             (_, false, None) => {
                 let advice = format!(
-                    "say where it is: meridian admin clusters update {name} --replicator-url quic://HOST:6660 \
+                    "set its address: meridian admin clusters update {name} --replicator-url quic://HOST:6660 \
                      --replicator-trust \"$(cat ca.pem)\""
                 );
                 (false, "no address is known".to_owned(), Some(advice))
@@ -338,8 +338,8 @@ impl RemoteStatus {
                 let why = reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
                 let state = format!("{since}{why}");
                 let advice = format!(
-                    "look whether region {name} runs, and whether {address} (UDP) can be reached from here and trusts this \
-                     region; what is published meanwhile waits in the log and follows by itself"
+                    "check that region {name} is running, is reachable at {address} (UDP) and trusts this region; \
+                     messages published meanwhile stay in the log and are replicated later"
                 );
                 (false, state, Some(advice))
             }

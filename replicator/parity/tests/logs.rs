@@ -112,14 +112,14 @@ fn check(logs: &mut [Log], piece: usize, mut meanwhile: impl FnMut(&mut [Log])) 
             return verdict.clone();
         }
         let asks = check.requests();
-        assert!(!asks.is_empty(), "without a verdict there is something to ask");
+        assert!(!asks.is_empty(), "a check without a result has requests");
         for ask in asks {
             let answer = logs[ask.region].digest(ask.request, piece);
             meanwhile(logs);
             check.handle_response(ask.region, Some(answer));
         }
     }
-    panic!("the check has no end");
+    panic!("the check does not terminate");
 }
 
 fn messages() -> impl Strategy<Value = Vec<(u8, Vec<u8>)>> {
@@ -217,7 +217,7 @@ proptest! {
                 prop_assert_eq!((difference.mismatch, difference.region), (fault, RegionId(3)));
                 prop_assert_eq!((difference.origin, difference.position), (origin.region, origin.position));
             }
-            None => prop_assert_eq!(proof.in_flight.get(&RegionId(3)), Some(&1), "the end of a copy is under way"),
+            None => prop_assert_eq!(proof.in_flight.get(&RegionId(3)), Some(&1), "the last entry counts as in flight"),
         }
     }
 

@@ -120,7 +120,7 @@ impl World {
                 }
                 MoveRequest::TakeOver { primary, .. } => settled(primary, present.term + 1, 0),
                 _ if present.home.as_ref().is_some_and(|primary| primary != at) => {
-                    return MoveResponse::Rejected("not its home".to_owned());
+                    return MoveResponse::Rejected("not the primary".to_owned());
                 }
                 MoveRequest::Leave { to, seconds, .. } => PrimaryRecord {
                     phase: PrimaryPhase::Leaving,
@@ -152,14 +152,14 @@ impl World {
             }
             self.step(by, &mut moving, |_| false);
         }
-        panic!("the move has no end: {moving:?}");
+        panic!("the move does not terminate: {moving:?}");
     }
 
     /// One round of requests; `loses` selects the responses that are lost.
     fn step(&mut self, by: &str, moving: &mut PrimaryMove, mut loses: impl FnMut(&MoveQuery) -> bool) {
         self.advance(moving.delay(self.now.mono) + Duration::from_millis(1));
         let asks = moving.requests();
-        assert!(!asks.is_empty(), "without an outcome there is something to ask: {moving:?}");
+        assert!(!asks.is_empty(), "a move without an outcome has requests: {moving:?}");
         for query in asks {
             let response = self.respond(by, &query);
             let response = if loses(&query) { MoveResponse::Unreachable("reset".to_owned()) } else { response };
@@ -259,7 +259,7 @@ fn unacked_messages_block_a_switchover_unless_redelivery_is_allowed() {
     let began = world.now.mono;
     let blocker = rejected(world.run("ann", plan(MoveKind::Switchover, "west")));
     assert_eq!(blocker, MoveBlocker::Unacked { primary: name("east"), unacked: 5, waits_for: vec!["t: 5".to_owned()] });
-    assert!(world.now.mono.since(began) < Duration::from_secs(2), "nobody waits longer than was said");
+    assert!(world.now.mono.since(began) < Duration::from_secs(2), "clients pause no longer than the limit");
     assert_eq!(world.region("east").record.home, Some(name("east")));
     let outcome = world.run("ann", MovePlan { redelivers: true, ..plan(MoveKind::Switchover, "west") });
     assert!(matches!(outcome, MoveOutcome::Moved { redelivered: 5, .. }), "{outcome:?}");

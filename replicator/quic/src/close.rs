@@ -35,7 +35,7 @@ pub(crate) fn explain(error: &ConnectionError, region: &RegionName, own_fingerpr
             explain_local_alert(u64::from(e.code), &e.reason, region)
         }
         ConnectionError::ConnectionClosed(e) if u64::from(e.error_code) == NO_APPLICATION_PROTOCOL => {
-            format!("what listens there is no Meridian region (region {region} expected)")
+            format!("the endpoint is not a Meridian region (region {region} expected)")
         }
         ConnectionError::ConnectionClosed(e) if ALERTS.contains(&u64::from(e.error_code)) => format!(
             "region {region} refused this region's certificate ({}): register this region there with replicatorTrust \
@@ -56,7 +56,7 @@ pub(crate) fn explain(error: &ConnectionError, region: &RegionName, own_fingerpr
 /// The handshake failed on this side: mostly, the certificate was not the expected one.
 fn explain_local_alert(code: u64, reason: &str, region: &RegionName) -> String {
     if code == NO_APPLICATION_PROTOCOL {
-        return format!("what listens there is no Meridian region (region {region} expected)");
+        return format!("the endpoint is not a Meridian region (region {region} expected)");
     }
     format!(
         "the certificate presented is not one of region {region} ({reason}): its CA must match the region's \

@@ -41,7 +41,7 @@ impl FromStr for Congestion {
         match text.to_ascii_lowercase().as_str() {
             "bbr" => Ok(Self::Bbr),
             "cubic" => Ok(Self::Cubic),
-            _ => Err(format!("'{text}' is no congestion control: use bbr or cubic")),
+            _ => Err(format!("'{text}' is not a congestion controller: use bbr or cubic")),
         }
     }
 }
@@ -106,11 +106,14 @@ impl QuicLimits {
     /// Validates the limits.
     pub(crate) fn check(&self) -> Result<(), OpenError> {
         let rules = [
-            ((1..=STREAMS_MAX).contains(&self.streams), "streams is from 1 to 256"),
-            (self.queue_bytes_max > 0 && self.inbound_bytes_max > 0, "the bounds of queues are above 0"),
-            (self.keep_alive < self.idle_timeout, "keep-alive is shorter than the idle timeout"),
-            (self.connection_window_bytes < 1 << 30, "windows are below 1 GiB"),
-            (self.stream_window_bytes <= self.connection_window_bytes, "a stream's window fits the connection's"),
+            ((1..=STREAMS_MAX).contains(&self.streams), "streams must be from 1 to 256"),
+            (self.queue_bytes_max > 0 && self.inbound_bytes_max > 0, "queue limits must be above 0"),
+            (self.keep_alive < self.idle_timeout, "keep-alive must be shorter than the idle timeout"),
+            (self.connection_window_bytes < 1 << 30, "windows must be below 1 GiB"),
+            (
+                self.stream_window_bytes <= self.connection_window_bytes,
+                "the stream window must not exceed the connection window",
+            ),
         ];
         match rules.into_iter().find(|(holds, _)| !holds) {
             Some((_, rule)) => Err(OpenError::Limits { rule }),
@@ -170,7 +173,7 @@ impl FromStr for PeerAddress {
             return Err(refuse("the port is not a number from 0 to 65535"));
         }
         if host.contains(':') && !host.starts_with('[') {
-            return Err(refuse("an IPv6 address stands in brackets"));
+            return Err(refuse("an IPv6 address must be in brackets"));
         }
         Ok(Self(text.to_owned()))
     }
@@ -207,7 +210,7 @@ mod tests {
             ("quic://a", "the port is missing"),
             ("quic://:1", "the host is missing"),
             ("quic://a:70000", "the port is not a number from 0 to 65535"),
-            ("quic://::1:6660", "an IPv6 address stands in brackets"),
+            ("quic://::1:6660", "an IPv6 address must be in brackets"),
         ] {
             assert_eq!(PeerAddress::parse_url(url).unwrap_err().rule, rule, "{url}");
         }

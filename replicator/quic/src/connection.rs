@@ -175,7 +175,7 @@ impl Reader {
                     Ok(bytes) => self.slot.count_received(bytes as u64),
                     Err(error) => return format!("a stream of the peer: {error}"),
                 },
-                Err(error) => return format!("the peer sent what is no frame: {error}"),
+                Err(error) => return format!("the peer sent a malformed frame: {error}"),
             }
         }
     }

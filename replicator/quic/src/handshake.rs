@@ -78,11 +78,11 @@ pub(crate) async fn receive(connection: &Connection) -> Result<(PeerHello, RecvS
     if let Err(error) = stream.read_exact(&mut first).await {
         return match error {
             ReadExactError::ReadError(quinn::ReadError::ConnectionLost(error)) => Err(error.into()),
-            other => protocol_error(format!("its greeting broke off: {other}")),
+            other => protocol_error(format!("its handshake is truncated: {other}")),
         };
     }
     let Some(instance) = first.strip_prefix(MAGIC).and_then(|rest| rest.first_chunk::<8>()) else {
-        return protocol_error("it does not greet as a Meridian region does");
+        return protocol_error("it did not send a Meridian region handshake");
     };
     let mut splitter = RegionFrameSplitter::new(HELLO_BYTES_MAX);
     let mut buffer = BytesMut::with_capacity(256);
@@ -90,8 +90,8 @@ pub(crate) async fn receive(connection: &Connection) -> Result<(PeerHello, RecvS
         match splitter.next(&mut buffer) {
             Ok(Some(frame)) => break frame,
             Ok(None) if stream.read_buf(&mut buffer).await.is_ok_and(|n| n > 0) => (),
-            Ok(None) => return protocol_error("its greeting broke off"),
-            Err(error) => return protocol_error(format!("its greeting cannot be read: {error}")),
+            Ok(None) => return protocol_error("its handshake is truncated"),
+            Err(error) => return protocol_error(format!("its handshake is malformed: {error}")),
         }
     };
     match hello {

@@ -98,12 +98,12 @@ mod tests {
             writer: base::RegionId(1),
             value: None,
         });
-        assert!(timer.is_hung(after(11)).is_some(), "a policy answers nothing");
+        assert!(timer.is_hung(after(11)).is_some(), "a policy frame is not a response");
         timer.record_received(&RegionFrame::Ack { link: 1, position: Position::EARLIEST, credit_bytes: 1 });
         assert_eq!(timer.is_hung(after(60)), None);
         timer.record_sent(after(60), &open);
         timer.record_sent(after(61), &RegionFrame::Close { link: 1, reason: String::new() });
-        assert_eq!(timer.is_hung(after(90)), None, "nobody answers on a closed link");
+        assert_eq!(timer.is_hung(after(90)), None, "a closed link expects no response");
     }
 
     #[test]

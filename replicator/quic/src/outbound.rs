@@ -240,7 +240,7 @@ mod tests {
         let (outbound, mut queues) = Outbound::new(1_000, Protocol::V3);
         assert_eq!(outbound.send(1, entry(872)).unwrap(), SendStatus::Writable);
         assert_eq!(outbound.send(1, entry(872)).unwrap(), SendStatus::Full);
-        assert_eq!(outbound.send(1, ACK).unwrap(), SendStatus::Writable, "answers have room of their own");
+        assert_eq!(outbound.send(1, ACK).unwrap(), SendStatus::Writable, "control frames have their own limit");
         assert!(!outbound.release(TrafficClass::Control, queues.control.try_recv().unwrap().cost));
         assert!(!outbound.release(TrafficClass::Links, queues.links.try_recv().unwrap().cost));
         assert!(outbound.release(TrafficClass::Links, queues.links.try_recv().unwrap().cost));

@@ -141,7 +141,10 @@ impl Supervisor {
 async fn accept_connection(shared: &Shared, incoming: quinn::Incoming) -> Result<(RegionName, Candidate), String> {
     let connection = incoming.await.map_err(|error| match error {
         quinn::ConnectionError::TransportError(e) => {
-            format!("its certificate is not one of a peer of this region, or it is no region at all: {}", e.reason)
+            format!(
+                "its certificate does not belong to a peer of this region, or it is not a Meridian region: {}",
+                e.reason
+            )
         }
         other => other.to_string(),
     })?;

@@ -103,7 +103,7 @@ async fn held_permits_stop_the_sender_and_control_frames_still_pass() {
     assert!(sent < sent_max, "{sent} frames were taken");
     let ack = RegionFrame::Ack { link: 1, position: Position::EARLIEST, credit_bytes: 1 };
     ra.endpoint.send(&b.name, 3, ack.clone()).unwrap();
-    assert_eq!(rb.until_frame().await, ack, "an answer waits for no bulk frame");
+    assert_eq!(rb.until_frame().await, ack, "a control frame waits for no bulk frame");
     // Once the permits are dropped, everything arrives and the sender is notified.
     let taken = held.len() as i64;
     held.clear();

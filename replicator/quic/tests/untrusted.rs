@@ -113,9 +113,9 @@ async fn a_client_of_another_protocol_is_refused_in_the_handshake() {
 async fn an_authenticated_region_with_a_malformed_handshake_is_closed_with_a_reason() {
     let (a, ra, b, mut rb) = connected(limits()).await;
     for (bytes, expected) in [
-        (vec![0x55; 64], "does not greet as a Meridian region does"),
-        ([b"MRDNGEO1".as_slice(), &[0; 8], &[0xff; 64]].concat(), "greeting cannot be read"),
-        (b"MRDN".to_vec(), "greeting broke off"),
+        (vec![0x55; 64], "did not send a Meridian region handshake"),
+        ([b"MRDNGEO1".as_slice(), &[0; 8], &[0xff; 64]].concat(), "handshake is malformed"),
+        (b"MRDN".to_vec(), "handshake is truncated"),
     ] {
         let connection = connect(rb.address(), Some(&a), "meridian-geo/1").await.unwrap();
         let mut stream = connection.open_uni().await.unwrap();

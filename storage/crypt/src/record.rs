@@ -24,9 +24,9 @@ pub const VERSIONS_MAX: usize = 1_000;
 pub enum KeyError {
     #[error("it is wrapped by master key {0}, which this node does not have")]
     NoMaster(MasterId),
-    #[error("its record does not unwrap: it was changed, or is another owner's")]
+    #[error("its record does not unwrap: it is corrupt or belongs to another owner")]
     Damaged,
-    #[error("it has {VERSIONS_MAX} versions, which is the bound")]
+    #[error("it has {VERSIONS_MAX} versions, which is the maximum")]
     Full,
 }
 

@@ -6,7 +6,7 @@
 //!
 //! Runs alternate (loop, device, device, loop, …) so that disk drift affects both. The loop is measured on three files: a growing
 //! one, one that was only allocated, and one that was fully written before (like a recycled log file).
-#![allow(clippy::print_stdout, clippy::disallowed_methods, clippy::unwrap_used, reason = "a measuring program")]
+#![allow(clippy::print_stdout, clippy::disallowed_methods, clippy::unwrap_used, reason = "a benchmark")]
 
 use base::{EntryData, EntryId, LedgerId};
 use bookie::disk::{AppendId, DiskEvent, DiskOp};
@@ -45,7 +45,7 @@ fn main() {
 /// Device and raw loop with records of `size` and groups of `group` bytes.
 fn compare(dir: &Path, total: usize, size: usize, group: usize) {
     let log = dir.join("log");
-    println!("-- records of {size} bytes, groups up to {group} bytes, {} MiB a leg", total >> 20);
+    println!("-- records of {size} bytes, groups up to {group} bytes, {} MiB per run", total >> 20);
     let options =
         DiskOptions { group_bytes_max: u32::try_from(group).unwrap(), pool_files_max: 64, ..DiskOptions::standard() };
     let (rate, syncs) = device_run(&log, &options, total, size, false);

@@ -165,9 +165,9 @@ impl fmt::Debug for LogDevice {
 fn report(dir: &Path, recovery: &Recovery) {
     let dir = dir.display();
     for damage in &recovery.log.damage {
-        tracing::error!(%dir, "{damage}; what may be affected is answered as unknown until it is repaired from other copies");
+        tracing::error!(%dir, "{damage}; affected entries read as unknown until they are repaired from other replicas");
     }
     if let Some(torn) = recovery.log.torn {
-        tracing::info!(%dir, file = torn.file.0, offset = torn.offset, "cut a write that the last crash left unfinished");
+        tracing::info!(%dir, file = torn.file.0, offset = torn.offset, "truncated a torn write left by the last crash");
     }
 }

@@ -132,7 +132,7 @@ impl DirectWriter {
             // Out of descriptors: write this group through the buffered handle, and retry with the next.
             Err(error) if files::is_out_of_files(&error) => Ok(false),
             Err(error) if is_unsupported(&error) => {
-                tracing::info!(%error, "this volume does not write past the page cache");
+                tracing::info!(%error, "the file system does not support direct I/O; using buffered writes");
                 (self.unsupported, self.open) = (true, None);
                 Ok(false)
             }

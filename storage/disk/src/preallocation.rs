@@ -101,7 +101,7 @@ impl Preallocation {
     /// # Errors
     /// If the rename or an fsync fails.
     pub(crate) fn finish(mut self, files: &LogFiles) -> io::Result<Arc<File>> {
-        assert!(self.is_zeroed() || self.may_stop(), "Filling I1: {} of {} bytes", self.zeroed_bytes, self.bytes);
+        assert!(self.is_zeroed() || self.may_stop(), "Preallocation I1: {} of {} bytes", self.zeroed_bytes, self.bytes);
         self.handle.sync_all()?;
         std::fs::rename(&self.path, files.log_path(self.file))?; // I2: it has its full size.
         self.renamed = true;

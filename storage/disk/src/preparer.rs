@@ -116,7 +116,7 @@ impl Preparer {
             Err(error) if files::is_full(&error) || files::is_out_of_files(&error) => {
                 if !self.blocked {
                     let why = files::explain(&error);
-                    tracing::warn!(file = file.0, "no room for the next log file, which waits for some: {why}");
+                    tracing::warn!(file = file.0, "no room for the next log file; retrying: {why}");
                 }
                 self.blocked = true;
                 Ok(())
@@ -204,7 +204,7 @@ impl Preparer {
         let (volume_free, volume_total) = match self.shared.files.volume_space() {
             Ok(volume) => volume,
             Err(error) => {
-                tracing::warn!(%error, "cannot ask the volume for its free space; taking it for full");
+                tracing::warn!(%error, "cannot query the volume's free space; treating it as full");
                 (0, 0)
             }
         };

@@ -58,7 +58,7 @@ impl TestDevice {
                 }
             }
             Ok(DiskEvent::Space { free_bytes, .. }) => self.free_bytes = free_bytes,
-            Ok(DiskEvent::Read { .. }) => panic!("nobody has asked"),
+            Ok(DiskEvent::Read { .. }) => panic!("unexpected read event"),
             Err(_) => return false,
         }
         true
@@ -217,11 +217,11 @@ fn damage_before_a_later_write_is_reported_not_cut() {
     flip(dir.path(), place.file, place.offset + 500);
     let opened = TestDevice::open(dir.path(), small());
     assert_eq!((opened.log.damage.len(), opened.log.lost.len()), (1, 0));
-    assert_eq!(opened.indexed(), [0], "it is known, and its checksum tells whoever reads it");
+    assert_eq!(opened.indexed(), [0], "it stays indexed; readers detect the bad checksum");
     drop(opened);
     flip(dir.path(), place.file, place.offset);
     let opened = TestDevice::open(dir.path(), small());
-    assert!(!opened.log.lost.is_empty(), "nobody can name what stood here");
+    assert!(!opened.log.lost.is_empty(), "the lost records cannot be identified");
 }
 
 #[test]

@@ -43,7 +43,7 @@ mod tests {
         for errno in [Errno::NOSPC, Errno::DQUOT, Errno::FBIG] {
             assert!(is_full(&of(errno)) && !is_out_of_files(&of(errno)), "{errno}");
         }
-        assert!(is_full(&io::ErrorKind::StorageFull.into()), "without a number of the system");
+        assert!(is_full(&io::ErrorKind::StorageFull.into()), "without an errno");
     }
 
     #[test]

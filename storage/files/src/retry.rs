@@ -13,7 +13,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 ///
 /// # Errors
 /// Those of `open`; descriptor exhaustion only after the retries.
-#[expect(clippy::disallowed_methods, reason = "the system tells nobody that a descriptor has come free")]
+#[expect(clippy::disallowed_methods, reason = "there is no notification when a descriptor is freed")]
 pub fn retry_open<T>(mut open: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     for tried in 0..TRIES_MAX {
         match open() {

@@ -192,7 +192,7 @@ mod tests {
         let id = id_of(&mut fx);
         assert_eq!(cas.handle(&mut ids, now(1), id, MetadataOutcome::Unavailable, &mut fx), CasStatus::Pending);
         cas.on_deadline(&mut ids, now(2), &mut fx);
-        assert!(fx.is_empty(), "it waits before it asks again");
+        assert!(fx.is_empty(), "it backs off before retrying");
         cas.on_deadline(&mut ids, now(101), &mut fx);
         let id = id_of(&mut fx);
         let actual = VersionedMetadata { metadata: open.in_recovery(), version: 5 };

@@ -196,7 +196,7 @@ mod tests {
         assert_eq!(confirmed(&mut pending), Vec::<i64>::new());
         pending.record_ack(EntryId(0), 2);
         pending.record_ack(EntryId(0), 2);
-        assert_eq!(confirmed(&mut pending), Vec::<i64>::new(), "a doubled ack counts once");
+        assert_eq!(confirmed(&mut pending), Vec::<i64>::new(), "a duplicate ack counts once");
         pending.record_ack(EntryId(0), 1);
         assert_eq!(confirmed(&mut pending), [0, 1], "PendingAdds I3");
         assert_eq!((pending.first(), pending.end(), pending.bytes()), (EntryId(2), EntryId(4), 6));

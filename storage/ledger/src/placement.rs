@@ -105,7 +105,7 @@ impl Placement {
         let mut picked: Vec<NodeId> = Vec::with_capacity(usize::try_from(count).ok()?);
         for _ in 0..count {
             let node = self.pick_spread(&picked, &picked)?;
-            assert!(!picked.contains(&node), "Placement I1: {node} stands once in an ensemble");
+            assert!(!picked.contains(&node), "Placement I1: {node} appears once in an ensemble");
             picked.push(node);
         }
         Some(picked)
@@ -294,7 +294,7 @@ mod tests {
         assert_eq!(
             placement.replace_suspects(&nodes(&[4, 7, 9]), SlotSet::from_iter([0, 1]), three),
             None,
-            "they are there"
+            "both are available"
         );
         placement.set_available(nodes(&[4]));
         assert_eq!((placement.pick_initial_ensemble(three), placement.available()), (None, &nodes(&[4])[..]));

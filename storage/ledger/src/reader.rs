@@ -68,9 +68,9 @@ pub enum ReaderEvent {
 pub enum ReadError {
     #[error("entry {entry} of ledger {ledger} is beyond its end; read at or below the last confirmed entry")]
     BeyondEnd { ledger: LedgerId, entry: EntryId },
-    #[error("the reader of ledger {ledger} has all its reads under way; wait for one to end")]
+    #[error("the reader of ledger {ledger} has too many reads in flight; wait for one to finish")]
     Busy { ledger: LedgerId },
-    #[error("no bookie with a copy of entry {entry} of ledger {ledger} answers; try again")]
+    #[error("no bookie with a replica of entry {entry} of ledger {ledger} answers; try again")]
     Unavailable { ledger: LedgerId, entry: EntryId },
     #[error("entry {entry} of ledger {ledger} is lost: no bookie of its write set has it")]
     Lost { ledger: LedgerId, entry: EntryId },
@@ -223,7 +223,7 @@ impl LedgerReader {
         if !proceed || read.parts.is_empty() {
             return self.finish(read, fx);
         }
-        assert!(self.reads.len() < self.options.reads_max, "LedgerReader I4: room for the read under way");
+        assert!(self.reads.len() < self.options.reads_max, "LedgerReader I4: capacity for the read in flight");
         self.reads.push(read);
     }
 

@@ -363,7 +363,7 @@ impl LedgerRepair {
                 }
                 LedgerEffect::Event(ReaderEvent::ReadDone { result, .. }) => result,
                 LedgerEffect::ReadMetadata { .. } | LedgerEffect::CasMetadata { .. } => {
-                    unreachable!("LedgerRepair: a reader asks only bookies")
+                    unreachable!("LedgerRepair: a reader sends only bookie requests")
                 }
             };
             let Phase::Copying(copying) = &mut self.phase else { return };

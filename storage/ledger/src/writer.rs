@@ -77,8 +77,8 @@ pub enum WriterEvent {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddError {
     #[error(
-        "the ledger writer has {pending_adds} unconfirmed entries of {pending_bytes} bytes, which is its bound; wait \
-         for confirmations"
+        "the ledger writer has {pending_adds} unconfirmed entries of {pending_bytes} bytes, which is its limit; \
+         wait for confirmations"
     )]
     Full { pending_adds: usize, pending_bytes: usize },
     #[error("the ledger is closed or being closed; open another one")]
@@ -461,7 +461,7 @@ impl LedgerWriter {
 
     fn send_adds(&mut self, now: Now, entry: EntryId, data: &EntryData, slots: SlotSet, fx: &mut WriterEffects) {
         let (ledger, lac) = (self.ledger, self.last_confirmed());
-        assert!(slots.intersection(self.masked()).is_empty(), "LedgerWriter I7: nothing for a bookie on its way out");
+        assert!(slots.intersection(self.masked()).is_empty(), "LedgerWriter I7: no add to a bookie being replaced");
         for (&to, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
             if to != VACANT && slots.contains(slot) {
                 self.slots.record_sent(now.mono, slot, entry);

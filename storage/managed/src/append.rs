@@ -227,9 +227,9 @@ impl Appender {
     /// Called when the ledger is closed; returns its final record.
     pub(crate) fn take_closed(&mut self, now: Now) -> LedgerRecord {
         let Tail::Closing(current) = std::mem::replace(&mut self.tail, Tail::None) else {
-            panic!("Appender I1: a ledger closes because it was asked to")
+            panic!("Appender I1: a ledger closes only on request")
         };
-        assert!(self.sent.is_empty(), "Appender I1: a ledger closes behind its last confirmation");
+        assert!(self.sent.is_empty(), "Appender I1: a ledger closes after its last confirmation");
         LedgerRecord {
             id: current.writer.ledger(),
             entries: current.writer.last_confirmed().count(),

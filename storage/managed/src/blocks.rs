@@ -224,7 +224,7 @@ mod tests {
         blocks.insert(0, entries(0..4));
         blocks.insert(8, entries(8..12));
         assert_eq!([2 * one, 2 * one + 1].map(|bytes| blocks.gap_within(4, bytes)), [None, Some((12, 2 * one))]);
-        assert_eq!(blocks.gap_within(12, 0), Some((12, 0)), "one block is read ahead for anybody");
+        assert_eq!(blocks.gap_within(12, 0), Some((12, 0)), "at least one block is always read ahead");
         blocks.evict_to(2 * one);
         assert!(blocks.holds(4) && !blocks.holds(0));
     }

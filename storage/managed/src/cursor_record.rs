@@ -84,7 +84,7 @@ pub(crate) enum RecordError {
     Checksum,
     #[error("unknown operation {0}")]
     Tag(u8),
-    #[error("{0} is cut short or out of range")]
+    #[error("{0} is truncated or out of range")]
     Field(&'static str),
 }
 

@@ -38,7 +38,8 @@ pub enum AddRejected {
     #[error("the managed ledger is not open for writing ({state}); open it again")]
     NotOpen { state: &'static str },
     #[error(
-        "{pending} adds of {bytes} bytes are still unconfirmed, the bounds are {pending_max} and {bytes_max}; slow down"
+        "{pending} adds of {bytes} bytes are still unconfirmed, the limits are {pending_max} and {bytes_max}; slow \
+         down"
     )]
     Busy { pending: usize, bytes: u64, pending_max: usize, bytes_max: u64 },
 }
@@ -54,7 +55,7 @@ impl AddRejected {
 /// A failed read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    #[error("no copy of entry {position} could be read now: {reason}")]
+    #[error("no replica of entry {position} could be read now: {reason}")]
     Unavailable { position: Position, reason: String },
     #[error("the managed ledger was closed or fenced while reading {position}")]
     Stopped { position: Position },
@@ -77,11 +78,11 @@ pub enum CursorError {
     NoSuchEntry { name: String, position: Position, first: Position, last: Position },
     #[error("cursor '{name}' exists already")]
     NameTaken { name: String },
-    #[error("{pending} cursor operations are unanswered, the bound is {pending_max} or 1 MiB; wait for their answers")]
+    #[error("{pending} cursor operations are pending, the limit is {pending_max} or 1 MiB; wait for them to complete")]
     Busy { pending: usize, pending_max: usize },
-    #[error("the managed ledger has {cursors_max} cursors, which is its bound; delete one first")]
+    #[error("the managed ledger has {cursors_max} cursors, which is its limit; delete one first")]
     TooManyCursors { cursors_max: usize },
-    #[error("{what} of {size} exceeds the bound of {size_max}")]
+    #[error("{what} of {size} exceeds the limit of {size_max}")]
     TooLarge { what: &'static str, size: usize, size_max: usize },
     #[error("the managed ledger is {state}; nothing was changed, open it again")]
     NotOpen { state: &'static str },
@@ -107,7 +108,7 @@ impl CursorError {
 pub enum DeleteError {
     #[error("metadata is unavailable: {reason}")]
     Metadata { reason: String },
-    #[error("another node owns the managed ledger now; ask it")]
+    #[error("another node owns the managed ledger now; send the request to that node")]
     Superseded,
     #[error("the managed ledger is {state}; open it again")]
     NotOpen { state: &'static str },

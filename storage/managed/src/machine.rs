@@ -132,7 +132,7 @@ impl ManagedLedger {
     /// # Panics
     /// If the regular open has made progress meanwhile.
     pub fn open_created(&mut self, now: Now, version: u64, fx: &mut Fx) {
-        let Phase::Opening(opening) = &self.phase else { panic!("a log is born before it is open") };
+        let Phase::Opening(opening) = &self.phase else { panic!("open_created is called only while opening") };
         let opened = opening.created();
         self.store = RecordStore::new(ManagedRecord::created(), Some(version));
         self.finish_open(now, Some(opened), fx);

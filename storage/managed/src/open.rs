@@ -86,7 +86,7 @@ impl Opening {
     /// # Panics
     /// If other steps were taken.
     pub(crate) fn created(&self) -> OpenOutcome {
-        assert!(matches!(self.step, Step::Reading { .. }), "a log is born before anything was read of it");
+        assert!(matches!(self.step, Step::Reading { .. }), "open_created is called before the record is read");
         let (chain, deletions) = (Chain::new(&ManagedRecord::created()), Vec::new());
         let (cursors, cursor_log) = (CursorSet::new(), CursorLog::absent());
         OpenOutcome::Opened(Box::new(Opened { chain, cursors, cursor_log, deletions }))

@@ -46,7 +46,7 @@ impl ReadyReader {
         let mut inner = Effects::new();
         let read = self.reader.read(now, from, entries_max, bytes_max, &mut inner).ok();
         let events = relay_all(&mut inner, fx);
-        assert!(events.is_empty(), "a read is answered by its bookies, not by asking");
+        assert!(events.is_empty(), "a read never completes synchronously");
         read
     }
 }

@@ -123,7 +123,7 @@ pub struct CreateTxn {
 pub(crate) enum RecordError {
     #[error("{0}")]
     Json(String),
-    #[error("ledger {0} does not stand above the one before, or above what was trimmed")]
+    #[error("ledger {0} is not above the previous ledger or the trimmed position")]
     Order(LedgerId),
 }
 

@@ -234,7 +234,7 @@ impl RecordStore {
 
     fn finish(&mut self, version: u64) -> StoreOutcome {
         let Some(transaction) = self.in_flight.take() else {
-            panic!("RecordStore I1: an answer belongs to a transaction")
+            panic!("RecordStore I1: a response belongs to a transaction")
         };
         (self.record, self.removes) = (transaction.proposed, transaction.removes);
         self.version = Some(version);

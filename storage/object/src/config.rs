@@ -55,7 +55,7 @@ impl Config {
     pub(crate) fn builder(&self) -> Result<AmazonS3Builder, Error> {
         let region = &self.region;
         if !region.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
-            return Err(Error::Config(format!("'{region}' is no region of S3: write one like eu-central-1")));
+            return Err(Error::Config(format!("'{region}' is not an S3 region: write one like eu-central-1")));
         }
         let mut builder = AmazonS3Builder::new()
             .with_bucket_name(&self.bucket)

@@ -170,7 +170,7 @@ fn put_limbo(found: &LimboStatus, writer: &mut FrameWriter<'_>) {
 }
 
 fn count<T>(items: &[T]) -> u32 {
-    u32::try_from(items.len()).expect("bookie: an answer has fewer than 2^32 parts")
+    u32::try_from(items.len()).expect("bookie: a response has fewer than 2^32 items")
 }
 
 fn put_read_outcome(outcome: &ReadOutcome, writer: &mut FrameWriter<'_>) {

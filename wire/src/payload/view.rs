@@ -21,7 +21,7 @@ pub(super) const SIZE_BYTES: usize = 4;
 pub enum PayloadError {
     #[error("the message ends inside its {part}")]
     Truncated { part: &'static str },
-    #[error("the checksum says {stored:#010x}, the bytes give {computed:#010x}")]
+    #[error("checksum mismatch: stored {stored:#010x}, computed {computed:#010x}")]
     ChecksumMismatch { stored: u32, computed: u32 },
     #[error("the message metadata is malformed: {0}")]
     MalformedMetadata(FieldError),
@@ -33,7 +33,7 @@ pub enum PayloadError {
     BatchCount { messages: i32, max: u32 },
     #[error("the message has more than {count_max} properties, or more than {bytes_max} bytes of them")]
     TooManyProperties { count_max: usize, bytes_max: usize },
-    #[error("the message names more than {max} regions to go to")]
+    #[error("the message names more than {max} regions in replicate_to")]
     TooManyRegions { max: usize },
     #[error("the batch does not hold the {messages} messages it declares")]
     BatchMismatch { messages: u32 },

@@ -108,7 +108,7 @@ pub(crate) fn region_frame() -> impl Strategy<Value = RegionFrame> {
         1 => ("[a-z]{1,9}", any::<u32>())
             .prop_map(|(name, messages)| RegionFrame::Dropped { topic: TopicName::parse(&name).unwrap(), messages }),
         1 => (region_name(), region_name(), any::<u8>(), any::<u64>(), prop_oneof![direct_frame(), non_persistent()])
-            .prop_filter("greetings are for neighbours", |(.., frame)| !matches!(frame, RegionFrame::Hello { .. }))
+            .prop_filter("Hello is never relayed", |(.., frame)| !matches!(frame, RegionFrame::Hello { .. }))
             .prop_map(|(from, to, hops, group, frame)| RegionFrame::Relay { from, to, hops, group, frame: Box::new(frame) }),
     ]
 }

@@ -11,7 +11,8 @@ struct Boundary {
 }
 
 const PULSAR: [&str; 4] = ["wire::commands", "wire::pulsar", "wire::frame", "ServerError"];
-const REMEDY: &str = "topics tell facts (`broker::fact`); only `session` knows Pulsar's commands and frames";
+const REMEDY: &str =
+    "topics emit protocol-independent client events; only `session` knows Pulsar's commands and frames";
 const BOUNDARIES: [Boundary; 2] = [
     Boundary { dir: "region/broker/src/topic/", words: &PULSAR, remedy: REMEDY },
     Boundary { dir: "region/broker/src/subscription/", words: &PULSAR, remedy: REMEDY },

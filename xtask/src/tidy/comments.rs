@@ -38,8 +38,8 @@ pub(super) fn check_invariants(dirs: &[(String, String)], sources: &[SourceFile]
         for (line, number) in stated {
             if !candidates.iter().any(|candidate| quotes(&candidate.text, &number, &foreign)) {
                 let text = format!(
-                    "nothing in this file or its tests asserts {number}: assert it, mark the line that holds it up with \
-                     `// {number}`, or take it out"
+                    "nothing in this file or its tests asserts {number}: assert it, mark the line that enforces it \
+                     with `// {number}`, or take it out"
                 );
                 findings.push(Finding::new(format!("{}:{line}", file.path), text));
             }

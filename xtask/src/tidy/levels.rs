@@ -106,7 +106,7 @@ pub(super) fn check(packages: &[Package]) -> Vec<Finding> {
         findings.extend(package.dependencies.iter().filter_map(|edge| {
             let core_uses_io = entry.kind == "core" && IO_CRATES.contains(&edge.name.as_str());
             if core_uses_io {
-                let text = format!("is a core and depends on {}: cores decide, shells act", edge.name);
+                let text = format!("is a core and depends on {}: core crates must not do I/O", edge.name);
                 return Some(Finding::new(&package.name, text));
             }
             let other = LEVELS.iter().find(|other| other.name == edge.name)?;
@@ -138,7 +138,8 @@ pub(super) fn check_sources(dirs: &[(String, String)], sources: &[SourceFile]) -
     for (name, dir) in dirs {
         let Some(entry) = LEVELS.iter().find(|entry| entry.name == *name && entry.kind == "core") else { continue };
         let below = entry.level <= PURE_LEVEL_MAX;
-        let (words, place) = if below { (&IO_WORDS[..], "below the line") } else { (&CLOCK_WORDS[..], "in a core") };
+        let (words, place) =
+            if below { (&IO_WORDS[..], "in an I/O-free crate") } else { (&CLOCK_WORDS[..], "in a core") };
         let (prefix, binaries) = (format!("{dir}src/"), format!("{dir}src/bin/"));
         let of_core =
             |file: &&SourceFile| file.path.starts_with(&prefix) && (below || !file.path.starts_with(&binaries));

@@ -77,7 +77,7 @@ pub(super) fn check_failed_over(history: &History, found: &mut Vec<Violation>) {
         for moved in history.moved.iter().filter(own) {
             let after = got(history, &moved.to);
             for message in owed_messages(history, moved).iter().filter(|message| !after.contains(message)) {
-                let text = format!("{:?} never got {message:?}, which nobody had acknowledged", moved.to);
+                let text = format!("{:?} never got {message:?}, which was never acknowledged", moved.to);
                 found.push(Violation::new(ViolationKind::Lost, text));
             }
             let Some(until) = lost.synced_until else { continue };
@@ -89,7 +89,7 @@ pub(super) fn check_failed_over(history: &History, found: &mut Vec<Violation>) {
                 let acked = whole.chain(parts).flat_map(|(position, part)| messages_at(&contents, position, part));
                 for message in acked.filter(|message| after.contains(message)) {
                     let text = format!(
-                        "{:?} got {message:?}, acknowledged {} ms before all such was known there",
+                        "{:?} got {message:?}, acknowledged {} ms before the ack sync cutoff",
                         moved.to,
                         (until - answer.at) / crate::queue::MS
                     );

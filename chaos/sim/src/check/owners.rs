@@ -24,7 +24,9 @@ pub(super) fn check_owners(history: &History, found: &mut Vec<Violation>) {
 
 fn violated_rule(change: &OwnerChanged) -> Option<&'static str> {
     match (change.before, change.after) {
-        (Some(before), None) => (before.holder != change.by).then_some("O4: an owner was put out by another one"),
+        (Some(before), None) => {
+            (before.holder != change.by).then_some("O4: an owner's record was deleted by another node")
+        }
         (Some(before), Some(after)) if before == after => None, // A handover request.
         (Some(before), Some(after)) if after.epoch != before.epoch + 1 => Some("O2: two owners under one epoch"),
         (_, Some(after)) => (change.alive != Some(after.holder.incarnation)).then_some("O3: given to a dead node"),

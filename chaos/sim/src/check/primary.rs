@@ -97,7 +97,7 @@ pub(super) fn check_followed(history: &History, found: &mut Vec<Violation>) {
                 if !got.contains(&message) {
                     found.push(Violation::new(
                         ViolationKind::Lost,
-                        format!("F3: {topic}: nobody who follows got {message:?}"),
+                        format!("F3: {topic}: no consumer in any region got {message:?}"),
                     ));
                 }
             }

@@ -322,7 +322,7 @@ fn valid_owner_changes_pass_and_invalid_ones_are_found() {
         let history = History { owner_changes: vec![change], ..good() };
         check(&history).first().map(|violation| violation.text[..2].to_owned())
     };
-    assert_eq!(change(3, None, owned(1, 1), Some(2)), None, "whoever is asked assigns");
+    assert_eq!(change(3, None, owned(1, 1), Some(2)), None, "any node may assign");
     assert_eq!(change(3, owned(1, 4), owned(2, 5), Some(2)), None, "a takeover");
     assert_eq!(change(3, owned(1, 4), owned(1, 4), None), None, "asked to hand over");
     assert_eq!(change(1, owned(1, 4), None, None), None, "given up");

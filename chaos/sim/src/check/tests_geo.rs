@@ -121,16 +121,16 @@ fn delivery_by_a_region_that_knows_it_is_not_primary_is_found() {
     history.delivered.push(delivered(0, MOVER, 2, 21));
     assert_eq!(kinds(&history), [ViolationKind::Fence]);
     history.primary_updates.push(PrimaryUpdate { region: 0, boot: 0, step: 21, serves: true });
-    assert_eq!(kinds(&history), [], "it is the home again from this step on");
+    assert_eq!(kinds(&history), [], "it is the primary again from this step on");
     history.primary_updates.clear();
-    assert_eq!(kinds(&history), [], "nobody had told it");
+    assert_eq!(kinds(&history), [], "the region had not been notified");
 }
 
 #[test]
 fn an_acknowledged_message_that_comes_again_after_a_planned_move_is_found() {
     let mut history = after_switchover();
     history.delivered.push(delivered(1, MOVER, 1, 31));
-    assert_eq!(kinds(&history), [], "nobody had acknowledged it");
+    assert_eq!(kinds(&history), [], "it was never acknowledged");
     history.delivered.push(delivered(1, MOVER, 0, 32));
     assert_eq!(kinds(&history), [ViolationKind::AckForgotten]);
     history.is_fault_free = false;

@@ -291,7 +291,7 @@ impl World {
                 }
                 Ok(None) => return,
                 Err(error) => {
-                    self.broken = Some(format!("a server sent what is no command: {error}"));
+                    self.broken = Some(format!("a server sent an invalid frame: {error}"));
                     return;
                 }
             }

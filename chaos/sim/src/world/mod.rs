@@ -362,7 +362,7 @@ impl World {
             self.step += 1;
             events += 1;
             if events > EVENTS_MAX {
-                self.broken = Some(format!("{EVENTS_MAX} events and no end: something runs in circles"));
+                self.broken = Some(format!("{EVENTS_MAX} events without finishing: livelock"));
             }
             self.dispatch(event);
         }
@@ -444,7 +444,7 @@ impl World {
             Phase::Healed { since } | Phase::Moving { since } | Phase::ReadBack { since }
                 if self.now - since > QUIESCE_WITHIN =>
             {
-                self.give_up("the world did not come to rest")
+                self.give_up("the world did not become quiescent")
             }
             _ => (),
         }

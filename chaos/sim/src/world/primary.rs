@@ -79,7 +79,8 @@ impl World {
 
     fn move_region(&self, region: usize) -> MoveRegion {
         let answers = self.hosts_of(region).into_iter().any(|host| self.hosts[host].is_awake());
-        let record = if answers { Ok(self.regions[region].primary_record()) } else { Err("nobody answers".to_owned()) };
+        let record =
+            if answers { Ok(self.regions[region].primary_record()) } else { Err("no node responds".to_owned()) };
         let number = RegionId(u8::try_from(region + 1).unwrap_or(0));
         MoveRegion { name: self.regions[region].name.clone(), number, record }
     }

@@ -134,7 +134,7 @@ impl World {
             text.push_str(&format!("; {sub:?} lacks {missing} messages"));
         }
         if let Some((sub, missing)) = self.missing_after_loss() {
-            text.push_str(&format!("; {sub:?} lacks {missing} messages that the lost region left to it"));
+            text.push_str(&format!("; {sub:?} lacks {missing} messages after the loss of its region"));
         }
         if let Some((sub, missing)) = self.missing_after_move() {
             text.push_str(&format!("; {sub:?} lacks {missing} messages wherever it was served"));

@@ -23,7 +23,7 @@ fn missing_replica(ledger: LedgerId, metadata: &LedgerMetadata, hosts: &[&Host])
         let end = metadata.fragment_end(first).unwrap_or_else(|| last.next());
         fragment.bookies.iter().zip(0..).find_map(|(node, slot)| {
             if *node == VACANT {
-                return Some(format!("nobody takes a seat of ledger {ledger} from entry {first} on"));
+                return Some(format!("ledger {ledger} has a vacant ensemble slot from entry {first} on"));
             }
             let host = hosts.iter().find(|host| host.node == *node);
             let bookie = host.and_then(|host| host.process.as_ref()).map(|process| process.node.bookie());

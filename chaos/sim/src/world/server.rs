@@ -50,7 +50,7 @@ impl World {
                 self.announce_changes(self.hosts[index].region);
             }
             Err(StartError::StaleDisk) => {
-                self.trace.record(self.now, format_args!("{index} has an old copy of its disk and ends"));
+                self.trace.record(self.now, format_args!("{index} has a stale disk and exits"));
                 self.queue.schedule(self.now + OLD_DISK_FOR, Event::Fault(Fault::Restart { host: index }));
             }
             Err(StartError::Log(error)) => self.broken = Some(format!("node {index} does not start: {error}")),
@@ -194,12 +194,12 @@ impl World {
             }
             // No issuer is configured here.
             Output::FetchKeys { issuer } => {
-                let fetched = Err(auth::IssuerError::Unreachable("nobody answers".to_owned()));
+                let fetched = Err(auth::IssuerError::Unreachable("no issuer in the simulation".to_owned()));
                 let input = Input::Keys { issuer, fetched };
                 self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
             }
             Output::Alarm { text } => self.alarms.push(format!("node {index}: {text}")),
-            Output::Stop => self.alarms.push(format!("node {index} wants to stop, and nobody asked it to")),
+            Output::Stop => self.alarms.push(format!("node {index} stops without a request")),
             Output::Spans(spans) => unreachable!("no simulated node has a collector: {spans:?}"),
             Output::Audit(event) => {
                 if self.trace.is_kept() {

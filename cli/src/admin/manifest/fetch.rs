@@ -191,7 +191,7 @@ async fn topic(api: &Api, name: &str, has_partitions: bool) -> Fetched {
         return match api.request("GET", &format!("{path}/properties"), None).await?.status {
             404 => Ok(Value::Null),
             _ => Err(Failure::refused(format!(
-                "the server does not tell the policies of {name} in one call: upgrade it"
+                "the server cannot return the policies of {name} in one call: upgrade it"
             ))),
         };
     }

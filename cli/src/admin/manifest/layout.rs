@@ -222,7 +222,7 @@ fn retention_covers_quotas(policies: &Value) -> Validation {
 pub(super) fn schema(given: &Value) -> Result<Schema, String> {
     let [kind, text] = ["type", "schema"].map(|key| given[key].as_str().unwrap_or_default());
     let kind = schemas::type_named(kind)
-        .ok_or_else(|| format!("'{kind}' is no type: use AVRO, JSON, STRING, KEY_VALUE, …"))?;
+        .ok_or_else(|| format!("'{kind}' is not a schema type: use AVRO, JSON, STRING, KEY_VALUE, …"))?;
     let schema = Schema { r#type: kind as i32, schema_data: text.to_owned().into(), ..Schema::default() };
     match kind {
         Type::KeyValue => to_validation(serde_json::from_str::<Value>(text))?,

@@ -85,7 +85,7 @@ impl Step {
     async fn execute(&mut self, send: &impl AsyncFn(&Request) -> Outcome) {
         for (done, request) in self.requests.iter().enumerate() {
             self.outcome = match send(request).await {
-                Outcome::Rejected(reason) if done > 0 => Outcome::Unknown(format!("only a part is done: {reason}")),
+                Outcome::Rejected(reason) if done > 0 => Outcome::Unknown(format!("partially applied: {reason}")),
                 outcome => outcome,
             };
             if self.outcome != Outcome::Applied {

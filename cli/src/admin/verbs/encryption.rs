@@ -5,7 +5,7 @@ use crate::admin::field::Kind::Text;
 use crate::admin::field::query;
 
 pub(super) fn of_tenants() -> Vec<Verb> {
-    let confirm = query("--confirm", "confirm", Text, "The tenant's name once more").required();
+    let confirm = query("--confirm", "confirm", Text, "The tenant's name again, as confirmation").required();
     verbs! {
         "encrypt" PUT "tenants/{tenant}/encryption" [] Super "Give a tenant a key: its new messages are encrypted on disk"
             -> "The versions of its key";

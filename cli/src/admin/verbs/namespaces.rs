@@ -7,7 +7,7 @@ use crate::admin::field::{Field, body, key, local, path, query};
 
 const CREATE: [Field; 2] = [
     key("--clusters -c", "replication_clusters", List, "Regions that it is replicated to"),
-    key("--bundles -b", "bundles.numBundles", Number, "Into how many bundles it is divided"),
+    key("--bundles -b", "bundles.numBundles", Number, "Number of bundles"),
 ];
 const MODE: Field = query("--mode -m", "mode", Choice("PERSISTENT NON_PERSISTENT ALL"), "Which topics");
 const TO: Field =
@@ -15,9 +15,9 @@ const TO: Field =
 const SPLIT: [Field; 5] = [
     BUNDLE.either(),
     path("--bundle-type -bt", "bundle", Choice("LARGEST HOT"), "The one with the most topics, or traffic").either(),
-    query("--unload -u", "unload", ON, "Spread the parts over the nodes"),
-    query("--split-algorithm-name -san", "splitAlgorithmName", Text, "Where it is cut").or("range_equally_divide"),
-    body("--split-boundaries -sb", Numbers, "The cuts, for specified_positions_divide").optional(),
+    query("--unload -u", "unload", ON, "Unload the new bundles to spread them over the nodes"),
+    query("--split-algorithm-name -san", "splitAlgorithmName", Text, "The split algorithm").or("range_equally_divide"),
+    body("--split-boundaries -sb", Numbers, "The boundaries, for specified_positions_divide").optional(),
 ];
 const EVERY_SUB: Field = SUB.with_flags("--sub --subscription -s");
 const KEY: Field = path("--key -k", "key", Text, "The property");
@@ -34,29 +34,29 @@ pub(super) fn all() -> Vec<Verb> {
 fn lifecycle() -> Vec<Verb> {
     verbs! {
         "list" GET "namespaces/{tenant}" [] Admin "Namespaces of a tenant" -> "One name per line";
-        "create" PUT "namespaces/{ns}" CREATE Admin "Make a namespace" "--bundles 4";
+        "create" PUT "namespaces/{ns}" CREATE Admin "Create a namespace" "--bundles 4";
         "delete" DELETE "namespaces/{ns}" [FORCE] Admin "Remove a namespace";
         "policies" GET "namespaces/{ns}" [] Admin "All policies" -> "One line per value";
         "topics|destinations" GET "namespaces/{ns}/topics" [MODE, SYSTEM] Client "Topics of a namespace" -> "One name per line";
-        "bundles" GET "namespaces/{ns}/bundles" [] Admin "The ranges of hashes by which its topics are spread over nodes" -> "Their boundaries and their number";
+        "bundles" GET "namespaces/{ns}/bundles" [] Admin "The hash ranges that assign its topics to nodes" -> "Their boundaries and their number";
         "get-topic-positions" GET "namespaces/{ns}/{bundle}/topicHashPositions" [BUNDLE, query("--topic-list -tl", "topics", List, "Only these, by full name")] Admin
-            "Where topics lie in a bundle" "--bundle 0x00000000_0x40000000" -> "The hash of each topic";
-        "unload" PUT "namespaces/{ns}/unload|namespaces/{ns}/{bundle}/unload" [BUNDLE.optional(), TO] Admin "Close its topics, or those of a bundle; clients come back";
+            "Hash positions of the topics in a bundle" "--bundle 0x00000000_0x40000000" -> "The hash of each topic";
+        "unload" PUT "namespaces/{ns}/unload|namespaces/{ns}/{bundle}/unload" [BUNDLE.optional(), TO] Admin "Close its topics, or those of a bundle; clients reconnect";
         "unload-bundle" PUT "namespaces/{ns}/{bundle}/unload" [BUNDLE, TO] Admin "Close a bundle's topics, or move it to a node" "--bundle 0x00000000_0x40000000";
-        "split-bundle" PUT "namespaces/{ns}/{bundle}/split" SPLIT Admin "Divide a bundle" "--bundle 0xc0000000_0xffffffff --unload";
+        "split-bundle" PUT "namespaces/{ns}/{bundle}/split" SPLIT Admin "Split a bundle" "--bundle 0xc0000000_0xffffffff --unload";
         "clear-backlog" POST "namespaces/{ns}/clearBacklog|namespaces/{ns}/clearBacklog/{sub}|namespaces/{ns}/{bundle}/clearBacklog|namespaces/{ns}/{bundle}/clearBacklog/{sub}"
             [EVERY_SUB.optional(), BUNDLE.optional(), YES.with_flags("--force -force --yes -y")] Admin
-            "Skip what is not consumed, on all its topics" "--sub billing --force" => Action::ClearBacklog;
+            "Clear the backlog of all its topics" "--sub billing --force" => Action::ClearBacklog;
         "unsubscribe" POST "namespaces/{ns}/unsubscribe/{sub}|namespaces/{ns}/{bundle}/unsubscribe/{sub}" [EVERY_SUB, BUNDLE.optional()] Admin
             "Remove a subscription from all its topics" "--sub billing";
         "get-anti-affinity-namespaces" GET "namespaces/{cluster}/antiAffinity/{group}" GROUP Admin
             "Namespaces that are kept on different nodes" "--cluster east --group shops --tenant acme" -> "One name per line";
-        "set-offload-threshold" PUT "namespaces/{ns}/offloadThreshold" [body("--size -s", Bytes, "From which size"), local("--time -t", "time", Seconds, "From which age").or("-1")] Admin
-            "Set when ledgers are moved to another store (Meridian moves none)" "--size -1" => Action::OffloadThresholds;
-        "get-offload-threshold" GET "namespaces/{ns}/offloadThreshold" [] Admin "Show when ledgers are moved to another store (Meridian moves none)"
+        "set-offload-threshold" PUT "namespaces/{ns}/offloadThreshold" [body("--size -s", Bytes, "Size threshold"), local("--time -t", "time", Seconds, "Age threshold").or("-1")] Admin
+            "Set the offload threshold (Meridian does not offload)" "--size -1" => Action::OffloadThresholds;
+        "get-offload-threshold" GET "namespaces/{ns}/offloadThreshold" [] Admin "Show the offload threshold (Meridian does not offload)"
             -> "Bytes and seconds; -1 is never" => Action::OffloadThresholds;
-        "update-migration-state" POST "namespaces/{ns}/migration" [body("--migrated", ON, "Clients are sent away").or("false")] Admin
-            "Send clients to another cluster; Meridian refuses it and has `meridian geo switchover`";
+        "update-migration-state" POST "namespaces/{ns}/migration" [body("--migrated", ON, "Redirect clients").or("false")] Admin
+            "Redirect clients to another cluster; not supported, use `meridian geo switchover`";
         "list-cluster" GET "namespaces/{ns}" [] Admin "Namespaces with a cluster in their name"
             => Action::Unsupported("no namespace has a cluster in its name; use `namespaces list`");
     }
@@ -65,17 +65,17 @@ fn lifecycle() -> Vec<Verb> {
 fn permissions_and_properties() -> Vec<Verb> {
     verbs! {
         "grant-permission" POST "namespaces/{ns}/permissions/{role}" [ROLE, ACTIONS] Admin "Allow a role to produce or consume" "--role app --actions produce,consume";
-        "permissions" GET "namespaces/{ns}/permissions" [] Admin "Who may do what" -> "The actions of each role";
-        "revoke-permission" DELETE "namespaces/{ns}/permissions/{role}" [ROLE] Admin "Take a role's permissions away" "--role app";
+        "permissions" GET "namespaces/{ns}/permissions" [] Admin "Permissions by role" -> "The actions of each role";
+        "revoke-permission" DELETE "namespaces/{ns}/permissions/{role}" [ROLE] Admin "Revoke a role's permissions" "--role app";
         "grant-subscription-permission" POST "namespaces/{ns}/permissions/subscription/{sub}" [SUB, body("--roles -rs", List, "The roles")] Admin
-            "Keep a subscription for some roles" "--subscription billing --roles app,audit";
-        "subscription-permission" GET "namespaces/{ns}/permissions/subscription" [] Admin "Who may use which subscription" -> "The roles of each subscription";
+            "Restrict a subscription to some roles" "--subscription billing --roles app,audit";
+        "subscription-permission" GET "namespaces/{ns}/permissions/subscription" [] Admin "Subscription permissions" -> "The roles of each subscription";
         "revoke-subscription-permission" DELETE "namespaces/{ns}/permissions/{sub}/{role}" [SUB, ROLE] Admin
-            "Take a role off the list of a subscription" "--subscription billing --role audit";
-        "set-property" PUT "namespaces/{ns}/property/{key}/{value}" [KEY, path("--value -v", "value", Text, "Its value")] Admin "Note one property" "--key owner --value shop";
+            "Revoke a role's access to a subscription" "--subscription billing --role audit";
+        "set-property" PUT "namespaces/{ns}/property/{key}/{value}" [KEY, path("--value -v", "value", Text, "Its value")] Admin "Set one property" "--key owner --value shop";
         "get-property" GET "namespaces/{ns}/property/{key}" [KEY] Admin "One property" "--key owner" -> "Its value";
         "remove-property" DELETE "namespaces/{ns}/property/{key}" [KEY] Admin "Remove one property" "--key owner" -> "The value that it had";
-        "set-properties" PUT "namespaces/{ns}/properties" [body("--properties -p", Pair, "Once for each")] Admin "Note properties; others stay" "-p owner=shop -p tier=1";
+        "set-properties" PUT "namespaces/{ns}/properties" [body("--properties -p", Pair, "A property; may be repeated")] Admin "Set properties; others are unchanged" "-p owner=shop -p tier=1";
         "get-properties" GET "namespaces/{ns}/properties" [] Admin "All properties" -> "Keys and values";
         "clear-properties" DELETE "namespaces/{ns}/properties" [] Admin "Remove all properties";
     }

@@ -6,10 +6,10 @@ use crate::admin::field::Kind::{Ago, Ahead, Bytes, Choice, File, List, Number, P
 use crate::admin::field::{Field, Target, body, key, local, path, query};
 
 const URL: Field = key("--url", "serviceUrl", Text, "Its admin API");
-const URL_TLS: Field = key("--url-secure", "serviceUrlTls", Text, "Its admin API under TLS");
+const URL_TLS: Field = key("--url-secure", "serviceUrlTls", Text, "Its admin API over TLS");
 const BROKER: Field = key("--broker-url", "brokerServiceUrl", Text, "Where its clients connect");
-const BROKER_TLS: Field = key("--broker-url-secure", "brokerServiceUrlTls", Text, "The same under TLS");
-const OF_PULSAR: &str = "For brokers of Apache Pulsar; regions go by --replicator-trust";
+const BROKER_TLS: Field = key("--broker-url-secure", "brokerServiceUrlTls", Text, "Where its clients connect over TLS");
+const OF_PULSAR: &str = "For brokers of Apache Pulsar; Meridian regions use --replicator-trust";
 const CLUSTER: &[Field] = &[
     URL,
     URL_TLS,
@@ -17,15 +17,25 @@ const CLUSTER: &[Field] = &[
     BROKER_TLS,
     key("--replicator-url", "replicatorUrl", Text, "Where regions connect: quic://host:port"),
     key("--replicator-trust", "replicatorTrust", Text, "Its certificate authority: PEM or fingerprint"),
-    key("--region-number", "regionNumber", Number, "The number that it has given itself"),
-    body("--cluster-config-file", File, "The record in YAML or JSON; flags go before it").optional(),
+    key("--region-number", "regionNumber", Number, "Its configured region number"),
+    body("--cluster-config-file", File, "The record in YAML or JSON; flags override it").optional(),
     key("--listener-name", "listenerName", Text, "Which of its listeners to use"),
     key("--proxy-url", "proxyServiceUrl", Text, "A proxy in front of it"),
     key("--proxy-protocol", "proxyProtocol", Choice("SNI"), "How that proxy routes"),
-    key("--auth-plugin", "authenticationPlugin", Text, "Of the record with --auth-parameters, else your own login"),
+    key(
+        "--auth-plugin",
+        "authenticationPlugin",
+        Text,
+        "For the record with --auth-parameters, otherwise for this call",
+    ),
     key("--auth-parameters", "authenticationParameters", Text, OF_PULSAR),
     key("--tls-enable", "brokerClientTlsEnabled", ON, OF_PULSAR),
-    key("--tls-allow-insecure", "tlsAllowInsecureConnection", ON, "Of the record with --tls-enable, else of this call"),
+    key(
+        "--tls-allow-insecure",
+        "tlsAllowInsecureConnection",
+        ON,
+        "For the record with --tls-enable, otherwise for this call",
+    ),
     key("--tls-enable-keystore", "brokerClientTlsEnabledWithKeyStore", ON, OF_PULSAR),
     key("--tls-trust-store-type", "brokerClientTlsTrustStoreType", Text, OF_PULSAR),
     key("--tls-trust-store", "brokerClientTlsTrustStore", Text, OF_PULSAR),
@@ -44,27 +54,27 @@ pub(super) fn clusters() -> Vec<Verb> {
     let domain = path("--domain-name", "domain", Text, "The failure domain");
     let members = key("--broker-list", "brokers", List, "Its nodes, as host:port").or("");
     let all = local("--all -a", "all", ON, "First delete the tenants that have no other cluster, with their data");
-    let migrated = query("--migrated", "migrated", ON, "Clients are sent away").or("false");
+    let migrated = query("--migrated", "migrated", ON, "Redirect clients").or("false");
     let migration =
         [migrated, URL.with_flags("--service-url"), URL_TLS.with_flags("--service-url-secure"), BROKER, BROKER_TLS];
     verbs! {
         "list" GET "clusters" [local("--current -c", "current", ON, "Mark this region with (*); for super users")] Role
             "Names of all clusters" -> "One name per line" => Action::ListClusters;
-        "create" PUT "clusters/{cluster}" CLUSTER Super "Introduce a peer region" "--url http://west.example:8080 --region-number 2";
-        "get" GET "clusters/{cluster}" [] Super "How a cluster is reached" -> "Its addresses, its number and whom it trusts";
+        "create" PUT "clusters/{cluster}" CLUSTER Super "Register a peer region" "--url http://west.example:8080 --region-number 2";
+        "get" GET "clusters/{cluster}" [] Super "How a cluster is reached" -> "Its addresses, region number and trusted CA";
         "update" POST "clusters/{cluster}" CLUSTER Super "Change how a cluster is reached" "--url http://west.example:8081";
         "update-peer-clusters" POST "clusters/{cluster}/peers" [body("--peer-clusters", List, "Names of clusters")] Super
             "Name the peers of a cluster" "--peer-clusters east";
         "get-peer-clusters" GET "clusters/{cluster}/peers" [] Super "The peers of a cluster" -> "One name per line";
         "update-cluster-migration" POST "clusters/{cluster}/migrate" migration Super
-            "Send clients to another cluster; Meridian refuses it and has `meridian geo switchover`";
+            "Redirect clients to another cluster; not supported, use `meridian geo switchover`";
         "get-cluster-migration" GET "clusters/{cluster}/migrate" [] Super "Whether clients are sent to another cluster" -> "The state and the addresses";
         "create-failure-domain|update-failure-domain" POST "clusters/{cluster}/failureDomains/{domain}" [domain, members] Super
             "Name nodes that may fail together" "--domain-name hall-1 --broker-list node-1:8080,node-2:8080";
         "get-failure-domain" GET "clusters/{cluster}/failureDomains/{domain}" [domain] Super "One failure domain" "--domain-name hall-1" -> "Its nodes";
         "list-failure-domains" GET "clusters/{cluster}/failureDomains" [] Super "All failure domains" -> "The nodes of each";
-        "delete-failure-domain" DELETE "clusters/{cluster}/failureDomains/{domain}" [domain] Super "Forget a failure domain" "--domain-name hall-1";
-        "delete" DELETE "clusters/{cluster}" [all, YES] Super "Forget a cluster" => Action::DeleteCluster;
+        "delete-failure-domain" DELETE "clusters/{cluster}/failureDomains/{domain}" [domain] Super "Delete a failure domain" "--domain-name hall-1";
+        "delete" DELETE "clusters/{cluster}" [all, YES] Super "Delete a cluster" => Action::DeleteCluster;
     }
 }
 
@@ -79,24 +89,29 @@ pub(super) fn tenants() -> Vec<Verb> {
             "--token",
             "token",
             ON,
-            "Also make the namespace TENANT/default, and print a token for the first admin role",
+            "Also create the namespace TENANT/default, and print a token for the first admin role",
         ),
         local("--secret-key", "secret-key", Text, "Signs the token: the servers' shared secret"),
-        local("--private-key", "private-key", Text, "Signs the token: the private key of the servers' public one"),
+        local(
+            "--private-key",
+            "private-key",
+            Text,
+            "Signs the token: the private key that matches the servers' public key",
+        ),
         local("--alg", "alg", Text, "Algorithm of the private key").or("RS256"),
-        local("--expiry", "expiry", Text, "The token is valid for so long, like 30d; without it for ever"),
+        local("--expiry", "expiry", Text, "Token lifetime, like 30d; by default it never expires"),
     ];
     let new = [&tenant[..], &token[..]].concat();
     verbs! {
         "list" GET "tenants" [] Super "Names of all tenants" -> "One name per line";
-        "create" PUT "tenants/{tenant}" new Super "Make a tenant; without clusters it may use all" "--admin-roles boss"
+        "create" PUT "tenants/{tenant}" new Super "Create a tenant; without clusters it may use all" "--admin-roles boss"
             -> "With --token: its namespace, role and token" => Action::WriteTenant;
         "get" GET "tenants/{tenant}" [] Admin "Admin roles and clusters of a tenant" -> "adminRoles, allowedClusters and its limits";
         "usage" GET "tenants/{tenant}/usage|meridian/usage" [local("--csv", "csv", ON, "As CSV, one row for each namespace")] Admin
             "What a tenant has used in this region; without one all tenants, for super users" "--csv"
             -> "Messages and bytes in, out, replicated, sent and stored" => Action::Usage;
-        "update" POST "tenants/{tenant}" tenant Super "Change a tenant; what is not given stays" "--admin-roles boss,ops" => Action::WriteTenant;
-        "suspend" POST "tenants/{tenant}" [] Super "Close a tenant's producers and consumers and let none in; its data stays" => Action::Suspend(true);
+        "update" POST "tenants/{tenant}" tenant Super "Change a tenant; omitted settings are unchanged" "--admin-roles boss,ops" => Action::WriteTenant;
+        "suspend" POST "tenants/{tenant}" [] Super "Disconnect a tenant's producers and consumers and reject new ones; its data is kept" => Action::Suspend(true);
         "resume" POST "tenants/{tenant}" [] Super "End a suspension" => Action::Suspend(false);
         "delete" DELETE "tenants/{tenant}" [FORCE] Super "Remove a tenant";
     }
@@ -104,10 +119,10 @@ pub(super) fn tenants() -> Vec<Verb> {
 
 pub(super) fn nodes() -> Vec<Verb> {
     verbs! {
-        "status" GET "cluster/status" [] Super "The nodes of this region: which are up, who votes, who leads, who serves how much"
+        "status" GET "cluster/status" [] Super "The nodes of this region: state, Raft role and number of bundles"
             -> "One line per node" => Action::Nodes;
-        "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Even where the server advises against it", ..FORCE }] Super
-            "Take a node out of this region for good";
+        "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Override the server's safety check", ..FORCE }] Super
+            "Permanently remove a node from this region";
     }
 }
 
@@ -118,20 +133,20 @@ pub(super) fn tokens() -> Vec<Verb> {
         id,
         subject,
         key("--issued-before", "issuedBefore", Ago, "Only those that are older than this"),
-        key("--for", "until", Ahead, "Forget the revocation after this time"),
+        key("--for", "until", Ahead, "Expire the revocation after this time"),
         key("--reason", "reason", Text, "A note for the list"),
-        Field { help: "Even where the server advises against it", ..FORCE },
+        Field { help: "Override the server's safety check", ..FORCE },
     ];
     verbs! {
-        "revoke" PUT "meridian/revoked-tokens" revoke Super "Refuse a token, or all of a role, and end its connections" "--subject app --issued-before 0s";
-        "list-revoked" GET "meridian/revoked-tokens" [] Super "Tokens that are no longer believed" -> "The revocations";
-        "restore" DELETE "meridian/revoked-tokens" [id.at(Target::Query), subject.at(Target::Query)] Super "Believe revoked tokens again" "--subject app";
+        "revoke" PUT "meridian/revoked-tokens" revoke Super "Revoke a token, or all tokens of a role, and close their connections" "--subject app --issued-before 0s";
+        "list-revoked" GET "meridian/revoked-tokens" [] Super "List revoked tokens" -> "The revocations";
+        "restore" DELETE "meridian/revoked-tokens" [id.at(Target::Query), subject.at(Target::Query)] Super "Accept revoked tokens again" "--subject app";
     }
 }
 
 pub(super) fn brokers() -> Vec<Verb> {
     let name = path("--config -c", "name", Text, "The setting, as broker.conf names it");
-    let version = query("--topic-version -tv", "topicVersion", Choice("V1 V2"), "Makes no difference");
+    let version = query("--topic-version -tv", "topicVersion", Choice("V1 V2"), "Ignored");
     let shutdown = [
         query("--max-concurrent-unload-per-sec -m", "maxConcurrentUnloadPerSec", Number, "Bundles per second"),
         query("--forced-terminate-topic -f", "forcedTerminateTopic", ON, "Do not wait for clients").or("false"),
@@ -141,27 +156,27 @@ pub(super) fn brokers() -> Vec<Verb> {
         "leader-broker" GET "brokers/leaderBroker" [] Super "The leader of the region" -> "Its id and address";
         "namespaces" GET "brokers/{cluster}/{broker}/ownedNamespaces" [path("--url -u", "broker", Text, "The node, as host:port")] Super
             "The bundles that a node serves" "--url node-1:8080" -> "The state of each bundle";
-        "healthcheck" GET "brokers/health" [version] Anybody "Whether the server works" -> "ok";
+        "healthcheck" GET "brokers/health" [version] Anybody "Check the server's health" -> "ok";
         "version" GET "brokers/version" [] Role "Version of the server" -> "The version";
         "list-dynamic-config" GET "brokers/configuration" [] Super "Settings that can be changed at run time" -> "One name per line";
         "update-dynamic-config" POST "brokers/configuration/{name}/{value}" [name, path("--value -v", "value", Text, "Its value")] Super
             "Change a setting of all nodes at run time" "--config allowAutoTopicCreation --value false";
         "get-all-dynamic-config" GET "brokers/configuration/values" [] Super "Settings that were changed at run time" -> "Names and values";
-        "delete-dynamic-config" DELETE "brokers/configuration/{name}" [name] Super "Go back to a setting's configured value" "--config allowAutoTopicCreation";
-        "get-runtime-config" GET "brokers/configuration/runtime" [] Super "The settings that hold now" -> "Names and values";
+        "delete-dynamic-config" DELETE "brokers/configuration/{name}" [name] Super "Revert a setting to its configured value" "--config allowAutoTopicCreation";
+        "get-runtime-config" GET "brokers/configuration/runtime" [] Super "The effective settings" -> "Names and values";
         "get-internal-config" GET "brokers/internal-configuration" [] Super "Where metadata is kept" -> "Names and addresses";
-        "backlog-quota-check" GET "brokers/backlog-quota-check" [] Super "Hold backlogs against their quotas now";
-        "shutdown" POST "brokers/shutdown" shutdown Super "Let the node that is asked hand its topics over and stop";
+        "backlog-quota-check" GET "brokers/backlog-quota-check" [] Super "Check backlog quotas now";
+        "shutdown" POST "brokers/shutdown" shutdown Super "Make the contacted node hand over its topics and stop";
     }
 }
 
 pub(super) fn broker_stats() -> Vec<Verb> {
     let indent = [local("--indent -i", "indent", ON, "The same as -o json")];
     verbs! {
-        "monitoring-metrics" GET "broker-stats/metrics" indent Super "Figures for monitoring" -> "Groups of metrics with their dimensions";
-        "topics|destinations" GET "broker-stats/topics" indent Super "Statistics of all loaded topics" -> "Figures by namespace, bundle and topic";
+        "monitoring-metrics" GET "broker-stats/metrics" indent Super "Metrics for monitoring" -> "Groups of metrics with their dimensions";
+        "topics|destinations" GET "broker-stats/topics" indent Super "Statistics of all loaded topics" -> "Statistics by namespace, bundle and topic";
         "load-report" GET "broker-stats/load-report" [] Super "How busy the node is" -> "Its resources, rates and bundles";
-        "mbeans" GET "broker-stats/mbeans" indent Super "What a Java broker tells of its virtual machine" -> "Groups of metrics, if the server has any";
+        "mbeans" GET "broker-stats/mbeans" indent Super "JVM metrics of a Java broker" -> "Groups of metrics, if the server has any";
         "allocator-stats" GET "broker-stats/allocator-stats/{allocator}" [] Super "Memory for messages: default or ml-cache" -> "Bytes in use";
     }
 }
@@ -172,14 +187,14 @@ pub(super) fn bookies() -> Vec<Verb> {
         bookie,
         key("--rack -r", "rack", Text, "Its rack").required(),
         query("--group -g", "group", Text, "Its group").or("default"),
-        key("--hostname -hn", "hostname", Text, "The name of its machine"),
+        key("--hostname -hn", "hostname", Text, "Its host name"),
     ];
     verbs! {
         "list-bookies" GET "bookies/all" [] Super "The nodes that store entries" -> "The id of each";
-        "set-bookie-rack" POST "bookies/racks-info/{bookie}" rack Super "Say where a bookie stands" "--bookie node-1:8080 --rack rack-1";
-        "get-bookie-rack" GET "bookies/racks-info/{bookie}" [bookie] Super "Where a bookie stands" "--bookie node-1:8080" -> "Its rack and host";
-        "racks-placement" GET "bookies/racks-info" [] Super "Where all bookies stand" -> "Racks by group and bookie";
-        "delete-bookie-rack" DELETE "bookies/racks-info/{bookie}" [bookie] Super "Forget where a bookie stands" "--bookie node-1:8080";
+        "set-bookie-rack" POST "bookies/racks-info/{bookie}" rack Super "Set the rack of a bookie" "--bookie node-1:8080 --rack rack-1";
+        "get-bookie-rack" GET "bookies/racks-info/{bookie}" [bookie] Super "The rack of a bookie" "--bookie node-1:8080" -> "Its rack and host";
+        "racks-placement" GET "bookies/racks-info" [] Super "The racks of all bookies" -> "Racks by group and bookie";
+        "delete-bookie-rack" DELETE "bookies/racks-info/{bookie}" [bookie] Super "Remove the rack of a bookie" "--bookie node-1:8080";
     }
 }
 
@@ -192,10 +207,10 @@ pub(super) fn resource_groups() -> Vec<Verb> {
     ];
     verbs! {
         "list" GET "resourcegroups" [] Super "Names of all resource groups" -> "One name per line";
-        "create" PUT "resourcegroups/{group}" rates Super "Make a resource group" "--msg-publish-rate 5000";
-        "update" PUT "resourcegroups/{group}" rates Super "Change a resource group; what is not given stays" "--byte-dispatch-rate 10M";
+        "create" PUT "resourcegroups/{group}" rates Super "Create a resource group" "--msg-publish-rate 5000";
+        "update" PUT "resourcegroups/{group}" rates Super "Change a resource group; omitted settings are unchanged" "--byte-dispatch-rate 10M";
         "get" GET "resourcegroups/{group}" [] Super "One resource group" -> "Its rates";
-        "delete" DELETE "resourcegroups/{group}" [] Super "Remove a resource group that nobody uses";
+        "delete" DELETE "resourcegroups/{group}" [] Super "Remove an unused resource group";
     }
 }
 
@@ -209,15 +224,15 @@ pub(super) fn resource_quotas() -> Vec<Verb> {
         key("--bandwidthIn -bi", "bandwidthIn", Bytes, "Bytes in, per second").required(),
         key("--bandwidthOut -bo", "bandwidthOut", Bytes, "Bytes out, per second").required(),
         key("--memory -mem", "memory", Number, "Memory in MiB").required(),
-        key("--dynamic -d", "dynamic", ON, "What is measured may replace it").or("false"),
+        key("--dynamic -d", "dynamic", ON, "Measured load may replace it").or("false"),
     ];
     verbs! {
-        "set" POST "resource-quotas/{ns}/{bundle}|resource-quotas" quota Super "Say what load a bundle brings, or every bundle"
+        "set" POST "resource-quotas/{ns}/{bundle}|resource-quotas" quota Super "Set the expected load of a bundle, or the default"
             "-n acme/orders -b 0x00000000_0x40000000 -mi 100 -mo 200 -bi 1M -bo 2M -mem 64";
         "get" GET "resource-quotas/{ns}/{bundle}|resource-quotas" [namespace.optional(), BUNDLE.optional()] Super
             "The expected load of a bundle, or the default" -> "Rates, bandwidths and memory";
         "reset-namespace-bundle-quota" DELETE "resource-quotas/{ns}/{bundle}" [namespace, BUNDLE] Super
-            "Let a bundle go by the default" "-n acme/orders -b 0x00000000_0x40000000";
+            "Reset a bundle to the default quota" "-n acme/orders -b 0x00000000_0x40000000";
     }
 }
 
@@ -226,8 +241,8 @@ pub(super) fn isolation() -> Vec<Verb> {
     let policy = [
         key("--namespaces", "namespaces", List, "Patterns of namespaces").required(),
         key("--primary", "primary", List, "Patterns of the nodes that serve them").required(),
-        key("--secondary", "secondary", List, "Patterns of the nodes that stand in").or(""),
-        key("--auto-failover-policy-type", kind, Choice("min_available"), "When they stand in").required(),
+        key("--secondary", "secondary", List, "Patterns of the fallback nodes").or(""),
+        key("--auto-failover-policy-type", kind, Choice("min_available"), "When to fail over to them").required(),
         key("--auto-failover-policy-params", parameters, Pairs, "min_limit and usage_threshold").required(),
         key("--unload-scope", "unload_scope", Choice("changed all_matching none"), "Which namespaces move now"),
     ];
@@ -257,7 +272,7 @@ pub(in crate::admin) fn files() -> Vec<Verb> {
     verbs! {
         "export" GET "" export Owner "Write tenants, namespaces, policies, permissions, topics and schemas as one file" "--tenant acme"
             -> "YAML that `apply` takes" => Action::Export;
-        "apply" PUT "{file}|" apply Owner "Show how the region differs from a file, ask, and make it so; what the file does not name stays" "--dry-run"
-            -> "One line per change: + new, ~ changed, - unset. After a refusal, what was and was not applied" => Action::Apply;
+        "apply" PUT "{file}|" apply Owner "Show how the region differs from a file, confirm, and apply it; anything the file omits is unchanged" "--dry-run"
+            -> "One line per change: + new, ~ changed, - unset. After an error, what was and was not applied" => Action::Apply;
     }
 }

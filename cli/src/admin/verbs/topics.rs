@@ -7,12 +7,13 @@ use crate::admin::field::{Field, Target, body, key, local, path, query};
 
 const DOMAIN: Field = local("--topic-domain -td", "domain", Choice("persistent non-persistent"), "Only this kind");
 const PARTITIONS: Field = body("--partitions -p", Number, "How many partitions it has");
-const PROPERTY: Field = body("--property -p", Pair, "A property; once for each");
+const PROPERTY: Field = body("--property -p", Pair, "A property; may be repeated");
 const METADATA: Field = PROPERTY.with_flags("--metadata -m").optional();
-const SCHEMA_TOO: Field = local("--deleteSchema -d", "schema", ON, "Makes no difference: the schema goes with it");
+const SCHEMA_TOO: Field =
+    local("--deleteSchema -d", "schema", ON, "Ignored: the schema is always deleted with the topic");
 const DELETE: [Field; 4] = [
     FORCE,
-    local("--regex -r", "regex", ON, "The last part of the name is a pattern: all topics that match it whole"),
+    local("--regex -r", "regex", ON, "The last part of the name is a pattern: all topics that match it fully"),
     local("--from-file", "list", ON, "The argument is a file with one topic per line"),
     SCHEMA_TOO,
 ];
@@ -23,12 +24,12 @@ const STATS: [Field; 5] = [
     query("--exclude-publishers -ep", "excludePublishers", ON, "Without the producers"),
     query("--exclude-consumers -ec", "excludeConsumers", ON, "Without the consumers"),
 ];
-const WAIT: Field = local("--wait-complete -w", "wait", ON, "Wait until it has ended");
+const WAIT: Field = local("--wait-complete -w", "wait", ON, "Wait for completion");
 const ID: Field = body("--message-id --messageId -m", MessageId, "A message, earliest or latest");
 const POSITION: Field = ID.with_flags("--position -p");
 const EXCLUDE: Field = key("--exclude-reset-position -e", "excluded", ON, "Without that message itself");
-const SINCE: Field = path("--time -t", "time", Ago, "So long ago, or a date like 2026-06-28T16:53:08Z");
-const OLDER: Field = path("--expireTime --expire-time -t", "time", Seconds, "What is older than this");
+const SINCE: Field = path("--time -t", "time", Ago, "A duration before now, or a date like 2026-06-28T16:53:08Z");
+const OLDER: Field = path("--expireTime --expire-time -t", "time", Seconds, "Messages older than this");
 
 pub(super) fn all() -> Vec<Verb> {
     [lifecycle(), state(), subscriptions(), messages(), policies::of_topics(GLOBAL)].into_iter().flatten().collect()
@@ -38,7 +39,7 @@ fn lifecycle() -> Vec<Verb> {
     let grow = [
         PARTITIONS,
         query("--update-local-only -ulo", "updateLocalTopicOnly", ON, "Only in this region"),
-        Field { help: "Even if it has so many already", ..FORCE },
+        Field { help: "Even if it already has that many", ..FORCE },
     ];
     let shadow = [
         local("--source -s", "source", Text, "The original"),
@@ -47,79 +48,78 @@ fn lifecycle() -> Vec<Verb> {
     verbs! {
         "list|list-in-bundle" GET "persistent/{ns}" [DOMAIN, BUNDLE.at(Target::Query).optional(), SYSTEM] Client "Topics of a namespace" -> "One name per line" => Action::ListTopics;
         "list-partitioned-topics" GET "persistent/{ns}/partitioned" [DOMAIN, SYSTEM] Client "Partitioned topics of a namespace" -> "One name per line" => Action::ListTopics;
-        "create" PUT "{topic}" [METADATA] Admin "Make a topic without partitions" "--metadata owner=shop";
+        "create" PUT "{topic}" [METADATA] Admin "Create a topic without partitions" "--metadata owner=shop";
         "create-partitioned-topic" PUT "{topic}/partitions" [PARTITIONS, Field { key: "properties", ..METADATA.at(Target::Local) }] Admin
-            "Make a topic with partitions" "--partitions 2" => Action::CreatePartitions;
+            "Create a topic with partitions" "--partitions 2" => Action::CreatePartitions;
         "update-partitioned-topic" POST "{topic}/partitions" grow Admin "Add partitions" "--partitions 4";
-        "create-missed-partitions" POST "{topic}/createMissedPartitions" [] Admin "Make the partitions that a topic lacks";
+        "create-missed-partitions" POST "{topic}/createMissedPartitions" [] Admin "Create missing partitions";
         "get-partitioned-topic-metadata" GET "{topic}/partitions" [] Client "How many partitions" -> "Their number; 0 for a topic without";
         "delete-partitioned-topic" DELETE "{topic}/partitions" [FORCE, SCHEMA_TOO] Admin "Remove a partitioned topic";
         "delete" DELETE "{topic}" DELETE Admin "Remove a topic, or many" -> "Nothing for one; the names of many" => Action::DeleteTopics;
-        "unload" PUT "{topic}/unload" [] Admin "Close it; clients come back";
+        "unload" PUT "{topic}/unload" [] Admin "Close a topic; clients reconnect";
         "truncate" DELETE "{topic}/truncate" [] Admin "Drop all its messages";
-        "trim-topic" POST "{topic}/trim" [] Admin "Free now what neither a subscription nor retention holds";
-        "terminate" POST "{topic}/terminate" [] Admin "Refuse further messages for good" -> "The id of the last message";
-        "partitioned-terminate" POST "{topic}/terminate/partitions" [] Admin "Refuse further messages on all partitions" -> "The last id of each";
-        "compact" PUT "{topic}/compaction" [] Admin "Hide replaced messages from those who read the newest value of each key";
-        "compaction-status" GET "{topic}/compaction" [WAIT] Admin "How the last compaction went" "--wait-complete" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Action::Progress;
-        "offload" PUT "{topic}/offload" [local("--size-threshold -s", "size", Bytes, "How much stays")] Admin "Move old ledgers to another store" "-s 10G"
-            => Action::Unsupported("Meridian has no second store; bound a topic with `topicPolicies set-retention`");
-        "offload-status" GET "{topic}/offload" [WAIT] Admin "How the last move to another store went" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Action::Progress;
-        "create-shadow-topic" PUT "{topic}" shadow Admin "Make a topic that mirrors another" "--source acme/orders/paid"
+        "trim-topic" POST "{topic}/trim" [] Admin "Delete ledgers that no subscription or retention policy needs";
+        "terminate" POST "{topic}/terminate" [] Admin "Permanently reject new messages" -> "The id of the last message";
+        "partitioned-terminate" POST "{topic}/terminate/partitions" [] Admin "Permanently reject new messages on all partitions" -> "The last id of each";
+        "compact" PUT "{topic}/compaction" [] Admin "Compact a topic: compacted reads get only the newest message of each key";
+        "compaction-status" GET "{topic}/compaction" [WAIT] Admin "Status of the last compaction" "--wait-complete" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Action::Progress;
+        "offload" PUT "{topic}/offload" [local("--size-threshold -s", "size", Bytes, "How much stays")] Admin "Offload old ledgers to tiered storage" "-s 10G"
+            => Action::Unsupported("Meridian has no tiered storage; bound a topic with `topicPolicies set-retention`");
+        "offload-status" GET "{topic}/offload" [WAIT] Admin "Status of the last offload" -> "NOT_RUN, RUNNING, SUCCESS or ERROR" => Action::Progress;
+        "create-shadow-topic" PUT "{topic}" shadow Admin "Create a topic that mirrors another" "--source acme/orders/paid"
             => Action::Unsupported("Meridian has no shadow topics; subscribe to the original");
         "get-shadow-source" GET "{topic}/properties" [] Admin "The topic that it mirrors" -> "Its name, or nothing" => Action::Pick("PULSAR.SHADOW_SOURCE");
-        "enable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Drop repetitions" => Action::Switch(true);
-        "disable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Store repetitions" => Action::Switch(false);
+        "enable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Enable deduplication" => Action::Switch(true);
+        "disable-deduplication" POST "{topic}/deduplicationEnabled" [] Admin "Disable deduplication" => Action::Switch(false);
     }
 }
 
 fn state() -> Vec<Verb> {
-    let summed =
-        [&STATS[..], &[query("--per-partition", "perPartition", ON, "With each partition by itself")]].concat();
+    let summed = [&STATS[..], &[query("--per-partition", "perPartition", ON, "Also show each partition")]].concat();
     verbs! {
-        "stats" GET "{topic}/stats" STATS Client "Rates, producers, subscriptions, replication" -> "One line per figure";
-        "partitioned-stats" GET "{topic}/partitioned-stats" summed Client "The statistics of all partitions, summed" -> "One line per figure";
-        "stats-internal" GET "{topic}/internalStats" [query("--metadata -m", "metadata", ON, "With the metadata of ledgers")] Client "Ledgers and cursors" -> "One line per figure";
-        "partitioned-stats-internal" GET "{topic}/partitioned-internalStats" [] Client "Ledgers and cursors of all partitions" -> "One line per figure";
-        "info-internal" GET "{topic}/internal-info" [] Client "What the metadata holds about its log" -> "Ledgers and cursors";
+        "stats" GET "{topic}/stats" STATS Client "Rates, producers, subscriptions, replication" -> "One line per value";
+        "partitioned-stats" GET "{topic}/partitioned-stats" summed Client "The statistics of all partitions, summed" -> "One line per value";
+        "stats-internal" GET "{topic}/internalStats" [query("--metadata -m", "metadata", ON, "With the metadata of ledgers")] Client "Ledgers and cursors" -> "One line per value";
+        "partitioned-stats-internal" GET "{topic}/partitioned-internalStats" [] Client "Ledgers and cursors of all partitions" -> "One line per value";
+        "info-internal" GET "{topic}/internal-info" [] Client "Stored metadata of its managed ledger" -> "Ledgers and cursors";
         "get-backlog-size" PUT "{topic}/backlogSize" [ID.or("earliest")] Client "How much is stored from a message on" -> "Bytes";
         "lookup" GET "/lookup/v2/topic/{topic}" [] Client "The server that owns it" -> "Its addresses";
         "partitioned-lookup" GET "{topic}/partitions" [local("--sort-by-broker -s", "sort", ON, "The partitions of each server")] Client
             "The servers that own its partitions" -> "The address for each partition" => Action::LookUpPartitions;
         "bundle-range" GET "/lookup/v2/topic/{topic}/bundle" [] Client "The bundle that it belongs to" -> "The range";
         "grant-permission" POST "{topic}/permissions/{role}" [ROLE, ACTIONS] Admin "Allow a role to produce or consume" "--role app --actions consume";
-        "permissions" GET "{topic}/permissions" [] Admin "Who may do what" -> "The actions of each role";
-        "revoke-permission" DELETE "{topic}/permissions/{role}" [ROLE] Admin "Take a role's permissions away" "--role app";
-        "update-properties" PUT "{topic}/properties" [PROPERTY] Admin "Note properties; others stay" "-p tier=1";
+        "permissions" GET "{topic}/permissions" [] Admin "Permissions by role" -> "The actions of each role";
+        "revoke-permission" DELETE "{topic}/permissions/{role}" [ROLE] Admin "Revoke a role's permissions" "--role app";
+        "update-properties" PUT "{topic}/properties" [PROPERTY] Admin "Set properties; others are unchanged" "-p tier=1";
         "get-properties" GET "{topic}/properties" [] Admin "All properties" -> "Keys and values";
         "remove-properties" DELETE "{topic}/properties" [query("--key -k", "key", Text, "The property").required()] Admin "Remove one property" "--key tier";
     }
 }
 
 fn subscriptions() -> Vec<Verb> {
-    let replicated = query("--replicated -r", "replicated", ON, "Acknowledgements count in other regions");
+    let replicated = query("--replicated -r", "replicated", ON, "Replicate acknowledgements to other regions");
     let create = [SUB, ID.or("latest"), replicated, Field { key: "properties", ..PROPERTY.at(Target::Key).optional() }];
-    let clear = local("--clear -c", "clear", ON, "None at all").either();
+    let clear = local("--clear -c", "clear", ON, "Remove all properties").either();
     verbs! {
-        "create-subscription" PUT "{topic}/subscription/{sub}" create Consumer "Make a subscription, at the end or at a message" "-s billing -m earliest";
+        "create-subscription" PUT "{topic}/subscription/{sub}" create Consumer "Create a subscription, at the end or at a message" "-s billing -m earliest";
         "subscriptions" GET "{topic}/subscriptions" [] Consumer "Names of its subscriptions" -> "One name per line";
         "unsubscribe" DELETE "{topic}/subscription/{sub}" [SUB, FORCE] Consumer "Remove a subscription" "-s billing";
         "update-subscription-properties" PUT "{topic}/subscription/{sub}/properties" [SUB, PROPERTY.either(), clear] Consumer
             "Replace the properties of a subscription" "-s billing -p owner=finance";
         "get-subscription-properties" GET "{topic}/subscription/{sub}/properties" [SUB] Consumer "The properties of a subscription" "-s billing" -> "Keys and values";
         "analyze-backlog" POST "{topic}/subscription/{sub}/analyzeBacklog" [SUB, POSITION.optional()] Consumer
-            "Read a backlog and count it" "-s billing" -> "Entries and messages, and what filters make of them";
+            "Read a backlog and count it" "-s billing" -> "Entries and messages, and filter results";
         "skip" POST "{topic}/subscription/{sub}/skip/{count}" [SUB, path("--count -n", "count", Number, "How many")] Consumer "Skip messages" "-s billing -n 1";
         "expire-messages" POST "{topic}/subscription/{sub}/expireMessages/{time}|{topic}/subscription/{sub}/expireMessages" [SUB, OLDER.either(), POSITION.either(), EXCLUDE] Consumer
-            "Skip what is older than a time or a message" "-s billing -t 1h";
-        "expire-messages-all-subscriptions" POST "{topic}/all_subscription/expireMessages/{time}" [OLDER] Admin "Skip what is older, in all subscriptions" "-t 1h";
-        "clear-backlog|skip-all" POST "{topic}/subscription/{sub}/skip_all" [SUB] Consumer "Skip everything" "-s billing";
+            "Expire messages older than a time or a message id" "-s billing -t 1h";
+        "expire-messages-all-subscriptions" POST "{topic}/all_subscription/expireMessages/{time}" [OLDER] Admin "Expire old messages in all subscriptions" "-t 1h";
+        "clear-backlog|skip-all" POST "{topic}/subscription/{sub}/skip_all" [SUB] Consumer "Clear the backlog of a subscription" "-s billing";
         "reset-cursor|reset-cursor-to-time|reset-cursor-to-id" POST "{topic}/subscription/{sub}/resetcursor/{time}|{topic}/subscription/{sub}/resetcursor"
-            [SUB, SINCE.either(), ID.either(), EXCLUDE] Consumer "Read again from a time or a message" "-s billing --time 3h";
+            [SUB, SINCE.either(), ID.either(), EXCLUDE] Consumer "Reset the cursor to a time or a message id" "-s billing --time 3h";
         "set-replicated-subscription-status" POST "{topic}/subscription/{sub}/replicatedSubscriptionStatus" [SUB, ENABLE, DISABLE] Consumer
-            "Let acknowledgements count in other regions, or not" "-s billing --enable";
+            "Enable or disable replication of a subscription" "-s billing --enable";
         "get-replicated-subscription-status" GET "{topic}/subscription/{sub}/replicatedSubscriptionStatus" [SUB] Consumer
-            "Whether acknowledgements count in other regions" "-s billing" -> "true or false for each partition";
+            "Whether a subscription is replicated" "-s billing" -> "true or false for each partition";
     }
 }
 
@@ -129,9 +129,9 @@ fn messages() -> Vec<Verb> {
         SUB,
         local("--count -n", "count", Number, "How many messages; a batch is shown whole").or("1"),
         local("--position", "position", Number, "Begin at this entry of the backlog").or("1"),
-        local("--details", "details", ON, "With ids, times, keys and properties, as a terminal has it anyway"),
-        local("--show-server-marker -ssm", "markers", ON, "Also the entries that servers write"),
-        local("--transaction-isolation-level -til", "level", levels, "Makes no difference without transactions"),
+        local("--details", "details", ON, "With ids, times, keys and properties, as is the default on a terminal"),
+        local("--show-server-marker -ssm", "markers", ON, "Include server markers"),
+        local("--transaction-isolation-level -til", "level", levels, "Ignored: there are no transactions"),
     ];
     let examine = [
         query("--initialPosition -i", "initialPosition", Choice("latest earliest"), "From which end").or("latest"),
@@ -140,11 +140,11 @@ fn messages() -> Vec<Verb> {
     let entry =
         [path("--ledgerId -l", "ledger", Number, "The ledger"), path("--entryId -e", "entry", Number, "The entry")];
     verbs! {
-        "peek-messages" GET "{topic}/subscription/{sub}/position" peek Consumer "Look at the next messages of a subscription without taking them" "-s billing -n 10 --details"
+        "peek-messages" GET "{topic}/subscription/{sub}/position" peek Consumer "Show the next messages of a subscription without consuming them" "-s billing -n 10 --details"
             -> "The content of each: text, or a hex dump" => Action::Peek;
-        "examine-messages" GET "{topic}/examinemessage" examine Consumer "Look at an entry, counted from one end" "-i earliest -m 1"
+        "examine-messages" GET "{topic}/examinemessage" examine Consumer "Show an entry, counted from one end" "-i earliest -m 1"
             -> "Id, times, key, properties and content of its messages" => Action::Entry;
-        "get-message-by-id" GET "{topic}/ledger/{ledger}/entry/{entry}" entry Consumer "Look at one entry" "-l 12 -e 0"
+        "get-message-by-id" GET "{topic}/ledger/{ledger}/entry/{entry}" entry Consumer "Show one entry" "-l 12 -e 0"
             -> "Id, times, key, properties and content of its messages" => Action::Entry;
         "last-message-id" GET "{topic}/lastMessageId" [] Consumer "Id of the newest message" -> "Ledger and entry";
         "get-message-id" GET "{topic}/messageid/{time}" [SINCE.with_flags("--datetime --time -d")] Consumer
@@ -157,7 +157,7 @@ fn messages() -> Vec<Verb> {
 pub(super) fn policies() -> Vec<Verb> {
     let mut verbs = verbs! {
         "get|get-policies" GET "{topic}/policies" [APPLIED, GLOBAL] Admin "All policies of a topic" "--applied" -> "The value of each, and where it is set";
-        "delete" DELETE "{topic}/policies" [] Admin "Leave all policies to the namespace";
+        "delete" DELETE "{topic}/policies" [] Admin "Remove all topic-level policies";
     };
     verbs.extend(policies::of_topics(GLOBAL.or("false")));
     verbs
@@ -179,10 +179,10 @@ pub(super) fn schemas() -> Vec<Verb> {
     verbs! {
         "upload" POST "schemas/{subject}/schema" file Producer "Register a schema" "--filename order.json" -> "Its version";
         "get" GET "schemas/{subject}/schema|schemas/{subject}/schema/{version}" get Client "The newest schema, or others" -> "Version, type, definition and properties" => Action::Schemas;
-        "compatibility" POST "schemas/{subject}/compatibility" file Client "Whether a schema would be taken" "--filename order.json" -> "The verdict and the strategy";
-        "metadata" GET "schemas/{subject}/metadata" [] Client "Where the versions are stored" -> "The place of each version";
+        "compatibility" POST "schemas/{subject}/compatibility" file Client "Whether a schema is compatible" "--filename order.json" -> "The result and the strategy";
+        "metadata" GET "schemas/{subject}/metadata" [] Client "Where the versions are stored" -> "The position of each version";
         "delete" DELETE "schemas/{subject}/schema" [Field { help: "Erase it: old messages lose it too", ..FORCE }] Admin "Delete the schema of a topic" -> "The last version";
         "extract" POST "schemas/{subject}/schema" extract Producer "Register the schema of a Java class" "--jar shop.jar --classname shop.Order --type avro"
-            => Action::Unsupported("reading a Java class takes a Java machine; write the schema into a file and use `schemas upload`");
+            => Action::Unsupported("reading a Java class needs a JVM; write the schema into a file and use `schemas upload`");
     }
 }

@@ -56,7 +56,7 @@ pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option
             .iter()
             .filter(|schema| versions.get(topic).is_none_or(|found| !found.contains_key(&schema.version)));
         differences
-            .extend(missing.map(|schema| format!("{topic}: the schema of version {} is lacking", schema.version)));
+            .extend(missing.map(|schema| format!("{topic}: the schema of version {} is missing", schema.version)));
     }
     let comparisons = stream::iter(&contents.logs).map(async |(topic, own)| {
         let comparison = Box::pin(log(restoring, topic, own, versions.get(&topic.partitioned()))).await;
@@ -75,7 +75,7 @@ pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option
     if differences.is_empty() {
         return Ok(comparisons.iter().map(|(_, comparison)| comparison.messages).sum());
     }
-    let cause = "What clients and policies have done since the restore counts too";
+    let cause = "This includes changes made by clients and policies since the restore";
     Err(Failure::refused(format!("the region differs from the backup:\n{}{cause}", first_lines(&differences))))
 }
 
@@ -127,7 +127,7 @@ async fn compare_log(
     for (name, wanted) in &log.subscriptions {
         let marks = walk.positions.marks(&wanted.acknowledged, 0);
         let how = match snapshot.cursors.get(name.as_str()).zip(infos.remove(name)) {
-            None => "is lacking",
+            None => "is missing",
             Some((acks, _)) if positions.marks(acks, positions.ordinals.start) != marks => {
                 "has acknowledged other messages"
             }

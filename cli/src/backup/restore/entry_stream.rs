@@ -54,7 +54,7 @@ impl<'a> EntryStream<'a> {
                 let Some(segment) = self.segments.next() else { return Ok(None) };
                 let bodies = Box::pin(self.catalog.entries(self.topic, segment)).await?;
                 let bodies = bodies.map_err(|problem| {
-                    Failure::refused(problem).hint("`meridian backup verify` tells which backups are whole")
+                    Failure::refused(problem).hint("`meridian backup verify` shows which backups are intact")
                 })?;
                 (self.bodies, self.next, self.until_ms) = (bodies.into_iter(), segment.start(), segment.until_ms);
                 continue;

@@ -43,7 +43,7 @@ pub(super) async fn log(
     let (positions, sent) = entries(region, topic, &mut walk, writer.as_mut()).await?;
     let filled = snapshot(region, topic).await?;
     if filled.entries() != positions.ordinals.end {
-        return Err(foreign("somebody else has published to it, or has truncated it"));
+        return Err(foreign("another client has published to it, or has truncated it"));
     }
     for (name, subscription) in &log.subscriptions {
         let marks = walk.positions.marks(&subscription.acknowledged, 0);
@@ -81,7 +81,7 @@ async fn writer(region: &Region, topic: &TopicName) -> Result<Writer, Failure> {
     // Messages from an interrupted run may still be in flight to the disk.
     let stats = region.api.find(&format!("{}/internalStats", path_of(topic))).await?;
     if stats["pendingAddEntriesCount"].as_u64().is_some_and(|pending| pending > 0) {
-        return Err(Failure::unreachable("messages of somebody else are being stored"));
+        return Err(Failure::unreachable("messages of another producer are being stored"));
     }
     Ok(writer)
 }
@@ -178,7 +178,7 @@ async fn ack(connection: &mut Connection, kind: AckType, message_id: Vec<Message
         Command::AckResponse(response) => response
             .error
             .map_or(Ok(()), |code| Err(classify_error(server_error(code, response.message.unwrap_or_default())))),
-        _ => Err(Failure::refused("the answer to an acknowledgement is of another kind")),
+        _ => Err(Failure::refused("unexpected response to an acknowledgement")),
     }
 }
 

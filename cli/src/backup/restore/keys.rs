@@ -30,7 +30,7 @@ pub(super) async fn create(region: &Region, claim: &Claim, encrypted: &BTreeSet<
             match response.status {
                 200..300 => Ok(()),
                 503 => Err(Failure::unreachable(message)),
-                _ => Err(Failure::refused(message).hint(&format!("see to that, {OTHERWISE}"))),
+                _ => Err(Failure::refused(message).hint(&format!("fix that, {OTHERWISE}"))),
             }
         })
         .await?;

@@ -34,7 +34,7 @@ impl PositionMap {
     }
 
     pub(super) fn push(&mut self, position: Position) {
-        assert!(self.is_before(position), "Line: {position} comes in order");
+        assert!(self.is_before(position), "PositionMap: {position} is out of order");
         if self.last.map(Position::next) != Some(position) {
             self.jumps.push((position, self.ordinals.end));
         }

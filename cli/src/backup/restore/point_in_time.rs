@@ -22,7 +22,7 @@ pub(super) fn image(base: Option<Manifest>, later: Vec<Manifest>, at_ms: u64) ->
     let acknowledged = match has_base {
         true => {
             format!(
-                "subscriptions are as of {}: what they acknowledged later comes again",
+                "subscriptions are as of {}: messages acknowledged later are redelivered",
                 time::format_ms(first.begun_ms)
             )
         }

@@ -36,7 +36,7 @@ pub(super) async fn register(region: &Region, topic: &TopicName, wanted: &[Schem
             .change("POST", &path, Some(&schema.definition))
             .await?
             .and_then(|response| response["version"]["version"].as_u64());
-        version.ok_or_else(|| Failure::refused("the server has not told the version of a schema"))
+        version.ok_or_else(|| Failure::refused("the server did not return the version of a schema"))
     };
     let is_current = |schema: &&Schema| wanted.iter().any(|other| other.in_force && is_same(other, schema));
     let (current, retired): (Vec<&Schema>, Vec<&Schema>) = wanted.iter().partition(is_current);

@@ -75,7 +75,7 @@ impl Selection<'_> {
         if kinds.len() > 1 {
             let place = &self.catalog.store;
             return Err(Failure::usage(format!(
-                "the backups in {place} are not all of the same: add --tenant or --backup"
+                "the backups in {place} have different scopes: add --tenant or --backup"
             )));
         }
         Ok(kinds.pop().flatten())

@@ -153,7 +153,7 @@ impl Writer {
 fn producer_error(error: ClientError) -> Failure {
     match &error {
         ClientError::Refused { code, .. } if code == "ProducerBusy" => {
-            classify_error(error).hint("is another restore or a producer at work there?")
+            classify_error(error).hint("is another restore or a producer connected to the topic?")
         }
         _ => classify_error(error),
     }

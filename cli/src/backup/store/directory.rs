@@ -84,7 +84,7 @@ impl Directory {
         done.map_err(io::Error::other).flatten().map_err(|error| match error.kind() {
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
                 self.is_full.set(true);
-                Failure::io(what, error).hint("make room there: `meridian backup prune` deletes old backups")
+                Failure::io(what, error).hint("free some space: `meridian backup prune` deletes old backups")
             }
             _ => Failure::io(what, error),
         })

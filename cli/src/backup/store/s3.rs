@@ -83,9 +83,8 @@ impl S3 {
                     failure.hint("renew AWS_SESSION_TOKEN, or use a web identity, which renews itself")
                 }
                 _ if rejection.message.contains("x-amz-checksum") => failure.hint("try --s3-checksum off"),
-                _ if rejection.status == 403 => {
-                    failure.hint("check the access key, its secret, its rights on the bucket, and this machine's clock")
-                }
+                _ if rejection.status == 403 => failure
+                    .hint("check the access key, its secret, its permissions on the bucket, and this machine's clock"),
                 _ => failure,
             },
             Error::CredentialsRejected(_) | Error::Invalid(_) => failure,
@@ -98,7 +97,7 @@ fn config(bucket: &str, args: &S3Args, variable: &impl Fn(&str) -> Option<String
     let region = first(&args.s3_region, ["AWS_REGION", "AWS_DEFAULT_REGION"]);
     let endpoint = first(&args.s3_endpoint, ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]);
     if region.is_none() && endpoint.is_none() {
-        return Err(Failure::config("say where the bucket is: --s3-region or AWS_REGION, or --s3-endpoint"));
+        return Err(Failure::config("specify the bucket location: --s3-region or AWS_REGION, or --s3-endpoint"));
     }
     let credentials = credentials(args, variable)?;
     let trust = args.s3_trust_certs.clone().or_else(|| variable("AWS_CA_BUNDLE").map(PathBuf::from));
@@ -164,9 +163,9 @@ mod tests {
         let named = [KEY[0], KEY[1], ("AWS_ENDPOINT_URL", "http://a.invalid:80")];
         assert_eq!(config("b", &none, &lookup(&named)).unwrap().endpoint.unwrap(), "http://a.invalid:80");
         assert_eq!(config("b", &flag, &lookup(&named)).unwrap().endpoint, flag.s3_endpoint);
-        assert!(error("b", &none, &KEY).contains("say where the bucket is"));
+        assert!(error("b", &none, &KEY).contains("specify the bucket location"));
         assert!(error("b", &flag, &[]).contains("no credentials"));
-        assert!(error("b", &none, &[KEY[0], KEY[1], ("AWS_REGION", "x.invalid/")]).contains("no region"));
+        assert!(error("b", &none, &[KEY[0], KEY[1], ("AWS_REGION", "x.invalid/")]).contains("not an S3 region"));
         for path in ["", "b/../c", "b//c", "b?x", "b/a b"] {
             assert!(error(path, &flag, &KEY).contains("BUCKET/PREFIX"), "{path}");
         }

@@ -103,7 +103,8 @@ impl Held<'_> {
     fn unacked_limit(&self) -> Option<Finding> {
         let remedy = |setting: &str| {
             format!(
-                "have the application acknowledge what it got, or give it back; or raise {setting} of the topic or its namespace"
+                "have the application acknowledge or negatively acknowledge its messages; or raise {setting} of the \
+                 topic or its namespace"
             )
         };
         let limit = |max: Option<u32>| max.filter(|max| *max > 0).map(|max| format!(" of {max}")).unwrap_or_default();
@@ -140,15 +141,15 @@ impl Held<'_> {
             names(&full),
             self.evidence.ago(last_flow)
         );
-        let remedy = "the application does not take messages, or slowly: look for a blocked listener, a paused consumer, or a \
-                      receive() that nobody calls";
+        let remedy = "the application does not take messages, or slowly: look for a blocked listener, a paused consumer, or \
+             a receive() that is never called";
         Some(self.level(&full, |one| self.is_progressing(one)).of("no-permits", cause).remedy(remedy))
     }
 
     fn full_connection(&self) -> Option<Finding> {
         let full = self.consumers_where(|one| one.available_permits > 0 && self.has_full_connection(one));
         let cause = format!("the connection of {} takes nothing more", names(&full));
-        let remedy = "its process or its network stands still or is slow, or the client's memory limit is reached";
+        let remedy = "its process or its network is stalled or slow, or the client's memory limit is reached";
         (!full.is_empty())
             .then(|| self.level(&full, |one| self.is_progressing(one)).of("connection-full", cause).remedy(remedy))
     }
@@ -165,7 +166,7 @@ impl Held<'_> {
             pluralize(messages, "message"),
             names(&holders)
         );
-        let remedy = "have that consumer acknowledge them or give them back, or close it";
+        let remedy = "have that consumer acknowledge or negatively acknowledge them, or close it";
         (!holders.is_empty()).then(|| Problem.of("held-key", cause).remedy(remedy))
     }
 
@@ -217,7 +218,7 @@ impl Held<'_> {
         let cause = format!("{} for later{}", pluralize(delayed, "message"), next.unwrap_or_default());
         Some(match self.dispatchable > 0 && self.evidence.is(|state| state.dispatch.delayed_full) {
             true => Problem
-                .of("delayed", format!("{cause}. No more are kept track of, so nothing behind them is read until then"))
+                .of("delayed", format!("{cause}. The delay tracker is full, so nothing after them is read until then"))
                 .remedy("publish messages with long delays to a topic of their own"),
             false => Note
                 .of("delayed", cause)
@@ -231,12 +232,12 @@ impl Held<'_> {
         let moves = self.is_recent(self.own.times.last_consumed_timestamp.max(joined));
         if is_alone && !moves && self.evidence.state.is_some() {
             let cause = format!(
-                "consumers have room, and {} entries are not sent: the log does not give them",
+                "consumers have room, and {} entries are not sent: they cannot be read from the log",
                 self.dispatchable
             );
             return Problem
                 .of("storage", cause)
-                .remedy("`meridian doctor --admin-url URL` tells of nodes that are down and lost copies");
+                .remedy("`meridian doctor --admin-url URL` reports nodes that are down and lost replicas");
         }
         let (out, came) = (self.own.traffic.msg_rate_out, self.evidence.stats.traffic.msg_rate_in);
         let who = if self.own.is_durable { "it" } else { "this reader" };
@@ -266,6 +267,8 @@ impl Held<'_> {
             self.evidence.ago(acked)
         );
         let level = if self.is_recent(acked) || !self.own.is_durable { Note } else { Warning };
-        level.of("unacked", cause).remedy("they come again only when their consumer gives them back or closes")
+        level
+            .of("unacked", cause)
+            .remedy("they are redelivered only if their consumer negatively acknowledges them or closes")
     }
 }

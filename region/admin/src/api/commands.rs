@@ -117,7 +117,7 @@ impl AdminApi {
 /// The failure that replaces a reply beyond `GATHERED_BYTES_MAX`.
 fn too_large() -> AdminReply {
     let reason = format!(
-        "the answers of all nodes together have more than {} MiB: ask for each topic by itself",
+        "the responses of all nodes total more than {} MiB: query each topic separately",
         GATHERED_BYTES_MAX >> 20
     );
     AdminReply::Failed(AdminFailure::new(FailureKind::TooMany, reason))

@@ -99,7 +99,7 @@ fn messages_of(view: &PayloadView, payloads: Payloads) -> Result<Vec<Message>, S
             let kept = batch.into_iter().enumerate().filter(|(_, one)| !one.metadata.compacted_out());
             Ok(kept.map(|(index, one)| message(Some(index), one.metadata, &one.payload, payloads)).collect())
         }
-        Some(_) => Err("it declares a batch of no such size".to_owned()),
+        Some(_) => Err("it declares an invalid batch size".to_owned()),
     }
 }
 

@@ -22,25 +22,25 @@ const fn max<T>(name: &'static str, help: &'static str, value: fn(&T) -> f64) ->
     Column { name, help, value, merge: f64::max }
 }
 
-const LATENCY: &str = "Entries of the last minute in this class of milliseconds until durable, and in no lower one.";
-const SIZE: &str = "Entries of the last minute in this class of sizes, and in no lower one.";
+const LATENCY: &str = "Entries of the last minute in this write latency bucket, in ms (not cumulative).";
+const SIZE: &str = "Entries of the last minute in this size bucket (not cumulative).";
 
 #[rustfmt::skip]
 pub(super) const TOPIC: &[Column<TopicMetrics>] = &[
-    sum("pulsar_subscriptions_count", "Subscriptions, readers too.", |own| own.subscriptions.len() as f64),
+    sum("pulsar_subscriptions_count", "Subscriptions, including readers.", |own| own.subscriptions.len() as f64),
     sum("pulsar_producers_count", "Connected producers.", |own| number(own.producers)),
     sum("pulsar_consumers_count", "Connected consumers.", |own| number(own.consumers())),
     sum("pulsar_rate_in", "Messages per second from producers and other regions.", |own| own.traffic.msg_rate_in),
     sum("pulsar_rate_out", "Messages per second to consumers.", |own| own.traffic.msg_rate_out),
     sum("pulsar_throughput_in", "Bytes per second from producers and other regions.", |own| own.traffic.msg_throughput_in),
     sum("pulsar_throughput_out", "Bytes per second to consumers.", |own| own.traffic.msg_throughput_out),
-    sum("pulsar_storage_size", "Bytes of one copy of the log.", |own| number(own.storage.storage_size)),
-    sum("pulsar_storage_backlog_size", "Bytes behind the slowest subscription.", |own| number(own.storage.backlog_size)),
-    sum("pulsar_storage_offloaded_size", "Bytes in tiered storage, which Meridian has none of.",
+    sum("pulsar_storage_size", "Bytes of one replica of the log.", |own| number(own.storage.storage_size)),
+    sum("pulsar_storage_backlog_size", "Backlog bytes of the slowest subscription.", |own| number(own.storage.backlog_size)),
+    sum("pulsar_storage_offloaded_size", "Always 0: there is no tiered storage.",
         |own| number(own.storage.offloaded_storage_size)),
-    max("pulsar_storage_backlog_quota_limit", "Bytes that a backlog may have, or -1.",
+    max("pulsar_storage_backlog_quota_limit", "Backlog quota in bytes, or -1.",
         |own| own.storage.backlog_quota_limit_size as f64),
-    max("pulsar_storage_backlog_quota_limit_time", "Seconds that a backlog may be old, or -1.",
+    max("pulsar_storage_backlog_quota_limit_time", "Backlog quota in seconds, or -1.",
         |own| own.storage.backlog_quota_limit_time as f64),
     sum("pulsar_storage_write_rate", "Entries written per second.", |own| own.entries.write_rate),
     sum("pulsar_storage_read_rate", "Entries read per second.", |own| own.entries.read_rate),
@@ -73,7 +73,7 @@ pub(super) const TOPIC: &[Column<TopicMetrics>] = &[
 /// Dashboards distinguish it from the replication backlog by `remote_cluster="local"`.
 #[rustfmt::skip]
 pub(super) const BACKLOG: &[Column<TopicMetrics>] = &[
-    sum("pulsar_msg_backlog", "Unacknowledged entries, once for each subscription.", |own| number(own.backlog())),
+    sum("pulsar_msg_backlog", "Unacknowledged entries, summed over subscriptions.", |own| number(own.backlog())),
 ];
 
 #[rustfmt::skip]
@@ -90,17 +90,17 @@ pub(super) const SUBSCRIPTION: &[Column<SubscriptionMetrics>] = &[
     sum("pulsar_subscription_back_log", "Unacknowledged entries.", |own| number(own.backlog.msg_backlog)),
     sum("pulsar_subscription_back_log_no_delayed", "Unacknowledged entries that are due.",
         |own| number(own.backlog.msg_backlog_no_delayed)),
-    sum("pulsar_subscription_delayed", "Entries that wait for their time.", |own| number(own.backlog.msg_delayed)),
-    sum("pulsar_subscription_in_replay", "Entries that wait to be sent again.", |own| number(own.backlog.msg_in_replay)),
-    sum("pulsar_subscription_retrying_hashes_count", "Hashes of keys that wait for a failed message.",
+    sum("pulsar_subscription_delayed", "Entries awaiting delayed delivery.", |own| number(own.backlog.msg_delayed)),
+    sum("pulsar_subscription_in_replay", "Entries awaiting redelivery.", |own| number(own.backlog.msg_in_replay)),
+    sum("pulsar_subscription_retrying_hashes_count", "Key hashes blocked by a failed message.",
         |own| number(own.retrying.retrying_hashes_count)),
-    sum("pulsar_subscription_retrying_positions_count", "Failed entries that keys wait for.",
+    sum("pulsar_subscription_retrying_positions_count", "Failed entries that block keys.",
         |own| number(own.retrying.retrying_positions_count)),
-    sum("pulsar_subscription_unacked_messages", "Messages that lie with consumers.", |own| number(own.backlog.unacked_messages)),
+    sum("pulsar_subscription_unacked_messages", "Messages delivered and not acknowledged.", |own| number(own.backlog.unacked_messages)),
     sum("pulsar_subscription_msg_rate_out", "Messages per second to consumers.", |own| own.traffic.msg_rate_out),
-    sum("pulsar_subscription_msg_rate_redeliver", "Messages per second that are sent again.", |own| own.traffic.msg_rate_redeliver),
+    sum("pulsar_subscription_msg_rate_redeliver", "Messages redelivered per second.", |own| own.traffic.msg_rate_redeliver),
     sum("pulsar_subscription_msg_throughput_out", "Bytes per second to consumers.", |own| own.traffic.msg_throughput_out),
-    sum("pulsar_subscription_msg_drop_rate", "Non-persistent messages per second that are missed.", |own| own.drop_rate),
+    sum("pulsar_subscription_msg_drop_rate", "Non-persistent messages dropped per second.", |own| own.drop_rate),
     sum("pulsar_subscription_consumers_count", "Connected consumers.", |own| own.consumers.len() as f64),
     max("pulsar_subscription_blocked_on_unacked_messages", "1 at the limit of unacknowledged messages.",
         |own| f64::from(own.backlog.blocked_subscription_on_unacked_msgs)),
@@ -113,7 +113,7 @@ pub(super) const SUBSCRIPTION: &[Column<SubscriptionMetrics>] = &[
 
 #[rustfmt::skip]
 pub(super) const CONSUMER: &[Column<f64>] = &[
-    sum("pulsar_consumer_msg_rate_redeliver", "Messages per second that are sent again.", |own| *own),
+    sum("pulsar_consumer_msg_rate_redeliver", "Messages redelivered per second.", |own| *own),
 ];
 
 #[rustfmt::skip]
@@ -122,23 +122,23 @@ pub(super) const REPLICATION: &[Column<ReplicatorStats>] = &[
     sum("pulsar_replication_rate_out", "Messages per second to the region.", |own| own.msg_rate_out),
     sum("pulsar_replication_throughput_in", "Bytes per second from the region.", |own| own.msg_throughput_in),
     sum("pulsar_replication_throughput_out", "Bytes per second to the region.", |own| own.msg_throughput_out),
-    sum("pulsar_replication_backlog", "Messages that the region lacks.", |own| number(own.replication_backlog)),
-    max("pulsar_replication_delay_in_seconds", "Age of the oldest message that the region lacks.",
+    sum("pulsar_replication_backlog", "Messages not yet replicated to the region.", |own| number(own.replication_backlog)),
+    max("pulsar_replication_delay_in_seconds", "Age of the oldest unreplicated message.",
         |own| number(own.replication_delay_in_seconds)),
-    sum("pulsar_replication_connected_count", "Links that are open.", |own| f64::from(own.connected)),
+    sum("pulsar_replication_connected_count", "Connected replication links.", |own| f64::from(own.connected)),
 ];
 
 /// By tenant, by namespace and by topic.
 #[rustfmt::skip]
 pub(super) const LAG: &[Column<ReplicatorStats>] = &[
-    sum("meridian_replication_lag_messages", "Messages that the region lacks.", |own| number(own.replication_backlog)),
-    max("meridian_replication_lag_seconds", "Age of the oldest message that the region lacks.",
+    sum("meridian_replication_lag_messages", "Messages not yet replicated to the region.", |own| number(own.replication_backlog)),
+    max("meridian_replication_lag_seconds", "Age of the oldest unreplicated message.",
         |own| number(own.replication_delay_in_seconds)),
 ];
 
 #[rustfmt::skip]
 pub(super) const REPAIRS: &[Column<u64>] = &[
-    sum("meridian_replication_link_repairs_total", "Links that were opened anew because nothing moved.", |own| number(*own)),
+    sum("meridian_replication_link_repairs_total", "Stalled replication links that were reopened.", |own| number(*own)),
 ];
 
 #[rustfmt::skip]

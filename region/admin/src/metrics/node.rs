@@ -19,21 +19,21 @@ const BROKER: &[Column<BrokerStats>] = &[
     sum("pulsar_ml_cache_misses_throughput", "Bytes per second that are fetched from the log.", |own| own.cache.misses_throughput),
     sum("pulsar_ml_cache_evictions", "Entries that left the cache in the last minute.", |own| own.cache.evictions),
     sum("meridian_pending_publish_bytes", "Bytes that are published and not durable yet.", |own| number(own.pending_publish_bytes)),
-    sum("meridian_lookups_waiting_for_home", "Lookups that wait for the end of a move.", |own| number(own.primaries.waiting_lookups)),
-    sum("meridian_lookups_sent_home_total", "Lookups answered with another region.", |own| number(own.primaries.redirected_total)),
-    sum("meridian_consumers_sent_home_total", "Consumers sent to another region.", |own| number(own.primaries.redirected_consumers_total)),
+    sum("meridian_lookups_waiting_for_home", "Lookups waiting for a switchover to finish.", |own| number(own.primaries.waiting_lookups)),
+    sum("meridian_lookups_sent_home_total", "Lookups redirected to another region.", |own| number(own.primaries.redirected_total)),
+    sum("meridian_consumers_sent_home_total", "Consumers redirected to another region.", |own| number(own.primaries.redirected_consumers_total)),
 ];
 
 /// Uses BookKeeper's names where they exist. Only the metadata leader reports under-replication; other nodes report 0.
 #[rustfmt::skip]
 const AUDIT: &[Column<cluster::AuditStats>] = &[
-    sum("auditor_NUM_UNDER_REPLICATED_LEDGERS", "Ledgers that lack copies.", |own| number(own.ledgers)),
-    sum("meridian_under_replicated_entries", "Entries that lack copies.", |own| number(own.entries)),
-    sum("meridian_entries_below_ack_quorum", "Entries with fewer copies than a receipt needs.",
+    sum("auditor_NUM_UNDER_REPLICATED_LEDGERS", "Under-replicated ledgers.", |own| number(own.ledgers)),
+    sum("meridian_under_replicated_entries", "Under-replicated entries.", |own| number(own.entries)),
+    sum("meridian_entries_below_ack_quorum", "Entries with fewer replicas than the ack quorum.",
         |own| number(own.entries_below_ack_quorum)),
     sum("meridian_ledgers_in_limbo", "Ledgers of which a bookie may have lost entries.", |own| number(own.ledgers_in_limbo)),
-    sum("meridian_ledgers_unchecked", "Recovered ledgers whose bookies were not all asked yet.", |own| number(own.ledgers_unchecked)),
-    sum("meridian_ledgers_without_copies", "Ledgers with entries of which no copy is reached.",
+    sum("meridian_ledgers_unchecked", "Recovered ledgers not yet checked on all bookies.", |own| number(own.ledgers_unchecked)),
+    sum("meridian_ledgers_without_copies", "Ledgers with entries that have no reachable replica.",
         |own| number(own.ledgers_without_copies)),
     sum("replication_worker_NUM_FULL_OR_PARTIAL_LEDGERS_REPLICATED", "Ledgers repaired.", |own| number(own.repaired_ledgers_total)),
     sum("replication_worker_NUM_ENTRIES_WRITTEN", "Entries copied by repairs.", |own| number(own.repaired_entries_total)),
@@ -56,8 +56,8 @@ const ALL_TOPICS: &[Column<TopicMetrics>] = &[
     sum("pulsar_broker_rate_out", "Messages per second to consumers.", |own| own.traffic.msg_rate_out),
     sum("pulsar_broker_throughput_in", "Bytes per second from producers and other regions.", |own| own.traffic.msg_throughput_in),
     sum("pulsar_broker_throughput_out", "Bytes per second to consumers.", |own| own.traffic.msg_throughput_out),
-    sum("pulsar_broker_storage_size", "Bytes of one copy of the logs of loaded topics.", |own| number(own.storage.storage_size)),
-    sum("pulsar_broker_msg_backlog", "Unacknowledged entries, once for each subscription.", |own| number(own.backlog())),
+    sum("pulsar_broker_storage_size", "Bytes of one replica of the logs of loaded topics.", |own| number(own.storage.storage_size)),
+    sum("pulsar_broker_msg_backlog", "Unacknowledged entries, summed over subscriptions.", |own| number(own.backlog())),
 ];
 
 /// Both suffixes are exported because dashboards differ.
@@ -65,10 +65,10 @@ const ALL_TOPICS: &[Column<TopicMetrics>] = &[
 const BALANCE: &[Column<BalanceCounts>] = &[
     sum("pulsar_lb_unload_bundle_total", "Bundles that the balancer of this node moved.", |own| number(own.moved.done)),
     sum("pulsar_lb_unload_bundle_count", "Bundles that the balancer of this node moved.", |own| number(own.moved.done)),
-    sum("pulsar_lb_unload_broker_total", "Times that it relieved a node, by one bundle each.", |own| number(own.moved.done)),
-    sum("pulsar_lb_unload_broker_count", "Times that it relieved a node, by one bundle each.", |own| number(own.moved.done)),
-    sum("pulsar_lb_bundles_split_total", "Bundles that this node divided.", |own| number(own.split.done)),
-    sum("pulsar_lb_bundles_split_count", "Bundles that this node divided.", |own| number(own.split.done)),
+    sum("pulsar_lb_unload_broker_total", "Load shedding operations, one bundle each.", |own| number(own.moved.done)),
+    sum("pulsar_lb_unload_broker_count", "Load shedding operations, one bundle each.", |own| number(own.moved.done)),
+    sum("pulsar_lb_bundles_split_total", "Bundles that this node split.", |own| number(own.split.done)),
+    sum("pulsar_lb_bundles_split_count", "Bundles that this node split.", |own| number(own.split.done)),
 ];
 
 pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsSnapshot, usage: &ProcessUsage) {
@@ -87,7 +87,7 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
         [("here", primaries.here), ("elsewhere", primaries.elsewhere), ("moving", primaries.switching)]
     {
         let labels = cluster.and("state", state);
-        families.add("meridian_namespace_homes", "Namespaces with a home region.", &labels, number(count));
+        families.add("meridian_namespace_homes", "Namespaces with a primary region.", &labels, number(count));
     }
     latency::add(families, cluster, snapshot);
     let node = cluster.and("broker", snapshot.host());
@@ -98,9 +98,9 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
 fn add_balance(families: &mut Families, node: &Labels, counts: &BalanceCounts) {
     families.add_row(BALANCE, node, counts);
     for (name, help, outcomes) in [
-        ("pulsar_lb_assign_broker_breakdown_total", "Tries to give a bundle an owner.", counts.assigned),
-        ("pulsar_lb_unload_broker_breakdown_total", "Tries of the balancer to move a bundle.", counts.moved),
-        ("pulsar_lb_bundles_split_breakdown_total", "Tries to divide a bundle.", counts.split),
+        ("pulsar_lb_assign_broker_breakdown_total", "Attempts to assign a bundle.", counts.assigned),
+        ("pulsar_lb_unload_broker_breakdown_total", "Balancer attempts to move a bundle.", counts.moved),
+        ("pulsar_lb_bundles_split_breakdown_total", "Attempts to split a bundle.", counts.split),
     ] {
         for (result, count) in [("Success", outcomes.done), ("Skip", outcomes.skipped), ("Failure", outcomes.failed)] {
             families.add(name, help, &node.and("result", result), number(count));

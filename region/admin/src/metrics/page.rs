@@ -81,7 +81,7 @@ fn add_namespaces(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
     tables.finish(families);
     let series = families.series() as f64;
     families.add("meridian_metrics_series", "Series of tenants, namespaces and topics on this page.", cluster, series);
-    let help = "Namespaces that are shown without their topics.";
+    let help = "Namespaces reported without per-topic series.";
     families.add("meridian_metrics_folded_namespaces", help, cluster, folded.len() as f64);
 }
 

@@ -19,10 +19,10 @@ const FAMILIES: [(&str, &str); 12] = [
     ("meridian_tenant_replicated_in_bytes_total", "Bytes of other regions that this one stored."),
     ("meridian_tenant_replicated_out_messages_total", "Messages that other regions confirmed."),
     ("meridian_tenant_replicated_out_bytes_total", "Bytes that other regions confirmed."),
-    ("meridian_tenant_egress_messages_total", "Messages sent to consumers and regions, each time."),
-    ("meridian_tenant_egress_bytes_total", "Bytes sent to consumers and regions, each time."),
+    ("meridian_tenant_egress_messages_total", "Messages sent to consumers and regions, with resends."),
+    ("meridian_tenant_egress_bytes_total", "Bytes sent to consumers and regions, with resends."),
     ("meridian_tenant_stored_entries", "Entries in the logs of the region."),
-    ("meridian_tenant_stored_bytes", "Bytes of one copy of the logs of the region."),
+    ("meridian_tenant_stored_bytes", "Bytes of one replica of the logs of the region."),
 ];
 
 /// The tenants with recorded usage.

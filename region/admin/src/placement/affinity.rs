@@ -59,7 +59,7 @@ pub(crate) fn set_group(_context: &Context<'_>, call: Call) -> Next {
         Value::Null => String::new(),
         Value::String(name) => name,
         Value::Array(_) | Value::Object(_) => {
-            return Err(ApiError::new(400, "the body is no name of a group: send a text"));
+            return Err(ApiError::new(400, "the body is not a group name: send a string"));
         }
         Value::Bool(_) | Value::Number(_) => {
             String::from_utf8_lossy(&call.body).trim_start_matches('\u{feff}').to_owned()

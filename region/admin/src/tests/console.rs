@@ -54,7 +54,7 @@ fn pages_list_every_topic_once_and_a_search_covers_all() {
     assert_eq!(
         get(&mut fixture, "figures")["total"]["loaded"],
         fixture.broker.stats(fixture.now).topics,
-        "in several portions"
+        "in several batches"
     );
 }
 

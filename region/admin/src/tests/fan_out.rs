@@ -156,7 +156,7 @@ fn an_owner_that_is_lost_unreachable_or_silent_is_named_with_the_remedy() {
     let mut cluster = spread(8, 7);
     let (id, _) = waits(&mut cluster);
     cluster.node_down(1, 2);
-    assert!(refused(&mut cluster, id).contains("was lost before it answered"));
+    assert!(refused(&mut cluster, id).contains("went down before it responded"));
 
     let mut cluster = spread(8, 7);
     let (id, messages): (_, Vec<PeerMessage>) = waits(&mut cluster);
@@ -166,7 +166,7 @@ fn an_owner_that_is_lost_unreachable_or_silent_is_named_with_the_remedy() {
     let mut cluster = spread(8, 7);
     let (id, messages) = waits(&mut cluster);
     cluster.advance(OUTGOING_TIME_MAX);
-    assert!(refused(&mut cluster, id).contains("gave no answer within 15 s"));
+    assert!(refused(&mut cluster, id).contains("did not respond within 15 s"));
     // Late responses are ignored.
     cluster.messages = messages;
     cluster.settle();
@@ -234,7 +234,7 @@ fn responses_from_the_wrong_node_are_ignored() {
     let mut cluster = spread(8, 4);
     let id = cluster.start(1, Get, &format!("{TP}/partitioned-stats"), "");
     let PeerMessage { from, body: PeerBody::Request { id: number, .. }, .. } = cluster.messages[0].clone() else {
-        panic!("no question")
+        panic!("no request")
     };
     let wrong = if cluster.messages[0].to == NodeId(2) { NodeId(3) } else { NodeId(2) };
     let requester = crate::Requester { node: from, incarnation: 1, id: number };
@@ -252,7 +252,7 @@ fn falls_back_to_plain_stats_for_an_older_node() {
     let mut cluster = spread(8, 4);
     let id = cluster.start(1, Get, &format!("{TP}/partitioned-stats"), "");
     for message in &mut cluster.messages {
-        let PeerBody::Request { content, .. } = &mut message.body else { panic!("no question") };
+        let PeerBody::Request { content, .. } = &mut message.body else { panic!("no request") };
         let request = String::from_utf8(content.to_vec()).unwrap();
         assert!(request.contains("DatedStats"), "{request}");
         *content = request.replace("DatedStats", "Unknown").into();

@@ -323,9 +323,9 @@ impl Fixture {
     pub(crate) fn response_to(&mut self, id: HttpId) -> Option<TestResponse> {
         let index = self.responses.iter().position(|(own, _)| *own == id)?;
         let (_, response) = self.responses.remove(index);
-        assert!(!self.responses.iter().any(|(own, _)| *own == id), "AdminApi I1: one answer each");
+        assert!(!self.responses.iter().any(|(own, _)| *own == id), "AdminApi I1: one response per request");
         let body = match response.body {
-            HttpBody::Compressed(packed) => panic!("nobody publishes here: {packed:?}"),
+            HttpBody::Compressed(packed) => panic!("this fixture has no producers: {packed:?}"),
             HttpBody::Whole(bytes) => String::from_utf8(bytes.to_vec()).unwrap(),
             HttpBody::Metrics(page) => page.into_chunks().collect(),
             HttpBody::Report(report) => String::from_utf8(report.write(&crate::ProcessUsage::default)).unwrap(),
@@ -335,7 +335,7 @@ impl Fixture {
 
     /// Sends a request that must get an immediate response.
     pub(crate) fn exec(&mut self, method: Method, path: &str, body: &str) -> TestResponse {
-        self.call(method, path, body).unwrap_or_else(|| panic!("{method:?} {path} was not answered"))
+        self.call(method, path, body).unwrap_or_else(|| panic!("{method:?} {path} got no response"))
     }
 
     /// A request that must succeed.

@@ -108,7 +108,7 @@ fn i1_replies_of_all_rounds_keep_their_command_index() {
 }
 
 #[test]
-#[should_panic(expected = "elsewhere I1")]
+#[should_panic(expected = "forwarding I1")]
 fn i1_a_round_with_a_missing_reply_panics() {
     merge(&mut [AdminReply::Done, AdminReply::Done], &[0, 1], vec![AdminReply::Done]);
 }

@@ -158,7 +158,7 @@ impl TestCluster {
     pub(crate) fn exec(&mut self, node: u64, method: Method, path: &str, body: &str) -> TestResponse {
         let id = self.start(node, method, path, body);
         self.settle();
-        self.response_to(node, id).unwrap_or_else(|| panic!("{method:?} {path} was not answered"))
+        self.response_to(node, id).unwrap_or_else(|| panic!("{method:?} {path} got no response"))
     }
 
     /// A request that must succeed.
@@ -175,7 +175,7 @@ impl TestCluster {
 
     /// Reports to the sender that a request could not be sent.
     pub(crate) fn fail_send(&mut self, message: &PeerMessage) {
-        let PeerBody::Request { id, .. } = message.body else { panic!("{message:?} is no question") };
+        let PeerBody::Request { id, .. } = message.body else { panic!("{message:?} is not a request") };
         self.on(Self::index(message.from.0), |fixture| fixture.fail_send(message.to, id));
     }
 

@@ -173,7 +173,7 @@ fn a_bundle_that_another_node_serves_is_split_there_and_one_without_an_owner_her
     let there = format!("http://10.0.0.2:8080{SPLIT}?unload=false&splitAlgorithmName=");
     assert!(response.headers.contains(&("Location".to_owned(), there)), "{:?}", response.headers);
     fixture.scheme = Scheme::Https;
-    assert_eq!(fixture.exec(Put, SPLIT, "").status, 503, "nobody is sent from an encrypted port to a plain one");
+    assert_eq!(fixture.exec(Put, SPLIT, "").status, 503, "no redirect from TLS to plaintext");
     let key = keys::node_key(NodeId(2));
     let mut record = NodeRecord::decode(&stored(&mut fixture, key.clone()).unwrap()).unwrap();
     record.https_url = Some("https://10.0.0.2:8443".to_owned());

@@ -42,7 +42,7 @@ fn send(fixture: &mut Fixture, id: u64, revision: u64, op: TopicOp) {
 fn responses(fixture: &mut Fixture) -> Vec<(Requester, AdminReply)> {
     let response = |effect| match effect {
         AdminEffect::PeerResponse { to, content } => (to, serde_json::from_slice(&content).unwrap()),
-        other => panic!("{other:?} is no answer"),
+        other => panic!("{other:?} is not a peer response"),
     };
     std::mem::take(&mut fixture.out).into_iter().map(response).collect()
 }

@@ -232,7 +232,7 @@ fn a_namespace_is_created_with_a_warning_for_each_part_that_is_ignored() {
     }
     for (body, status, text) in [
         (r#"{"bundles":{"numBundles":1025}}"#, 400, "give 1 to 1024"),
-        (r#"{"bundles":"#, 400, "no JSON"),
+        (r#"{"bundles":"#, 400, "not valid JSON"),
         (r#"{"allowed_clusters":["mars"]}"#, 403, "Invalid cluster id"),
     ] {
         assert_rejected(&mut fixture, (Put, NEW.to_owned(), body.to_owned()), status, text);

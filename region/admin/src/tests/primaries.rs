@@ -59,7 +59,7 @@ fn a_stale_change_gets_409_with_the_current_record() {
     bed.ok(Post, PRIMARY, take);
     let late = bed.exec(Post, PRIMARY, &take.replace("west", "east"));
     let present = late.json();
-    assert_eq!((late.status, &present["home"], &present["term"]), (409, &json!("west"), &json!(1)), "homes I1");
+    assert_eq!((late.status, &present["home"], &present["term"]), (409, &json!("west"), &json!(1)), "primaries I1");
     assert!(late.reason().contains("acme/orders was changed meanwhile"), "{}", late.reason());
 }
 
@@ -74,11 +74,11 @@ fn an_ineligible_primary_is_rejected_with_the_remedy() {
         for what in ["settle", "take"] {
             let body = json!({"do": what, "home": region, "term": 0, "step": 0}).to_string();
             let (refused, reason) = bed.rejected(Post, PRIMARY, &body);
-            assert!(refused == status && reason.contains(text), "homes I2: {refused} {reason}");
+            assert!(refused == status && reason.contains(text), "primaries I2: {refused} {reason}");
         }
     }
     let (status, reason) = bed.rejected(Post, PRIMARY, r#"{"do":"leave","to":"west","term":0,"step":0}"#);
-    assert!(status == 412 && reason.contains("settle it in a region first"), "{reason}");
+    assert!(status == 412 && reason.contains("no primary region to switch over from: set one first"), "{reason}");
     let (status, reason) = bed.rejected(Post, PRIMARY, r#"{"do":"leave","to":"west","seconds":60,"term":0,"step":0}"#);
     assert!(status == 412 && reason.contains("1 to 10"), "{reason}");
     for body in ["", "{}", r#"{"do":"settle","home":"east"}"#, r#"{"do":"rest","term":0,"step":0}"#] {
@@ -154,7 +154,7 @@ fn the_primary_cannot_be_removed_from_replication() {
     change(&mut bed, json!({"do": "settle", "home": "west", "term": 0, "step": 0}));
     let replication = "/admin/v2/namespaces/acme/orders/replication";
     let (status, reason) = bed.rejected(Post, replication, r#"["east"]"#);
-    assert!(status == 412 && reason.contains("west is the home of namespace acme/orders"), "{reason}");
+    assert!(status == 412 && reason.contains("west is the primary region of namespace acme/orders"), "{reason}");
     change(&mut bed, json!({"do": "take", "home": "east", "term": 0, "step": 1}));
     bed.ok(Post, replication, r#"["east"]"#);
 }

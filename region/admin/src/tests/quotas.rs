@@ -81,6 +81,6 @@ fn concurrent_requests_per_tenant_are_limited_and_released() {
     for _ in 0..2 {
         let posts = namespaces.iter().map(|path| (format!("{path}/messageTTL"), "60".to_owned()));
         let statuses = fixture.post_together(posts);
-        assert_eq!(statuses.iter().filter(|status| **status == 429).count(), 5, "Places I1");
+        assert_eq!(statuses.iter().filter(|status| **status == 429).count(), 5, "TenantLimiter I1");
     }
 }

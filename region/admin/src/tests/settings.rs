@@ -37,7 +37,7 @@ fn an_invalid_setting_is_rejected_with_the_reason() {
         ("brokerDeleteInactiveTopicsMode/always", "delete_when_no_subscriptions"),
         ("subscriptionTypesEnabled/Shared,Other", "'Other'"),
         ("ttlDurationDefaultInSeconds/5", "restart"),
-        ("superUserRoles/me", "who is trusted"),
+        ("superUserRoles/me", "security settings"),
         ("managedLedgerCacheSizeMB/5", "its own storage"),
     ] {
         assert_rejected(fixture.rejected(Post, &format!("{SETTINGS}/{given}"), ""), 412, reason);

@@ -153,7 +153,10 @@ impl PendingUsage {
     pub(crate) fn apply_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome) {
         match outcome {
             UpdateOutcome::Written { version } => {
-                assert_eq!(self.version, update.mark_version, "Balance I1: a claim is made of the mark that it moves");
+                assert_eq!(
+                    self.version, update.mark_version,
+                    "PendingUsage I1: an update is based on the current mark"
+                );
                 (self.mark, self.version) = (update.mark, Some(*version));
                 self.published = self.published - update.usage[Meter::In];
                 self.replicated = self.replicated - update.usage[Meter::ReplicatedIn];

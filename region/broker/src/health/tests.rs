@@ -20,7 +20,7 @@ fn i1_checks_share_one_entry_which_is_read_from_the_bookie() {
     let mut fixture = TestBroker::new(options(), |_| ());
     fixture.hold_storage = true;
     (0..WAITERS_MAX).for_each(|_| assert!(fixture.command(AdminCommand::CheckHealth).is_empty()));
-    assert!(check(&mut fixture)[0].contains("wait already"), "I2");
+    assert!(check(&mut fixture)[0].contains("already waiting"), "I2");
     fixture.release_storage_at_once();
     assert_eq!(results(fixture.replies()), ["ok"; WAITERS_MAX]);
     assert_eq!(results(fixture.command(AdminCommand::CheckHealth)), ["ok"]);
@@ -40,7 +40,7 @@ fn i2_storage_failures_are_reported_and_recover() {
     assert!(results(fixture.replies())[0].contains("within 10 s"));
     assert!(check(&mut fixture).is_empty());
     fixture.broker.set_isolated(fixture.now, true);
-    assert_eq!(results(fixture.command(AdminCommand::CheckHealth)), [ISOLATED; 2], "who waited is told at once");
+    assert_eq!(results(fixture.command(AdminCommand::CheckHealth)), [ISOLATED; 2], "waiters are answered at once");
     fixture.release_storage();
     assert_eq!(check(&mut fixture), ["ok"]);
     fixture.set_disk_full(true);
@@ -49,7 +49,7 @@ fn i2_storage_failures_are_reported_and_recover() {
     fixture.fence();
     assert_eq!(check(&mut fixture), ["ok"]);
     fixture.command(AdminCommand::Stop { bundles_per_s: None });
-    assert!(!fixture.stopped, "the answer leaves first");
+    assert!(!fixture.stopped, "the reply is sent first");
     assert_eq!(check(&mut fixture), ["the server is stopping"]);
     assert!(fixture.stopped);
 }

@@ -109,7 +109,7 @@ impl ThrottleHistory {
             count: 1,
             longest: wait,
         });
-        assert!(events.len() <= THROTTLE_EVENTS_MAX, "Bites I1");
+        assert!(events.len() <= THROTTLE_EVENTS_MAX, "ThrottleHistory I1");
     }
 
     pub(crate) fn of(&self, tenant: &TenantName) -> &[ThrottleEvent] {

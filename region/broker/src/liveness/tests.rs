@@ -108,8 +108,8 @@ fn a_producer_gets_its_name_back_only_from_a_dead_connection() {
     fixture.produce(2, named("mine"));
     fixture.produce(3, named("mine"));
     fixture.advance(NEARLY + REST);
-    assert_eq!(responses(&mut fixture, 2), ["producer"], "who came first gets it");
-    assert_eq!(responses(&mut fixture, 3), ["ProducerBusy"], "Contests I3");
+    assert_eq!(responses(&mut fixture, 2), ["producer"], "the first waiter gets it");
+    assert_eq!(responses(&mut fixture, 3), ["ProducerBusy"], "PendingTakeovers I3");
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn a_waiter_that_closes_does_not_join_or_block_others() {
     fixture.frame(3, CommandCloseProducer { producer_id: 1, request_id: 99, ..CommandCloseProducer::default() }, None);
     assert_eq!(responses(&mut fixture, 3), ["success"], "the answer to its close");
     fixture.advance(NEARLY + REST);
-    assert_eq!(responses(&mut fixture, 3), ["success"], "its consumer still wanted the place");
+    assert_eq!(responses(&mut fixture, 3), ["success"], "its consumer was still waiting");
     fixture.produce(4, named("mine"));
     assert_eq!(responses(&mut fixture, 4), ["producer"], "the name is free");
     assert_eq!(fixture.handle_counts(), (1, 1));
@@ -234,11 +234,11 @@ fn sticky_consumers_get_their_ranges_back_from_dead_connections_alone() {
     fixture.dead.extend([1, 2, 3]);
     fixture.subscribe(4, sticky(&[(50, 150)]));
     fixture.subscribe(5, sticky(&[(1_000, 1_100), (1_050, 1_060)]));
-    assert_eq!(responses(&mut fixture, 5), ["ConsumerAssignError"], "nobody has what it wants");
+    assert_eq!(responses(&mut fixture, 5), ["ConsumerAssignError"], "its own ranges overlap");
     assert_eq!(responses(&mut fixture, 4), Vec::<String>::new());
     fixture.advance(NEARLY + REST);
     assert_eq!(responses(&mut fixture, 4), ["success"]);
-    assert_eq!(Vec::from_iter(fixture.closed.keys()), [&1, &2], "whoever has other ranges was not asked");
+    assert_eq!(Vec::from_iter(fixture.closed.keys()), [&1, &2], "owners of other ranges were not pinged");
 }
 
 #[test]

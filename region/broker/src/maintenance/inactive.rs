@@ -22,7 +22,7 @@ const TXN_KEYS_MAX: u32 = 1_000;
 impl Topic {
     pub(super) fn delete_as_inactive(&mut self, extra_writes: Vec<Write>, env: &mut TopicEnv<'_>) {
         let text =
-            format!("topic {} is deleted: nobody used it for as long as its inactiveTopicPolicies say", self.name);
+            format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", self.name);
         env.out.effect(BrokerEffect::Alarm { text });
         self.links.stop("the topic is deleted", env.out);
         self.admin.inactive = Some(extra_writes);

@@ -36,7 +36,7 @@ impl NonPersistentTopic {
             TopicOp::CreateSubscription { .. } => {
                 self.reject_unsupported(
                     id,
-                    "a subscription is there while it has consumers: create it by a client",
+                    "a subscription exists only while it has consumers; subscribe with a client",
                     env,
                 );
             }
@@ -55,7 +55,9 @@ impl NonPersistentTopic {
             | TopicOp::Acked(_)
             | TopicOp::Terminate
             | TopicOp::Compact
-            | TopicOp::Compaction => self.reject_unsupported(id, "it keeps no messages, for which this would be", env),
+            | TopicOp::Compaction => {
+                self.reject_unsupported(id, "it keeps no messages, and this operation needs stored ones", env)
+            }
         }
     }
 

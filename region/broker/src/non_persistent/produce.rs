@@ -139,7 +139,7 @@ impl NonPersistentTopic {
         match waiting {
             // The client still waits for the response to its create request.
             Some(spec) => {
-                let reason = reason.unwrap_or("the right to produce was taken back");
+                let reason = reason.unwrap_or("the permission to produce was revoked");
                 reject(&spec, (ErrorCode::Unauthorized, reason.to_owned()), env);
             }
             None => {

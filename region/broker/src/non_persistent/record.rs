@@ -111,6 +111,6 @@ fn describe_failure(response: &MetaResponse) -> String {
     match response {
         MetaResponse::Unavailable { reason } => format!("the metadata is unavailable: {reason}"),
         MetaResponse::Conflict { .. } => "another node serves it now".to_owned(),
-        other => format!("the metadata answered {other:?}"),
+        other => format!("unexpected metadata response {other:?}"),
     }
 }

@@ -166,7 +166,7 @@ impl Broker {
     /// The error text for a last-message-id request on a non-persistent topic; `None` for a persistent one.
     pub(crate) fn last_message_error(&self, conn: ConnId, consumer_id: u64) -> Option<String> {
         let topic = &self.sessions.get(&conn)?.consumers.get(&consumer_id)?.topic;
-        let text = format!("topic {topic} is non-persistent: it keeps no messages, and none is the last");
+        let text = format!("topic {topic} is non-persistent: it keeps no messages, so it has no last message id");
         (!topic.is_persistent()).then_some(text)
     }
 }

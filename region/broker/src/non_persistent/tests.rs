@@ -241,7 +241,7 @@ fn an_exclusive_subscription_has_one_consumer_until_that_disconnects() {
     broker.dead.insert(2);
     broker.subscribe(3, consumer(3, "s", SubType::Shared));
     broker.advance(Duration::from_secs(6));
-    assert_eq!(broker.lines(3), ["success 3"], "a connection that is dead holds no place");
+    assert_eq!(broker.lines(3), ["success 3"], "a dead connection loses its subscription");
 }
 
 #[test]

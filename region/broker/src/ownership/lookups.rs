@@ -179,7 +179,7 @@ impl Bundles {
             self.retry_all_lookups(env);
             let waiting = self.lookups.awaiting_takeover.values().flatten().map(|(until, _)| *until);
             let due = waiting.min();
-            assert!(due.is_none_or(|due| due > env.now.mono), "Lookups I5: who has waited long enough is answered");
+            assert!(due.is_none_or(|due| due > env.now.mono), "Lookups I5: timed-out lookups are answered");
             self.lookups.due = due;
         }
     }
@@ -237,7 +237,7 @@ impl Bundles {
                 // The namespace change has not reached this node yet.
                 None if changed && !shown => self.lookups.wait(bundle, until, lookup),
                 None if !changed && env.core.cluster.owner(&bundle) == Owner::Unowned => {
-                    self.respond_lookup(lookup.reply_to, &bundle, "its owner changes; try again", env);
+                    self.respond_lookup(lookup.reply_to, &bundle, "its owner is changing; try again", env);
                 }
                 None => self.find(lookup, bundle, until, env),
             }
@@ -279,7 +279,7 @@ fn no_owner_reason(bundle: &BundleId, core: &BrokerContext) -> &'static str {
         Some(view) if view.open_nodes().next().is_some() && view.allowed(&bundle.0).is_empty() => {
             "isolation policies keep its namespace off every node that is up; start one of its nodes, or change the policies"
         }
-        Some(_) | None => "no node of this region counts as alive and takes topics; try again",
+        Some(_) | None => "no live node of this region takes topics; try again",
     }
 }
 

@@ -62,7 +62,7 @@ impl Bundles {
     }
 
     fn request_release(&mut self, bundle: BundleId, request: MetaRequest, env: &mut BundleEnv<'_>) {
-        assert!(!env.is_loaded(&bundle), "Bundles I3: topics of a bundle that is given up are closed");
+        assert!(!env.is_loaded(&bundle), "Bundles I3: a released bundle has no open topics");
         let requested =
             self.request_meta(request.clone(), BundleRequest::Release { bundle: bundle.clone(), request }, env);
         self.releasing.insert(bundle, requested);
@@ -79,7 +79,7 @@ impl Bundles {
         let error = self.apply_written(request, response, env);
         if let Some(error) = error {
             // Still owned by this node; lookups see no change.
-            let text = format!("bundle {}/{} could not be given up: {error}", bundle.0, bundle.1);
+            let text = format!("bundle {}/{} could not be released: {error}", bundle.0, bundle.1);
             env.out.effect(BrokerEffect::Alarm { text });
         }
         self.releasing.remove(&bundle);
@@ -108,7 +108,7 @@ impl Bundles {
         if let Some(request) = env.core.cluster.view().and_then(cluster::View::drain)
             && !self.request_meta(request.clone(), BundleRequest::Drain { request }, env)
         {
-            alarm_not_drained("too many requests wait", env);
+            alarm_not_drained("too many pending requests", env);
         }
     }
 
@@ -120,6 +120,6 @@ impl Bundles {
 }
 
 fn alarm_not_drained(error: &str, env: &mut BundleEnv<'_>) {
-    let text = format!("other nodes do not know that this one ends: {error}");
+    let text = format!("could not announce to other nodes that this node is shutting down: {error}");
     env.out.effect(BrokerEffect::Alarm { text });
 }

@@ -81,7 +81,7 @@ impl Bundles {
                 vec![bundle.1.middle().ok_or_else(smallest)?]
             }
             SplitStrategy::TopicCount => {
-                let few = || rejected(format!("bundle {} has fewer than two topics: nothing to divide", bundle.1));
+                let few = || rejected(format!("bundle {} has fewer than two topics: nothing to split", bundle.1));
                 let domains = [Domain::Persistent, Domain::NonPersistent];
                 let known =
                     domains.iter().flat_map(|domain| core.directory.topics_of(&bundle.0, *domain, None, usize::MAX));
@@ -147,7 +147,7 @@ impl Bundles {
         let mut writes = vec![Write::Put { key, value: value.into() }];
         writes.extend(owners.writes);
         let served = env.core.cluster.view().is_some() && env.is_loaded(bundle);
-        assert!(!served, "Ownership I7: topics of a bundle that is divided are closed");
+        assert!(!served, "Ownership I7: a bundle being split has no open topics");
         Ok(MetaRequest::Txn { compare, writes })
     }
 
@@ -216,7 +216,7 @@ fn busy() -> Failure {
 fn meta_failure(response: &MetaResponse) -> Failure {
     let text = match response {
         MetaResponse::Unavailable { reason } => {
-            format!("the metadata store gave no answer ({reason}): look at the namespace's bundles, then try again")
+            format!("the metadata store did not respond ({reason}): check the namespace's bundles, then try again")
         }
         other => format!("the metadata store answered {other:?}"),
     };

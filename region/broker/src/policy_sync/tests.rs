@@ -135,7 +135,7 @@ fn exchange(one: &mut Region, two: &mut Region) {
         from_one.into_iter().for_each(|frame| two.receive(one.name.as_str(), frame));
         from_two.into_iter().for_each(|frame| one.receive(two.name.as_str(), frame));
     }
-    panic!("the regions never come to rest");
+    panic!("the regions never stop sending");
 }
 
 fn pair() -> (Region, Region) {

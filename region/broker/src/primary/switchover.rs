@@ -158,7 +158,9 @@ impl Broker {
         let returned =
             self.core.directory.primary(namespace).and_then(|record| record.abort_if_overdue(own, now.wall_ms));
         let Some(Ok(value)) = returned.map(|record| serde_json::to_vec(&record)) else { return };
-        let text = format!("nobody has settled the move of namespace {namespace} in time: its home is {own} again");
+        let text = format!(
+            "the switchover of namespace {namespace} was not completed in time: {own} is its primary region again"
+        );
         self.out.effect(BrokerEffect::Alarm { text });
         let compare = vec![Compare::Version { key: key.clone(), version }];
         let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: value.into() }] };

@@ -41,7 +41,7 @@ impl Broker {
     pub(crate) fn handle_handshake(&mut self, now: Now, conn: ConnId, command: Command) {
         match command {
             Command::Connect(_) if self.waits_for_keys(conn) => {
-                self.reject_connection(conn, ErrorCode::NotAllowed, "a connection says CONNECT once");
+                self.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once");
             }
             Command::Connect(connect) => self.on_connect(now, conn, connect),
             Command::Ping(_) => self.out.command(conn, &commands::pong()),
@@ -277,7 +277,8 @@ fn auth_error_message(error: &AuthError, credentials: &Credentials, certificate:
              forwardAuthorizationCredentials=true at the proxy, or authenticateOriginalAuthData=false at the server"
         ),
         (AuthError::NoCertificate, Some(original), Some(_)) => format!(
-            "'{original}' logs in by certificate, which ends at the proxy and cannot be verified here: use a token"
+            "'{original}' authenticates by certificate, which ends at the proxy and cannot be verified here: use a \
+             token"
         ),
         (AuthError::NoCredentials, None, Some(name)) => format!(
             "no credentials were given: the certificate of this connection names '{name}', but the client must ask to log \

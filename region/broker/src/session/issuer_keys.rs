@@ -40,8 +40,8 @@ impl fmt::Debug for PendingAuth {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Connect(_) => "Connect",
-            Self::Authenticate(_) => "Login",
-            Self::AuthResponse(_) => "Answer",
+            Self::Authenticate(_) => "Authenticate",
+            Self::AuthResponse(_) => "AuthResponse",
         })
     }
 }

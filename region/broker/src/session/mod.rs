@@ -251,7 +251,7 @@ impl Broker {
                 self.reject_connection(
                     conn,
                     ErrorCode::NotAllowed,
-                    "a client logs in before it asks for anything else",
+                    "a client must authenticate before any other request",
                 );
             }
             (Phase::Active(_), request) => self.handle_request(now, conn, request),
@@ -288,7 +288,7 @@ impl Broker {
             ClientRequest::Seek(request) => self.seek(now, conn, request),
             ClientRequest::Pong => (),
             ClientRequest::Authenticate(_) => {
-                self.reject_connection(conn, ErrorCode::NotAllowed, "a connection logs in once")
+                self.reject_connection(conn, ErrorCode::NotAllowed, "a connection may authenticate only once")
             }
         }
     }

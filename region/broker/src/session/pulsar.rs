@@ -107,7 +107,7 @@ impl Broker {
             Command::GetOrCreateSchema(query) => self.on_get_or_create_schema(now, conn, query),
             Command::AuthResponse(response) => self.on_auth_response(now, conn, response),
             Command::Connect(_) => {
-                let text = "a connection says CONNECT once";
+                let text = "a connection may send CONNECT only once";
                 self.reject_connection(conn, ErrorCode::NotAllowed, text);
             }
             other => self.on_unsupported(conn, &other),
@@ -123,7 +123,7 @@ impl Broker {
             Command::AddPartitionToTxn(c) => (Some(c.request_id), NO_TRANSACTIONS),
             Command::AddSubscriptionToTxn(c) => (Some(c.request_id), NO_TRANSACTIONS),
             Command::EndTxn(c) => (Some(c.request_id), NO_TRANSACTIONS),
-            _ => (None, "this command is not built in Meridian, or only brokers send it"),
+            _ => (None, "this command is not supported by Meridian, or only brokers send it"),
         };
         let (code, text) = (ErrorCode::NotAllowed, text.to_owned());
         match request_id {

@@ -147,7 +147,10 @@ impl ThrottleQueues {
     }
 
     fn insert(&mut self, key: ProducerKey, mut parked: Parked) {
-        assert!(matches!(parked.queue.requests.front(), Some(ClientRequest::Publish(_))), "Lanes I1: a message waits");
+        assert!(
+            matches!(parked.queue.requests.front(), Some(ClientRequest::Publish(_))),
+            "ThrottleQueues I1: a queue starts with a publish"
+        );
         let sums = self.by_conn.entry(key.conn).or_default();
         let of_tenant = self.by_tenant.entry(parked.queue.tenant.clone()).or_default();
         for sum in [&mut sums.bytes, &mut *of_tenant, &mut self.total] {
@@ -164,7 +167,7 @@ impl ThrottleQueues {
         let parked = self.by_key.remove(&key)?;
         let ThrottledPublishQueue { tenant, bytes, .. } = &parked.queue;
         let (Some(sums), Some(of_tenant)) = (self.by_conn.get_mut(&key.conn), self.by_tenant.get_mut(tenant)) else {
-            panic!("Lanes I2: a lane is in the sums");
+            panic!("ThrottleQueues I2: every queue is counted in the sums");
         };
         for sum in [&mut sums.bytes, &mut *of_tenant, &mut self.total] {
             *sum -= bytes;

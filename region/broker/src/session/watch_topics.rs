@@ -70,7 +70,7 @@ impl Broker {
             }
             PatternError::Unsupported(reason) => {
                 let remedy = "list the topics from time to time instead, as clients do by themselves";
-                (ErrorCode::NotAllowed, format!("the pattern '{text}' cannot be watched by: {reason}; {remedy}"))
+                (ErrorCode::NotAllowed, format!("the pattern '{text}' cannot be watched: {reason}; {remedy}"))
             }
         })?;
         let (key, directory) = ((conn, command.watcher_id), &self.core.directory);

@@ -38,7 +38,7 @@ impl<const N: usize> WindowCounts<N> {
             self.start = self.start + RATE_WINDOW;
         }
         let bucket = bounds.iter().position(|bound| value <= *bound).unwrap_or(bounds.len());
-        assert!(bucket < N, "WindowCounts has a class for every bound and one above: {N} of {}", bounds.len());
+        assert!(bucket < N, "WindowCounts has a bucket for every bound and one above: {N} of {}", bounds.len());
         self.current[bucket] = self.current[bucket].saturating_add(1);
     }
 

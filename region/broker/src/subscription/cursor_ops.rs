@@ -253,7 +253,7 @@ impl CursorOps {
     pub(super) fn start(&mut self, at: OpTarget, op: Op, waiters: Vec<Waiter>, env: &mut Env<'_>) {
         let ctx = env.requests.context(at.sub);
         let above = self.in_flight.last_key_value().is_none_or(|(last, _)| *last < ctx);
-        assert!(above, "CursorOps I1: contexts grow");
+        assert!(above, "CursorOps I1: contexts increase");
         let (now, cursor, log, fx) = (env.now, at.cursor, &mut *env.ledger, &mut *env.ledger_fx);
         let mut outcome = None;
         std::mem::take(&mut self.dropped).into_iter().for_each(|position| env.outflow.record_dropped(cursor, position));

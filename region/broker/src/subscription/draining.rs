@@ -52,7 +52,7 @@ impl SlotHolders {
     /// An entry of `slot` is no longer pending with its consumer.
     pub(super) fn release(&mut self, slot: u16) {
         let Some(holder) = self.held.get_mut(&slot) else { return };
-        assert!(holder.entries > 0, "SlotHolders I2: slot {slot} is held by nobody");
+        assert!(holder.entries > 0, "SlotHolders I2: slot {slot} has no held entries");
         holder.entries -= 1;
         if holder.entries == 0 {
             self.held.remove(&slot);

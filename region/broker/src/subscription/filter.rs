@@ -75,7 +75,7 @@ pub fn active_selector(properties: &BTreeMap<String, String>) -> Option<&String>
 pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
     let Some(text) = active_selector(properties) else { return Ok(()) };
     let describe =
-        |error: RuleError| format!("the subscription property {RULE_PROPERTY} holds no rule that can be read: {error}");
+        |error: RuleError| format!("the subscription property {RULE_PROPERTY} is not a valid selector: {error}");
     filter_parser::parse(text).map(|_| ()).map_err(describe)
 }
 

@@ -47,7 +47,7 @@ const COMPARISONS: [(&str, (Compare, bool)); 7] = [
 /// A selector parse error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum RuleError {
-    #[error("it has {bytes} bytes, and at most {RULE_BYTES_MAX} are read")]
+    #[error("it has {bytes} bytes, and the limit is {RULE_BYTES_MAX}")]
     TooLong { bytes: usize },
     #[error("at character {at}: {what}")]
     At { at: usize, what: String },
@@ -190,10 +190,7 @@ impl Parser {
 
     fn one(&mut self, depth: usize) -> Result<Node, RuleError> {
         if depth > DEPTH_MAX {
-            return error_at(
-                self.peek().0,
-                format!("more than {DEPTH_MAX} parentheses or NOTs stand inside each other"),
-            ); // I1
+            return error_at(self.peek().0, format!("more than {DEPTH_MAX} parentheses or NOTs are nested")); // I1
         }
         if self.takes_word("NOT") {
             return Ok(negated(typed((self.peek().0, self.one(depth + 1)?), Type::Boolean)?, true));

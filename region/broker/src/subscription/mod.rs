@@ -148,9 +148,7 @@ pub struct SubscribeError {
 
 /// A Flow command that would overflow a consumer's permits; the connection should be closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "consumer {consumer_id} asks for {requested} more permits and has {held}; at most {permits_max} can be counted"
-)]
+#[error("consumer {consumer_id} asks for {requested} more permits and has {held}; the limit is {permits_max}")]
 pub struct FlowError {
     pub consumer_id: u64,
     pub requested: u32,

@@ -36,7 +36,7 @@ pub(super) const ENTRIES_MAX: usize = 1_000_000;
 impl Pending {
     pub(super) fn insert(&mut self, consumer: ConsumerKey, position: Position, entry: PendingEntry) {
         let before = self.holders.insert(position, consumer);
-        assert!(before.is_none(), "Pending I1: {position} was sent while it lay with a consumer");
+        assert!(before.is_none(), "Pending I1: {position} was sent while already pending");
         let held = self.held.entry(consumer).or_default();
         held.entries.insert(position, entry);
         // I2

@@ -27,7 +27,7 @@ impl Replay {
             self.by_slot.remove(&(before, position));
         }
         self.by_slot.insert((slot, position));
-        debug_assert_eq!(self.slots.len(), self.by_slot.len(), "Replay I1: both orders hold the same positions");
+        debug_assert_eq!(self.slots.len(), self.by_slot.len(), "Replay I1: both indexes hold the same positions");
     }
 
     /// Returns the entry's slot if it was queued.

@@ -71,7 +71,7 @@ impl RoundRobin {
         let is_known =
             self.ready.remove(&rank).is_some() || self.exhausted.remove(&consumer) || self.blocked.remove(&consumer);
         let Some(level) = self.levels.get_mut(&priority).filter(|_| is_known) else {
-            panic!("Roster I1: {consumer:?} has a level and a state")
+            panic!("RoundRobin I1: {consumer:?} has a level and a state")
         };
         level.members.remove(&number);
         if level.members.is_empty() {

@@ -125,7 +125,7 @@ impl Shared {
 
     /// The cursor was moved before anything was sent: starts after the mark-delete.
     pub(super) fn restart(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
-        assert!(self.pending.len() + self.replay.len() == 0, "Shared I1: restarted with entries under way");
+        assert!(self.pending.len() + self.replay.len() == 0, "Shared I1: restarted with pending or queued entries");
         self.reading = None;
         self.read_from = mark_delete(env, members.cursor).next();
     }
@@ -423,7 +423,7 @@ impl Shared {
     }
 
     pub(super) fn enqueue(&mut self, position: Position, slot: u16) {
-        assert!(self.pending.holder(position).is_none(), "Shared I1: {position} waits while it lies with a consumer");
+        assert!(self.pending.holder(position).is_none(), "Shared I1: {position} is queued while still pending");
         self.replay.insert(position, slot);
         self.route.refresh(slot, &self.replay);
     }

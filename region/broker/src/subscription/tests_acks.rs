@@ -15,11 +15,7 @@ fn an_acknowledgement_is_answered_only_when_it_is_durable() {
     fixture.consumer(1, SubType::Shared, 10);
     let request = fixture.send_ack(1, AckType::Individual, vec![message_id(fixture.published[0])]);
     assert_eq!(fixture.ack_response(request), None, "Subscription I6");
-    assert_eq!(
-        fixture.sub.stats(&fixture.log, fixture.now).backlog.unacked_messages,
-        1,
-        "it lies with the consumer until then"
-    );
+    assert_eq!(fixture.sub.stats(&fixture.log, fixture.now).backlog.unacked_messages, 1, "it stays pending until then");
     fixture.settle();
     let response = fixture.ack_response(request).unwrap();
     assert_eq!((response.consumer_id, response.error, response.message), (10, None, None));

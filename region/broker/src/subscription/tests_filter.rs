@@ -75,24 +75,22 @@ fn an_error_names_the_position_and_the_remedy() {
         ("(a = 1", "at character 7: ')' is expected, not the end"),
         ("a > 'x'", "at character 5: a number is expected, not a text"),
         ("a IN ()", "at character 7: a text in single quotes is expected, not ')'"),
-        ("a = 12x", "at character 5: '12x' is no number; texts stand in single quotes"),
+        ("a = 12x", "at character 5: '12x' is not a number; put strings in single quotes"),
         ("AND a = 1", "at character 1: a property or a value is expected, not 'AND'"),
         ("a LIKE 'x' ESCAPE '!!'", "at character 19: ESCAPE takes exactly one character"),
     ] {
         assert_eq!(parse(rule).unwrap_err().to_string(), text, "{rule}");
     }
     let properties = BTreeMap::from([("jms.selector".to_owned(), "color =".to_owned())]);
-    assert!(
-        check_rule(&properties).unwrap_err().contains("jms.selector holds no rule that can be read: at character 8")
-    );
+    assert!(check_rule(&properties).unwrap_err().contains("jms.selector is not a valid selector: at character 8"));
 }
 
 #[test]
 fn long_and_deep_rules_are_refused() {
     let deep = |depth: usize| format!("{}a = 1{}", "(".repeat(depth), ")".repeat(depth));
     assert!(parse(&deep(DEPTH_MAX)).is_ok());
-    assert!(parse(&deep(DEPTH_MAX + 1)).unwrap_err().to_string().contains("stand inside each other"));
-    assert!(parse(&"NOT ".repeat(1000)).unwrap_err().to_string().contains("stand inside each other"));
+    assert!(parse(&deep(DEPTH_MAX + 1)).unwrap_err().to_string().contains("are nested"));
+    assert!(parse(&"NOT ".repeat(1000)).unwrap_err().to_string().contains("are nested"));
     assert!(parse(&" ".repeat(RULE_BYTES_MAX + 1)).unwrap_err().to_string().contains("4097 bytes"));
     let wide = vec!["a=1"; 500].join(" OR ");
     assert!(parse(&wide).is_ok(), "many conditions side by side are no depth");

@@ -255,7 +255,7 @@ impl Fixture {
                 }
             }
         }
-        panic!("the subscription never comes to rest");
+        panic!("the subscription never becomes idle");
     }
 
     /// Lets time pass, then settles.

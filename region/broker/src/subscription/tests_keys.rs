@@ -315,7 +315,7 @@ impl World {
                 return;
             }
         }
-        panic!("K4: {} entries never came or never went: {:?}", self.entries.len(), self.entries.iter().next());
+        panic!("K4: {} entries never delivered or never acked: {:?}", self.entries.len(), self.entries.iter().next());
     }
 
     fn settle(&mut self) {

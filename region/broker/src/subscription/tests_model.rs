@@ -427,7 +427,7 @@ impl World {
                     _ => {}
                 }
             }
-            assert!(round < 19_999, "it never comes to rest: {:?}", self.bed.sub);
+            assert!(round < 19_999, "it never becomes idle: {:?}", self.bed.sub);
         }
     }
 }

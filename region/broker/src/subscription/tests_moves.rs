@@ -162,7 +162,7 @@ fn skipping_counts_only_entries_that_are_not_acknowledged() {
     assert_eq!(
         fixture.sub.stats(&fixture.log, fixture.now).backlog.unacked_messages,
         9,
-        "what was skipped lies with nobody"
+        "skipped entries are not pending"
     );
     fixture.act(|sub, env| sub.skip(u64::MAX, ADMIN, env));
     fixture.settle();

@@ -93,8 +93,8 @@ fn the_ranges_that_move_per_consumer_do_not_grow_with_their_number_and_shares_st
         if step % 100 == 0 {
             let mean = 65536.0 / consumers as f64;
             let is_even = |share: u32| (f64::from(share) - mean).abs() <= mean * 0.02 + 2.0;
-            assert!(shares(&ranges).into_values().all(is_even), "Deal I1: {consumers} consumers");
-            assert!(ranges.by_owner().values().all(|ranges| ranges.len() <= RANGES_MAX), "Deal I2");
+            assert!(shares(&ranges).into_values().all(is_even), "Rebalance I1: {consumers} consumers");
+            assert!(ranges.by_owner().values().all(|ranges| ranges.len() <= RANGES_MAX), "Rebalance I2");
         }
     }
     assert!(moved < 2 * 1_200 * 64, "{moved} ranges moved");

@@ -258,7 +258,10 @@ impl Topic {
                 work.failures = 0;
                 let first = self.ledger.next_position(first.previous());
                 let through = self.ledger.end_of_closed(first.ledger).map_or(last, |end| end.min(last));
-                let text = format!("entries {first} to {through} of {} are missing in its usage: {error}", self.name);
+                let text = format!(
+                    "entries {first} to {through} of {} could not be read and are missing in its usage: {error}",
+                    self.name
+                );
                 env.out.effect(BrokerEffect::Alarm { text });
                 self.count_read(&[], through, env);
             }

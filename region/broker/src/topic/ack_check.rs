@@ -40,7 +40,7 @@ impl Topic {
                     AckCheckResponse { lacks: Some(self.missing_acks(sub, &sync)), ..AckCheckResponse::default() }
                 }
                 Err(error) => {
-                    let reason = format!("the claim is none of a region of this version: {error}");
+                    let reason = format!("the claim cannot be decoded by this version: {error}");
                     return fail(env.out, id, FailureKind::Precondition, reason);
                 }
             },

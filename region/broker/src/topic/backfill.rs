@@ -76,7 +76,7 @@ impl Topic {
         let ended: Vec<BackfillKey> =
             self.links.backfill.0.keys().filter(|key| !wanted.contains(*key)).cloned().collect();
         for key in ended {
-            self.with_backfill(&key, env, |sender, _, fx| sender.close("nothing is lacking any more", fx));
+            self.with_backfill(&key, env, |sender, _, fx| sender.close("backfill is no longer needed", fx));
             self.links.backfill.0.remove(&key);
         }
         for key in wanted {

@@ -41,7 +41,8 @@ impl Topic {
                 TopicCall::Admin { id, op: TopicOp::Delete { force: Force::No } }
                     if !self.settings.remote_regions.is_empty() =>
                 {
-                    let text = format!("whether other regions have all of it is unknown, so use force: {reason}");
+                    let text =
+                        format!("cannot verify that other regions have all its messages, so use force: {reason}");
                     fail(env.out, id, FailureKind::Precondition, text);
                 }
                 TopicCall::Admin { id, op: op @ TopicOp::Delete { .. } } if self.ledger.is_open() => {

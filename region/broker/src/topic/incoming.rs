@@ -32,7 +32,7 @@ impl Topic {
             return; // A late request from an abandoned attempt.
         }
         if region == env.core.options.region {
-            let reason = "what this region published is not taken from others".to_owned();
+            let reason = "this region does not accept its own entries from another region".to_owned();
             return send(env.out, &from, RegionFrame::Refused { link: number, retry: false, reason });
         }
         if !self.settings.replicates_with(&from) {
@@ -92,7 +92,7 @@ impl Topic {
     /// Rejects a frame of a link attempt that has no receiver; the sender opens a new attempt.
     pub(crate) fn reject_attempt(&mut self, from: &RegionName, link: u64, env: &mut TopicEnv<'_>) {
         self.links.incoming.retain(|(sender, _), receiver| sender != from || !receiver.is_superseded_by(link));
-        let reason = "nobody receives on this attempt any more; open the link again".to_owned();
+        let reason = "this attempt has no receiver any more; open the link again".to_owned();
         send(env.out, from, RegionFrame::Refused { link, retry: true, reason });
     }
 

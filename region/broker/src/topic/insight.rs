@@ -17,10 +17,10 @@ use std::collections::BTreeMap;
 use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
-const TRIMMED_HINT: &str = "all that it has is newer; if the id is this topic's, every subscription was done with the message, \
-                    and retention has let it go";
-const FOREIGN_ID_HINT: &str = "another region gave this id, and the message has not come here, is gone, or is too old to be \
-                          found by it: ask that region";
+const TRIMMED_HINT: &str = "all its entries are newer; if the id belongs to this topic, every subscription acknowledged the message and \
+     retention deleted it";
+const FOREIGN_ID_HINT: &str = "another region issued this id, and the message is not replicated here yet, was deleted, or is too old to be \
+     found by that id: ask that region";
 
 impl Topic {
     pub(super) fn respond_dispatch_state(&mut self, id: AdminId, name: &SubscriptionName, env: &mut TopicEnv<'_>) {
@@ -44,12 +44,12 @@ impl Topic {
             OriginLookup::At(position) if self.ledger.contains(position) => {
                 return self.start_query(id, EntryQuery::Trace { position, index }, position, 1, env);
             }
-            _ if cursors::IdRange::of(message_id).is_none() => "no region gives such an id".to_owned(),
+            _ if cursors::IdRange::of(message_id).is_none() => "no region issues such an id".to_owned(),
             // Ledger ids are shared by all topics, so the topic of a deleted ledger is unknown.
             OriginLookup::At(position) if position < first && position <= last => TRIMMED_HINT.to_owned(),
             OriginLookup::At(_) if self.ledger.total_entries() == 0 => "it is empty".to_owned(),
             OriginLookup::At(_) => {
-                format!("it has {first} to {last}; name the topic or the partition that gave this id")
+                format!("it has {first} to {last}; name the topic or the partition that issued this id")
             }
             OriginLookup::Before(_) | OriginLookup::Within(..) => FOREIGN_ID_HINT.to_owned(),
         };
@@ -70,7 +70,7 @@ impl Topic {
                 env.out,
                 id,
                 FailureKind::NotFound,
-                format!("Message not found: entry {position} has just gone"),
+                format!("Message not found: entry {position} was just deleted"),
             );
         };
         let messages = publication.messages;

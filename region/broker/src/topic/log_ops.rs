@@ -106,7 +106,7 @@ impl Topic {
         let is_beyond = matches!(self.local_start(place), StartAt::After(position) if position > last);
         if (is_beyond || place == StartAt::Latest) && self.subs.by_name.contains_key(name) {
             let reason = format!(
-                "Expire message by position not issued on topic {}: the id lies behind its last message, {last}; \
+                "Expire message by position not issued on topic {}: the id is after its last message, {last}; \
                  name one that exists, or clear the backlog",
                 self.name
             );

@@ -357,7 +357,7 @@ impl Topic {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.
             self.release(&source, bytes, env);
-            self.abort(format!("the log takes no entry: {refused}"), env);
+            self.abort(format!("the log rejected an entry: {refused}"), env);
             return false;
         }
         (self.publishing.next_index, self.publishing.broker_ms) = (head.index + 1, head.broker_timestamp_ms);

@@ -269,8 +269,10 @@ impl Topic {
         match AckSync::decode(payload) {
             Ok(sync) => self.apply_ack_sync(from, link, sync, Attempt::First, env),
             Err(error) => {
-                let text =
-                    format!("what region {from} tells of a subscription of {} cannot be read: {error}", self.name);
+                let text = format!(
+                    "acknowledgements from region {from} for a subscription of {} cannot be read: {error}",
+                    self.name
+                );
                 env.out.effect(BrokerEffect::Alarm { text });
             }
         }

@@ -29,7 +29,7 @@ impl Topic {
         }
         let event = TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id };
         if let Some(request_id) = self.pending_request_id(key) {
-            let reason = reason.unwrap_or("the right to produce was taken back");
+            let reason = reason.unwrap_or("the permission to produce was revoked");
             env.out.reject(key.conn, request_id, (ErrorCode::Unauthorized, reason.to_owned()));
             self.remove_producer(key, env);
             env.out.notify(event);

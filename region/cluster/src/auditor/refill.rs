@@ -272,8 +272,8 @@ impl Auditor {
 fn data_loss_alarm(node: NodeId, ledger: LedgerId, error: Option<RepairError>) -> String {
     let detail = error.map_or_else(String::new, |error| format!(" ({error})"));
     format!(
-        "ledger {ledger} has lost entries on bookie {node}, and no other bookie has them{detail}; they are answered as unknown \
-         until they are back: start the nodes that hold copies, or put back the log files of bookie {node} from a backup; \
-         if they are gone for good, delete the topic of this ledger"
+        "ledger {ledger} has lost entries on bookie {node}, and no other bookie has them{detail}; they are answered \
+         as unknown until they are restored: start the nodes that hold replicas, or restore the log files of bookie \
+         {node} from a backup; if they are gone for good, delete the topic of this ledger"
     )
 }

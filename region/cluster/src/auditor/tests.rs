@@ -232,7 +232,7 @@ fn a_vacant_slot_is_filled_as_soon_as_a_bookie_is_available() {
     world.ledger(100, &[NodeId(1), VACANT, NodeId(3)], 20);
     world.run(10);
     assert_eq!(world.auditor.stats().entries, 20);
-    assert_eq!(world.auditor.stats().failed_repairs_total, 0, "nothing is tried while nobody can take the seat");
+    assert_eq!(world.auditor.stats().failed_repairs_total, 0, "nothing is tried while no bookie can fill the slot");
     world.start(NodeId(2));
     world.run(2);
     assert_eq!(world.metadata(100).fragments[0].bookies, nodes([1, 2, 3]));
@@ -285,7 +285,7 @@ fn i3_the_rate_limit_spans_ledgers_and_fewest_replicas_go_first() {
     assert!(copied <= 5 * RATE + 20_000, "Auditor I3: {copied} bytes in 5 s");
     assert!(copied >= 3 * RATE, "{copied} bytes in 5 s");
     let last = &world.metadata(500).fragments[0].bookies;
-    assert!(!last.contains(&NodeId(3)), "the one with one copy left goes first: {last:?}");
+    assert!(!last.contains(&NodeId(3)), "the ledger with one replica left goes first: {last:?}");
     world.run(60);
     assert_eq!(world.auditor.stats().ledgers, 0);
     assert_eq!(world.auditor.stats().repaired_ledgers_total, 101);

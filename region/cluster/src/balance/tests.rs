@@ -197,7 +197,7 @@ fn i2_nothing_goes_to_a_node_that_is_down_draining_read_only_or_unheard_of() {
                     world.report_load(2);
                     world.decide();
                 }
-                assert_eq!(world.moves, [], "I2: node 3 has said nothing");
+                assert_eq!(world.moves, [], "I2: node 3 has not reported its load");
                 continue;
             }
         }
@@ -216,7 +216,7 @@ fn i2_nothing_leaves_a_node_that_is_read_only() {
         assert_eq!(world.moves, [], "I2");
         world.read_only = None;
         world.rounds(100);
-        assert!(!world.moves.is_empty(), "with room it gives what it has too much of");
+        assert!(!world.moves.is_empty(), "with disk space it sheds its excess");
     }
 }
 

@@ -193,13 +193,13 @@ fn i2_silence_observed_as_a_follower_counts_after_the_election() {
     world.send(1, ControllerInput::PeerActivity { node: NodeId(3) });
     world.send(1, ControllerInput::ViewChanged);
     world.deliver_all();
-    assert_eq!(world.alive(), [1, 2, 3], "I2: what was said lies in the sockets of one that was frozen itself");
+    assert_eq!(world.alive(), [1, 2, 3], "I2: a leader that was frozen itself may have unread pings");
     assert_eq!(world.nodes[1].controller.next_deadline(), Some(world.now.mono + Duration::from_millis(1)));
     world.tick(Duration::from_millis(1));
     world.deliver_all();
     assert_eq!(world.alive(), [2, 3], "I2");
     let left = world.owners.values().filter(|owners| owners.last().unwrap().node == NodeId(1)).count();
-    assert_eq!(left, 0, "nobody waits for a node that was there and is gone");
+    assert_eq!(left, 0, "reassignment does not wait for a node known to be down");
 }
 
 #[test]
@@ -302,7 +302,7 @@ fn i2_a_stalled_leader_observes_before_declaring_nodes_down() {
     world.deliver_all();
     world.tick(OBSERVED_MIN - Duration::from_millis(1));
     world.deliver_all();
-    assert_eq!(world.alive(), [1, 2, 3], "I2: what was said lies in its sockets");
+    assert_eq!(world.alive(), [1, 2, 3], "I2: unread pings may be in its sockets");
     world.send(0, ControllerInput::PeerActivity { node: NodeId(2) });
     world.tick(Duration::from_millis(1));
     world.deliver_all();

@@ -148,7 +148,7 @@ fn i5_a_split_assigns_its_parts_atomically_and_the_old_guard_fails() {
         let whole = (NamespaceName::parse("a/b").unwrap(), BundleRange { lower: 0, upper: 90 });
         let parts = whole.1.parts(&[30, 60]);
         let unowned = one.split(&whole, &parts, spread).unwrap();
-        assert!(unowned.writes.is_empty(), "who has no owner is divided without one: {unowned:?}");
+        assert!(unowned.writes.is_empty(), "an unowned bundle splits into unowned parts: {unowned:?}");
         let request = one.assign(&whole, &BTreeMap::new()).unwrap().request;
         apply(&mut store, &mut [&mut one, &mut two], &request);
         assert_eq!(two.split(&whole, &parts, spread), None, "only the owner divides it");
@@ -201,7 +201,7 @@ fn a_bundle_goes_to_the_node_with_the_least_traffic_and_a_chosen_one_where_it_is
     apply(&mut store, &mut [&mut one], &assignment.request);
     assert_eq!(one.move_bundle(&bundle(0), NodeId(3)), None, "it is there");
     assert_eq!(one.move_bundle(&bundle(0), NodeId(4)), None, "no such node");
-    assert_eq!(one.move_bundle(&bundle(1), NodeId(1)), None, "nobody could hand it over");
+    assert_eq!(one.move_bundle(&bundle(1), NodeId(1)), None, "it has no owner");
     let request = one.move_bundle(&bundle(0), NodeId(1)).unwrap();
     apply(&mut store, &mut [&mut one], &request);
     assert!(one.is_unloading(&bundle(0).0));

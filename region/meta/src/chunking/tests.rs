@@ -13,7 +13,7 @@ fn i1_a_request_is_whole_or_nothing() {
     assert_eq!(reassembler.push(&chunk(1, 7, 0, 5, 3)), Ok(None));
     assert_eq!(reassembler.push(&chunk(2, 7, 0, 5, 3)), Ok(None), "of another node");
     assert_eq!(reassembler.push(&chunk(1, 7, 3, 5, 2)), Ok(Some(vec![7; 5])), "I1");
-    assert!(reassembler.push(&chunk(1, 7, 3, 5, 2)).is_err(), "I1: a piece that comes twice finds nothing");
+    assert!(reassembler.push(&chunk(1, 7, 3, 5, 2)).is_err(), "I1: a duplicate chunk is rejected");
     assert!(reassembler.push(&chunk(2, 7, 4, 5, 1)).is_err(), "I1: one was lost");
     assert!(reassembler.push(&chunk(2, 7, 3, 5, 2)).is_err(), "I1: nothing is left of it");
     assert_eq!(reassembler.push(&chunk(2, 8, 0, 2, 1)), Ok(None));

@@ -172,7 +172,7 @@ async fn a_leader_with_a_full_log_steps_down_and_every_write_succeeds() {
     region.stop(1).await;
     region.start(1, LARGE).await;
     assert!(has(&region.node(1), WRITES - 1).await, "with room it gets what it missed");
-    assert_eq!(region.leadership(2).term, led.term, "nobody was disturbed");
+    assert_eq!(region.leadership(2).term, led.term, "no new election was held");
 }
 
 #[tokio::test]

@@ -98,11 +98,11 @@ async fn a_voter_that_lost_a_snapshot_while_it_installed_it_gets_the_metadata_fr
     let vote_request =
         |last_log_id| PeerRequest::Vote(VoteRequest { vote: Vote::new(99, 2), last_log_id: Some(last_log_id) });
     let refused = lost.handle().handle_peer_request(vote_request(shorter)).await.unwrap_err();
-    assert!(refused.reason.contains("waits for the metadata that it had"), "Debt I1: {refused}");
+    assert!(refused.reason.contains("is recovering log entries"), "VoteFloor I1: {refused}");
     // The vote floor survives a restart.
     stop(&nodes, 3, lost).await;
     let lost = start(dir.path(), &nodes, 3, Start::Join).await;
-    assert!(lost.handle().parts.vote_floor.is_active(), "Debt I2");
+    assert!(lost.handle().parts.vote_floor.is_active(), "VoteFloor I2");
 
     let seed = start(dir.path(), &nodes, 1, Start::Join).await;
     put(&lost.handle(), WRITES).await;

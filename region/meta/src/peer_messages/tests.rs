@@ -126,7 +126,7 @@ fn another_format_and_bytes_behind_the_end_are_told_apart_from_damage() {
     };
     assert_eq!(PeerRequest::decode(&seal(vec![9, 4])).unwrap_err(), PeerCodecError::Format { format: 9 });
     let behind = PeerRequest::decode(&seal(vec![FORMAT, 4, 0])).unwrap_err();
-    assert!(behind.to_string().contains("behind its end"), "{behind}");
+    assert!(behind.to_string().contains("it has trailing bytes"), "{behind}");
     assert!(PeerRequest::decode(&seal(vec![FORMAT, 77])).is_err(), "an unknown request");
 }
 

@@ -54,7 +54,7 @@ struct NoPeers;
 
 impl PeerTransport for NoPeers {
     fn exchange(&self, to: NodeId, _request: PeerRequest) -> PeerFuture<'_> {
-        Box::pin(async move { Err(PeerError::not_sent(to, "nobody is there")) })
+        Box::pin(async move { Err(PeerError::not_sent(to, "no such node")) })
     }
 }
 

@@ -179,7 +179,7 @@ impl LogFile {
 
     /// Appends an empty witness group, which records that all earlier groups are durable. Not fsynced itself.
     pub(crate) fn append_witness(&mut self) -> Result<(), IoFailure> {
-        assert!(self.durable_seq + 1 == self.next_seq, "Wal I2: a witness stands behind durable groups only");
+        assert!(self.durable_seq + 1 == self.next_seq, "Wal I2: a witness follows durable groups only");
         self.append(&[Bytes::new()])
     }
 

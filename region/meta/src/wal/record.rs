@@ -32,7 +32,7 @@ pub(crate) enum LogRecord {
 
 /// A record with a valid checksum that cannot be decoded: written by another version, or by a bug.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("record {index} of the group does not read: {reason}")]
+#[error("record {index} of the group cannot be decoded: {reason}")]
 pub(crate) struct RecordError {
     index: usize,
     reason: String,
@@ -157,7 +157,7 @@ fn decode_batch(mut bytes: &[u8]) -> Result<WriteBatch, String> {
         let request = MetaRequest::decode(take_slice(&mut bytes)?);
         requests.push(request.map_err(|error| error.to_string())?);
     }
-    if bytes.is_empty() { Ok(WriteBatch::new(requests)) } else { Err("bytes behind a batch".to_owned()) }
+    if bytes.is_empty() { Ok(WriteBatch::new(requests)) } else { Err("trailing bytes after a batch".to_owned()) }
 }
 
 fn put_log_id(out: &mut BytesMut, log_id: &LogId) {

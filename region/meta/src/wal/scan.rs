@@ -43,7 +43,7 @@ impl Scan {
 /// [`Damage`] if the header or a previously durable group is unreadable.
 pub(crate) fn scan(file: &[u8]) -> Result<Scan, Damage> {
     let Some((header, header_crc)) = FileHeader::decode(file) else {
-        let what = "its header does not read, though the file only gets its name once the header is durable".to_owned();
+        let what = "its header is unreadable, although it was durable when the file was created".to_owned();
         return Err(Damage { offset: 0, what });
     };
     let mut scan = Scan {
@@ -66,7 +66,7 @@ pub(crate) fn scan(file: &[u8]) -> Result<Scan, Damage> {
     scan.torn = torn_range(file, scan.tail);
     if let Some(witness) = find_witness(file, &scan) {
         let what = format!(
-            "group {} does not read, and group {} at byte {} shows that it had been durable",
+            "group {} is unreadable, and group {} at byte {} shows that it had been durable",
             scan.next_seq, witness.head.seq, witness.head.offset
         );
         return Err(Damage { offset: scan.tail, what });

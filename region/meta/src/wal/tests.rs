@@ -468,5 +468,5 @@ fn behind_a_large_write_there_is_room_for_the_next_one_up_to_a_bound() {
     file.append(&[Bytes::from(vec![7; 64 << 10])]).unwrap();
     assert!((4 * (64 << 10)..8 * (64 << 10)).contains(&file.ahead()), "{}", file.ahead());
     file.append(&[Bytes::from(vec![7; 16 << 20])]).unwrap();
-    assert_eq!(file.ahead(), AHEAD_BYTES_MAX, "whoever comes next waits for the zeros");
+    assert_eq!(file.ahead(), AHEAD_BYTES_MAX, "the next write waits for the preallocation");
 }

@@ -24,7 +24,7 @@ pub(crate) async fn open(config: &Config, origin: &Uri, proxy: Option<&Intercept
         let Some(tls) = tls else { return Connection::over(stream, config).await };
         let host = origin.host().unwrap_or_default().trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(|_| {
-            Error::new(ErrorKind::Handshake, format!("'{host}' is no host name that a certificate can have"))
+            Error::new(ErrorKind::Handshake, format!("'{host}' is not a valid host name for a certificate"))
         })?;
         let stream = TlsConnector::from(tls).connect(name, stream).await;
         Connection::over(stream.map_err(|error| handshake_error(&error, &config.tls))?, config).await

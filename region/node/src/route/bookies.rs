@@ -109,7 +109,11 @@ impl Node {
         }
         self.requests.record_sent(to, &request);
         let id = request.id();
-        assert!(id.owner.0 & INCARNATION_MASK == 0, "Bookies I1: owner {} leaves room for the life", id.owner.0);
+        assert!(
+            id.owner.0 & INCARNATION_MASK == 0,
+            "Bookies I1: owner {} must leave the incarnation bits free",
+            id.owner.0
+        );
         request.set_id(RequestId { owner: OwnerId(id.owner.0 | self.incarnation_tag()), ..id });
         out.push(Output::PeerRequest { to, request });
     }
@@ -119,7 +123,7 @@ impl Node {
             BookieEffect::Disk(op) => out.push(Output::Disk(op)),
             BookieEffect::Damaged(damage) => {
                 out.push(Output::Alarm {
-                    text: format!("{damage}; it will be written again from another copy, if there is one"),
+                    text: format!("{damage}; it will be written again from another replica, if there is one"),
                 });
             }
             BookieEffect::Respond { to, response } if to == self.id => self.route_bookie_response(now, to, response),

@@ -67,9 +67,11 @@ async fn a_refusing_address_is_skipped_at_once_and_its_error_is_reported() {
     drop(gone);
     let (_silent, silent) = silent_listener("127.0.0.3");
     let opening = handshake_request(&shared, ConnectionKind::Control, 1, Some(NodeId(2)));
-    let Err(error) = connect_any(&shared, [refuses, silent].into(), &opening).await else { panic!("nobody is there") };
+    let Err(error) = connect_any(&shared, [refuses, silent].into(), &opening).await else {
+        panic!("the dial should be refused")
+    };
     assert!(error.refused && error.reason.contains("is the node running"), "{error:?}");
-    let Err(error) = dial(&shared, &silent.to_string(), &opening).await else { panic!("nobody speaks there") };
+    let Err(error) = dial(&shared, &silent.to_string(), &opening).await else { panic!("the dial should time out") };
     assert!(!error.refused && error.reason.contains("no answer within"), "{error:?}");
 }
 

@@ -173,9 +173,9 @@ impl<'a> Parser<'a> {
                     self.push(Task::Type(inner, target));
                 }
             },
-            Json::Null => return Err("null is no type".to_owned()),
-            Json::Bool(value) => return Err(format!("{value} is no type")),
-            Json::Number(value) => return Err(format!("{value} is no type")),
+            Json::Null => return Err("null is not a type".to_owned()),
+            Json::Bool(value) => return Err(format!("{value} is not a type")),
+            Json::Number(value) => return Err(format!("{value} is not a type")),
         }
         Ok(())
     }

@@ -183,7 +183,7 @@ mod tests {
         let counts: Vec<(u64, Option<u64>)> = lines.iter().map(|line| (line.wall_ms, line.repeated)).collect();
         assert_eq!(counts, [(0, None), (999, Some(999)), (1999, Some(1000)), (2999, Some(1000))]);
         let rest = aggregator.finish();
-        assert_eq!(rest.iter().map(|line| line.repeated).collect::<Vec<_>>(), [Some(500)], "Fold I3");
+        assert_eq!(rest.iter().map(|line| line.repeated).collect::<Vec<_>>(), [Some(500)], "Aggregator I3");
     }
 
     #[test]
@@ -215,14 +215,14 @@ mod tests {
         {
             feed(&mut aggregator, 1, event, &mut lines);
         }
-        assert_eq!(lines.len(), 6, "the same network, the same address, the same right");
+        assert_eq!(lines.len(), 6, "the same network, the same address, the same permission");
     }
 
     #[test]
     fn changes_are_never_aggregated() {
         let (mut aggregator, mut lines) = (Aggregator::default(), Vec::new());
         (0..5).for_each(|_| feed(&mut aggregator, 0, change(), &mut lines));
-        assert_eq!(lines.len(), 5, "Fold I1");
+        assert_eq!(lines.len(), 5, "Aggregator I1");
     }
 
     #[test]
@@ -233,8 +233,8 @@ mod tests {
         }
         lines.extend(aggregator.finish());
         let record: u64 = lines.iter().map(|line| line.repeated.unwrap_or(1)).sum();
-        assert_eq!(record, 10_000, "Fold I3");
-        assert!(lines.len() <= 3 * (WINDOWS_MAX + 1), "Fold I2: {} lines in two seconds", lines.len());
+        assert_eq!(record, 10_000, "Aggregator I3");
+        assert!(lines.len() <= 3 * (WINDOWS_MAX + 1), "Aggregator I2: {} lines in two seconds", lines.len());
         assert!(lines.iter().any(|line| line.event.peer == "several" && line.repeated.is_some()));
     }
 }

@@ -161,7 +161,7 @@ mod tests {
         current.file.left = 100;
         current.append("five\n").unwrap();
         current.append("six\n").unwrap();
-        assert_eq!(String::from_utf8(current.file.written).unwrap(), "one\nthre\nfive\nsix\n", "Files I2");
+        assert_eq!(String::from_utf8(current.file.written).unwrap(), "one\nthre\nfive\nsix\n", "RotatingFile I2");
     }
 
     fn names(dir: &Path) -> Vec<String> {
@@ -181,7 +181,7 @@ mod tests {
         assert_eq!(names(dir.path()), ["changes.1.jsonl", "changes.2.jsonl", "changes.jsonl"]);
         let read = |name: &str| std::fs::read_to_string(dir.path().join(name)).unwrap();
         let kept = [read("changes.2.jsonl"), read("changes.1.jsonl"), read("changes.jsonl")];
-        assert_eq!(kept, ["line7\n", "line8\n", "line9\n"], "Files I1");
+        assert_eq!(kept, ["line7\n", "line8\n", "line9\n"], "RotatingFile I1");
     }
 
     #[test]
@@ -201,8 +201,8 @@ mod tests {
         std::fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
         files(dir.path(), 1000, 3).append("next\n").unwrap();
         files(dir.path(), 1000, 3).append("last\n").unwrap();
-        assert_eq!(std::fs::read_to_string(&path).unwrap(), "whole\nto\nnext\nlast\n", "Files I2");
-        assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600, "Files I3");
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "whole\nto\nnext\nlast\n", "RotatingFile I2");
+        assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600, "RotatingFile I3");
     }
 
     #[test]

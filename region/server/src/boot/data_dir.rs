@@ -32,20 +32,20 @@ pub(crate) struct DataDirState {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 enum Inconsistency {
     #[error(
-        "it is empty, and node.json says that node {0} has run on this data folder: a voter that forgot its votes may \
-         break what it has promised. Empty the whole data folder to join as a new node, and remove the old one with \
-         `meridian admin cluster remove-node {0}`"
+        "it is empty, and node.json says that node {0} has run on this data folder: a voter that lost its votes may \
+         vote twice. Empty the whole data folder to join as a new node, and remove the old one with `meridian admin \
+         cluster remove-node {0}`"
     )]
     VotesLost(NodeId),
     #[error(
-        "it is empty, and node.json says that node {0} has run on this data folder: a bookie that forgot its entries may \
-         break what it has promised. Empty the whole data folder to join as a new node, and remove the old one with \
-         `meridian admin cluster remove-node {0}`"
+        "it is empty, and node.json says that node {0} has run on this data folder: a bookie that lost its entries \
+         may deny acknowledged writes. Empty the whole data folder to join as a new node, and remove the old one \
+         with `meridian admin cluster remove-node {0}`"
     )]
     EntriesLost(NodeId),
     #[error(
-        "it is missing, and meta/ or log/ beside it are not empty: nothing says whose they are. Put it back, or empty \
-         the whole data folder to join as a new node"
+        "it is missing, and meta/ or log/ beside it are not empty: the node that they belong to is unknown. Restore \
+         it, or empty the whole data folder to join as a new node"
     )]
     NodeFileMissing,
     #[error(
@@ -54,7 +54,7 @@ enum Inconsistency {
     )]
     NotStandalone(NodeId),
     #[error(
-        "it is empty, and the metadata beside it knows {0} ledgers: what they held is gone from here. Put log/ back, or \
+        "it is empty, and the metadata beside it knows {0} ledgers: their entries are missing. Put log/ back, or \
          empty the whole data folder to begin a new region"
     )]
     LogMissing(usize),

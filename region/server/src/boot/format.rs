@@ -78,7 +78,7 @@ pub(super) fn update(data: &Path) -> Result<(), BootError> {
         Err(error) if files::is_full(&error) => {
             // The temporary file may not exist.
             let _ = fs::remove_file(draft);
-            tracing::info!("{} is written at the next start with space", path.display());
+            tracing::info!("{} cannot be written because the disk is full; retrying at the next start", path.display());
             Ok(())
         }
         written => written.map_err(io_error(format!("write {}", path.display()))),

@@ -172,7 +172,9 @@ pub(super) async fn publish_own_cluster(
             }
         }
     }
-    Err(BootError::Storage(format!("the region's own cluster record changed {PUBLISH_TRIES} times under our hands")))
+    Err(BootError::Storage(format!(
+        "the region's own cluster record changed {PUBLISH_TRIES} times while this node tried to update it"
+    )))
 }
 
 async fn all_nodes(meta: &MetaHandle) -> Result<BTreeMap<NodeId, NodeRecord>, BootError> {

@@ -30,8 +30,8 @@ impl ExpiryWarning {
         self.last_warning = Some((ends_s, now_s));
         let (what, date, remedy) = (self.description, tls::date(ends_s), &self.remedy);
         Some(match left_s / DAY_S {
-            0 if left_s == 0 => format!("{what} ended on {date}: {remedy}"),
-            days => format!("{what} ends on {date}, in {days} days: {remedy}"),
+            0 if left_s == 0 => format!("{what} expired on {date}: {remedy}"),
+            days => format!("{what} expires on {date}, in {days} days: {remedy}"),
         })
     }
 }
@@ -45,11 +45,11 @@ mod tests {
         let mut warning = ExpiryWarning::new("client-port", "the certificate", "put a new one there".to_owned());
         let end = 1000 * DAY_S;
         assert_eq!(warning.due(end, end - 31 * DAY_S), None);
-        let expected = "the certificate ends on 1972-09-27, in 30 days: put a new one there";
+        let expected = "the certificate expires on 1972-09-27, in 30 days: put a new one there";
         assert_eq!(warning.due(end, end - 30 * DAY_S).as_deref(), Some(expected));
         assert_eq!(warning.due(end, end - 30 * DAY_S + 4), None);
         assert!(warning.due(end, end - 29 * DAY_S).is_some());
-        let expected = "the certificate ended on 1972-09-27: put a new one there";
+        let expected = "the certificate expired on 1972-09-27: put a new one there";
         assert_eq!(warning.due(end, end + 5).as_deref(), Some(expected));
     }
 

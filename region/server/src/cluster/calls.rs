@@ -92,7 +92,7 @@ pub(crate) fn decode(mut bytes: Bytes) -> Result<Call, String> {
         Some(&META) => Ok(Call::Meta(content)),
         Some(&CLUSTER) => serde_json::from_slice(&content)
             .map(Call::Cluster)
-            .map_err(|error| format!("this node does not understand the question: {error}")),
+            .map_err(|error| format!("this node does not understand the request: {error}")),
         _ => Err("this node does not know such calls: do all nodes run the same version?".to_owned()),
     }
 }
@@ -106,7 +106,7 @@ pub(crate) fn encode_response(response: &ClusterResponse) -> Bytes {
 /// # Errors
 /// A message for the log.
 pub(crate) fn decode_response(bytes: &[u8]) -> Result<ClusterResponse, String> {
-    serde_json::from_slice(bytes).map_err(|error| format!("its answer cannot be read: {error}"))
+    serde_json::from_slice(bytes).map_err(|error| format!("cannot parse its response: {error}"))
 }
 
 #[cfg(test)]

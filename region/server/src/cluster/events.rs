@@ -41,7 +41,7 @@ pub(crate) fn enqueue(events: &mpsc::Sender<DecodedEvent>, event: PeerEvent) {
     };
     // A closed channel means that the process is exiting.
     if matches!(events.try_send(decoded), Err(mpsc::error::TrySendError::Full(_))) {
-        tracing::warn!("an event of another node is lost: the node thread does not keep up");
+        tracing::warn!("dropped a peer event: the node thread is not keeping up");
     }
 }
 

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use tenancy::keys::{self, Key};
 
-const META_UNAVAILABLE: &str = "the region's metadata does not answer now; ask again";
+const META_UNAVAILABLE: &str = "the region's metadata is unavailable; retry later";
 
 /// Handles peer calls. Until the metadata store is open, only the join status is available.
 #[derive(Debug)]
@@ -65,7 +65,7 @@ impl ClusterHandler {
     }
 
     fn meta(&self) -> Result<&MetaHandle, String> {
-        self.meta.get().ok_or_else(|| "this node is still starting; ask again".to_owned())
+        self.meta.get().ok_or_else(|| "this node is still starting; retry later".to_owned())
     }
 }
 
@@ -145,7 +145,7 @@ fn parse_node(value: &[u8]) -> Result<NodeId, String> {
 async fn create_node(meta: &MetaHandle, cookie: String, request: &JoinRequest) -> Result<NodeId, String> {
     let reserve = MetaRequest::Reserve { key: keys::NODE_COUNTER.to_owned(), by: 1 };
     let MetaResponse::Reserved { first } = meta.request(reserve).await else {
-        return Err("no number could be drawn: the region's metadata does not answer now; ask again".to_owned());
+        return Err("cannot allocate a node id: the region's metadata is unavailable; retry later".to_owned());
     };
     let node = NodeId(first + 1);
     let record = NodeRecord {
@@ -158,7 +158,7 @@ async fn create_node(meta: &MetaHandle, cookie: String, request: &JoinRequest) -
         MetaResponse::Committed { .. } => Ok(node),
         // I1: a concurrent request from the same node won.
         MetaResponse::Conflict { actual: Some(found), .. } => parse_node(&found.value),
-        other => Err(format!("the node could not be written down: {other:?}")),
+        other => Err(format!("cannot store the node record: {other:?}")),
     }
 }
 

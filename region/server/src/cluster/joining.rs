@@ -141,7 +141,7 @@ async fn obtain_node_id(
                     Err(error) => {
                         // This member may be partitioned from the majority, so try another one first in the next round.
                         others.sort_by_key(|other| **other == address);
-                        format!("{address} gives no number: {}", error.reason)
+                        format!("{address} did not assign a node id: {}", error.reason)
                     }
                 }
             }
@@ -227,7 +227,7 @@ async fn join_status(peers: &PeerEndpoint, address: &str) -> Result<(RegionName,
 }
 
 fn unexpected_response() -> ProbeError {
-    "it answers another question".to_owned().into()
+    "unexpected response type".to_owned().into()
 }
 
 async fn call_peer(

@@ -93,7 +93,8 @@ pub(crate) enum IdentityMismatch {
     )]
     Running(NodeId),
     #[error(
-        "this data folder is an old copy of node {node}'s: it was last used at {disk}, the region has seen {region}. What was promised since is missing here, so it may not answer. Use the newer disk, or remove the \
+        "this data folder is an old copy of node {node}'s: it was last used at {disk}, the region has seen \
+         {region}. It lacks writes acknowledged since then, so it must not serve. Use the newer disk, or remove the \
          node and join with an empty data folder"
     )]
     StaleCopy { node: NodeId, disk: DiskVersion, region: DiskVersion },

@@ -51,7 +51,7 @@ pub(crate) async fn run(meta: MetaHandle, data: PathBuf, address_book: AddressBo
             // The file is unchanged, and the metadata was not written.
             Err(error) if is_transient(&error) => {
                 tracing::warn!(
-                    "no room for a stamp in node.json: {}; copies of this disk are not told from it meanwhile",
+                    "no room for a stamp in node.json: {}; stale copies of this disk cannot be detected meanwhile",
                     files::explain(&error)
                 );
                 continue;

@@ -145,7 +145,7 @@ pub(crate) async fn manage_voters(meta: MetaHandle, node: NodeHandle, grace: Dur
         if let Some(change) = members.next_change()
             && let Err(error) = apply(&meta, change).await
         {
-            tracing::info!("the members of the metadata stay as they are for now: {error}");
+            tracing::info!("metadata membership change postponed: {error}");
         }
     }
 }
@@ -173,7 +173,7 @@ async fn apply(meta: &MetaHandle, change: Change) -> Result<(), MemberError> {
         Change::AddLearner(node) => meta.add_learner(node).await,
         Change::Promote(node) => meta.promote(node).await,
         Change::Demote(node) => {
-            tracing::info!("node {node} loses its vote on the metadata: others have enough");
+            tracing::info!("node {node} is demoted to a metadata learner: there are enough voters");
             meta.demote(node).await
         }
         Change::Remove(node) => {

@@ -71,10 +71,10 @@ impl ServerConfig {
         let info = pool.block_on(HostInfo::detect(name, seeds, SystemResolver, LOOKUP_TIMEOUT));
         let (host, warning) = info.host(self.bind);
         match warning {
-            Some(warning) => {
-                tracing::warn!("{warning}: others are told {host}; set --advertised to what they can reach")
-            }
-            None => tracing::info!("listening on all addresses: others are told {host}"),
+            Some(warning) => tracing::warn!(
+                "{warning}: advertising {host}; set --advertised to an address that clients and nodes can reach"
+            ),
+            None => tracing::info!("listening on all addresses: advertising {host}"),
         }
         self.node.own_address = info.own_seed_entry(&self.node.seed_nodes, self.node.peer_port, &host, self.bind);
         self.advertised = Some(host);

@@ -123,7 +123,7 @@ impl AuthConfig {
     pub(crate) fn is_open_id_enabled(&self) -> Result<bool, ConfigError> {
         let rules = &self.issuers.rules;
         let configured = !rules.issuers.is_empty() || !rules.audiences.is_empty();
-        let missing = "tokens of OpenID Connect are to be accepted, but nobody's: set openIDAllowedTokenIssuers and \
+        let missing = "OpenID Connect is enabled, but no issuer is configured: set openIDAllowedTokenIssuers and \
                        openIDAllowedAudiences";
         self.is_enabled(AuthProvider::OpenId, configured, missing)
     }
@@ -156,7 +156,7 @@ impl ServerConfig {
         if !auth.authentication_enabled {
             return Ok(Authenticator::Off);
         }
-        let missing = "client certificates are to be accepted, but no port can verify them: name their authority in \
+        let missing = "client certificates are to be accepted, but no port can verify them: name their CA in \
                        tlsTrustCertsFilePath, and a port in brokerServicePortTls or webServicePortTls";
         let tls = match auth.is_enabled(
             AuthProvider::Tls,

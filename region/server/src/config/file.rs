@@ -83,7 +83,7 @@ impl Reader<'_> {
             let found = value.get_ref().type_str();
             ConfigError::new(
                 &location,
-                format!("it needs a text, a number, true, false or a list of texts, not a {found}"),
+                format!("expected a string, a number, true, false or a list of strings, not a {found}"),
             )
         })?;
         Ok(TomlEntry { setting, value, location })

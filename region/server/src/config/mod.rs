@@ -176,7 +176,7 @@ impl ServerConfig {
             return Err(ConfigError::new("--bind", rule));
         }
         if self.auth.authorization_enabled && !self.auth.authentication_enabled {
-            let rule = "authorization needs to know who is asking: set authenticationEnabled as well";
+            let rule = "authorization requires authentication: set authenticationEnabled as well";
             return Err(ConfigError::new("authorizationEnabled", rule));
         }
         let quorums = self.topics.persistence_shared.check();
@@ -190,8 +190,8 @@ impl ServerConfig {
     pub(crate) fn clamp_message_size(&mut self) {
         if self.message_bytes_max > MESSAGE_BYTES_MAX {
             tracing::warn!(
-                "max_message_size (maxMessageSize) is {} bytes, more than the {MESSAGE_BYTES_MAX} that can be delivered: \
-                 {MESSAGE_BYTES_MAX} holds; enable chunking in clients that send more",
+                "max_message_size (maxMessageSize) is {} bytes, more than the {MESSAGE_BYTES_MAX} that can be \
+                 delivered: using {MESSAGE_BYTES_MAX}; enable chunking in clients that send more",
                 self.message_bytes_max
             );
             self.message_bytes_max = MESSAGE_BYTES_MAX;

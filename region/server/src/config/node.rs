@@ -49,7 +49,7 @@ impl ServerConfig {
             let port =
                 address.rsplit_once(':').and_then(|(host, port)| (!host.is_empty()).then(|| port.parse::<u16>()));
             if !matches!(port, Some(Ok(1..))) {
-                let rule = format!("'{address}' is no address of a node: write host:port, such as 10.0.0.1:6655");
+                let rule = format!("'{address}' is not a node address: write host:port, such as 10.0.0.1:6655");
                 return Err(ConfigError::new("[node] founders/join", rule));
             }
         }
@@ -58,8 +58,7 @@ impl ServerConfig {
             return Err(ConfigError::new("[node] founders", "it names an address twice: name each node once"));
         }
         if !node.seed_nodes.is_empty() && !node.join.is_empty() {
-            let rule =
-                "a node founds the region with others or joins one that exists: set only one of founders and join";
+            let rule = "a node either bootstraps a region or joins an existing one: set only one of founders and join";
             return Err(ConfigError::new("[node] join", rule));
         }
         if node.seed_nodes.len() == 1 {
@@ -68,7 +67,8 @@ impl ServerConfig {
         }
         if node.watchdog_ms != 0 && !(100..=60_000).contains(&node.watchdog_ms) {
             let rule = format!(
-                "{} ms: less than 100 would kill a node that is only busy, more than 60000 nobody waits for; 0 turns it off",
+                "{} ms: less than 100 would kill a node that is only busy, more than 60000 is too slow to help; 0 \
+                 turns it off",
                 node.watchdog_ms
             );
             return Err(ConfigError::new("[node] watchdog_ms", rule));

@@ -221,7 +221,7 @@ impl Settings {
         }
         if let Some(source) = &keys.basic {
             let users = ::tls::plain_text(&read_key("basicAuthConf", source)?);
-            let rule = "this is no text: make the file with `htpasswd -m`";
+            let rule = "this is not a text file: create the file with `htpasswd -m`";
             self.config.auth.basic_users = Some(users.ok_or_else(|| ConfigError::new("basicAuthConf", rule))?);
         }
         (self.config.traces, self.config.traces_warning) = self.traces.finish()?;
@@ -258,5 +258,5 @@ fn read_text(path: &Path, decode: fn(&[u8]) -> Option<String>) -> Result<String,
     let location = path.display().to_string();
     let bytes =
         std::fs::read(path).map_err(|error| ConfigError::new(&location, format!("cannot read this file: {error}")))?;
-    decode(&bytes).ok_or_else(|| ConfigError::new(&location, "this is no text: save the file as UTF-8"))
+    decode(&bytes).ok_or_else(|| ConfigError::new(&location, "this is not a text file: save the file as UTF-8"))
 }

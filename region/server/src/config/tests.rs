@@ -45,7 +45,7 @@ fn congestion_control_is_selected_by_a_case_insensitive_name() {
     assert_eq!(config.replication, ReplicationConfig { congestion: quic::Congestion::Cubic, compression: false });
     assert_eq!(
         toml_error("[replication]\ncongestion_control = \"reno\"\n"),
-        "node.toml:2: replication.congestion_control: 'reno' is no congestion control: use bbr or cubic"
+        "node.toml:2: replication.congestion_control: 'reno' is not a congestion controller: use bbr or cubic"
     );
 }
 
@@ -75,7 +75,7 @@ fn an_unknown_toml_key_is_named_with_its_line_and_what_was_meant() {
 fn a_bad_toml_value_is_named_with_its_line_and_rule() {
     assert_eq!(
         toml_error("[server]\npulsar_port = 70000\n"),
-        "node.toml:2: server.pulsar_port: '70000' is no port: use 0 to 65535, or nothing for none"
+        "node.toml:2: server.pulsar_port: '70000' is not a port: use 0 to 65535, or leave it empty to disable it"
     );
     assert_eq!(toml_error("[server]\nregion = 1.5\n").split(": ").next(), Some("node.toml:2"));
     assert_eq!(toml_error("a = \n").split(':').nth(1), Some("1"));
@@ -170,7 +170,7 @@ fn founders_are_addresses_that_differ_and_name_this_node() {
     let refused = [
         (vec!["127.0.0.1:6655"], "one founder is a region of one node"),
         (vec!["127.0.0.1:6655", "127.0.0.1:6655"], "names an address twice"),
-        (vec!["127.0.0.1:6655", "nowhere"], "'nowhere' is no address of a node"),
+        (vec!["127.0.0.1:6655", "nowhere"], "'nowhere' is not a node address"),
         (vec!["127.0.0.1:6665", "127.0.0.1:6675"], "lacks this node, whose address is 127.0.0.1:6655"),
     ];
     for (founders, expected) in refused {
@@ -234,16 +234,17 @@ fn invalid_tls_settings_are_rejected_with_the_remedy() {
     let cases = [
         (
             "brokerServicePortTls=x\n",
-            "broker.conf:1: brokerServicePortTls: the value is no port: use 0 to 65535, or nothing for none",
+            "broker.conf:1: brokerServicePortTls: the value is not a port: use 0 to 65535, or leave it empty to \
+             disable it",
         ),
         ("brokerServicePortTls=6651\n", "tlsCertificateFilePath: a port for TLS needs a certificate: "),
         ("brokerServicePort=\n", "brokerServicePort: it is empty, and so is brokerServicePortTls: "),
         ("webServicePort=\n", "webServicePort: it is empty, and so is webServicePortTls: "),
-        ("tlsProtocols=TLSv1.1\n", "broker.conf:1: tlsProtocols: none of the value is spoken here: "),
+        ("tlsProtocols=TLSv1.1\n", "broker.conf:1: tlsProtocols: none of the value is supported: "),
         ("tlsEnabledWithKeyStore=true\n", "broker.conf:1: tlsEnabledWithKeyStore: Java keystores are not read here: "),
         (
             "brokerServicePortTls=6651\ntlsCertificateFilePath=/c.pem\ntlsRequireTrustedClientCertOnConnect=true\n",
-            "tlsRequireTrustedClientCertOnConnect: nobody vouches for the certificates that clients must bring: ",
+            "tlsRequireTrustedClientCertOnConnect: client certificates are required, but no CA is configured: ",
         ),
     ];
     for (conf, expected) in cases {
@@ -268,7 +269,10 @@ fn files_are_read_whatever_editor_saved_them() {
     settings.set("tls", "certificate_file", "c.pem", "--tls-cert").unwrap();
     let (config, _) = settings.finish().unwrap();
     assert_eq!((config.region.as_str(), config.pulsar_port, config.tls.pulsar_port), ("north", None, Some(6651)));
-    assert_eq!(from_conf([0xff, 0x00, 0x31]).unwrap_err(), "broker.conf: this is no text: save the file as UTF-8");
+    assert_eq!(
+        from_conf([0xff, 0x00, 0x31]).unwrap_err(),
+        "broker.conf: this is not a text file: save the file as UTF-8"
+    );
 }
 
 #[test]
@@ -278,7 +282,7 @@ fn plaintext_tokens_beyond_loopback_are_allowed_with_a_warning() {
     assert_eq!(config.warnings(), Vec::<String>::new(), "loopback");
     config.bind = "0.0.0.0".parse().unwrap();
     config.check().unwrap();
-    assert!(config.warnings()[0].starts_with("tokens and passwords travel in clear to 0.0.0.0: "));
+    assert!(config.warnings()[0].starts_with("tokens and passwords are sent in plaintext to 0.0.0.0: "));
     config.tls.automatic = true;
     config.apply_tls_defaults();
     assert_eq!((config.tls.pulsar_port, config.warnings().len()), (Some(6651), 0));

@@ -87,20 +87,20 @@ impl ServerConfig {
         let mut doubts = Vec::from_iter(self.traces_warning.clone());
         let tls = &self.tls;
         if !tls.ignored.is_empty() {
-            doubts.push(format!("not spoken here and therefore not offered under TLS: {}", tls.ignored.join(", ")));
+            doubts.push(format!("unsupported TLS versions or ciphers are ignored: {}", tls.ignored.join(", ")));
         }
         let is_open = self.pulsar_port.is_some() || self.http_port.is_some();
         if self.auth.authentication_enabled && is_open && !self.bind.is_loopback() && !tls.is_enabled() {
             doubts.push(format!(
-                "tokens and passwords travel in clear to {}: anybody on the way can read and use them. Pass --tls, or set \
-                 brokerServicePortTls, webServicePortTls and tlsCertificateFilePath, let clients use these ports, and close the \
-                 plain ones with `brokerServicePort=` and `webServicePort=`",
+                "tokens and passwords are sent in plaintext to {}: anyone on the network path can read and use \
+                 them. Pass --tls, or set brokerServicePortTls, webServicePortTls and tlsCertificateFilePath, let \
+                 clients use these ports, and close the plain ones with `brokerServicePort=` and `webServicePort=`",
                 self.bind
             ));
         }
         if tls.client_auth.allow_untrusted && tls.is_enabled() {
-            let warning = "tlsAllowInsecureConnection: clients with any certificate are let in; only those that \
-                         tlsTrustCertsFilePath vouches for get a role by it";
+            let warning = "tlsAllowInsecureConnection: clients with any certificate are accepted; only certificates issued by \
+                 a CA in tlsTrustCertsFilePath grant a role";
             doubts.push(warning.to_owned());
         }
         doubts
@@ -126,7 +126,7 @@ impl ServerConfig {
             && tls.client_trust.is_none()
             && !tls.client_auth.allow_untrusted
         {
-            let rule = "nobody vouches for the certificates that clients must bring: name the file of their authority in \
+            let rule = "client certificates are required, but no CA is configured: name the CA file in \
                         tlsTrustCertsFilePath (--tls-client-ca)";
             return Err(ConfigError::new("tlsRequireTrustedClientCertOnConnect", rule));
         }

@@ -90,7 +90,7 @@ impl RawTracesConfig {
             return Ok(None);
         };
         if self.exporter_variable("PROTOCOL").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("http/protobuf")) {
-            return Err("only the protocol http/protobuf is spoken, for which collectors have port 4318".to_owned());
+            return Err("only the protocol http/protobuf is supported, usually on port 4318".to_owned());
         }
         self.collector(&url, ignored).map(Some)
     }
@@ -105,13 +105,16 @@ impl RawTracesConfig {
         let is_web = |url: &Uri| {
             matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some_and(|host| !host.is_empty())
         };
-        let url = url.parse().ok().filter(is_web).ok_or("the endpoint is no address such as http://collector:4318")?; // I2
+        let url = url.parse().ok().filter(is_web).ok_or("the endpoint is not a URL such as http://collector:4318")?; // I2
         let authority = url.authority().map_or("", |authority| authority.as_str());
         if authority.contains('@') {
-            return Err("the endpoint has a user in it: log in by headers, such as Authorization=Basic%20…".to_owned());
+            return Err(
+                "the endpoint contains credentials: authenticate with headers, such as Authorization=Basic%20…"
+                    .to_owned(),
+            );
         }
         if url.port_u16().is_none() && url.host() != Some(authority) {
-            return Err("the endpoint's port is no number up to 65535".to_owned());
+            return Err("the endpoint's port is not a number up to 65535".to_owned());
         }
         let trust = self.trust.clone().or_else(|| self.exporter_variable("CERTIFICATE").map(PathBuf::from));
         let load_tls = || client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, &mut Vec::new());

@@ -399,6 +399,6 @@ mod tests {
             matches!(&input, Some(ShardInput::Node(Input::Client(ClientInput::Malformed { reason, .. }))) if reason == text),
             "{input:?}"
         );
-        assert!(inbound.buffer.capacity() <= READ_BYTES_MIN, "what it says is no size of a frame");
+        assert!(inbound.buffer.capacity() <= READ_BYTES_MIN, "the TLS header is not used as a frame size");
     }
 }

@@ -122,7 +122,7 @@ mod tests {
             assert_eq!(parse_dead_peer(&line(timer, retransmits, probes)), Some(ends), "{timer}");
         }
         for (timer, retransmits, probes) in [("00", 9, 9), ("02", 9, 2), ("01", 7, 9), ("04", 9, 7)] {
-            assert_eq!(parse_dead_peer(&line(timer, retransmits, probes)), None, "Vanished I1: {timer}");
+            assert_eq!(parse_dead_peer(&line(timer, retransmits, probes)), None, "DeadPeerDetector I1: {timer}");
         }
         assert_eq!(
             parse_dead_peer("  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt"),

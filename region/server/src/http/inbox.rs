@@ -55,7 +55,7 @@ impl Inbox {
         state.queue.push_back(item);
         if state.bytes > QUEUED_BYTES_MAX {
             state.queue.clear(); // I1
-            state.queue.push_back(InboxItem::Closed("the client takes too little of what it is sent".to_owned()));
+            state.queue.push_back(InboxItem::Closed("the client is reading too slowly".to_owned()));
             state.is_closed = true;
         }
         drop(state);

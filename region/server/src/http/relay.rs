@@ -162,7 +162,7 @@ async fn run_relay(
             _ = ticks.tick() => {
                 missed_pings = if conn.may_read() { missed_pings + 1 } else { 0 };
                 if missed_pings > MISSED_PINGS_MAX {
-                    return Err(io::Error::new(io::ErrorKind::TimedOut, "it has said nothing for a minute"));
+                    return Err(io::Error::new(io::ErrorKind::TimedOut, "no data received for a minute"));
                 }
                 conn.relay.ping(&mut conn.out);
             }

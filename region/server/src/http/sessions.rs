@@ -146,7 +146,7 @@ impl SessionRegistry {
         }
         let upgrade = WebSocketUpgrade::from_request_parts(parts, &()).await;
         let upgrade = upgrade.map_err(|rejection| {
-            error_response(rejection.into_response().status(), "this is no handshake of a WebSocket, version 13")
+            error_response(rejection.into_response().status(), "this is not a valid WebSocket handshake (version 13)")
         })?;
         // A slightly oversized message gets an error; a much larger one breaks the connection.
         let bytes_max = 2 * self.body_bytes_max();
@@ -197,7 +197,7 @@ impl SessionRegistry {
                 };
                 tokio::select! {
                     served = served => served?,
-                    () = self.dead_peers.wait(self.clock, ends) => tracing::debug!("{} has vanished", ends.1),
+                    () = self.dead_peers.wait(self.clock, ends) => tracing::debug!("{} is unreachable", ends.1),
                 }
             }
         }
@@ -294,6 +294,6 @@ fn render(result: JsonResponse) -> Response {
         response = response.header(name, value);
     }
     response.body(Body::from(result.body)).unwrap_or_else(|_| {
-        error_response(StatusCode::INTERNAL_SERVER_ERROR, "the answer holds a header that HTTP cannot carry")
+        error_response(StatusCode::INTERNAL_SERVER_ERROR, "the response contains an invalid HTTP header")
     })
 }

@@ -154,7 +154,7 @@ async fn an_https_issuer_needs_a_trusted_certificate() {
     assert_eq!(fetch(&client(Some(&trust), 10_000), &issuer.url).await.unwrap().count(), 1);
     let (_other_dir, other, _) = certificates("localhost");
     let refused = error_text(fetch(&client(Some(&other), 10_000), &issuer.url).await);
-    assert!(refused.contains("vouches"), "{refused}");
+    assert!(refused.contains("signed by an unknown CA"), "{refused}");
 
     let (_dir, trust, server) = certificates("elsewhere.example");
     let issuer = TestIssuer::start(good, Some(server)).await;
@@ -230,5 +230,5 @@ async fn keys_are_fetched_at_startup_and_on_demand() {
     assert!(results.recv().await.unwrap().1.is_ok());
     assert_eq!(issuer.requests(), 4);
     let more = tokio::time::timeout(Duration::from_millis(50), results.recv()).await;
-    assert!(more.is_err(), "nobody asked for more");
+    assert!(more.is_err(), "no further refresh was requested");
 }

@@ -13,9 +13,14 @@ pub(crate) async fn watch(data: PathBuf, metrics: ServerMetrics) {
         let dir = data.clone();
         if let Some(Ok(volume)) = task::run_blocking(move || rustix::fs::statvfs(&dir)).await {
             let bytes = |blocks: u64| blocks.saturating_mul(volume.f_frsize) as f64;
-            let help = "What the server may still write to the volume of its data folder.";
+            let help = "Bytes available to the server on the volume of its data directory.";
             metrics.gauge("meridian_volume_free_bytes", help, &[], bytes(volume.f_bavail));
-            metrics.gauge("meridian_volume_size_bytes", "The size of that volume.", &[], bytes(volume.f_blocks));
+            metrics.gauge(
+                "meridian_volume_size_bytes",
+                "Size of the volume of the data directory.",
+                &[],
+                bytes(volume.f_blocks),
+            );
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }

@@ -88,7 +88,9 @@ impl FairQueue {
         let (class, input) = self.round_robin.pop()?;
         self.extra_chunks -= usize::from(matches!(input, ShardInput::Node(Input::Client(ClientInput::Frames { .. }))));
         if let Some(conn) = conn_of(&input) {
-            let Some((_, count)) = self.by_conn.get_mut(&conn) else { panic!("Waiting I1: what waits is counted") };
+            let Some((_, count)) = self.by_conn.get_mut(&conn) else {
+                panic!("FairQueue I1: queued inputs are counted")
+            };
             *count -= 1;
             if *count == 0 {
                 self.by_conn.remove(&conn);
@@ -145,7 +147,7 @@ mod tests {
             "the flood's reader waits"
         );
         let rest: Vec<_> = std::iter::from_fn(|| serve(&mut queue)).collect();
-        assert_eq!(rest, [(1, Some(32)), (1, Some(64)), (1, None)], "Waiting I1");
+        assert_eq!(rest, [(1, Some(32)), (1, Some(64)), (1, None)], "FairQueue I1");
         assert!(queue.by_conn.is_empty() && queue.extra_chunks == 0);
     }
 

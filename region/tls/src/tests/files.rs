@@ -145,7 +145,7 @@ fn what_is_no_certificate_is_named_with_the_remedy() {
     let missing = load(options(Path::new("/nowhere/tls.crt"), &fixture("broker.key"))).unwrap_err();
     assert_eq!(missing, "/nowhere/tls.crt: there is no such file");
     let error = load(options(dir.0.path(), &fixture("broker.key"))).unwrap_err();
-    assert!(error.ends_with(": it is a folder: name a file"), "{error}");
+    assert!(error.ends_with(": it is a directory: name a file"), "{error}");
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn what_is_no_key_is_named_with_the_remedy() {
         (
             "bent.key",
             b"-----BEGIN PRIVATE KEY-----\nMAAA\n-----END PRIVATE KEY-----\n".to_vec(),
-            "the block PRIVATE KEY in line 1 is no key of a kind that is known here".to_owned(),
+            "the block PRIVATE KEY in line 1 is not a supported kind of key".to_owned(),
         ),
         (
             "tls.p12",
@@ -210,7 +210,7 @@ fn an_invalid_period_and_a_world_readable_key_cause_warnings() {
     use std::os::unix::fs::PermissionsExt;
     let dir = TestDir::new();
     let cases = [
-        (2001..2002, "tls.crt: the certificate ended on 2002-01-01, clients refuse it: put a new one in its place"),
+        (2001..2002, "tls.crt: the certificate expired on 2002-01-01, clients refuse it: put a new one in its place"),
         (
             2901..2902,
             "tls.crt: the certificate begins to be valid on 2901-01-01, clients refuse it until then: is the clock of this \

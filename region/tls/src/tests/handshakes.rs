@@ -91,7 +91,7 @@ fn the_certificates_of_pulsars_tutorial_work_with_both_versions_of_tls() {
 #[test]
 fn a_client_certificate_is_requested_with_a_ca_and_required_only_if_configured() {
     let (without, _) = load(broker(ClientAuth::default(), None)).unwrap();
-    assert_eq!(handshake(&without, &presenting("client"), "127.0.0.1").name, None, "nobody asks");
+    assert_eq!(handshake(&without, &presenting("client"), "127.0.0.1").name, None, "no certificate is requested");
     let (asking, _) = load(broker(ClientAuth::default(), Some(fixture("ca.pem")))).unwrap();
     let silent = handshake(&asking, &trusting(), "localhost");
     assert_eq!((silent.server, silent.name), (Ok(()), None));
@@ -99,14 +99,14 @@ fn a_client_certificate_is_requested_with_a_ca_and_required_only_if_configured()
     let client_auth = ClientAuth { required: true, allow_untrusted: false };
     let (demanding, _) = load(broker(client_auth, Some(fixture("ca.pem")))).unwrap();
     let refused = handshake(&demanding, &trusting(), "localhost").server.unwrap_err();
-    assert_eq!(refused, "it brought no certificate, and tlsRequireTrustedClientCertOnConnect demands one");
+    assert_eq!(refused, "it presented no certificate, and tlsRequireTrustedClientCertOnConnect demands one");
 }
 
 #[test]
 fn an_untrusted_certificate_never_yields_a_name() {
     let (strict, _) = load(broker(ClientAuth::default(), Some(fixture("ca.pem")))).unwrap();
     let refused = handshake(&strict, &presenting("curve"), "localhost");
-    assert_eq!(refused.server.unwrap_err(), "nobody in tlsTrustCertsFilePath vouches for its certificate");
+    assert_eq!(refused.server.unwrap_err(), "its certificate is not signed by a CA in tlsTrustCertsFilePath");
     let lax = ClientAuth { required: false, allow_untrusted: true };
     let (lax, _) = load(broker(lax, Some(fixture("ca.pem")))).unwrap();
     let untrusted = handshake(&lax, &presenting("curve"), "localhost");
@@ -115,7 +115,7 @@ fn an_untrusted_certificate_never_yields_a_name() {
     let any = ClientAuth { required: true, allow_untrusted: true };
     let (any, _) = load(broker(any, None)).unwrap();
     let untrusted = handshake(&any, &presenting("client"), "localhost");
-    assert_eq!((untrusted.server, untrusted.name), (Ok(()), None), "nobody vouches for anybody");
+    assert_eq!((untrusted.server, untrusted.name), (Ok(()), None), "no CA is configured");
 }
 
 #[test]
@@ -139,7 +139,7 @@ fn a_non_ca_certificate_in_the_trust_file_is_trusted_only_for_itself() {
         (dir.write("forged.pem", forged.pem()), dir.write("forged.key", forged_key.serialize_pem()));
     let forger = ClientTlsOptions { certificate: Some(forged), key: Some(forged_key), ..trusting() };
     let result = handshake(&server, &forger, "localhost");
-    assert!(result.server.is_err(), "Trust I1");
+    assert!(result.server.is_err(), "TrustStore I1");
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn a_server_is_checked_for_its_issuer_and_its_name() {
     let untrusted = ClientTlsOptions { trust: Some(fixture("curve.pem")), ..ClientTlsOptions::default() };
     assert_eq!(
         handshake(&server, &untrusted, "localhost").client.unwrap_err(),
-        "nobody whom this client trusts vouches for the server's certificate: name the file of the authority that issued it"
+        "the server's certificate is signed by an unknown CA: name the file of the authority that issued it"
     );
     let insecure = ClientTlsOptions { allow_insecure: true, ..ClientTlsOptions::default() };
     assert_eq!(handshake(&server, &insecure, "elsewhere").client, Ok(()));
@@ -172,7 +172,7 @@ fn a_server_that_signed_its_own_certificate_is_trusted_by_that_certificate() {
     let (old, key) = (dir.write("old.pem", old), dir.write("old.key", key));
     let (server, _) = load(options(&old, &key)).unwrap();
     let pinned = ClientTlsOptions { trust: Some(old), ..ClientTlsOptions::default() };
-    assert!(handshake(&server, &pinned, "localhost").client.is_err(), "it has ended");
+    assert!(handshake(&server, &pinned, "localhost").client.is_err(), "it has expired");
 }
 
 #[test]

@@ -104,7 +104,7 @@ impl PostParams {
         }
         let sent: ProducerMessages = serde_json::from_slice(strip_bom(&body)).map_err(|error| {
             let remedy = "send {\"messages\":[{\"payload\":\"…\"}]}, or another Content-Type for one message as it is";
-            WebError::bad_request(format!("the body is no JSON of messages: {error}; {remedy}"))
+            WebError::bad_request(format!("the body is not a valid JSON list of messages: {error}; {remedy}"))
         })?;
         if sent.messages.is_empty() || sent.messages.len() > MESSAGES_MAX {
             let count = if sent.messages.is_empty() { "no messages" } else { "more messages" };
@@ -156,12 +156,12 @@ fn payload_of(message: &mut ProducerMessage, is_json: bool) -> Result<Bytes, Web
         let payload = decode_base64(text);
         return payload
             .map(Bytes::from)
-            .map_err(|error| WebError::bad_request(format!("payloadBase64 is no Base64: {error}")));
+            .map_err(|error| WebError::bad_request(format!("payloadBase64 is not valid Base64: {error}")));
     }
     match std::mem::take(&mut message.payload) {
         Json::Null => Err(WebError::bad_request("payload is missing")),
         Json::Text(text) if is_json && serde_json::from_str::<IgnoredAny>(&text).is_err() => {
-            Err(WebError::bad_request("the topic's messages are JSON, and the payload is none"))
+            Err(WebError::bad_request("the topic's messages are JSON, and the payload is not"))
         }
         Json::Text(text) | Json::Other(text) => Ok(text.into()),
     }
@@ -178,8 +178,9 @@ fn schema_of(value: &Json) -> Result<Option<Schema>, WebError> {
     if text.is_empty() {
         return Ok(None);
     }
-    let info: SchemaInfo = serde_json::from_str(text)
-        .map_err(|error| WebError::bad_request(format!("valueSchema is no JSON of a schema: {error}")))?;
+    let info: SchemaInfo = serde_json::from_str(text).map_err(|error| {
+        WebError::bad_request(format!("valueSchema is not a valid JSON schema description: {error}"))
+    })?;
     let kind = match info.r#type.to_ascii_uppercase().as_str() {
         "BYTES" | "NONE" => return Ok(None),
         "STRING" => Type::String,

@@ -79,7 +79,7 @@ impl Session {
     /// Looks up the lost partitions whose retry is due.
     pub(super) fn look_up_lost(&mut self, now: Now, fx: &mut Effects<Effect>) {
         let Some(due) = self.reconnects.take_due(now.mono) else {
-            let text = "the topic, or a part of it, is served nowhere for now: connect again";
+            let text = "the topic, or a part of it, is unavailable: connect again";
             return self.conclude(Err(WebError::new(503, text)), fx);
         };
         for request_id in due {

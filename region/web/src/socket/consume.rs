@@ -123,7 +123,7 @@ impl ConsumeSocket {
     fn resolve_message(&self, command: &Command) -> Result<(u64, MessageId), WebError> {
         let text = command.message_id.as_deref().unwrap_or_default();
         let id = MessageId::parse(text)
-            .ok_or_else(|| WebError::bad_request(format!("messageId '{}' is none that was sent", shorten(text))))?;
+            .ok_or_else(|| WebError::bad_request(format!("messageId '{}' is not a valid message id", shorten(text))))?;
         if id.has_unknown_batch_size() {
             return Err(WebError::bad_request(format!("messageId '{}' {UNKNOWN_BATCH_ERROR}", shorten(text))));
         }
@@ -150,7 +150,7 @@ impl ConsumeSocket {
 
     fn permit(&mut self, command: &Command, fx: &mut Effects<HandlerAction>) -> Result<(), WebError> {
         let messages =
-            command.permit_messages.ok_or_else(|| WebError::bad_request("a permit says how many: permitMessages"))?;
+            command.permit_messages.ok_or_else(|| WebError::bad_request("a permit command needs permitMessages"))?;
         if self.params.mode == FlowMode::Pull {
             self.subscriber.add_credit(u64::from(messages), fx);
         }
@@ -294,7 +294,7 @@ impl Handler for ConsumeSocket {
             return Ok(Transition::Wait);
         }
         let command: Command = serde_json::from_slice(strip_bom(text))
-            .map_err(|error| WebError::bad_request(format!("no JSON of a command: {error}")))?;
+            .map_err(|error| WebError::bad_request(format!("invalid command JSON: {error}")))?;
         match command.r#type.as_deref() {
             Some("permit") => self.permit(&command, fx)?,
             Some("negativeAcknowledge") => self.negative_ack(now, &command, fx)?,

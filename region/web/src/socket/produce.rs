@@ -52,13 +52,14 @@ impl ProduceSocket {
     /// Parses a client message, or returns the error response.
     fn parse(&self, now: Now, text: &[u8]) -> Result<(OutgoingMessage, Context), ProducerAck> {
         let message: ProducerMessage = serde_json::from_slice(strip_bom(text))
-            .map_err(|error| ProducerAck::failed(SendError::NotJson, format!("no JSON of a message: {error}"), None))?;
+            .map_err(|error| ProducerAck::failed(SendError::NotJson, format!("invalid message JSON: {error}"), None))?;
         let context = message.context.clone();
         let refused = |text| ProducerAck::failed(SendError::BadPayload, text, context.clone());
         let Json::Text(payload) = &message.payload else {
             return Err(refused("payload is missing: a Base64 text".to_owned()));
         };
-        let payload = decode_base64(payload).map_err(|error| refused(format!("payload is no Base64: {error}")))?;
+        let payload =
+            decode_base64(payload).map_err(|error| refused(format!("payload is not valid Base64: {error}")))?;
         let encryption =
             self.is_encrypted.then(|| message.encryption()).transpose().map_err(|error| refused(error.reason))?;
         let outgoing = message.into_outgoing(now, payload.into()).map_err(|error| refused(error.reason))?;
@@ -138,7 +139,7 @@ impl Handler for ProduceSocket {
 
     fn next_text(&mut self, _now: Now, _fx: &mut Effects<HandlerAction>) -> Option<String> {
         let (response, bytes) = self.responses.pop_front()?;
-        assert!(self.in_flight > 0, "produce I1: an answer to nothing");
+        assert!(self.in_flight > 0, "produce I1: a response without a message");
         self.in_flight -= 1;
         self.in_flight_bytes -= bytes;
         serde_json::to_string(&response).ok()

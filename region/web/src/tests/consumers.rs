@@ -268,7 +268,7 @@ fn acks_during_a_topic_move_are_sent_before_new_permits() {
     client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
     client.requests.clear();
     client.send(&json!({ "messageId": message["messageId"] }).to_string());
-    assert!(acks(&mut client).is_empty(), "nobody would hear it");
+    assert!(acks(&mut client).is_empty(), "the consumer is disconnected");
     client.advance(Duration::from_secs(1));
     client.handle_event(ClientEvent::Lookup { request_id: 0, outcome: Ok(super::fixture::local_owner()) });
     client.requests.clear();

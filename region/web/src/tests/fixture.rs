@@ -80,7 +80,7 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(request: &Request, body: &str) -> Self {
-        let params: RequestParams = route(request).expect("a path of these").expect("a wish");
+        let params: RequestParams = route(request).expect("a known path").expect("valid parameters");
         let mut fx = Effects::new();
         let session = Session::open(START, request, params, &mut fx);
         let body = Bytes::copy_from_slice(body.as_bytes());
@@ -165,7 +165,7 @@ impl Client {
     }
 
     pub(super) fn json(&mut self) -> Value {
-        serde_json::from_str(&self.text().expect("something to say")).unwrap()
+        serde_json::from_str(&self.text().expect("output for the client")).unwrap()
     }
 
     pub(super) fn payloads(&mut self) -> Vec<String> {

@@ -82,7 +82,7 @@ fn a_single_message_with_an_unknown_outcome_is_an_error() {
 fn a_message_needs_only_the_partition_that_it_goes_to() {
     let mut client = Client::resolved(&request(Verb::Post, &format!("{TOPIC}?key=k")), "hello", 100);
     let ClientRequest::CreateProducer(publish) = client.requests.remove(0) else { panic!("no producer") };
-    assert!(client.requests.is_empty(), "others are left in peace");
+    assert!(client.requests.is_empty(), "no other producer is created");
     client.handle_event(super::fixture::ready(publish.producer_id));
     assert_eq!(client.published().producer_id, publish.producer_id);
 }

@@ -20,7 +20,7 @@ const SCAN_ENTRIES_MAX: u32 = 64;
 impl LinkSender {
     pub(super) fn handle_ack(&mut self, now: Now, incarnation: u64, position: Position, fx: &mut Fx) {
         if position > self.log_end() {
-            return self.fail_protocol(now, "it acknowledged what was never sent", fx);
+            return self.fail_protocol(now, "it acknowledged an entry that was never sent", fx);
         }
         self.advance_cursor(now, Some((incarnation, position)));
     }
@@ -43,7 +43,7 @@ impl LinkSender {
             return self.back_off(now);
         }
         if watermark > self.log_end() {
-            return self.fail_protocol(now, "it asked to go back to what was never sent", fx);
+            return self.fail_protocol(now, "it requested a rewind to an entry that was never sent", fx);
         }
         if watermark > self.reader.after() {
             return; // It refers to entries sent before the previous rewind, which are being resent anyway.

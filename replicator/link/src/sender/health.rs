@@ -57,7 +57,7 @@ impl LinkSender {
             (Phase::Offline, _) => "there is no connection to the region".to_owned(),
             (_, Some(error)) => error.clone(),
             _ => format!(
-                "the region has confirmed nothing for {} s: look whether it runs, at its log, and at the network between",
+                "the region has confirmed nothing for {} s: check that it is running, its log, and the network",
                 waited_ms / 1000
             ),
         })

@@ -109,7 +109,7 @@ fn a_watermark_from_another_history_is_an_alarm_and_confirms_nothing() {
     let r = resumption(restored, remote(7, Some(120)));
     assert_eq!(r.alarms, [LinkAlarm::OriginBehind { resumed_after: at(90), watermark: at(120) }]);
     assert_eq!((r.after, r.previous, r.resume.mark_delete), (at(90), at(120), at(90)));
-    assert_eq!(resumption(restored, remote(9, Some(120))).after, at(3), "another copy gets all that is retained");
+    assert_eq!(resumption(restored, remote(9, Some(120))).after, at(3), "a new replica gets all that is retained");
     assert_eq!(resumption(restored, remote(7, Some(95))).resume.diverged_at, Position::EARLIEST);
 }
 

@@ -83,7 +83,7 @@ impl Fixture {
     }
 
     fn complete_read(&mut self, entries: Vec<LinkEntry>) {
-        let (id, _) = self.read().expect("a read is asked for");
+        let (id, _) = self.read().expect("a read was requested");
         self.sender.handle_read(now(1), id, Ok(entries), &mut self.fx);
     }
 
@@ -473,7 +473,7 @@ fn a_backfill_does_not_skip_a_gap_that_the_origin_may_fill() {
     assert_eq!(fixture.alarms(), [LinkAlarm::BackfillTrimmed { watermark: at(3), trimmed_up_to: at(5) }]);
     assert_eq!(fixture.sender.phase(), LinkPhase::Halted);
 
-    let later = fixture.sender.next_deadline().expect("it asks again");
+    let later = fixture.sender.next_deadline().expect("it retries");
     fixture.sender.on_deadline(Now { mono: later, wall_ms: 0 }, &mut fixture.fx);
     fixture.fx.take();
     fixture.sender.handle_frame(now(0), &opened(&fixture, 5), &mut fixture.fx);

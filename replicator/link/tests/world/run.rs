@@ -352,7 +352,7 @@ impl World {
         let bound = self.setup.window_bytes_max.min(self.setup.credit_bytes).max(ENTRY_COST_MAX);
         let unacked = self.sender.lag(self.now).unacked_bytes;
         if unacked > bound {
-            return violation(format!("C3: {unacked} bytes under way, {bound} allowed"));
+            return violation(format!("C3: {unacked} bytes in flight, {bound} allowed"));
         }
         Ok(())
     }

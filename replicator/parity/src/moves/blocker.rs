@@ -43,37 +43,38 @@ impl MoveBlocker {
         match self {
             Self::NotReplicated { to } => {
                 format!(
-                    "let it be replicated there first: `meridian admin namespaces set-clusters` with {to} among the regions"
+                    "replicate it there first: `meridian admin namespaces set-clusters` with {to} among the regions"
                 )
             }
             Self::SingleRegion { primary } => {
-                format!(
-                    "let it be replicated first: `meridian admin namespaces set-clusters` with {primary} and others"
-                )
+                format!("replicate it first: `meridian admin namespaces set-clusters` with {primary} and others")
             }
             Self::Unreachable { region, is_primary: true, .. } => {
                 format!(
-                    "if {region} is lost, use `meridian geo failover`; if not, say where it answers with --region {region}=URL"
+                    "if {region} is lost, use `meridian geo failover`; if not, give its address with --region \
+                     {region}=URL"
                 )
             }
             Self::Unreachable { region, .. } => {
-                format!("start {region}, or say where it answers with --region {region}=URL")
+                format!("start {region}, or give its address with --region {region}=URL")
             }
-            Self::ConcurrentMove { by, .. } => format!("agree with {by}, then run this again"),
+            Self::ConcurrentMove { by, .. } => format!("coordinate with {by}, then run this again"),
             Self::PrimaryAlive { primary, .. } => format!(
-                "use `meridian geo switchover`, which loses nothing; if {primary} must be given up although it answers, add --accept-loss"
+                "use `meridian geo switchover`, which loses nothing; if {primary} must be abandoned although it \
+                 responds, add --accept-loss"
             ),
             Self::Behind { other, .. } => format!(
-                "take over in {other}, or wait until it has sent the rest; --accept-loss goes on without that until it comes"
+                "take over in {other}, or wait until it has sent the rest; --accept-loss proceeds without those \
+                 messages until they arrive"
             ),
             Self::Unacked { .. } => {
                 "give consumers more time with --pause SECONDS, or add --redeliver: these messages are then \
-                                     delivered again in the new home"
+                                     redelivered in the new primary region"
                     .to_owned()
             }
             Self::Undrained { primary, .. } => {
                 format!(
-                    "see what lags with `meridian geo status`, asked in {primary}, and run this again when it has caught up"
+                    "check the lag with `meridian geo status` in {primary}, and run this again when it has caught up"
                 )
             }
             Self::Diverged { .. } => {
@@ -82,13 +83,13 @@ impl MoveBlocker {
             Self::Mismatch { .. } => {
                 "see `meridian geo verify` for all differences and what to do about each".to_owned()
             }
-            Self::Rejected { .. } => "do what it says, then run this again".to_owned(),
+            Self::Rejected { .. } => "fix that error, then run this again".to_owned(),
         }
     }
 }
 
 fn describe_role(by: &str) -> String {
-    if by.is_empty() { "somebody without a login".to_owned() } else { format!("role {by}") }
+    if by.is_empty() { "an unauthenticated client".to_owned() } else { format!("role {by}") }
 }
 
 impl fmt::Display for MoveBlocker {
@@ -97,7 +98,7 @@ impl fmt::Display for MoveBlocker {
             Self::NotReplicated { to } => write!(f, "it is not replicated to region {to}, which has nothing of it"),
             Self::SingleRegion { primary } => write!(f, "it is replicated nowhere: only region {primary} has it"),
             Self::Unreachable { region, reason, is_primary: true } => {
-                write!(f, "its home, region {region}, does not answer: {reason}")
+                write!(f, "its primary region {region} does not answer: {reason}")
             }
             Self::Unreachable { region, reason, .. } => write!(f, "region {region} does not answer: {reason}"),
             Self::ConcurrentMove { by, ago_ms, primary, to } => {
@@ -111,7 +112,7 @@ impl fmt::Display for MoveBlocker {
                 }
             }
             Self::PrimaryAlive { primary, to, backlog } => {
-                write!(f, "its home, region {primary}, is not lost: it answers")?;
+                write!(f, "its primary, region {primary}, is not lost: it answers")?;
                 match backlog.messages {
                     0 => Ok(()),
                     messages => {
@@ -128,7 +129,7 @@ impl fmt::Display for MoveBlocker {
                 write!(f, "region {to} lacks what region {other} has of {}, first {first}", pluralize(*topics, "topic"))
             }
             Self::Unacked { primary, unacked: 0, waits_for } => {
-                write!(f, "region {primary} has not ended in time what was under way")?;
+                write!(f, "region {primary} did not drain in time")?;
                 waits_for.iter().take(3).try_for_each(|line| write!(f, "\n    {line}"))
             }
             Self::Unacked { primary, unacked, waits_for } => {
@@ -144,7 +145,7 @@ impl fmt::Display for MoveBlocker {
             Self::Diverged { to, topics, first } => {
                 write!(f, "{} would not be the same in region {to}, first {first}", pluralize(*topics, "topic"))
             }
-            Self::Mismatch { what } => write!(f, "the regions do not hold the same: {what}"),
+            Self::Mismatch { what } => write!(f, "the regions differ: {what}"),
             Self::Rejected { region, reason } => write!(f, "region {region} says: {reason}"),
         }
     }

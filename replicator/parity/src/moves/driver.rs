@@ -329,7 +329,7 @@ impl PrimaryMove {
                     (Stage::RollingBack(_, obstacle), _) => self.finish(MoveOutcome::Rejected(obstacle)),
                     (_, MoveResponse::Conflict(home)) => {
                         self.set_record(&region, home);
-                        self.retry(now, &region, "its record changes all the time".to_owned());
+                        self.retry(now, &region, "its primary region record keeps changing".to_owned());
                     }
                     (Stage::Verifying, MoveResponse::Verified(verification)) => {
                         self.handle_verification(now, verification)
@@ -344,7 +344,7 @@ impl PrimaryMove {
                         self.finish(MoveOutcome::Rejected(MoveBlocker::Rejected { region, reason }))
                     }
                     (_, MoveResponse::Unreachable(reason)) => self.retry(now, &region, reason),
-                    _ => self.retry(now, &region, "it answers something else than it was asked".to_owned()),
+                    _ => self.retry(now, &region, "its response does not match the request".to_owned()),
                 }
             }
         }

@@ -37,7 +37,7 @@ impl PrimaryMove {
             }];
             steps.push("compare all topics and replicated subscriptions, and stop at the first difference".to_owned());
             steps.push(match self.is_primary(to) {
-                true => format!("region {to} is the home already: nothing moves"),
+                true => format!("region {to} is the primary already: nothing moves"),
                 false => format!("switch over from {} to {to}: see `meridian geo switchover --dry-run`", self.source()),
             });
             let (from, blockers, missing) = (self.latest.home.clone(), blocker.into_iter().collect(), Vec::new());

@@ -42,8 +42,9 @@ impl PrimaryMove {
         let blockers = self.losses(&received, drain.as_ref());
         self.from = self.latest.home.clone();
         if self.plan.is_dry_run {
-            let mut steps = vec![format!("region {to} becomes the home at once, whatever the others say")];
-            steps.push("clients that ask another region are sent there, also when a lost one is back".to_owned());
+            let mut steps =
+                vec![format!("region {to} becomes the primary at once, without the consent of other regions")];
+            steps.push("other regions redirect their clients there, including a lost one once it is back".to_owned());
             let (from, missing) = (self.from.clone(), std::mem::take(&mut self.missing));
             return self.finish(MoveOutcome::DryRun { from, steps, blockers, missing });
         }

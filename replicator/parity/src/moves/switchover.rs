@@ -50,7 +50,7 @@ impl PrimaryMove {
         } else if self.latest.to.as_ref() != Some(&to) {
             self.finish(MoveOutcome::Rejected(self.concurrent_move(now)));
         } else if self.plan.is_dry_run {
-            let steps = vec![format!("go on with what was begun: region {primary} is being left for {to}")];
+            let steps = vec![format!("resume the switchover in progress from region {primary} to {to}")];
             self.finish(MoveOutcome::DryRun { from: Some(primary), steps, blockers: Vec::new(), missing: Vec::new() });
         } else {
             // Another run was interrupted or is in progress: whichever promotes first completes both.
@@ -90,7 +90,9 @@ impl PrimaryMove {
         let to = &self.plan.to;
         let mut steps = Vec::new();
         if self.latest.home.is_none() {
-            steps.push(format!("it has no home yet, every region serves it: region {primary} becomes its home"));
+            steps.push(format!(
+                "it has no primary region yet, every region serves it: region {primary} becomes its primary"
+            ));
         }
         let (topics, producers) =
             (crate::pluralize(drain.topics, "topic"), crate::pluralize(drain.producers, "producer"));
@@ -98,11 +100,11 @@ impl PrimaryMove {
         steps.push(format!("{topics} with {producers} pause in {primary}, {pause} at the most"));
         let (unacked, behind) = (crate::pluralize(drain.unacked, "message"), drain.behind(to).messages);
         steps.push(format!(
-            "wait for what is under way: {unacked} to be acknowledged, {} and {} to reach {to}",
+            "drain: {unacked} to be acknowledged, {} and {} to reach {to}",
             crate::pluralize(behind, "message"),
             describe_acks(drain.untold)
         ));
-        steps.push(format!("region {to} becomes the home, and clients are sent there"));
+        steps.push(format!("region {to} becomes the primary, and clients are redirected there"));
         steps
     }
 

@@ -49,7 +49,7 @@ fn sums_cover_all_topics_and_only_the_most_lagging_are_listed() {
     let spaces: Vec<_> = west.namespaces.rows.iter().map(|row| (row.name.as_str(), row.lag.messages)).collect();
     assert_eq!(spaces, [("acme/n1", 2500), ("acme/n0", 2450)]);
     assert_eq!((west.tenants.count, west.last_progress_at), (1, Some(NOW)));
-    assert!(survey.is_healthy(), "what moves is well: {}", west.state);
+    assert!(survey.is_healthy(), "a progressing link is healthy: {}", west.state);
 }
 
 #[test]

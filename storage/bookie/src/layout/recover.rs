@@ -119,7 +119,7 @@ impl RecoveryBuilder<'_> {
         }
         let spare = self.is_usable(first, blank).then_some(first);
         if spare.is_none() && blank.contains(&first) {
-            self.report_loss(first, 0, u64::MAX >> 1, "the file is shorter than it was made");
+            self.report_loss(first, 0, u64::MAX >> 1, "the file is truncated");
         }
         let next_file_id = spare.unwrap_or_else(|| self.next_free_id(FileId(0)));
         self.finish(None, spare, Resume { current: None, next_file_id, sealed: BTreeMap::new(), seq: 0, prev_crc: 0 })
@@ -137,7 +137,7 @@ impl RecoveryBuilder<'_> {
         let unknown = size.max(self.options.file_bytes);
         let file_bytes = outcome.files.as_ref().map_or(unknown, |list| list.file_bytes);
         if size < file_bytes {
-            self.report_loss(tail, size, file_bytes, "the file is shorter than it was made");
+            self.report_loss(tail, size, file_bytes, "the file is truncated");
         }
         self.log.files.push(RecoveredFile {
             file: tail,
@@ -150,7 +150,7 @@ impl RecoveryBuilder<'_> {
             self.sealed.insert(tail, footer);
             highest = next;
             if !self.is_usable(next, blank) {
-                self.report_loss(next, 0, u64::MAX >> 1, "the file was begun and is missing or shortened");
+                self.report_loss(next, 0, u64::MAX >> 1, "the file was in use and is missing or truncated");
             }
         }
         let spare = Some(FileId(tail.0 + 1)).filter(|file| self.is_usable(*file, blank));

@@ -160,7 +160,7 @@ impl Scanner<'_> {
             self.out.torn = began.then_some(TornTail { file: self.file, offset: at });
             return false;
         };
-        self.report(at, "a group that was durable cannot be read; what it held is lost here");
+        self.report(at, "a durable group is unreadable; its records are lost on this bookie");
         self.out.lost_up_to = later;
         self.out.end = later;
         self.out.last = None;
@@ -175,7 +175,7 @@ impl Scanner<'_> {
     fn check_chain(&mut self, header: &GroupHeader) {
         let follows = self.out.last.is_none_or(|(seq, crc)| header.seq == seq + 1 && header.prev_crc == crc);
         if !follows {
-            self.report(header.offset, "a group does not follow the one before; what stood between them is lost here");
+            self.report(header.offset, "gap in the group sequence; the missing records are lost on this bookie");
             self.out.lost_up_to = header.offset;
         }
     }

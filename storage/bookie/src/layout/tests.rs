@@ -260,7 +260,7 @@ fn after_a_clean_close_damage_in_the_last_group_is_not_a_torn_write() {
     assert_eq!(read(&recovery.log, &written.disk.files, LedgerId(1), EntryId(1)), Err(true));
     written.disk.files.get_mut(&placement.file).unwrap()[at + 8] ^= 1;
     let recovery = recover_files(&written.disk.files, OPTIONS);
-    assert_eq!((recovery.log.damage.len(), recovery.log.lost.len()), (1, 1), "nobody can say what was lost");
+    assert_eq!((recovery.log.damage.len(), recovery.log.lost.len()), (1, 1), "the lost records cannot be identified");
 }
 
 #[test]

@@ -156,7 +156,7 @@ impl GroupWriter {
     /// Supplies the next file, of size `file_bytes` (see [`LayoutOptions`]). `nonce` must be non-zero and unpredictable to
     /// clients, so that they cannot forge a group inside a record.
     pub fn add_file(&mut self, file: FileId, nonce: u64) {
-        assert!(nonce != 0, "GroupWriter: 0 stands for an unknown nonce");
+        assert!(nonce != 0, "GroupWriter: nonce 0 is reserved for unknown");
         assert!(self.next.is_none() && file == self.next_file_id, "GroupWriter I5: {file:?} is the next file");
         self.next = Some((file, nonce));
         self.next_file_id = FileId(file.0 + 1);

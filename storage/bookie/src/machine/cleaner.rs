@@ -190,7 +190,7 @@ impl Bookie {
             | AppendOp::Delete { .. }
             | AppendOp::Mark { .. }
             | AppendOp::Loss { .. } => {
-                unreachable!("Bookie: only copies are moved");
+                unreachable!("Bookie: only relocation appends complete here");
             }
         }
         if let Phase::Copying { copies, .. } = &mut self.cleaner.phase {

@@ -95,7 +95,7 @@ impl FileTable {
         let Some(entry) = self.files.get_mut(&file) else {
             panic!("FileTable I1: file {file} is pinned, so it is known");
         };
-        assert!(entry.pins > 0, "FileTable I1: file {file} has a pin to take away");
+        assert!(entry.pins > 0, "FileTable I1: file {file} has a pin to release");
         entry.pins -= 1;
         entry.live = entry.live.saturating_sub(u64::from(bytes));
         self.changes += 1;

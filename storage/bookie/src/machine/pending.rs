@@ -133,7 +133,7 @@ impl Pending {
             | AppendOp::MovedMark { .. }
             | AppendOp::MovedLoss { .. } => None,
         };
-        assert!(duplicate.is_none(), "Pending I1: {op:?} is on its way once");
+        assert!(duplicate.is_none(), "Pending I1: {op:?} is in flight only once");
         self.bytes += bytes;
         self.waiter_count += usize::from(waiter.is_some());
         self.appends.push_back(InFlightAppend { op, bytes, first: waiter, more: Vec::new() });

@@ -125,7 +125,7 @@ impl Bookie {
                 GroupCheck::Group { footprint, damaged } => {
                     self.scrubber.in_damage = false;
                     for (view, record_offset) in damaged {
-                        self.report_scrub_damage(Some(view), record_offset, "an entry is not what was written", fx);
+                        self.report_scrub_damage(Some(view), record_offset, "an entry does not match its checksum", fx);
                         self.scrubber.in_damage = false;
                     }
                     at += usize::try_from(footprint).unwrap_or(usize::MAX);
@@ -134,7 +134,7 @@ impl Bookie {
                     let Ok(need) = u32::try_from(footprint) else { return self.scrubber.next_file() };
                     let again = at == 0 && self.scrubber.needed_bytes >= need; // The file is shorter than its group.
                     if again {
-                        self.report_scrub_damage(None, offset, "a group is cut short", fx);
+                        self.report_scrub_damage(None, offset, "a group is truncated", fx);
                         self.record_damage(file, offset, u64::MAX);
                         return self.scrubber.next_file();
                     }

@@ -87,7 +87,10 @@ fn vacancies_must_leave_every_entry_its_ack_quorum() {
     assert_eq!(of(&[0, 1, 2]).bookies(), nodes(&[1, 2]).into_iter().collect());
     assert_eq!(of(&[0, 1, 2]).last_fragment().vacant().iter().collect::<Vec<_>>(), [0]);
     assert!(of(&[0, 0, 2]).check().is_err(), "LedgerMetadata I2");
-    assert!(open(vec![fragment(0, &[0, 1, 2])]).check().is_err(), "LedgerMetadata I2: all copies must be acknowledged");
+    assert!(
+        open(vec![fragment(0, &[0, 1, 2])]).check().is_err(),
+        "LedgerMetadata I2: all replicas must be acknowledged"
+    );
 }
 
 #[test]

@@ -152,7 +152,7 @@ fn the_byte_limit_bounds_the_parts_requested() {
     setup.respond(2, entries(0..2));
     assert_eq!(setup.all_sent(), [(1, 2, 2), (3, 4, 2)], "30 bytes are left, entries have 10");
     setup.respond_part(0, 2);
-    assert!(setup.fx.is_empty(), "what is under way fills it");
+    assert!(setup.fx.is_empty(), "the parts in flight fill the byte limit");
     setup.respond_part(1, 2);
     assert_eq!(setup.done(), Ok((0..5).collect()), "50 bytes were asked for");
 }
@@ -280,7 +280,7 @@ fn a_slow_replica_triggers_a_speculative_read_and_the_first_response_wins() {
         assert_eq!(setup.done(), Ok(vec![0, 1]));
         setup.request_id = order[1].1;
         setup.respond(order[1].0, entries(0..2));
-        assert!(setup.fx.is_empty(), "LedgerReader I5: the slower answer finds nobody");
+        assert!(setup.fx.is_empty(), "LedgerReader I5: the slower response is ignored");
         assert_eq!((setup.reader.reads(), setup.reader.next_deadline()), (0, None));
     }
 }

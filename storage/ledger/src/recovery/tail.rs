@@ -147,7 +147,7 @@ impl TailReads {
             Recoverability::Unknown if !alone => TailStep::Wait,
             Recoverability::Recoverable | Recoverability::Unknown => {
                 let data = responses.data.take();
-                assert!(data.is_some(), "TailReads I1: entry {} was read from a copy", self.next);
+                assert!(data.is_some(), "TailReads I1: entry {} was read from a replica", self.next);
                 self.responses.remove(&self.next);
                 self.next = self.next.next();
                 TailStep::Entry(data.unwrap_or_default())

@@ -264,7 +264,7 @@ fn an_entry_with_one_replica_survives_if_the_others_are_inconclusive() {
     setup.stored(1, 0);
     setup.stored(1, 0);
     setup.read(2, ReadOutcome::NoSuchEntry);
-    assert_eq!(setup.seen().len(), 0, "b6: one copy is not enough to close");
+    assert_eq!(setup.seen().len(), 0, "b6: one replica is not enough to close");
 }
 
 #[test]
@@ -273,7 +273,7 @@ fn b6_a_bookie_that_takes_nothing_is_replaced_and_the_close_commits_the_new_ense
     setup.seen();
     setup.read(1, entries(0..1));
     setup.read(2, entries(0..2));
-    assert_eq!(setup.seen().len(), 3, "two copies of entry 0 and a read of entry 1");
+    assert_eq!(setup.seen().len(), 3, "two replicas of entry 0 and a read of entry 1");
     setup.stored(1, 0);
     setup.stored(2, 0);
     // Bookie 3 is dead: entry 1 survives on bookie 2, entry 2 is denied by bookie 1.
@@ -399,6 +399,6 @@ fn a_vacant_slot_counts_as_fenced_and_an_unavailable_bookie_is_replaced_at_once(
     assert!(both.iter().all(|one| seen.contains(one)), "no timeout of bookie 3 is waited for: {seen:?}");
     [1, 2].into_iter().for_each(|from| setup.respond_added(from, 0));
     setup.read(2, ReadOutcome::NoSuchEntry);
-    assert!(setup.seen().contains(&closed(0, 10)), "the vacant seat and bookie 2 deny entry 1");
+    assert!(setup.seen().contains(&closed(0, 10)), "the vacant slot and bookie 2 deny entry 1");
     assert_eq!(setup.recovery.metadata().replication, replication);
 }

@@ -202,7 +202,7 @@ impl FragmentCopy {
     ) {
         let mut missing = Vec::new();
         for (entry, data) in entries {
-            assert!(entry >= self.next && entry < self.end, "Copying I1: {entry} in {}..{}", self.next, self.end);
+            assert!(entry >= self.next && entry < self.end, "FragmentCopy I1: {entry} in {}..{}", self.next, self.end);
             self.next = entry.next();
             let writes = self.targets.targets_for(entry).map(|to| PendingWrite { entry, to, data: data.clone() }); // I2
             missing.extend(writes);

@@ -53,7 +53,7 @@ impl Search {
             }
             has = has.max(range.end);
         }
-        assert!(has <= until, "Search I1: {has} is above {until}, up to which was answered");
+        assert!(has <= until, "Search I1: {has} is above {until}, where the response ends");
         self.found = self.found.min(has);
     }
 

@@ -169,7 +169,7 @@ mod tests {
         assert!(!targets.handle_missing(asked[0], EntryId(100), vec![range(3, 4), range(50, 60)]));
         assert_eq!(wanted(&targets, 0), None, "Targets I1");
         let again = ask(&mut targets, 0);
-        assert_eq!(again.len(), 1, "only who has not answered");
+        assert_eq!(again.len(), 1, "only the target that has not responded");
         assert!(targets.handle_missing(again[0], EntryId(40), vec![range(9, 11)]));
         assert_eq!(
             (wanted(&targets, 0), wanted(&targets, 4), wanted(&targets, 11)),

@@ -165,7 +165,7 @@ fn respond(
             BookieResponse::Added { id, ledger, entry, outcome }
         }
         BookieRequest::Read { id, ledger, from, entries_max, bytes_max, fence } => {
-            assert!(!fence, "a repair fences nobody");
+            assert!(!fence, "a repair does not fence");
             let wanted = usize::try_from(entries_max.min(bytes_max.div_ceil(100))).unwrap();
             let range = held.range(from..).zip(from.0..).take(wanted).take_while(|((entry, _), n)| entry.0 == *n);
             let stored = |((entry, data), _): ((&EntryId, &EntryData), i64)| StoredEntry {
@@ -302,14 +302,14 @@ fn refill(first: i64, end: i64) -> RepairWork {
 fn only_what_is_missing_is_read_and_copied() {
     let mut setup = Setup::new(CLOSED);
     setup.start(refill(8, 11));
-    assert_eq!(setup.run(), RepairEvent::Done { entries: 3, bytes: 300, unsettled: false }, "Copying I2");
+    assert_eq!(setup.run(), RepairEvent::Done { entries: 3, bytes: 300, unsettled: false }, "FragmentCopy I2");
     assert_eq!(setup.reads.iter().map(|(_, bytes)| bytes).sum::<usize>(), 300);
     let mut setup = Setup::new(CLOSED);
     setup.start(RepairWork::Refill { bookie: NodeId(2), loss: 3, missing: Vec::new() });
     assert_eq!(
         setup.run(),
         RepairEvent::Done { entries: 0, bytes: 0, unsettled: false },
-        "told although nothing lacked"
+        "notified although nothing was missing"
     );
     assert_eq!(setup.lifted, [NodeId(2)]);
 }
@@ -468,8 +468,5 @@ fn the_lost_bookie_is_read_as_a_last_resort() {
         setup.bookies.insert(NodeId(node), BTreeMap::new());
     }
     setup.start(Setup::replace(&[3], &[7]));
-    assert!(
-        matches!(setup.run(), RepairEvent::Done { .. }),
-        "a bookie that was taken for lost still has the only copy"
-    );
+    assert!(matches!(setup.run(), RepairEvent::Done { .. }), "a bookie presumed lost still has the only replica");
 }

@@ -126,7 +126,7 @@ impl ModelBookie {
             BookieRequest::Missing { id, ledger, range } => {
                 BookieResponse::Missing { id, ledger, until: range.end, ranges: self.missing(range) }
             }
-            BookieRequest::Limbo { .. } => unreachable!("only an auditor asks"),
+            BookieRequest::Limbo { .. } => unreachable!("only the auditor sends Limbo requests"),
             BookieRequest::Add { id, ledger, entry, .. } => {
                 BookieResponse::Added { id, ledger, entry, outcome: AddOutcome::Unknown }
             }

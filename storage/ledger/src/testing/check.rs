@@ -75,7 +75,7 @@ impl Checker {
             let has = |slot: &u32| node(*slot) != VACANT && bookies.entry(node(*slot), entry) == content;
             let copies = replication.write_set(entry).iter().filter(has).count();
             if content.is_none() || copies < usize::try_from(replication.ack_quorum()).unwrap() {
-                return Err(format!("C2/C4/C9: entry {entry} has {copies} copies on {:?}", fragment.bookies));
+                return Err(format!("C2/C4/C9: entry {entry} has {copies} replicas on {:?}", fragment.bookies));
             }
         }
         Ok(())

@@ -11,7 +11,7 @@
 //!
 //! **Out of scope**  Ledger chains (`managed`), whole regions.
 
-#![expect(clippy::unwrap_used, reason = "only for tests: what cannot be is a failure of the test itself")]
+#![expect(clippy::unwrap_used, reason = "test code: a panic fails the test")]
 
 mod bookie;
 mod bookies;

@@ -85,7 +85,7 @@ impl<B: Bookies> World<B> {
                     self.repairers[client - REPAIRERS].machine = None;
                     self.push(self.now + 50_000, Event::Repair { client });
                 }
-                RepairEvent::Deleted => return Err("R2: nobody deletes the ledger".to_owned()),
+                RepairEvent::Deleted => return Err("R2: the ledger is never deleted".to_owned()),
             }
         }
         let deadline = self.repairers[client - REPAIRERS].machine.as_ref().and_then(LedgerRepair::next_deadline);

@@ -104,7 +104,7 @@ impl SlotMonitor {
     pub(super) fn check_timeouts(&mut self, now: Mono) {
         for (slot, index) in self.slots.iter_mut().zip(0..) {
             if slot.waiting_since.is_some_and(|since| since + self.timeout <= now) {
-                assert!(slot.acked_up_to < slot.sent_up_to, "SlotWatch I1: slot {index} owes an answer");
+                assert!(slot.acked_up_to < slot.sent_up_to, "SlotMonitor I1: slot {index} has an outstanding add");
                 slot.waiting_since = None;
                 self.suspects.insert(index);
             }
@@ -169,7 +169,7 @@ mod tests {
         assert_eq!(watch.suspects().iter().collect::<Vec<_>>(), [1]);
         assert_eq!(watch.next_deadline(), None, "an idle ledger has no deadline");
         watch.record_acked(Mono(11), 1, EntryId(0));
-        assert!(watch.suspects().is_empty(), "SlotWatch I2");
+        assert!(watch.suspects().is_empty(), "SlotMonitor I2");
     }
 
     #[test]

@@ -128,7 +128,7 @@ fn b1_an_entry_waits_for_its_ack_quorum_and_for_all_entries_before_it() {
     for (from, entry) in [(1, 1), (2, 1), (3, 1), (1, 0), (1, 0)] {
         setup.stored(from, entry);
     }
-    assert_eq!(setup.confirmed(), Vec::<u64>::new(), "entry 0 has one copy, however often it is reported");
+    assert_eq!(setup.confirmed(), Vec::<u64>::new(), "entry 0 has one replica, however often it is reported");
     setup.stored(3, 0);
     assert_eq!(setup.confirmed(), [0, 1]);
 }
@@ -375,14 +375,14 @@ fn an_unavailable_bookie_vacates_its_slot_and_gets_it_back() {
     setup.seen();
     setup.add(3, 2);
     let sent = [Seen::Add { to: 1, entry: 2, lac: 1 }, Seen::Add { to: 2, entry: 2, lac: 1 }];
-    assert_eq!(setup.seen(), sent, "nothing goes to a vacant seat");
+    assert_eq!(setup.seen(), sent, "nothing goes to a vacant slot");
     [1, 2].into_iter().for_each(|from| setup.stored(from, 2));
-    assert_eq!(setup.confirmed(), [2], "two copies are the ack quorum");
+    assert_eq!(setup.confirmed(), [2], "two replicas are the ack quorum");
     setup.writer.set_available(ms(4), nodes(&[1, 2, 3]), &mut setup.fx);
     let back = setup.respond_metadata(5, MetadataOutcome::Committed { version: 3 }).unwrap();
     assert_eq!(back.fragments.last(), Some(&Fragment { first_entry: EntryId(3), bookies: nodes(&[1, 2, 3]) }));
     let ends = [1, 2].map(|first| back.settled_end(EntryId(first)));
-    assert_eq!(ends, [Some(EntryId(2)), Some(EntryId(3))], "a repair may fill what lacks");
+    assert_eq!(ends, [Some(EntryId(2)), Some(EntryId(3))], "a repair may fill the vacant slot");
 }
 
 #[test]

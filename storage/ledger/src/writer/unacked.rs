@@ -28,7 +28,7 @@ impl UnackedRuns {
         } else if self.runs.len() < RUNS_MAX {
             self.runs.push_back((entry, entry)); // I2
         }
-        assert!(self.runs.len() <= RUNS_MAX, "Owed I2: {} runs", self.runs.len());
+        assert!(self.runs.len() <= RUNS_MAX, "UnackedRuns I2: {} runs", self.runs.len());
     }
 
     /// Removes an acknowledged entry.
@@ -46,7 +46,7 @@ impl UnackedRuns {
             }
         }
         let named = self.runs.iter().any(|(first, last)| (*first..=*last).contains(&entry));
-        assert!(!named, "Owed I1: {entry} has its copy");
+        assert!(!named, "UnackedRuns I1: {entry} was acked");
     }
 
     pub(super) fn runs(&self) -> impl Iterator<Item = (EntryId, EntryId)> {
@@ -84,7 +84,7 @@ mod tests {
     fn i2_runs_are_bounded() {
         let mut unacked = UnackedRuns::default();
         (0..1_000).step_by(2).for_each(|entry| unacked.insert(EntryId(entry - 1), EntryId(entry)));
-        assert_eq!(unacked.runs().count(), RUNS_MAX, "Owed I2");
+        assert_eq!(unacked.runs().count(), RUNS_MAX, "UnackedRuns I2");
     }
 
     #[test]

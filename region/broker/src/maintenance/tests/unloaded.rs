@@ -40,7 +40,7 @@ fn a_topic_is_loaded_for_a_policy_of_its_own_also_after_an_unload_and_not_withou
     let mut broker = fixture(|_| ());
     publish(&mut broker, 10);
     broker.restart();
-    assert_eq!(broker.broker.maintenance_deadline(), None, "rounds I2");
+    assert_eq!(broker.broker.maintenance_deadline(), None, "loader I2");
     broker.put(keys::topic_policies_key(&topic()), &json!({ "policies": { "messageTtlS": 30 } }));
     broker.advance(3 * SECOND);
     assert!(!broker.broker.is_idle());
@@ -135,7 +135,7 @@ fn many_topics_are_loaded_a_few_at_a_time() {
     broker.set_policies(ttl);
     broker.hold_meta = true;
     broker.advance(5 * SECOND);
-    assert_eq!(broker.broker.topics.by_name.len(), OPENING_MAX, "rounds I1");
+    assert_eq!(broker.broker.topics.by_name.len(), OPENING_MAX, "loader I1");
     broker.release_meta();
     broker.advance(SECOND);
     assert_eq!(broker.broker.topics.by_name.len(), 3 * OPENING_MAX);

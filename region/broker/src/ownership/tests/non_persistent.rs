@@ -81,5 +81,5 @@ fn a_node_that_lost_the_bundle_deletes_no_name() {
     assign_to(&mut fixture, 1);
     assign_unnotified(&mut fixture, 2);
     wait(&mut fixture);
-    assert!(fixture.store.get(&keys::topic_key(&name())).is_some(), "fleeting I5");
+    assert!(fixture.store.get(&keys::topic_key(&name())).is_some(), "non_persistent I5");
 }

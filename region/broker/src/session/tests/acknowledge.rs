@@ -141,7 +141,7 @@ fn key_order_survives_a_negative_ack_if_the_feature_is_advertised() {
         let received = fixture.take_commands(1);
         let [Command::Connected(connected)] = &received[..] else { panic!("{received:?}") };
         let advertised = connected.feature_flags.unwrap().supports_key_ordered_negative_ack;
-        assert_eq!(advertised, ordered_negative_ack.then_some(true), "who is not promised anything hears nothing new");
+        assert_eq!(advertised, ordered_negative_ack.then_some(true), "the flag is omitted when the feature is off");
         fixture.produce(1, CommandProducer::default());
         let of_key = MessageMetadata { partition_key: Some("k".to_owned()), ..MessageMetadata::default() };
         (0..2).for_each(|sequence| fixture.send(1, sequence, of_key.clone(), b"x"));

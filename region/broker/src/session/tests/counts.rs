@@ -134,7 +134,7 @@ fn a_producer_is_uncounted_exactly_once() {
         fixture.produce(9, named(8, "new"));
         assert_eq!(fixture.lines(9).pop().unwrap().split(" epoch").next(), Some("producer 8 new"), "{scenario}");
         fixture.produce(9, CommandProducer { producer_id: 2, ..named(9, "one more") });
-        assert_eq!(fixture.lines(9), ["error 9 ProducerBusy"], "no place is given back twice: {scenario}");
+        assert_eq!(fixture.lines(9), ["error 9 ProducerBusy"], "no count is released twice: {scenario}");
     }
 }
 
@@ -206,6 +206,6 @@ fn a_consumer_is_uncounted_exactly_once() {
         fixture.subscribe(9, earliest(8, SubType::Shared));
         assert_eq!(fixture.lines(9), ["success 8"], "{scenario}");
         fixture.subscribe(9, wire::pulsar::CommandSubscribe { consumer_id: 2, ..earliest(9, SubType::Shared) });
-        assert_eq!(fixture.lines(9), ["error 9 ConsumerBusy"], "no place is given back twice: {scenario}");
+        assert_eq!(fixture.lines(9), ["error 9 ConsumerBusy"], "no count is released twice: {scenario}");
     }
 }

@@ -56,7 +56,7 @@ fn a_client_that_is_silent_twice_as_long_as_keep_alive_is_closed() {
     fixture.advance(3 * SECOND);
     assert_eq!(fixture.closed[&2], "no answer to a ping");
     fixture.advance(600 * SECOND);
-    assert!(!fixture.closed.contains_key(&1), "whoever answers stays");
+    assert!(!fixture.closed.contains_key(&1), "a client that answers pings stays connected");
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn unsupported_commands_are_rejected_with_their_request_id() {
     ];
     for command in unanswerable {
         fixture.send_command(1, command);
-        assert_eq!(fixture.error_line(1, &["not built in Meridian"]), "error - NotAllowedError");
+        assert_eq!(fixture.error_line(1, &["not supported by Meridian"]), "error - NotAllowedError");
     }
     assert!(fixture.closed.is_empty());
 }

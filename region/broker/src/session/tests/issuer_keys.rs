@@ -19,7 +19,7 @@ fn deliver_keys(fixture: &mut TestBroker, fetched: FetchedKeys) {
 fn authentication_waits_for_issuer_keys_which_are_fetched_once() {
     let mut fixture = TestBroker::with_auth();
     let conns = [(); 3].map(|()| fixture.try_log_in(connect("token", issued_token("alice"))));
-    assert_eq!(fixture.fetches, [ISSUER], "keys I2");
+    assert_eq!(fixture.fetches, [ISSUER], "issuer_keys I2");
     for conn in conns {
         fixture.send_command(conn, CommandPing {});
         assert_eq!(

@@ -172,7 +172,7 @@ fn a_new_partition_is_served_before_the_watch_delivers_it() {
     let raised = fixture.write_unnotified(Write::Put { key, value: serde_json::to_vec(&record).unwrap().into() });
     fixture.meta_unavailable = true;
     fixture.send_command(1, to_produce(9));
-    assert_eq!(fixture.error_line(1, &["try again"]), "error 7 ServiceNotReady", "nobody knows");
+    assert_eq!(fixture.error_line(1, &["try again"]), "error 7 ServiceNotReady", "the count cannot be checked");
     fixture.meta_unavailable = false;
     fixture.send_command(1, to_produce(9));
     assert!(fixture.lines(1)[0].starts_with("producer 7"));

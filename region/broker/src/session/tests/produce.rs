@@ -58,11 +58,7 @@ fn a_name_is_taken_once_and_free_after_its_producer_closed() {
     let mut fixture = setup(2, |_| ());
     fixture.produce(1, named(11, "p"));
     fixture.produce(1, CommandProducer { producer_id: 2, ..named(12, "p") });
-    assert_eq!(
-        fixture.lines(1),
-        ["producer 11 p", "error 12 ProducerBusy"],
-        "its own connection is not asked whether it lives"
-    );
+    assert_eq!(fixture.lines(1), ["producer 11 p", "error 12 ProducerBusy"], "no liveness check of its own connection");
     fixture.produce(2, named(21, "p"));
     assert_eq!(fixture.error_line(2, &["'p'", "already connected"]), "error 21 ProducerBusy");
     fixture.send_command(1, close(13));

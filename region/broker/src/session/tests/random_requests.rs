@@ -268,7 +268,7 @@ impl Scenario {
     fn receive_all(&mut self) {
         for index in 0..self.clients.len() {
             for command in self.fixture.take_commands(self.clients[index].conn) {
-                self.log.push(format!("{index} hears {command:?}"));
+                self.log.push(format!("{index} receives {command:?}"));
                 self.receive(index, command);
             }
         }

@@ -66,7 +66,7 @@ fn producers_count_over_all_nodes_until_they_leave_or_their_node_is_lost_or_sile
             there.advance(Duration::from_millis(10));
             report_to_node(&mut there, &mut here);
         }
-        assert!(gets_producer(&mut here, 3), "Counts I1: {index}");
+        assert!(gets_producer(&mut here, 3), "RemoteCounts I1: {index}");
     }
 }
 
@@ -113,6 +113,6 @@ fn a_region_neither_reports_nor_counts_unless_its_own_record_opts_in() {
         here.put(keys::tenant_key(&acme()), &own);
         assert_eq!(report_to_region(&mut there, &mut here), 1);
         assert_eq!(gets_producer(&mut here, 2), !is_shared, "{own}");
-        assert_eq!(report_to_region(&mut here, &mut there), usize::from(is_shared), "telling I1");
+        assert_eq!(report_to_region(&mut here, &mut there), usize::from(is_shared), "reporting I1");
     }
 }

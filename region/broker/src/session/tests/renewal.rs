@@ -26,7 +26,7 @@ fn the_challenge_is_the_one_that_javas_client_knows() {
     let mut fixture = TestBroker::with_auth();
     let conn = expiring(&mut fixture, 30);
     fixture.advance(AUTH_CHECK - Duration::from_secs(1));
-    assert_eq!(fixture.take_commands(conn), [], "credentials are looked at in intervals that begin with the login");
+    assert_eq!(fixture.take_commands(conn), [], "credential checks are timed from authentication");
     fixture.advance(Duration::from_secs(1));
     let [Command::AuthChallenge(challenge)] = &fixture.take_commands(conn)[..] else { panic!("no challenge") };
     let challenge = challenge.challenge.clone().unwrap();

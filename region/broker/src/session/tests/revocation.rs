@@ -139,9 +139,9 @@ fn thousands_of_connections_are_closed_in_time_and_not_all_at_once() {
     }
     fixture.grant(&[]);
     let left = fixture.handle_counts().0;
-    assert!(left > CONNS / 2, "revoked I2: {left} are left for later");
+    assert!(left > CONNS / 2, "revocation I2: {left} are left for later");
     fixture.advance(SOON);
-    assert_eq!(fixture.handle_counts().0, 0, "revoked I1");
+    assert_eq!(fixture.handle_counts().0, 0, "revocation I1");
 }
 
 #[test]

@@ -64,7 +64,7 @@ fn errors_are_delayed_at_most_a_second_and_not_for_a_sole_tenant() {
     (0..1_000).for_each(|_| look_up(&mut fixture, 1, TOPIC));
     let at_once = fixture.lines(1).len();
     fixture.advance(SECOND);
-    assert!(at_once <= 102 && at_once + fixture.lines(1).len() == 1_000, "Refusals I1: {at_once}");
+    assert!(at_once <= 102 && at_once + fixture.lines(1).len() == 1_000, "DelayedErrors I1: {at_once}");
     fixture.advance(10 * SECOND);
     (0..1_000).for_each(|_| look_up(&mut fixture, 1, TOPIC));
     assert_eq!(fixture.lines(1).len(), 1_000);
@@ -96,7 +96,7 @@ fn concurrent_topic_creations_do_not_exceed_the_limit() {
     (2..52).for_each(|number| produce_new(&mut fixture, number));
     fixture.release_meta();
     let lines = fixture.lines(1);
-    assert_eq!((count(&lines, "producer"), count(&lines, "NotAllowed")), (9, 41), "Coming I1");
+    assert_eq!((count(&lines, "producer"), count(&lines, "NotAllowed")), (9, 41), "PendingTopics I1");
     assert_eq!(fixture.broker.core.directory.topic_count_of_tenant(&acme()), 10);
     fixture.put(keys::tenant_key(&acme()), &json!({ "maxTopics": 11 }));
     produce_new(&mut fixture, 60);
@@ -138,7 +138,7 @@ fn a_client_cannot_recreate_its_topic_during_namespace_deletion_unless_it_stalls
     assert!(fixture.error_line(1, &["namespace acme/orders is being deleted"]).contains("ServiceNotReady"));
     fixture.advance(SECOND);
     fixture.produce(1, CommandProducer::default());
-    assert_eq!(count(&fixture.lines(1), "producer"), 1, "Endings I1");
+    assert_eq!(count(&fixture.lines(1), "producer"), 1, "DeletingNamespaces I1");
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn unknown_and_deleted_tenants_have_no_scheduling_class() {
     look_up(&mut fixture, 1, "persistent://made/up/t");
     assert!(
         class != SchedulingClass::UNASSIGNED && fixture.broker.share_of_connection(ConnId(1)).class == class,
-        "Payers I1"
+        "SchedulingClasses I1"
     );
     fixture.put(keys::tenant_key(&acme()), &json!({ "shareWeight": 7 }));
     assert_eq!(fixture.broker.share_of_connection(ConnId(1)).weight, 7);
@@ -189,5 +189,5 @@ fn only_a_tenant_with_stuck_consumers_gets_narrow_windows() {
         "Outbox I3"
     );
     assert_eq!(fill(1_000, 2), WINDOW_BYTES);
-    assert!(out.handle_written(ConnId(999), GRAIN_BYTES), "who reads is woken");
+    assert!(out.handle_written(ConnId(999), GRAIN_BYTES), "a connection that reads is woken");
 }

@@ -78,7 +78,7 @@ fn sockets_are_not_read_while_their_connection_or_their_tenant_has_too_much_held
             assert!(!fixture.paused.contains(&conn));
             fixture.send(conn, held + sequence, MessageMetadata::default(), &large);
         }
-        assert!(fixture.paused.contains(&conn) && !fixture.paused.contains(&3), "Lanes I3");
+        assert!(fixture.paused.contains(&conn) && !fixture.paused.contains(&3), "ThrottleQueues I3");
     }
     assert!(fixture.broker.sessions.throttled.bytes_of(&acme()) > TENANT_BYTES_MAX);
     fixture.publish(3, 0, "x");
@@ -89,7 +89,7 @@ fn sockets_are_not_read_while_their_connection_or_their_tenant_has_too_much_held
     assert_eq!(fixture.lines(1).len() as u64, 1 + (CONN_BYTES_MAX >> 20));
     assert!(
         fixture.broker.sessions.throttled.is_empty() && fixture.broker.sessions.throttled.bytes_of(&acme()) == 0,
-        "Lanes I2"
+        "ThrottleQueues I2"
     );
 }
 

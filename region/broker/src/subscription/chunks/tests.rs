@@ -53,7 +53,7 @@ fn chunks_wait_for_their_consumer_without_blocking_others() {
     assert_eq!(fixture.got(2), fixture.published[3..]);
     fixture.flow(1, 100);
     assert_eq!(fixture.got(1)[1..], rest);
-    assert_eq!(fixture.sub.next_deadline(), None, "nobody turns in circles");
+    assert_eq!(fixture.sub.next_deadline(), None, "no busy loop");
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_redelivered_message_follows_its_first_chunk() {
             fixture.redeliver(1, &[]);
         }
         let first = holder(&fixture, x[0]);
-        assert_eq!(fixture.got(first), x[..2], "it has no permits for the rest, and nobody else may have it");
+        assert_eq!(fixture.got(first), x[..2], "it has no permits for the rest, and no other consumer may get it");
         assert_eq!(fixture.delivered.len(), 2);
         fixture.flow(first, 1);
         assert_eq!(fixture.got(first), x);

@@ -121,7 +121,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Spanned>, RuleError> {
                 let (digits, behind) = split_part(rest);
                 match number(digits) {
                     Some(token) => (Some(token), behind),
-                    None => return error_at(at, format!("'{digits}' is no number; texts stand in single quotes")),
+                    None => return error_at(at, format!("'{digits}' is not a number; put strings in single quotes")),
                 }
             }
             _ => match SIGNS.into_iter().find_map(|sign| Some((sign, rest.strip_prefix(sign)?))) {

@@ -37,7 +37,7 @@ impl World {
         let (id, position) = (sent.to.conn.0, sent.position);
         let known = self.entries.get_mut(&position).unwrap_or_else(|| panic!("{sent:?} is acknowledged"));
         let of_key = self.keys.get_mut(&known.key).expect("its key is known");
-        assert_eq!(known.holder, None, "{sent:?} lies with another consumer");
+        assert_eq!(known.holder, None, "{sent:?} is pending with another consumer");
         let bits = sent.ack_set.first().map_or(known.all, |word| word.cast_unsigned());
         assert_eq!(bits, known.left, "{sent:?} has what is left of {known:?}");
         assert_eq!(sent.redeliveries, known.redeliveries, "{sent:?}");
@@ -56,7 +56,7 @@ impl World {
         }
         known.holder = Some(id);
         *of_key.held.entry(id).or_default() += 1;
-        self.clients.get_mut(&id).expect("only who is connected gets anything").insert(position);
+        self.clients.get_mut(&id).expect("only connected consumers get entries").insert(position);
         self.delivered += 1;
     }
 }

@@ -56,7 +56,7 @@ impl World {
         };
         assert!(!self.resetting, "nothing is sent while the cursor is reset");
         assert!(bits & !known.left == 0, "{sent:?} was acknowledged: {known:?}");
-        assert!(known.unacked & !bits == 0, "{sent:?} leaves out what nobody acknowledged: {known:?}");
+        assert!(known.unacked & !bits == 0, "{sent:?} omits unacknowledged messages: {known:?}");
         let client = self.clients.get_mut(&id).expect("only connected consumers get anything");
         assert!(client.permits > 0 && !client.stalled, "Subscription I5: {sent:?} without permits: {client:?}");
         client.permits -= i64::from(bits.count_ones());
@@ -85,7 +85,7 @@ impl World {
 
     /// Shared and Key_Shared: with one consumer at a time; a key or a chunked message in order and with one consumer at a time.
     fn check_sharing(&self, sent: &Delivered, id: u64, known: &ModelEntry) {
-        assert_eq!(known.holder, None, "Subscription I2: {sent:?} lies with another consumer");
+        assert_eq!(known.holder, None, "Subscription I2: {sent:?} is pending with another consumer");
         assert_eq!(sent.redeliveries, known.redelivered, "{sent:?}");
         let max = self.setup.unacked_max;
         let held = self.entries.values().filter(|k| k.holder == Some(id)).map(|k| k.unacked.count_ones()).sum::<u32>();
@@ -96,7 +96,7 @@ impl World {
         let of_same = |other: &ModelEntry| other.is_ordered && other.slot == known.slot && other.unacked > 0;
         for (position, other) in self.entries.iter().filter(|(_, other)| of_same(other)) {
             let elsewhere = other.holder.is_some_and(|holder| holder != id);
-            assert!(!elsewhere, "{sent:?}: {position} of the same key lies with {:?}", other.holder);
+            assert!(!elsewhere, "{sent:?}: {position} of the same key is held by {:?}", other.holder);
             let skipped = *position < sent.position && other.holder != Some(id) && !other.delayed;
             assert!(!skipped, "Subscription I3: {sent:?}: {position} of the same key comes first");
         }

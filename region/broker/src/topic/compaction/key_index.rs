@@ -223,7 +223,7 @@ mod tests {
         let mut keys = KeyIndex::default();
         take(&mut keys, 0, MessageMetadata::default(), b"old");
         take(&mut keys, 5, MessageMetadata::default(), b"");
-        assert_eq!(keys.take_hidden(1), [(at(0), None)], "Sieve I1");
+        assert_eq!(keys.take_hidden(1), [(at(0), None)], "KeyIndex I1");
         assert_eq!(keys.take_hidden(1), [(at(5), None)]);
         assert_eq!((keys.last(), keys.key_bytes), (None, 0));
     }
@@ -232,6 +232,6 @@ mod tests {
     fn keys_take_a_bounded_part_of_memory() {
         let mut keys = KeyIndex { key_bytes: KEYS_BYTES_MAX, ..KeyIndex::default() };
         let metadata = MessageMetadata { partition_key: Some("k".to_owned()), ..MessageMetadata::default() };
-        assert_eq!(keys.add_entry(at(0), &build_body(&metadata, b"v"), None), Err(TooManyKeys), "Sieve I2");
+        assert_eq!(keys.add_entry(at(0), &build_body(&metadata, b"v"), None), Err(TooManyKeys), "KeyIndex I2");
     }
 }

@@ -66,7 +66,7 @@ fn two_producers_of_one_name_in_two_regions_lose_nothing() {
     dedup.producer_connected("p");
     assert_eq!(dedup.push(message(0)), DedupResult::New);
     dedup.push_replicated(message(1_000), true);
-    assert!(dedup.detect_name_conflict(message(1)) && !dedup.detect_name_conflict(message(1)), "it is said once");
+    assert!(dedup.detect_name_conflict(message(1)) && !dedup.detect_name_conflict(message(1)), "reported once");
     assert_eq!(dedup.push(message(1)), DedupResult::New);
     assert!(!dedup.push_replicated(message(1_001), false), "also while none is connected");
     dedup.replay_replicated(message(1_001));
@@ -96,7 +96,7 @@ fn replay_follows_a_restarted_sequence() {
     assert_eq!(dedup.last_persisted("p"), Some(1), "dedup I6");
     assert_eq!((dedup.push(chunk(2, 0)), dedup.push(chunk(2, 1))), (DedupResult::Duplicate, DedupResult::New));
     dedup.replay_replicated(message(0));
-    assert_eq!(dedup.last_persisted("p"), Some(1), "what comes late from another region is no new beginning");
+    assert_eq!(dedup.last_persisted("p"), Some(1), "a late replicated entry does not restart the sequence");
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn a_name_expires_only_when_its_producer_cannot_resend() {
     dedup.push(of("under way", 7));
     dedup.record_disconnect("gone", 20);
     let is_connected = |name: &str| name == "connected";
-    assert_eq!(dedup.forget_idle(19, is_connected), Some(0), "something of one is on its way");
+    assert_eq!(dedup.forget_idle(19, is_connected), Some(0), "one producer has a message in flight");
     dedup.observe(of("under way", 7), 25);
     assert_eq!(dedup.forget_idle(20, is_connected), Some(25));
     assert_eq!((dedup.last_persisted("gone"), dedup.last_persisted("connected")), (None, Some(7)));

@@ -19,7 +19,7 @@ impl Topic {
 
     pub(crate) fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
         for region in self.links.out.keys().cloned().collect::<Vec<_>>() {
-            self.with_sender(&region, env, |sender, _, fx| sender.close("nobody uses the topic here", fx));
+            self.with_sender(&region, env, |sender, _, fx| sender.close("the topic is inactive in this region", fx));
             if let Some(link) = self.links.out.get_mut(&region) {
                 (link.sender, link.reading, link.is_suspended) = (None, None, true);
             }

@@ -261,7 +261,9 @@ impl Topic {
             BlockReason::Behind { region, waited: Some(waited) } => {
                 format!("region {region} has lacked a message for {}", seconds(waited))
             }
-            BlockReason::Behind { region, waited: None } => format!("region {region} has not said yet what it has"),
+            BlockReason::Behind { region, waited: None } => {
+                format!("region {region} has not reported its position yet")
+            }
             BlockReason::Unconfirmed { by, waited } => {
                 let names: Vec<&str> = by.iter().map(RegionName::as_str).collect();
                 format!("a message has not been confirmed by {} for {}", names.join(", "), seconds(waited))
@@ -274,8 +276,9 @@ impl Topic {
             false => ("namespaces", self.name.namespace().to_string()),
         };
         format!(
-            "publishing to {} waits for other regions: {cause}, and geoDurability is {}. It goes on by itself when they have \
-             confirmed; to go on without them: meridian admin {noun} set-geo-durability {target} --mode async",
+            "publishing to {} waits for other regions: {cause}, and geoDurability is {}. Publishing resumes when \
+             they have confirmed; to continue without them: meridian admin {noun} set-geo-durability {target} --mode \
+             async",
             self.name,
             self.publishing.receipts.policy()
         )

@@ -52,7 +52,7 @@ impl PublishQueue {
             on_close: pending.on_close.take(),
         });
         let overdue = overdue.collect();
-        assert!(!self.has_overdue(now), "overdue I1: nobody is answered twice");
+        assert!(!self.has_overdue(now), "overdue I1: a publish gets one response");
         overdue
     }
 }

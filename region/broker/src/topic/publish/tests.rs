@@ -37,7 +37,7 @@ fn a_message_of_exactly_the_permitted_size_passes_with_its_metadata() {
     let mut broker = fixture();
     let payload = vec![7; MESSAGE_MAX];
     let most = usize::try_from(body_bytes_max(5 << 20)).unwrap();
-    assert!(most >= MESSAGE_MAX + 9 * 1024, "clients reckon with 10 KiB around the payload");
+    assert!(most >= MESSAGE_MAX + 9 * 1024, "clients allow for 10 KiB around the payload");
     broker.send(1, 0, padded_metadata(most, &payload), &payload);
     assert!(matches!(&broker.take_commands(1)[..], [Command::SendReceipt(_), Command::Message(_)]));
     let [body] = &broker.delivered[..] else { panic!("{} messages", broker.delivered.len()) };
@@ -55,5 +55,5 @@ fn one_byte_more_is_refused_with_the_limit_and_its_setting() {
     let [Command::SendError(error)] = &answers[..] else { panic!("{answers:?}") };
     assert_eq!(error.error, ServerError::NotAllowedError as i32);
     assert!(error.message.contains("maxMessageSize") && error.message.contains("5242880"), "{}", error.message);
-    assert!(broker.closed.is_empty(), "the connection goes on");
+    assert!(broker.closed.is_empty(), "the connection stays open");
 }

@@ -131,7 +131,7 @@ fn an_idle_topic_is_not_blocked_but_one_old_message_blocks_the_next() {
     model.publish(None);
     assert_eq!(model.sent.len(), 1, "it has waited for no time");
     model.pass(ms(1_001));
-    assert!(model.receipts.block_reason(model.now).is_some(), "who asks is told before anybody publishes");
+    assert!(model.receipts.block_reason(model.now).is_some(), "the block is reported before the next publish");
     model.publish(None);
     assert_eq!(model.sent.len(), 1);
 }
@@ -190,7 +190,7 @@ fn a_sync_receipt_waits_for_the_required_number_of_regions() {
     model.confirm(2, 3);
     assert_eq!(model.sent, [1], "the second is for south alone");
     model.confirm(1, 2);
-    assert_eq!(model.sent, [1, 2, 3], "and the third for nobody");
+    assert_eq!(model.sent, [1, 2, 3], "and the third is for no region");
 }
 
 #[test]

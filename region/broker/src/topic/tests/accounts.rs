@@ -280,7 +280,7 @@ fn a_late_write_of_a_former_owner_changes_nothing() {
     let (_, late) = broker.held_meta.pop().unwrap();
     broker.restart();
     join(&mut broker, SubType::Shared);
-    assert!(matches!(broker.meta.apply(&late).0, MetaResponse::Conflict { .. }), "Claim I1");
+    assert!(matches!(broker.meta.apply(&late).0, MetaResponse::Conflict { .. }), "MarkUpdate I1");
     assert_eq!(usage(&mut broker)[Meter::In], amount(2));
 }
 

@@ -76,7 +76,7 @@ fn the_eviction_policy_drops_the_oldest_messages() {
     broker.advance(SOON);
     let left = backlog(&mut broker);
     assert!((1..10).contains(&left), "{left}");
-    assert!(broker.lines(1).is_empty() && broker.lines(2).is_empty(), "nobody is disconnected");
+    assert!(broker.lines(1).is_empty() && broker.lines(2).is_empty(), "no client is disconnected");
     publish(&mut broker, 10, 20);
     broker.advance(SOON);
     assert_eq!(backlog(&mut broker), left);

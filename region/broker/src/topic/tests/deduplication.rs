@@ -35,7 +35,7 @@ fn switch_topic(broker: &mut TestBroker, deduplication_enabled: Option<bool>) {
 fn is_duplicate(broker: &mut TestBroker, sequence: u64) -> bool {
     broker.publish(1, sequence, "x");
     let said = broker.lines(1);
-    assert!(said.len() == 1 && said[0].starts_with("receipt"), "nobody has to leave: {said:?}");
+    assert!(said.len() == 1 && said[0].starts_with("receipt"), "no producer is closed: {said:?}");
     said[0].ends_with("known")
 }
 
@@ -44,7 +44,7 @@ fn it_can_be_toggled_with_producers_connected_and_the_topic_policy_wins() {
     let mut broker = fixture(None);
     assert!(!is_duplicate(&mut broker, 2));
     broker.set_policies(|policies| policies.deduplication_enabled = Some(true));
-    assert!(!is_duplicate(&mut broker, 2), "nobody looked at numbers before");
+    assert!(!is_duplicate(&mut broker, 2), "deduplication was off before");
     assert!(is_duplicate(&mut broker, 2) && !is_duplicate(&mut broker, 3));
     switch_topic(&mut broker, Some(false));
     assert!(!is_duplicate(&mut broker, 3));
@@ -113,7 +113,7 @@ fn replay_uses_the_sequence_ids_of_the_send_commands() {
     assert_eq!(send(&mut broker, 7, 90), ["receipt 1:7 known"]);
     assert_eq!(send(&mut broker, 8, 5), ["receipt 1:8 at 0"]);
     broker.produce(1, wire::pulsar::CommandProducer { producer_id: 2, ..named(9, "other") });
-    assert_eq!(broker.lines(1), ["producer 9 other"], "the name in the message is nobody's");
+    assert_eq!(broker.lines(1), ["producer 9 other"], "the name in the message metadata is not tracked");
 }
 
 /// Small ledgers, a producer on connection 1, and a subscription that has acknowledged all seven messages, so the log keeps only

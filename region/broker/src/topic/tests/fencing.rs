@@ -27,7 +27,7 @@ fn there_is_no_receipt_and_clients_find_each_message_once_after_they_came_back()
         (broker.lines(1), broker.lines(2)),
         (vec!["close producer 1".to_owned()], vec!["close consumer 1".to_owned()])
     );
-    assert!(broker.closed.is_empty(), "the connections go on");
+    assert!(broker.closed.is_empty(), "the connections stay open");
     broker.produce(1, named(7, "p"));
     broker.publish(1, 1, "b");
     broker.subscribe(2, earliest(8, SubType::Shared));

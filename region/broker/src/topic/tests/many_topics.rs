@@ -72,7 +72,7 @@ fn at_shutdown_logs_close_a_few_at_a_time_and_none_reopens() {
     assert_eq!(
         broker.held_meta.len(),
         2 * CONCURRENT_CLOSES_MAX,
-        "Closings I1: a ledger of messages and one of cursors each"
+        "CloseLimiter I1: a ledger of messages and one of cursors each"
     );
     broker.release_meta();
     assert_eq!(broker.lines(1).len(), topics, "every producer is closed");

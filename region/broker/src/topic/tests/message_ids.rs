@@ -280,7 +280,7 @@ fn an_id_of_a_higher_generation_names_its_message_in_both_regions() {
     }
     client.connect(&mut regions, WEST);
     client.ack(&mut regions, AckType::Cumulative, b);
-    assert_eq!(regions.backlog(WEST), 1, "elsewhere I2");
+    assert_eq!(regions.backlog(WEST), 1, "foreign_ids I2");
     client.ack(&mut regions, AckType::Individual, c);
     assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (0, 0));
 }
@@ -293,7 +293,7 @@ fn readers_and_seeks_continue_exactly_after_an_id_of_the_other_region() {
         regions.cut();
         let mut reader = Client::reader(ids[1]);
         reader.connect(&mut regions, to);
-        assert_eq!(reader.receive(&mut regions), ["c", "d"], "elsewhere I3");
+        assert_eq!(reader.receive(&mut regions), ["c", "d"], "foreign_ids I3");
         let mut at_end = Client { conn: 400, ..Client::reader(ids[3]) };
         at_end.subscribe.subscription = "at-end".to_owned();
         at_end.connect(&mut regions, to);
@@ -303,7 +303,7 @@ fn readers_and_seeks_continue_exactly_after_an_id_of_the_other_region() {
         client.connect(&mut regions, to);
         client.receive(&mut regions);
         client.seek(&mut regions, ids[1]);
-        assert_eq!(client.process(&mut regions, 1), ["c", "d"], "elsewhere I3");
+        assert_eq!(client.process(&mut regions, 1), ["c", "d"], "foreign_ids I3");
         regions.brokers[to].restart();
         client.connect(&mut regions, to);
         assert_eq!(client.receive(&mut regions), ["d"]);
@@ -340,7 +340,7 @@ fn a_seek_into_a_batch_skips_nothing_of_an_entry_that_comes_earlier_in_this_regi
     let message_id = Some(MessageIdData { ack_set: vec![0b10], ..message_id(id) });
     regions.brokers[WEST]
         .send_command(client.conn, CommandSeek { consumer_id: 1, request_id: 9, message_id, ..Default::default() });
-    assert_eq!(client.receive(&mut regions), ["w", "e"], "elsewhere I1");
+    assert_eq!(client.receive(&mut regions), ["w", "e"], "foreign_ids I1");
 }
 
 #[test]

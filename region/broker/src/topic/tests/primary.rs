@@ -85,16 +85,16 @@ fn standby_clients_are_redirected_except_those_of_local_subscriptions() {
     assert_eq!(regions.brokers[WEST].lines(2), [format!("moved consumer 1 {TO_EAST}"), "close consumer 1".to_owned()]);
     assert!(
         regions.brokers[EAST].lines(1).is_empty() && regions.brokers[EAST].lines(2).is_empty(),
-        "at home nobody notices"
+        "clients of the primary are unaffected"
     );
     // A client that reconnects here gets a success response and is redirected again.
     regions.brokers[WEST].produce(1, named(9, "p"));
     let sent = ["producer 9 p".to_owned(), format!("moved producer 1 {TO_EAST}"), "close producer 1".to_owned()];
-    assert_eq!(regions.brokers[WEST].lines(1), sent, "home I7");
+    assert_eq!(regions.brokers[WEST].lines(1), sent, "primary I7");
     regions.brokers[WEST].subscribe(2, replicated(9));
     regions.settle();
     let sent = ["success 9".to_owned(), format!("moved consumer 1 {TO_EAST}"), "close consumer 1".to_owned()];
-    assert_eq!(regions.brokers[WEST].lines(2), sent, "home I7");
+    assert_eq!(regions.brokers[WEST].lines(2), sent, "primary I7");
     // A local subscription, and one that asks to be served everywhere.
     regions.brokers[WEST].connect(3);
     regions.brokers[WEST].subscribe(
@@ -175,9 +175,9 @@ fn a_switchover_loses_nothing_and_delivers_nothing_twice() {
     assert_eq!(regions.brokers[EAST].lines(1), [format!("moved producer 1 {TO_WEST}")]);
     regions.brokers[EAST].publish(1, 3, "too late");
     regions.brokers[EAST].release_storage();
-    assert_eq!(regions.brokers[EAST].lines(1), ["receipt 1:2 at 2", "close producer 1"], "home I6");
+    assert_eq!(regions.brokers[EAST].lines(1), ["receipt 1:2 at 2", "close producer 1"], "primary I6");
     regions.settle();
-    assert!(regions.brokers[EAST].lines(2).is_empty(), "home I5");
+    assert!(regions.brokers[EAST].lines(2).is_empty(), "primary I5");
     let lookups = [look_up(&mut regions, EAST, 1), look_up(&mut regions, WEST, 1)].concat();
     assert!(lookups.iter().all(|line| !line.starts_with("lookup")), "they wait: {lookups:?}");
     regions.brokers[EAST].ack(2, &[0], None);
@@ -226,7 +226,7 @@ fn an_unfinished_switchover_is_rolled_back_and_clients_stay() {
         regions.settle();
     }
     let back = record(&regions, WEST);
-    assert_eq!((back.phase, back.home, back.step), (PrimaryPhase::Settled, Some(region(EAST)), 3), "home I4");
+    assert_eq!((back.phase, back.home, back.step), (PrimaryPhase::Settled, Some(region(EAST)), 3), "primary I4");
     assert_eq!(regions.brokers[EAST].lines(3), ["lookup 7 connect pulsar://broker-1:6650"]);
     assert!(regions.brokers[EAST].alarms[0].contains("acme/orders"), "{:?}", regions.brokers[EAST].alarms);
 }
@@ -263,7 +263,7 @@ fn an_old_primary_that_returns_after_a_failover_serves_no_client() {
     assert_eq!(
         regions.brokers[EAST].error_line(1, &["just started", "acme/orders"]),
         "error 9 ServiceNotReady",
-        "home I1"
+        "primary I1"
     );
     assert!(look_up(&mut regions, EAST, 1).is_empty());
     regions.connect();
@@ -377,6 +377,6 @@ fn non_persistent_producers_are_redirected_and_consumers_stay() {
     assert!(said.contains(&format!("moved producer 2 {TO_EAST}")) && said.contains(&"close producer 2".to_owned()));
     west.produce(1, producer(9));
     let sent = ["producer 9 q".to_owned(), format!("moved producer 2 {TO_EAST}"), "close producer 2".to_owned()];
-    assert_eq!(west.lines(1), sent, "home I7");
+    assert_eq!(west.lines(1), sent, "primary I7");
     assert!(west.lines(2).is_empty());
 }

@@ -180,7 +180,7 @@ fn acknowledgements_of_both_regions_add_up() {
     regions.settle();
     assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (2, 2));
     regions.settle();
-    assert!(regions.brokers.iter().all(|broker| broker.sent.is_empty()), "then nobody says anything");
+    assert!(regions.brokers.iter().all(|broker| broker.sent.is_empty()), "then no more frames are sent");
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn after_a_restart_times_come_from_the_log_and_are_read_once() {
     assert_eq!((after.storage.earliest_msg_publish_time_in_backlogs, after.last_publish_time_stamp), (1000, before));
     let reads = metrics(&mut broker)[0].entries.reads;
     assert_eq!(stats(&mut broker, BacklogAgeScope::Slowest).storage.oldest_backlog_message_age_seconds, 9);
-    assert_eq!(metrics(&mut broker)[0].entries.reads, reads, "Dating I2");
+    assert_eq!(metrics(&mut broker)[0].entries.reads, reads, "backlog_age I2");
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn stats_do_not_hang_with_the_storage() {
     assert!(broker.topic_op(TopicOp::DatedStats(BacklogAgeScope::Each)).is_empty());
     broker.advance(Duration::from_millis(500));
     let replies = broker.replies();
-    let [AdminReply::Stats(stats)] = &replies[..] else { panic!("Dating I1: {replies:?}") };
+    let [AdminReply::Stats(stats)] = &replies[..] else { panic!("backlog_age I1: {replies:?}") };
     assert_eq!(
         (stats.storage.oldest_backlog_message_age_seconds, stats.subscriptions["s"].backlog.msg_backlog),
         (-1, 3)

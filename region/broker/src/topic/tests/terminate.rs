@@ -44,7 +44,7 @@ fn consumers_get_end_of_topic_once_they_have_acknowledged_everything() {
     broker.ack(2, &[0], None);
     assert_eq!(broker.lines(2), ["end of topic 1"]);
     broker.subscribe(1, earliest(7, SubType::Shared));
-    assert_eq!(broker.lines(1).pop().unwrap(), "end of topic 1", "whoever comes later, too");
+    assert_eq!(broker.lines(1).pop().unwrap(), "end of topic 1", "a later consumer gets it too");
 }
 
 #[test]

@@ -97,7 +97,7 @@ fn replication_does_not_recreate_a_deleted_topic_until_a_client_uses_it() {
     assert!(health.healthy && health.message.as_ref().unwrap().contains("deleted in region west"), "{health:?}");
     assert_eq!(link.replication_backlog, 0);
     regions.settle();
-    assert!(regions.brokers.iter().all(|broker| broker.sent.is_empty()), "nobody asks any more");
+    assert!(regions.brokers.iter().all(|broker| broker.sent.is_empty()), "no region retries the link");
 
     let mut got = regions.consume(WEST, 5, SubType::Shared, false);
     (0..4).for_each(|_| regions.settle());

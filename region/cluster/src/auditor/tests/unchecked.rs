@@ -26,7 +26,7 @@ fn every_bookie_gets_what_it_lacks_and_then_the_metadata_says_so() {
     world.recovered(100, &nodes([1, 2, 3]), 20, &[(2, 4..7), (3, 10..20)]);
     world.recovered(101, &nodes([2, 3, 4]), 5, &[]);
     world.run(1);
-    assert_eq!(world.auditor.stats().ledgers_unchecked, 0, "a look and a few answers");
+    assert_eq!(world.auditor.stats().ledgers_unchecked, 0, "one scan and a few probes suffice");
     for node in 1..4 {
         assert_eq!(world.held(node, 100), 20, "bookie {node}");
     }

@@ -88,7 +88,7 @@ fn an_isolated_namespace_goes_to_its_secondary_and_comes_back_and_others_stay_of
     assert_eq!((world.nodes_of("vip/a"), world.moves.len()), (vec![3], 4));
     world.kill(3);
     world.kill(2);
-    assert_eq!((world.nodes_of("vip/a"), world.of(1).len()), (vec![], 20), "what nobody may have holds nothing up");
+    assert_eq!((world.nodes_of("vip/a"), world.of(1).len()), (vec![], 20), "unassignable bundles do not block others");
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn namespaces_of_a_group_keep_apart_by_domains_then_by_nodes() {
     world.kill(4);
     assert_eq!(both(&world), (vec![1, 2], vec![3]));
     world.kill(3);
-    assert_eq!(world.view.orphans().count(), 0, "being served comes before being apart");
+    assert_eq!(world.view.orphans().count(), 0, "availability takes priority over anti-affinity");
     world.rounds(50);
     assert_eq!(both(&world), (vec![2], vec![1]));
 }

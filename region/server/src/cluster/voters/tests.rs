@@ -22,7 +22,7 @@ fn next(nodes: &[(u64, NodeHealth)], voters: &[u64], learners: &[u64]) -> Option
 #[test]
 fn nodes_become_learners_and_then_voters_two_at_a_time() {
     assert_eq!(next(&[(1, UP), (2, UP)], &[1], &[]), Some(Change::AddLearner(NodeId(2))));
-    assert_eq!(next(&[(1, UP), (2, UP)], &[1], &[2]), None, "I1: two voters bear no loss");
+    assert_eq!(next(&[(1, UP), (2, UP)], &[1], &[2]), None, "I1: two voters tolerate no failure");
     let three = [(1, UP), (2, UP), (3, UP)];
     assert_eq!(next(&three, &[1], &[2, 3]), Some(Change::Promote(NodeId(2))));
     assert_eq!(next(&three, &[1, 2], &[3]), Some(Change::Promote(NodeId(3))));
@@ -54,7 +54,7 @@ fn a_removed_node_leaves_whatever_it_was() {
 fn i3_a_voter_that_stays_down_gives_its_vote_to_a_live_node() {
     let four = |second, fourth| [(1, UP), (2, second), (3, UP), (4, fourth)];
     assert_eq!(next(&four(DOWN, UP), &[1, 2, 3], &[4]), None, "its grace is not over");
-    assert_eq!(next(&four(LOST, DOWN), &[1, 2, 3], &[4]), None, "nobody can take it");
+    assert_eq!(next(&four(LOST, DOWN), &[1, 2, 3], &[4]), None, "no live learner can replace it");
     assert_eq!(next(&four(LOST, UP), &[1, 2, 3], &[4]), Some(Change::Promote(NodeId(4))));
     assert_eq!(next(&four(LOST, UP), &[1, 2, 3, 4], &[]), Some(Change::Demote(NodeId(2))));
     assert_eq!(next(&four(LOST, UP), &[1, 3, 4], &[2]), None);

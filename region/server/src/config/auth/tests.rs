@@ -69,7 +69,7 @@ fn an_incomplete_provider_names_the_missing_setting() {
         ("authenticationProviders=tls\ntlsTrustCertsFilePath=/ca.pem", "a port in brokerServicePortTls"),
         ("openIDAllowedTokenIssuers=https://a.example", "openIDAllowedAudiences: no audience"),
         ("openIDAllowedAudiences=a", "openIDAllowedTokenIssuers: no issuer"),
-        ("openIDAllowedAudiences=a\nopenIDAllowedTokenIssuers=http://a.example", "is no https address"),
+        ("openIDAllowedAudiences=a\nopenIDAllowedTokenIssuers=http://a.example", "is not an https URL"),
         ("openIDFallbackDiscoveryMode=KUBERNETES_DISCOVER_TRUSTED_ISSUER", "write DISABLED"),
         ("openIDCacheExpirationSeconds=0", "write at least 1"),
     ] {

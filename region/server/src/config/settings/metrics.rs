@@ -12,5 +12,5 @@ pub(super) const ROWS: &[Setting] = settings! {
 
 fn speed(value: &str) -> Result<f64, String> {
     let speed = value.parse().ok().filter(|gbps: &f64| gbps.is_finite() && *gbps >= 0.0);
-    speed.ok_or_else(|| format!("'{value}' is no speed: write gigabits per second, such as 10 or 2.5"))
+    speed.ok_or_else(|| format!("'{value}' is not a speed: write gigabits per second, such as 10 or 2.5"))
 }

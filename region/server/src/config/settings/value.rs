@@ -11,7 +11,7 @@ pub(super) fn put<T, E: std::fmt::Display>(target: &mut T, value: Result<T, E>) 
 }
 
 pub(super) fn ip_address(value: &str) -> Result<IpAddr, String> {
-    value.parse().map_err(|_| format!("'{value}' is no IP address: write one, such as 127.0.0.1, 0.0.0.0 or ::1"))
+    value.parse().map_err(|_| format!("'{value}' is not an IP address: write one, such as 127.0.0.1, 0.0.0.0 or ::1"))
 }
 
 pub(super) fn number<T: FromStr>(target: &mut T, value: &str) -> Result<(), String> {
@@ -26,7 +26,9 @@ pub(super) fn port(target: &mut Option<u16>, value: &str) -> Result<(), String> 
         *target = None;
         return Ok(());
     }
-    let port = value.parse().map_err(|_| format!("'{value}' is no port: use 0 to 65535, or nothing for none"))?;
+    let port = value
+        .parse()
+        .map_err(|_| format!("'{value}' is not a port: use 0 to 65535, or leave it empty to disable it"))?;
     *target = Some(port);
     Ok(())
 }

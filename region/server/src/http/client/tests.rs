@@ -145,6 +145,6 @@ async fn an_invalid_message_closes_the_session_without_waiting_for_the_client() 
     let (to, mut pieces) = mpsc::channel(1);
     let (sender, incoming) = mpsc::channel(1);
     sender.send(InMessage::Invalid("too large".to_owned())).await.unwrap();
-    timeout(CLOSE_TIMEOUT, client.serve(to, incoming)).await.expect("it waits for nobody").unwrap();
+    timeout(CLOSE_TIMEOUT, client.serve(to, incoming)).await.expect("it does not wait for the client").unwrap();
     assert!(matches!(pieces.recv().await, Some(OutMessage::Close { code: TOO_LARGE, .. })));
 }

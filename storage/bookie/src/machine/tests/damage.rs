@@ -62,7 +62,7 @@ fn an_unidentified_loss_puts_every_older_ledger_into_limbo() {
     assert_eq!(world.read(3, 0, 1), ReadOutcome::Entries(vec![stored(3, 0, 500)]), "what is there is served");
     assert_eq!(world.read(3, 1, 1), ReadOutcome::Unknown);
     assert_eq!(world.read(5, 0, 1), ReadOutcome::Unknown);
-    assert_eq!(world.read(99, 0, 1), ReadOutcome::Unknown, "nobody has said yet which ledgers are new");
+    assert_eq!(world.read(99, 0, 1), ReadOutcome::Unknown, "there is no ledger listing yet");
     assert_eq!(world.lac(5, false), LacOutcome::Unknown);
     assert_eq!((world.add(3, 1, 10), world.add(99, 0, 10)), (AddOutcome::Fenced, AddOutcome::Unknown));
     world.retain(&[3, 5, 7, 8]);
@@ -141,7 +141,7 @@ fn half_cleaned() -> (TestBookie, FileId) {
 fn the_cleaner_keeps_a_file_that_it_cannot_copy_out_of() {
     let (mut world, file) = half_cleaned();
     assert!(world.disk.files.contains_key(&file));
-    assert_eq!(world.missing(1, 6), (vec![(0, 1)], 6), "what it could not copy is named");
+    assert_eq!(world.missing(1, 6), (vec![(0, 1)], 6), "the entry it could not copy is reported");
     assert_eq!(world.read(1, 0, 1), ReadOutcome::Unknown);
     for entry in 1..6 {
         assert_eq!(world.read(1, entry, 1), ReadOutcome::Entries(vec![stored(1, entry, 3000)]));
@@ -162,23 +162,23 @@ fn i2_damaged_entries_are_reported_until_a_recovery_add_rewrites_them() {
         } else {
             assert_eq!((world.limbo(), world.read(1, 1, 1)), (vec![], ReadOutcome::Unknown));
             assert_eq!(world.read(1, 1, 1), ReadOutcome::Unknown);
-            assert_eq!(world.damage.len(), 1, "said once");
+            assert_eq!(world.damage.len(), 1, "reported once");
         }
         assert_eq!(world.limbo(), [LimboLedger { ledger: LedgerId(1), loss: 0 }]);
         // The startup scan reports only an offset, so the whole run counts as damaged.
         let missing = if restart { (0, 4) } else { (1, 2) };
-        assert_eq!(world.missing(1, 4), (vec![missing], 4), "Damaged I3");
+        assert_eq!(world.missing(1, 4), (vec![missing], 4), "DamagedEntries I3");
         assert_eq!(world.bookie.stats().limbo_ledgers, 1);
-        assert!(!world.repaired(1), "Damaged I2");
+        assert!(!world.repaired(1), "DamagedEntries I2");
         for entry in missing.0..missing.1 {
             let again = world.send_recovery_add(1, entry, 500);
             world.settle();
             assert_eq!(world.added(again), Some(AddOutcome::Stored));
         }
-        assert_eq!(world.read(1, 1, 1), ReadOutcome::Entries(vec![stored(1, 1, 500)]), "Damaged I2");
+        assert_eq!(world.read(1, 1, 1), ReadOutcome::Entries(vec![stored(1, 1, 500)]), "DamagedEntries I2");
         assert_eq!((world.limbo(), world.missing(1, 4)), (vec![], (vec![], 4)));
         assert!(world.repaired(1));
-        assert_eq!(world.add(1, 4, 10), AddOutcome::Stored, "what can be named fences nobody");
+        assert_eq!(world.add(1, 4, 10), AddOutcome::Stored, "identified damage does not fence the ledger");
         let mut world = world.crash();
         assert_eq!(world.read(1, 1, 1), ReadOutcome::Entries(vec![stored(1, 1, 500)]));
     }
@@ -188,7 +188,7 @@ fn i2_damaged_entries_are_reported_until_a_recovery_add_rewrites_them() {
 fn i1_damage_tracking_is_bounded_and_cleared_with_the_ledger() {
     let mut damaged = damage::DamagedEntries::default();
     let noted = (0..200_000).filter(|entry| damaged.insert(LedgerId(1), EntryId(*entry))).count();
-    assert_eq!(noted, 100_000, "Damaged I1");
+    assert_eq!(noted, 100_000, "DamagedEntries I1");
     let mut world = TestBookie::new();
     world.add(1, 0, 500);
     world.bookie.damaged.insert(LedgerId(1), EntryId(0));

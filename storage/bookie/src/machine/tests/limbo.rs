@@ -38,7 +38,7 @@ fn b8_a_bookie_that_may_have_lost_data_serves_what_it_has_and_denies_nothing() {
 #[test]
 fn b8_limbo_survives_kills_at_every_point_until_a_repair_lifts_it() {
     let mut world = restarted_in_limbo().crash();
-    assert!(!world.bookie.stats().limbo, "nothing was written yet, so the start must be said again");
+    assert!(!world.bookie.stats().limbo, "nothing was written yet, so MayHaveLost must be passed again");
     world = world.crash_into(BookieStart::MayHaveLost);
     assert!(!world.bookie.start_is_recorded());
     world.clean(1);
@@ -46,7 +46,7 @@ fn b8_limbo_survives_kills_at_every_point_until_a_repair_lifts_it() {
     for _ in 0..2 {
         world = world.crash();
         assert_eq!(world.read(7, 0, 1), ReadOutcome::Unknown, "not measured: everything is in limbo");
-        assert!(!world.repaired(1), "nobody knows yet what is to be repaired");
+        assert!(!world.repaired(1), "the loss is not measured yet");
     }
     world.retain(&[1, 2, 3]);
     for _ in 0..2 {
@@ -111,7 +111,7 @@ fn deleting_a_ledger_in_limbo_forgets_its_mark() {
 #[test]
 fn limbo_ledgers_are_paged_and_missing_entries_are_reported() {
     let mut world = restarted_in_limbo();
-    assert_eq!((world.limbo(), world.missing(1, 5)), (vec![], (vec![], 0)), "not measured: nothing is said");
+    assert_eq!((world.limbo(), world.missing(1, 5)), (vec![], (vec![], 0)), "not measured: nothing is reported");
     let listed: Vec<u64> = (1..=2_500).collect();
     world.retain(&listed);
     let limbo = world.limbo();

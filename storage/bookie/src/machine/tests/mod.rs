@@ -276,7 +276,7 @@ impl TestBookie {
                     }
                 }
                 Some(BookieResponse::Limbo { status: LimboStatus::Unmeasured, .. }) => return Vec::new(),
-                other => panic!("the question for ledgers in limbo was answered by {other:?}"),
+                other => panic!("a Limbo request was answered by {other:?}"),
             }
         }
     }
@@ -289,7 +289,7 @@ impl TestBookie {
             Some(BookieResponse::Missing { until, ranges, .. }) => {
                 (ranges.iter().map(|range| (range.first.0, range.end.0)).collect(), until.0)
             }
-            other => panic!("the question for missing entries was answered by {other:?}"),
+            other => panic!("a Missing request was answered by {other:?}"),
         }
     }
 

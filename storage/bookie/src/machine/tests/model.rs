@@ -154,7 +154,7 @@ impl Model {
     fn check_responses(&mut self) {
         while let Some(response) = self.world.responses.get(self.seen).cloned() {
             self.seen += 1;
-            let sent = self.sent.remove(&response.id()).expect("every question is answered once");
+            let sent = self.sent.remove(&response.id()).expect("every request gets one response");
             self.check(sent, response);
         }
     }
@@ -196,7 +196,7 @@ impl Model {
                 }
             }
             (SentRequest::Delete { ledger }, BookieResponse::Deleted { .. }) => drop(self.gone.insert(ledger)),
-            (_, response) => panic!("{response:?} answers another question"),
+            (_, response) => panic!("{response:?} does not match its request"),
         }
     }
 

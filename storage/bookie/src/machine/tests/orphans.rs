@@ -42,7 +42,7 @@ fn a_listing_proves_nothing_of_another_regions_ledgers() {
     let listing = LedgerListing { known: [mine].into(), below: LedgerId::compose(base::RegionId(2), 50) };
     assert!(!listing.is_gone(mine) && !listing.is_gone(LedgerId::compose(base::RegionId(1), 7)));
     assert!(listing.is_gone(LedgerId::compose(base::RegionId(2), 49)));
-    assert!(!listing.is_gone(LedgerId::compose(base::RegionId(2), 50)), "the bound itself was given to nobody");
+    assert!(!listing.is_gone(LedgerId::compose(base::RegionId(2), 50)), "the bound itself was not allocated");
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn an_orphan_is_kept_during_the_grace_period_and_if_it_is_used() {
     world.bookie.on_deadline(world.now, &mut fx);
     world.perform(&mut fx);
     world.settle();
-    assert_eq!(present(&mut world), [1, 3, 4], "Orphans I2: 3 was written to, an add to 4 was on its way");
+    assert_eq!(present(&mut world), [1, 3, 4], "Orphans I2: 3 was written to, an add to 4 was in flight");
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn a_fence_is_durable_before_its_response_and_stops_the_writer() {
     let fencing = world.send_read(1, 0, 1, true);
     assert_eq!(world.read_outcome(fencing), None);
     let late = world.send_add(1, 1, 10);
-    assert_eq!(world.added(late), Some(AddOutcome::Fenced), "from the moment on which the fence is taken");
+    assert_eq!(world.added(late), Some(AddOutcome::Fenced), "as soon as the fence is accepted");
     world.settle();
     assert_eq!(world.read_outcome(fencing), Some(ReadOutcome::Entries(vec![stored(1, 0, 10)])));
     let mut world = world.crash();
@@ -240,10 +240,10 @@ fn i7_a_ledger_deleted_before_a_restart_takes_no_entry_after_it() {
         world.retain(&[7]);
         let (first, second) = (world.send_add(1, 1, 10), world.send_add(1, 2, 10));
         world.settle();
-        assert_eq!((world.added(first), world.lookups.len()), (None, 1), "one question, and no answer before it");
+        assert_eq!((world.added(first), world.lookups.len()), (None, 1), "one lookup, and no response before it");
         assert!(world.complete_lookups(LedgerExistence::Gone));
         assert_eq!([first, second].map(|id| world.added(id)), [Some(AddOutcome::Fenced); 2], "I7");
-        assert_eq!(world.add(1, 3, 10), AddOutcome::Fenced, "I7: it is not asked for again");
+        assert_eq!(world.add(1, 3, 10), AddOutcome::Fenced, "I7: no second lookup");
     }
 }
 

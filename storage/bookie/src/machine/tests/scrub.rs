@@ -65,7 +65,7 @@ fn a_corrupt_entry_is_reported_once_per_pass_and_reads_as_unknown() {
     assert_eq!(world.missing(1, 12), (vec![(3, 4)], 12), "Scrubber I2");
     world.send_recovery_add(1, 3, 9000);
     world.settle();
-    assert_eq!(pass(&mut world), [], "nobody wants the damaged copy any more");
+    assert_eq!(pass(&mut world), [], "the damaged record is dead now");
     assert_eq!(world.missing(1, 12), (vec![], 12));
 }
 

@@ -86,7 +86,7 @@ fn low_space_rejects_only_adds() {
     assert_eq!(world.add(1, 1, 100), AddOutcome::ReadOnly);
     assert_eq!(world.add(1, 0, 100), AddOutcome::Stored, "what is stored is stored");
     assert_eq!(world.read(1, 0, 1), ReadOutcome::Entries(vec![stored(1, 0, 100)]));
-    assert!(matches!(world.lac(1, true), LacOutcome::Lac { .. }), "fences live from the reserve");
+    assert!(matches!(world.lac(1, true), LacOutcome::Lac { .. }), "fences use the reserve");
     world.delete(1);
     world.event(Some(DiskEvent::Space { free_bytes: 1200, total_bytes: 5000 }));
     assert_eq!(world.add(2, 0, 100), AddOutcome::ReadOnly, "not yet: it would flip back at once");
@@ -106,7 +106,7 @@ fn a_full_disk_blocks_appends_until_a_file_is_available() {
     world.disk.files_max = world.disk.files.len();
     let stuck: Vec<RequestId> = (0..100).map(|entry| world.send_add(3, entry, 2000)).collect();
     world.settle();
-    assert!(stuck.iter().any(|id| world.added(*id).is_none()), "no room, so no answer");
+    assert!(stuck.iter().any(|id| world.added(*id).is_none()), "no space, so no response");
     world.disk.files_max += 1;
     world.settle();
     assert!(stuck.iter().all(|id| world.added(*id) == Some(AddOutcome::Stored)));

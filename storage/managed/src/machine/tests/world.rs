@@ -190,7 +190,7 @@ impl World {
             }
             ManagedEvent::CursorDone { .. } => (),
             ManagedEvent::Trimmed { .. } => return self.check_gone(id),
-            ManagedEvent::Deleted { .. } => return Err("nobody deleted".to_owned()),
+            ManagedEvent::Deleted { .. } => return Err("unexpected Deleted event".to_owned()),
         }
         Ok(())
     }
