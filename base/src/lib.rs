@@ -11,6 +11,7 @@ mod entry;
 mod error;
 mod ids;
 mod interval;
+pub mod lazy_box;
 mod map;
 mod names;
 mod position;
@@ -18,6 +19,7 @@ mod queue;
 mod rng;
 mod small_map;
 mod time;
+pub mod timers;
 mod traffic;
 
 pub use effects::{Effects, OwnerId, RequestId};

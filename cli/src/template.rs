@@ -2,8 +2,8 @@
 //!
 //! A template is parsed once and filled for every message. Single braces are left unchanged, so JSON needs no escapes.
 
+pub(crate) use api::stats::iso_time as rfc3339;
 use base::Rng;
-pub(crate) use broker::stats::iso_time as rfc3339;
 use std::fmt::Write;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,8 +4,8 @@
 
 use crate::clocks::Drift;
 use crate::queue::Time;
+use api::usage::Usage;
 use base::{NodeId, OwnerId, Position};
-use broker::accounting::Usage;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 

@@ -159,10 +159,10 @@ impl Region {
     }
 
     /// The usage recorded by all nodes.
-    pub(crate) fn usage(&self) -> broker::accounting::Usage {
-        let mut sum = broker::accounting::Usage::default();
+    pub(crate) fn usage(&self) -> api::usage::Usage {
+        let mut sum = api::usage::Usage::default();
         for (_, found) in self.meta.iter_prefix(keys::USAGE) {
-            sum += broker::accounting::Usage::decode(&found.value).unwrap_or_default();
+            sum += api::usage::Usage::decode(&found.value).unwrap_or_default();
         }
         sum
     }

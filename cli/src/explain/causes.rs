@@ -12,13 +12,13 @@ mod tests;
 
 use crate::finding::Level::{Note, Problem, Warning};
 use crate::finding::{Finding, Level, quoted, short_list};
+use api::insight::DispatchStatus;
+use api::stats::{SubscriptionStats, TopicStats};
 use base::TopicName;
-use broker::insight::DispatchStatus;
-use broker::stats::{SubscriptionStats, TopicStats};
-use broker::subscription::{RULE_PROPERTY, active_selector};
 use parity::{format_bytes, format_duration, pluralize};
 use serde::Deserialize;
 use std::cmp::Reverse;
+use subscription::{RULE_PROPERTY, active_selector};
 
 /// Dispatcher state from the topic's owner, beyond the stats.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -282,7 +282,7 @@ fn idle_causes(evidence: &Evidence<'_>) -> Vec<Finding> {
 }
 
 /// An idle link has no state and is not down.
-fn is_down(link: &broker::stats::ReplicatorStats) -> bool {
+fn is_down(link: &api::stats::ReplicatorStats) -> bool {
     !link.connected
         && link.watch.as_ref().is_some_and(|watch| watch.replicator_state.as_deref() == Some("DISCONNECTED"))
 }

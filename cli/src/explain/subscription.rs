@@ -2,15 +2,16 @@
 //!
 //! **Out of scope**  The diagnosis itself (`causes`).
 
-use super::causes::{self, ConsumePermissions, DispatchState, Evidence};
+use super::causes;
+use super::causes::{ConsumePermissions, DispatchState, Evidence};
 use crate::exit::Failure;
 use crate::finding::{Finding, Level, one_line, print_json};
 use crate::http::{HttpResponse, encode};
 use crate::node_client::{NodeClient, RegionArgs, parse_topic, read, topic_path};
 use crate::runtime::block_on;
 use crate::{clock, term};
+use api::stats::TopicStats;
 use base::{SubscriptionName, TopicName};
-use broker::stats::TopicStats;
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -3,7 +3,7 @@
 use super::RemoteTraces;
 use crate::finding::quoted;
 use crate::template::rfc3339;
-use broker::insight::{DeliveryStage, DeliveryStatus, MessageTrace, PublishInfo, ReplicationStatus};
+use api::insight::{DeliveryStage, DeliveryStatus, MessageTrace, PublishInfo, ReplicationStatus};
 use parity::{format_bytes, pluralize};
 use serde::{Deserialize, Serialize};
 

@@ -15,20 +15,19 @@
 
 mod commands;
 
-use crate::access::{self, KeyFetch};
+use crate::access::KeyFetch;
 use crate::console::snapshot::Snapshot;
-use crate::forwarding;
 use crate::peer_requests::{PeerRequests, Requester};
 use crate::response::ApiError;
 use crate::step::{Context, Next, Step, Then, Until};
 use crate::tenant_limiter::TenantLimiter;
 use crate::warnings::WarningLog;
-use crate::{HttpId, HttpRequest, HttpResponse, Scheme, audit};
+use crate::{HttpId, HttpRequest, HttpResponse, Scheme, access, audit, forwarding};
+use api::admin_command::{AdminCommand, AdminReply};
+use api::io::AdminId;
 use auth::{AuditEvent, AuditKind};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use broker::Broker;
-use broker::admin_command::{AdminCommand, AdminReply};
-use broker::io::AdminId;
 use bytes::Bytes;
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -184,7 +183,7 @@ impl AdminApi {
 
     /// Whether the request's tenant may have one more yielded request.
     fn may_yield(&self, http: HttpId) -> bool {
-        let mut budget = broker::budget::TenantBudget::new(YIELDED_MAX);
+        let mut budget = api::budget::TenantBudget::new(YIELDED_MAX);
         for task in self.tasks.values().filter(|task| task.holds_data()) {
             budget.take(&self.limiter.tenant_of(task.http), 1);
         }

@@ -6,8 +6,8 @@ use crate::forwarding::{redirect, unreachable};
 use crate::response::{ApiError, no_content, text};
 use crate::step::{Context, Next, Step};
 use crate::topics::unexpected;
+use api::admin_command::{AdminCommand, AdminReply};
 use base::OwnerId;
-use broker::admin_command::{AdminCommand, AdminReply};
 use std::num::NonZeroU32;
 
 pub(crate) fn health(context: &Context<'_>, call: Call) -> Next {

@@ -8,13 +8,14 @@ mod load;
 pub(crate) use dump::topics;
 pub(crate) use load::load_report;
 
-use crate::ProcessUsage;
 use crate::call::Call;
-use crate::metrics::snapshot::{self, MetricsSnapshot};
+use crate::metrics::snapshot;
+use crate::metrics::snapshot::MetricsSnapshot;
 use crate::report::Report;
-use crate::response::{self, ApiError};
+use crate::response::ApiError;
 use crate::step::{Context, Next, Step};
-use broker::stats::{LATENCY_BOUNDS_US, RATE_WINDOW, TopicMetrics};
+use crate::{ProcessUsage, response};
+use api::stats::{LATENCY_BOUNDS_US, RATE_WINDOW, TopicMetrics};
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
 

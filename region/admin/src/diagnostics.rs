@@ -1,24 +1,24 @@
 //! Diagnostic endpoints for `meridian explain subscription` and `meridian trace`. A Meridian extension.
 //!
-//! **Out of scope**  Topic state (`broker::insight`), interpreting the results (the CLI).
+//! **Out of scope**  Topic state (`api::insight`), interpreting the results (the CLI).
 
 use crate::call::Call;
 use crate::record::{meta_error, no_namespace, require_namespace};
 use crate::response::{ApiError, json};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, require_persistent, single, unexpected};
+use api::admin_command::{AdminReply, TopicOp};
+use api::log_command::LogOp;
 use auth::{AuthMethod, Principal};
 use base::{LedgerId, Position, TopicName};
-use broker::admin_command::{AdminReply, TopicOp};
-use broker::log_command::LogOp;
 use broker::quotas::ThrottleInfo;
 use ledger::{LedgerMetadata, VACANT};
 use managed::{ManagedRecord, PAGES_PREFIX, log_of_page};
 use meta_api::{MetaRequest, MetaResponse};
 use serde_json::{Value, json as object};
 use std::collections::BTreeSet;
-use tenancy::keys::{self, Key};
-use tenancy::{Authorization, Caller, Object, Operation, authorize};
+use tenancy::keys::Key;
+use tenancy::{Authorization, Caller, Object, Operation, authorize, keys};
 
 /// Managed ledger records scanned per page.
 const PAGE: u32 = 256;

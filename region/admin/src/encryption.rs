@@ -1,6 +1,6 @@
 //! Encryption at rest: tenant keys and the master key that wraps them. No response contains key material.
 //!
-//! **Out of scope**  The rules for using master keys (`broker::keyring`).
+//! **Out of scope**  The rules for using master keys (`context::keyring`).
 
 use crate::call::Call;
 use crate::record::{Edit, decode, edit_record_then, put_json, transact};
@@ -8,7 +8,7 @@ use crate::response::{ApiError, json};
 use crate::step::{Context, Next, Step};
 use crate::tenants::missing;
 use base::TenantName;
-use broker::keyring::{EncryptionScope, KeyringError};
+use context::keyring::{EncryptionScope, KeyringError};
 use crypt::{KeyRecord, MasterId};
 use meta_api::{Compare, Write};
 use serde_json::{Value, json};

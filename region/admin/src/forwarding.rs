@@ -13,9 +13,9 @@
 use crate::response::{ApiError, no_content};
 use crate::step::{Context, Next, OwnerSearch, Step, Then};
 use crate::{HttpResponse, Scheme};
+use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
 use base::{NodeId, TopicName};
 use broker::Broker;
-use broker::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
 use cluster::{BundleId, Owner};
 use std::collections::BTreeMap;
 use tenancy::Directory;

@@ -10,9 +10,9 @@ use crate::record::require_namespace;
 use crate::response::{ApiError, json};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, exists, require_persistent, single, unexpected};
+use api::admin_command::{AdminCommand, AdminReply, LagScope, SurveyCursor, TopicOp};
 use base::{NamespaceName, RegionName, TopicName};
-use broker::BrokerContext;
-use broker::admin_command::{AdminCommand, AdminReply, LagScope, SurveyCursor, TopicOp};
+use context::BrokerContext;
 use parity::{NodeAddress, RegionConnection, ReplicationPolicies, ReplicationPolicy, StatusBuilder};
 use std::collections::{BTreeMap, BTreeSet};
 

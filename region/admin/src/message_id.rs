@@ -2,8 +2,8 @@
 
 use crate::call::integer;
 use crate::response::ApiError;
+use api::admin_command::{MessageIdView, StartAt};
 use base::{LedgerId, Position};
-use broker::admin_command::{MessageIdView, StartAt};
 use serde_json::{Value, json as object};
 
 /// Beyond every entry of a ledger, yet far from overflowing.

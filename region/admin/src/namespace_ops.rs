@@ -7,8 +7,8 @@ use crate::response::{ApiError, no_content};
 use crate::step::{Context, Next, Step, Then};
 use crate::sweep::{Sweep, Work};
 use crate::topics::command;
+use api::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
 use base::{Domain, SubscriptionName};
-use broker::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
 use std::sync::Arc;
 use tenancy::BundleRange;
 

@@ -12,8 +12,8 @@ use crate::record::{Edit, edit_namespace, edit_record, no_namespace, purge, put_
 use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::sweep::Sweep;
+use api::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
 use base::{Domain, NamespaceName, RegionName, TopicName};
-use broker::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
 use cluster::View;
 use meta_api::{Compare, Write};
 use std::collections::BTreeSet;

@@ -12,8 +12,8 @@ use crate::routes::RouteMatch;
 use crate::step::{Context, Next, Step};
 use crate::subscriptions::parts;
 use crate::topics::{command, exists};
+use api::admin_command::{AdminReply, FailureKind, TopicOp};
 use base::TopicName;
-use broker::admin_command::{AdminReply, FailureKind, TopicOp};
 use tenancy::keys;
 
 /// Decodes the topic and subscription names again from the raw path, reading a plus as a space.

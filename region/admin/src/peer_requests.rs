@@ -17,10 +17,10 @@
 //! (`peer`). Choosing the destination (`forwarding`).
 
 use crate::AdminEffect;
+use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
+use api::io::AdminId;
 use base::{Mono, NodeId, Now, TopicName, earliest};
 use broker::Broker;
-use broker::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
-use broker::io::AdminId;
 use bytes::Bytes;
 use cluster::Owner;
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,8 @@
 //! HTTP response builders: successes in the form Pulsar clients expect, errors as a status and a reason.
 
 use crate::{HttpBody, HttpResponse};
+use api::admin_command::{AdminFailure, FailureKind};
 use base::NameError;
-use broker::admin_command::{AdminFailure, FailureKind};
 use bytes::Bytes;
 use serde::Serialize;
 use serde_json::json;

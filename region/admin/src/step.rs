@@ -7,9 +7,9 @@
 use crate::console::snapshot::Snapshot;
 use crate::response::ApiError;
 use crate::{HttpRequest, HttpResponse};
+use api::admin_command::{AdminCommand, AdminReply};
 use base::Now;
 use broker::Broker;
-use broker::admin_command::{AdminCommand, AdminReply};
 use meta_api::{MetaRequest, MetaResponse};
 use std::sync::Arc;
 use tenancy::Directory;

@@ -6,12 +6,13 @@ use crate::message_id::{start_after, start_at, within_batch};
 use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, single, unexpected};
+use api::admin_command::{AdminCommand, AdminReply, FailureKind, Force, StartAt, TopicOp};
+use api::log_command::LogOp;
+use api::properties::mark_replicated;
 use base::{Domain, SubscriptionName, TopicName};
-use broker::admin_command::{AdminCommand, AdminReply, FailureKind, Force, StartAt, TopicOp};
-use broker::log_command::{LogOp, mark_replicated};
-use broker::subscription::check_rule;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use subscription::check_rule;
 
 /// The topic, or all its partitions.
 pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, ApiError> {

@@ -9,8 +9,8 @@ use crate::namespaces::check_deleted;
 use crate::response::ApiError;
 use crate::step::{Context, Next, Step, Then};
 use crate::topics::command;
+use api::admin_command::{AdminReply, TopicOp};
 use base::{Domain, NamespaceName, TopicName};
-use broker::admin_command::{AdminReply, TopicOp};
 use std::sync::Arc;
 use tenancy::{BundleRange, topic_hash};
 

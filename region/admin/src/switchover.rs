@@ -7,8 +7,8 @@ use crate::record::require_namespace;
 use crate::response::json;
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, unexpected};
+use api::admin_command::{AdminReply, FailureKind, TopicDrain, TopicOp};
 use base::{Domain, NamespaceName, RegionName, TopicName};
-use broker::admin_command::{AdminReply, FailureKind, TopicDrain, TopicOp};
 use parity::{BlockingTopics, DrainStatus, ReceivedStatus, ReceivedTopic};
 use std::collections::BTreeMap;
 

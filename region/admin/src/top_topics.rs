@@ -8,8 +8,8 @@ use crate::call::Call;
 use crate::metrics::snapshot;
 use crate::response::{ApiError, json};
 use crate::step::{Context, Next, Step};
+use api::stats::TopicMetrics;
 use base::TenantName;
-use broker::stats::TopicMetrics;
 use serde::{Deserialize, Serialize};
 
 const ROWS_DEFAULT: usize = 20;

@@ -7,9 +7,9 @@ use crate::record::require_namespace;
 use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, create_missing, existing_partitions, single, unexpected, unpartitioned};
+use api::admin_command::{AdminReply, CompactionStatus, FailureKind, TopicOp};
+use api::log_command::LogOp;
 use base::TopicName;
-use broker::admin_command::{AdminReply, CompactionStatus, FailureKind, TopicOp};
-use broker::log_command::LogOp;
 use serde_json::json as object;
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Stats and internal stats of a topic or its partitions.
 //!
-//! **Out of scope**  Counting (`broker::stats`), the JSON format (`render`).
+//! **Out of scope**  Counting (`api::stats`), the JSON format (`render`).
 
 pub(crate) mod render;
 
@@ -10,9 +10,9 @@ use crate::report::Report;
 use crate::response::ApiError;
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, existing_partitions, metadata, not_partitioned, unexpected};
+use api::admin_command::{AdminReply, FailureKind, TopicOp};
+use api::stats::{BacklogAgeScope, InternalStats, TopicStats};
 use base::{LedgerId, TopicName};
-use broker::admin_command::{AdminReply, FailureKind, TopicOp};
-use broker::stats::{BacklogAgeScope, InternalStats, TopicStats};
 use ledger::LedgerMetadata;
 use meta_api::{MetaRequest, MetaResponse};
 use render::StatsOptions;

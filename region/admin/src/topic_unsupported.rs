@@ -6,8 +6,8 @@ use crate::message_id::message_id;
 use crate::response::{ApiError, json, no_content, unset};
 use crate::step::{Context, Next, Step};
 use crate::topics::{existing, unpartitioned};
+use api::admin_command::MessageIdView;
 use base::Position;
-use broker::admin_command::MessageIdView;
 use serde_json::json as object;
 use std::collections::BTreeMap;
 

@@ -6,16 +6,15 @@
 //! - I2  the partition count only grows, and new partitions get the first one's subscriptions at their earliest
 //!   position, so a disconnected consumer misses nothing.
 
-use crate::HttpResponse;
-use crate::auto_create::{self, Kind};
+use crate::auto_create::Kind;
 use crate::call::{Call, integer};
 use crate::namespaces::{check_deleted, remove_grants};
 use crate::record::{Edit, decode, edit_record, edit_record_then, put_json, require_namespace, transact};
 use crate::response::{ApiError, json, no_content};
-use crate::schemas;
 use crate::step::{Context, Next, Step};
+use crate::{HttpResponse, auto_create, schemas};
+use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, Force, TopicOp};
 use base::{Domain, TopicName};
-use broker::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, Force, TopicOp};
 use meta_api::{Compare, Write};
 use serde_json::{Value, json as object};
 use std::collections::BTreeMap;

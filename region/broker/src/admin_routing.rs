@@ -4,16 +4,16 @@
 //!
 //! **Out of scope**  HTTP and permissions (`admin`), the topic's handling (`topic::admin`).
 
-use crate::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use crate::broker::Broker;
-use crate::io::AdminId;
 use crate::registrar::{SchemaSubmission, SchemaWait};
-use crate::topic::admin;
-use crate::topic::call::TopicCall;
-use crate::topic::open::CreateTopic;
 use crate::topics::DUE_AT_ONCE_MAX;
+use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
+use api::io::AdminId;
 use base::{NamespaceName, Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
+use topic::admin;
+use topic::call::TopicCall;
+use topic::open::CreateTopic;
 
 impl Broker {
     pub(crate) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {

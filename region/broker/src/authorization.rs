@@ -1,9 +1,9 @@
 //! Authorization of client requests, for all protocols.
 
 use crate::broker::Broker;
-use crate::event::{BrokerError, ErrorCode};
-use crate::io::{BrokerEffect, ConnId};
-use ::auth::{AuditCaller, AuditEvent};
+use api::event::{BrokerError, ErrorCode};
+use api::io::{BrokerEffect, ConnId};
+use auth::{AuditCaller, AuditEvent};
 use base::{SubscriptionName, TopicName};
 use tenancy::{Denied, Object, Operation};
 

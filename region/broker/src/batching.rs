@@ -10,7 +10,7 @@
 //! **Tests**  `session/tests/batching.rs`; the simulator generates both kinds of batch.
 
 use crate::broker::Broker;
-use crate::io::ConnId;
+use api::io::ConnId;
 use base::{FixedMap, LedgerId, NodeId, Now, OwnerId};
 use wire::bookie::{AddOutcome, BookieResponse};
 use wire::frame::{RawFrame, decode_command, decode_send_fast};

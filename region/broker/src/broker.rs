@@ -8,54 +8,34 @@
 //!
 //! **Out of scope**  Command semantics (`session`), topic behaviour (`topic`), executing effects (`node`).
 
-use crate::admin_command::BrokerStats;
-use crate::close_limiter::CloseLimiter;
-use crate::context::{BrokerContext, BrokerOptions, Members};
 use crate::deleting_namespaces::DeletingNamespaces;
-use crate::event::BrokerError;
 use crate::health::Health;
-use crate::ingress::Ingress;
-use crate::io::{BrokerEffect, BrokerInput, ClientInput};
-use crate::limits::Limits;
 use crate::maintenance::loader::BackgroundLoader;
 use crate::maintenance::refresh::PolicyRefresh;
-use crate::non_persistent::NonPersistentTopic;
-use crate::outbox::{Outbox, Protocol, TopicEvent};
 use crate::ownership::Bundles;
 use crate::policy_sync::PolicySync;
-use crate::primary::switchover::PrimaryState;
+use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
 use crate::schema::SchemaRegistry;
 use crate::schema_queries::SchemaQueries;
 use crate::sessions::Sessions;
-use crate::topic::call::TopicCall;
-use crate::topic::open::CreateTopic;
-use crate::topic::settings::SharedSettings;
-use crate::topic::{Topic, TopicEnv};
 use crate::topics::Topics;
+use api::admin_command::BrokerStats;
+use api::event::BrokerError;
+use api::io::{BrokerEffect, BrokerInput, ClientInput};
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
+use context::close_limiter::CloseLimiter;
+use context::ingress::Ingress;
+use context::limits::Limits;
+use context::outbox::{Outbox, Protocol, TopicEvent};
+use context::owners::{ACCOUNTS, BUNDLES, NO_REPLY, OWNERSHIP_CHECKS, PARTITIONS, RECORDS, SCHEMAS};
+use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
-
-/// First topic slot. Lower owner ids are broker components, except 8 to 12: the node's other state machines (`node::route`).
-pub(crate) const FIRST_SLOT: u64 = 16;
-/// The broker's ledger id reservations.
-pub(crate) const LEDGER_IDS: OwnerId = OwnerId(1);
-/// Partitioned topics that sessions create.
-pub(crate) const PARTITIONS: OwnerId = OwnerId(2);
-/// Requests whose response is ignored.
-pub(crate) const NO_REPLY: OwnerId = OwnerId(3);
-/// Schemas that sessions register.
-pub(crate) const SCHEMAS: OwnerId = OwnerId(4);
-/// Records that came from other regions.
-pub(crate) const RECORDS: OwnerId = OwnerId(5);
-/// Bundle ownership changes.
-pub(crate) const BUNDLES: OwnerId = OwnerId(6);
-/// Ownership checks for client commands that may have reached the wrong node.
-pub(crate) const OWNERSHIP_CHECKS: OwnerId = OwnerId(7);
-/// Usage records and per-topic accounting positions.
-pub(crate) const ACCOUNTS: OwnerId = OwnerId(14);
-/// The health check.
-pub(crate) const HEALTH: OwnerId = OwnerId(15);
+use topic::call::TopicCall;
+use topic::non_persistent::NonPersistentTopic;
+use topic::open::CreateTopic;
+use topic::settings::SharedSettings;
+use topic::{Topic, TopicEnv};
 
 /// One node's broker.
 pub struct Broker {

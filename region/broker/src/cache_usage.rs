@@ -5,8 +5,8 @@
 //! - I2  a tenant within its share of the total is never evicted in favour of another. Within a tenant, the least recently used
 //!   topic is evicted first.
 
-use crate::scheduling::{SchedulingClass, Share};
 use base::OwnerId;
+use context::scheduling::{SchedulingClass, Share};
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]

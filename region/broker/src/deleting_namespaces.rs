@@ -8,7 +8,7 @@
 //!
 //! **Tests**  `session/tests/storms.rs`.
 
-use crate::event::{BrokerError, ErrorCode};
+use api::event::{BrokerError, ErrorCode};
 use base::{Mono, NamespaceName};
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -6,21 +6,21 @@
 //! - I1  a frame reaches a topic only when the namespace replicates with the region it came from.
 
 use crate::broker::Broker;
-use crate::io::{BrokerEffect, RegionEvent};
-use crate::limits::reporting::USAGE_KEY;
-use crate::outbox::Outbox;
 use crate::policy_sync;
-use crate::topic::TopicEnv;
-use crate::topic::call::TopicCall;
-use crate::topic::links::RegionState;
-use crate::topic::open::CreateTopic;
-use crate::topic::replicas::{self, CONFLICT, ReplicaState};
 use crate::topics::Topics;
+use crate::usage_reports::USAGE_KEY;
+use api::io::{BrokerEffect, RegionEvent};
 use base::{NodeId, Now, OwnerId, RegionId, RegionName, TopicName};
 use cluster::Owner;
+use context::outbox::Outbox;
 use link::link_number;
 use parity::Divergence;
 use std::collections::BTreeMap;
+use topic::call::TopicCall;
+use topic::links::RegionState;
+use topic::open::CreateTopic;
+use topic::replicas::{CONFLICT, ReplicaState};
+use topic::{TopicEnv, replicas};
 use wire::region::RegionFrame;
 
 /// Maps replication links to topics.

@@ -14,22 +14,25 @@
 //!
 //! **Tests**  `health/tests.rs`.
 
-use crate::admin_command::{AdminReply, FailureKind};
-use crate::broker::{Broker, HEALTH, NO_REPLY};
-use crate::context::{BrokerContext, LOG_FULL};
-use crate::io::{AdminId, BrokerEffect};
-use crate::outbox::Outbox;
+use crate::broker::Broker;
 use crate::pending_meta::PendingMeta;
-use crate::topic::admin;
-use crate::topic::settings::replication_of;
 use crate::topics::Topics;
+use api::admin_command::{AdminReply, FailureKind};
+use api::io::{AdminId, BrokerEffect};
 use base::{Effects, EntryData, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use bytes::Bytes;
-use managed::{Entry, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, ManagedRecord};
-use managed::{OpenMode, Read, Retention};
+use context::BrokerContext;
+use context::broker_context::LOG_FULL;
+use context::outbox::Outbox;
+use context::owners::{HEALTH, NO_REPLY};
+use managed::{
+    Entry, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, ManagedRecord, OpenMode, Read, Retention,
+};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::time::Duration;
 use tenancy::keys;
+use topic::admin;
+use topic::settings::replication_of;
 use wire::bookie::{BookieRequest, BookieResponse};
 
 const RESULT_TTL: Duration = Duration::from_secs(1);

@@ -24,74 +24,47 @@
 //!
 //! **Out of scope**  Sockets, files, addresses, tasks; HTTP (`admin`); the view of nodes and owners (`cluster`).
 
-pub mod accounting;
-pub mod admin_command;
 mod admin_routing;
 mod authorization;
 mod batching;
 mod broker;
-pub mod budget;
 mod cache_usage;
-mod client_library;
-mod close_limiter;
-pub mod compression;
-mod context;
-mod deleted_claims;
 mod deleting_namespaces;
-pub mod env;
-pub mod event;
 #[cfg(test)]
 mod fixture;
 #[doc(hidden)]
 pub mod fuzz;
 mod geo;
 mod health;
-mod ingress;
-pub mod insight;
-pub mod io;
-pub mod keyring;
-mod lazy_box;
+mod key_maintenance;
 mod ledger_ids;
-mod limits;
 mod liveness;
-pub mod log_command;
 mod maintenance;
-mod message_size;
 mod namespace_counters;
-pub mod non_persistent;
-pub mod outbox;
+mod non_persistent_routing;
 mod ownership;
 mod pending_meta;
 mod policy_sync;
-mod primary;
+mod primary_region;
 pub mod quotas;
 mod registrar;
-mod remote_counts;
 mod replication_lag;
-pub mod request;
 mod resource_usage;
 mod retired;
-pub mod scheduling;
 pub mod schema;
 mod schema_queries;
 mod session;
 mod sessions;
-pub mod spans;
-pub mod stats;
 mod stats_paging;
-pub mod subscription;
-mod tenant_memory;
-mod timers;
-mod tombstones;
-mod topic;
+mod tenant_classes;
 mod topic_limits;
+#[cfg(test)]
+mod topic_tests;
 mod topics;
 mod totals;
+mod usage;
+mod usage_reports;
 mod watch;
-mod work;
 
+pub use crate::usage_reports::USAGE_KEY;
 pub use broker::Broker;
-pub use context::{BrokerContext, BrokerOptions, Members, SimOverrides};
-pub use ingress::PENDING_BYTES_CONN_MAX;
-pub use limits::reporting::USAGE_KEY;
-pub use primary::HttpLookup;

@@ -13,10 +13,10 @@
 //! **Out of scope**  The waiting client (`topic::takeover`), pings of idle connections (`session::connect`).
 
 use crate::broker::Broker;
-use crate::event::ClientEvent;
-use crate::io::ConnId;
 use crate::session::Phase;
-use crate::timers::Timers;
+use api::event::ClientEvent;
+use api::io::ConnId;
+use base::timers::Timers;
 use base::{Mono, Now, OwnerId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -5,9 +5,9 @@
 //! **Invariants**
 //! - I1  a namespace's counters never decrease while it exists, whenever its topics are loaded, closed or collected.
 
-use crate::context::BrokerContext;
-use crate::stats::{Counters, TopicMetrics};
+use api::stats::{Counters, TopicMetrics};
 use base::{NamespaceName, OwnerId};
+use context::BrokerContext;
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]

@@ -12,17 +12,16 @@
 //! **Out of scope**  Lookups and assignment (`lookups`), releasing (`release`) and splitting (`split`) bundles; the view of nodes
 //! and owners and the contents of transactions (`cluster`); node liveness (`node`).
 
-use crate::broker::BUNDLES;
-use crate::context::BrokerContext;
-use crate::event::{BrokerError, ErrorCode, LookupResult};
-use crate::io::BrokerEffect;
 use crate::pending_meta::PendingMeta;
 pub(crate) use actions::{BundleEnv, OwnershipAction};
+use api::event::{BrokerError, ErrorCode};
+use api::io::BrokerEffect;
 use base::{Domain, NamespaceName, NodeId, RequestId, TopicName};
 use cluster::{BundleId, Owner, Ownership, ViewChange};
-use meta_api::{Compare, MetaRequest, MetaResponse};
+use context::BrokerContext;
+use context::owners::BUNDLES;
+use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
-use wire::commands::BrokerUrls;
 
 mod actions;
 pub(crate) mod check;
@@ -71,7 +70,7 @@ pub(crate) struct Bundles {
     checks: PendingMeta<check::PendingCheck>,
     /// Detects bundles that grow too large.
     watch: load::OverloadTracker,
-    pub(crate) counts: crate::stats::BalanceCounts,
+    pub(crate) counts: api::stats::BalanceCounts,
 }
 
 impl Default for Bundles {
@@ -79,7 +78,7 @@ impl Default for Bundles {
         Self {
             owned: BTreeMap::new(),
             releasing: BTreeMap::new(),
-            counts: crate::stats::BalanceCounts::default(),
+            counts: api::stats::BalanceCounts::default(),
             splitting: BTreeMap::new(),
             lookups: lookups::Lookups::default(),
             draining: false,
@@ -88,82 +87,6 @@ impl Default for Bundles {
             checks: check::pending_checks(),
             watch: load::OverloadTracker::default(),
         }
-    }
-}
-
-impl BrokerContext {
-    /// The bundle that holds a topic; `None` when its namespace does not exist.
-    pub(crate) fn bundle_of(&self, topic: &TopicName) -> Option<BundleId> {
-        let policies = self.directory.namespace(topic.namespace())?;
-        Some((topic.namespace().clone(), policies.bundles.range_of(topic)))
-    }
-
-    /// The owner of a topic. Without a namespace a topic has none, except in a single-node region.
-    pub fn owner_of(&self, topic: &TopicName) -> Owner {
-        match (&self.cluster, self.bundle_of(topic)) {
-            (Ownership::Sole, _) => Owner::Local { version: 0, epoch: 0, moving_to: None },
-            (Ownership::Shared(view), Some(bundle)) => view.owner(&bundle),
-            (Ownership::Shared(_), None) => Owner::Unowned,
-        }
-    }
-
-    /// The compare that guards every metadata write of the topic's log (ADR 0009 §6).
-    pub(crate) fn guard_of(&self, topic: &TopicName) -> Option<Compare> {
-        self.cluster.view()?.guard(&self.bundle_of(topic)?)
-    }
-
-    /// The lookup result for a topic that this node owns.
-    pub(crate) fn local_lookup_result(&self) -> LookupResult {
-        let options = &self.options;
-        let http_url = Some(options.http_url.clone()).filter(|url| url.starts_with("http://"));
-        let (urls, https_url) = (options.urls.clone(), options.https_url.clone());
-        LookupResult { is_local: true, keep_address: false, region: None, urls, http_url, https_url }
-    }
-
-    /// The lookup result for a topic that another node owns.
-    pub(crate) fn lookup_result_for(&self, node: NodeId) -> LookupResult {
-        let record = self.cluster.view().and_then(|view| view.node(node));
-        let http_url = record.and_then(|record| record.plain_http_url().map(str::to_owned));
-        let https_url = record.and_then(|record| record.https_url.clone());
-        LookupResult {
-            is_local: false,
-            keep_address: false,
-            region: None,
-            urls: self.urls_of(node),
-            http_url,
-            https_url,
-        }
-    }
-
-    /// Checks that the region has enough nodes for the namespace's ensemble size, counting nodes that are down.
-    ///
-    /// # Errors
-    /// `Storage`, which names the policy.
-    pub(crate) fn require_bookies(&self, topic: &TopicName) -> Result<(), BrokerError> {
-        let Ownership::Shared(view) = &self.cluster else { return Ok(()) };
-        if !topic.is_persistent() {
-            return Ok(());
-        }
-        let policies = self.directory.namespace(topic.namespace());
-        let wanted = policies
-            .and_then(|policies| policies.persistence.as_ref())
-            .map_or(0, |persistence| persistence.bookkeeper_ensemble);
-        let nodes = view.nodes().count();
-        if usize::try_from(wanted).is_ok_and(|wanted| wanted <= nodes) {
-            return Ok(());
-        }
-        let text = format!(
-            "the persistence policy of namespace {} wants {wanted} bookies and the region has {nodes} nodes: lower \
-             bookkeeperEnsemble or add nodes",
-            topic.namespace()
-        );
-        Err((ErrorCode::Storage, text))
-    }
-
-    /// Where clients reach another node.
-    pub fn urls_of(&self, node: NodeId) -> BrokerUrls {
-        let record = self.cluster.view().and_then(|view| view.node(node));
-        record.map(cluster::NodeRecord::broker_urls).unwrap_or_default()
     }
 }
 

@@ -10,10 +10,10 @@
 //!
 //! **Out of scope**  Timeouts and retries (`node`): each request gets exactly one response, possibly `Unavailable`.
 
-use crate::budget::TenantBudget;
-use crate::io::BrokerEffect;
-use crate::outbox::Outbox;
+use api::budget::TenantBudget;
+use api::io::BrokerEffect;
 use base::{OwnerId, RequestId, TenantName};
+use context::outbox::Outbox;
 use meta_api::MetaRequest;
 use std::collections::BTreeMap;
 

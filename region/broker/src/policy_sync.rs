@@ -20,20 +20,20 @@ pub(crate) mod schemas;
 #[cfg(test)]
 mod tests;
 
-use crate::broker::RECORDS;
-use crate::context::BrokerContext;
-use crate::io::BrokerEffect;
-use crate::outbox::Outbox;
 use crate::pending_meta::PendingMeta;
 use crate::schema::SchemaRegistry;
+use api::io::BrokerEffect;
 use base::{NamespaceName, RegionName, RequestId, TopicName};
 use bytes::Bytes;
+use context::BrokerContext;
+use context::outbox::Outbox;
+use context::owners::RECORDS;
 use merge::{is_deleted, is_shared, merge};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use tenancy::keys::{self, Key};
-use tenancy::{Directory, FieldVersion, FieldVersions};
+use tenancy::keys::Key;
+use tenancy::{Directory, FieldVersion, FieldVersions, keys};
 use wire::region::RegionFrame;
 
 /// Maximum number of waiting records; regions send all their records on connecting. Excess records are dropped and sent again at

@@ -6,9 +6,9 @@
 //! **Tests**  `session/tests/quotas.rs`.
 
 use crate::broker::Broker;
-use crate::io::BrokerEffect;
-use crate::limits::throttle_history::{EVENT_ENDS_AFTER, LimitScope, ThrottleEvent, ThrottleReason};
+use api::io::BrokerEffect;
 use base::{Now, TenantName};
+use context::limits::throttle_history::{EVENT_ENDS_AFTER, LimitScope, ThrottleEvent, ThrottleReason};
 use serde::Serialize;
 use std::collections::btree_map::Entry;
 use std::time::Duration;

@@ -14,17 +14,17 @@
 
 mod queue;
 
-use crate::broker::SCHEMAS;
-use crate::context::BrokerContext;
-use crate::event::{BrokerError, ErrorCode};
-use crate::io::{AdminId, BrokerEffect, ConnId};
-use crate::outbox::Outbox;
 use crate::pending_meta::PendingMeta;
-use crate::schema::{self, SchemaCheck, SchemaRegistry, SchemaVerdict};
-use crate::topic::call::{ClientHandle, TopicCall};
-use crate::topic::open::CreateTopic;
+use crate::schema;
+use crate::schema::{SchemaCheck, SchemaRegistry};
+use api::admin_command::SchemaVerdict;
+use api::event::{BrokerError, ErrorCode};
+use api::io::{AdminId, BrokerEffect, ConnId};
 use base::{Mono, Now, RequestId, TopicName};
 use bytes::Bytes;
+use context::BrokerContext;
+use context::outbox::Outbox;
+use context::owners::SCHEMAS;
 use meta_api::{Compare, MetaRequest, MetaResponse, VALUE_BYTES_MAX, Write};
 use prost::Message;
 use queue::FairQueue;
@@ -32,6 +32,8 @@ use schemas::Budget;
 use std::task::Poll;
 use std::time::Duration;
 use tenancy::{SchemaCompatibility, keys};
+use topic::call::{ClientHandle, TopicCall};
+use topic::open::CreateTopic;
 use wire::pulsar::Schema;
 
 /// Largest schema definition, in bytes.

@@ -6,58 +6,20 @@
 //!
 //! **Out of scope**  Sums and messages (`parity`), requesting the next page (`admin`), loading topics (`maintenance::loader`).
 
-use crate::admin_command::{AdminReply, LagScope, SurveyCursor};
-use crate::context::BrokerContext;
 use crate::maintenance::loader::BackgroundLoader;
-use crate::topic::divergence;
 use crate::topics::Topics;
-use base::{Domain, NamespaceName, Now, OwnerId, RegionId, RegionName, TopicName};
+use api::admin_command::{AdminReply, LagScope, SurveyCursor};
+use base::{Domain, NamespaceName, Now, OwnerId, TopicName};
 use cluster::Owner;
-use parity::{RegionConnection, TopicLink, Uncounted};
+use context::BrokerContext;
+use parity::{TopicLink, Uncounted};
 use std::ops::Bound;
-use tenancy::{Directory, EffectivePolicies};
+use tenancy::EffectivePolicies;
+use topic::divergence;
 
 pub(crate) const PAGE_SIZE: usize = 500;
 /// Topics whose lag takes as long to collect as one weight unit of metrics.
 const LAGS_PER_WEIGHT: usize = 2;
-
-/// The last known state of the route to a region.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct RegionRoute {
-    /// When it was connected or disconnected, Unix milliseconds.
-    since_ms: Option<u64>,
-    reason: Option<String>,
-    /// Relay regions, if there is no direct connection.
-    via: Vec<RegionName>,
-}
-
-impl LagScope {
-    /// Whether the scope includes topics of this namespace.
-    pub fn covers_namespace(&self, namespace: &NamespaceName) -> bool {
-        match self {
-            Self::Region => true,
-            Self::Tenant(tenant) => namespace.tenant() == tenant,
-            Self::Namespace(own) => own == namespace,
-            Self::Topic(topic) => topic.namespace() == namespace,
-        }
-    }
-
-    fn covers(&self, topic: &TopicName) -> bool {
-        match self {
-            Self::Topic(name) => topic == name || topic.partitioned() == *name,
-            _ => self.covers_namespace(topic.namespace()),
-        }
-    }
-
-    fn first_namespace<'a>(&'a self, directory: &'a Directory) -> Option<&'a NamespaceName> {
-        match self {
-            Self::Region => directory.namespace_after(None),
-            Self::Tenant(tenant) => directory.namespaces_of(tenant).next().map(|(name, _)| name),
-            Self::Namespace(namespace) => Some(namespace),
-            Self::Topic(topic) => Some(topic.namespace()),
-        }
-    }
-}
 
 impl Topics {
     /// The lag of the page of loaded topics that starts after `after`.
@@ -142,47 +104,5 @@ fn state_of(
             });
             Some(links.ok_or(Uncounted::Unloaded))
         }
-    }
-}
-
-impl BrokerContext {
-    /// Whether the region with this id is reachable.
-    pub(crate) fn is_region_id_up(&self, region: RegionId) -> bool {
-        self.region_names.get(&region).is_some_and(|name| self.is_region_up(name))
-    }
-
-    pub(crate) fn record_region_up(&mut self, region: &RegionName, now: Now) {
-        self.regions_up.insert(region.clone());
-        let route = self.routes.entry(region.clone()).or_default();
-        (route.since_ms, route.reason) = (Some(now.wall_ms), None);
-    }
-
-    pub(crate) fn record_region_down(&mut self, region: &RegionName, reason: String, now: Now) {
-        self.regions_up.remove(region);
-        let route = self.routes.entry(region.clone()).or_default();
-        (route.since_ms, route.reason) = (Some(now.wall_ms), Some(reason));
-    }
-
-    /// Records the relay regions on the route to a reachable region.
-    pub(crate) fn record_region_routed(&mut self, region: RegionName, by: Vec<RegionName>) {
-        self.routes.entry(region).or_default().via = by;
-    }
-
-    /// Records a failed connection attempt.
-    pub(crate) fn record_region_unreachable(&mut self, region: RegionName, reason: String) {
-        let is_up = self.is_region_up(&region);
-        let route = self.routes.entry(region).or_default();
-        if !is_up || !route.via.is_empty() {
-            route.reason = Some(reason);
-        }
-    }
-
-    /// A region's connection state; `is_needed` is left for the caller to set.
-    pub fn connection(&self, region: &RegionName) -> RegionConnection {
-        let route = self.routes.get(region).cloned().unwrap_or_default();
-        let address = self.directory.cluster(region).and_then(|data| data.replicator_url.clone());
-        let is_up = self.is_region_up(region);
-        let by = if is_up { route.via.iter().map(ToString::to_string).collect() } else { Vec::new() };
-        RegionConnection { is_up, since_ms: route.since_ms, reason: route.reason, address, is_needed: false, by }
     }
 }

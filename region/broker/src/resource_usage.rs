@@ -1,9 +1,9 @@
 //! Each tenant's open producers, consumers and connections on this broker.
 
-use crate::event::{BrokerError, ErrorCode};
-use crate::remote_counts::RemoteCounts;
 use crate::session::ConsumerHandle;
+use api::event::{BrokerError, ErrorCode};
 use base::TenantName;
+use context::remote_counts::RemoteCounts;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{Directory, LimitReached, Resource, TenantUsage};
 

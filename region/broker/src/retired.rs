@@ -2,9 +2,9 @@
 //!
 //! **Tests**  `topic/tests/scale.rs`.
 
-use crate::topic::Subscriptions;
-use crate::work::SUBSCRIPTIONS_PER_STEP;
 use base::Mono;
+use context::work::SUBSCRIPTIONS_PER_STEP;
+use topic::Subscriptions;
 
 /// Subscriptions waiting to be freed.
 #[derive(Debug, Default)]

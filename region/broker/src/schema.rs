@@ -10,7 +10,6 @@
 mod check;
 
 pub(crate) use check::SchemaCheck;
-pub use check::SchemaVerdict;
 
 use base::{NamespaceName, RegionId, TenantName, TopicName};
 use bytes::{Buf, BufMut, Bytes, BytesMut};

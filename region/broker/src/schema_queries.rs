@@ -7,7 +7,7 @@
 //! - I2  a query is examined only when its version arrives or it times out.
 
 use crate::broker::Broker;
-use crate::io::ConnId;
+use api::io::ConnId;
 use base::{Mono, Now, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

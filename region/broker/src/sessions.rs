@@ -5,9 +5,6 @@
 //!
 //! **Out of scope**  A single session's behaviour (`session`), its in-flight bytes (`outbox`, `ingress`).
 
-use crate::context::{BrokerContext, BrokerOptions};
-use crate::event::BrokerError;
-use crate::io::ConnId;
 use crate::liveness::Liveness;
 use crate::pending_meta::PendingMeta;
 use crate::resource_usage::ResourceUsage;
@@ -16,13 +13,17 @@ use crate::session::issuer_keys::KeyWaiters;
 use crate::session::layouts::LayoutSessions;
 use crate::session::listing::ListingJob;
 use crate::session::listing_queue::ListingQueue;
-use crate::session::lookup::{self, Creation};
+use crate::session::lookup::Creation;
 use crate::session::revocation::RecheckQueue;
 use crate::session::teardown::Teardown;
 use crate::session::throttle_queue::ThrottleQueues;
 use crate::session::watchers::Watchers;
-use crate::session::{HANDLES_MAX, RedirectedConsumer, Session};
+use crate::session::{RedirectedConsumer, Session, lookup};
+use api::client::HANDLES_MAX;
+use api::event::BrokerError;
+use api::io::ConnId;
 use base::{Mono, Now, TenantName, earliest};
+use context::{BrokerContext, BrokerOptions};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{Denied, Directory, Object, Operation, Resource};

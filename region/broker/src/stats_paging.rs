@@ -6,11 +6,11 @@
 //!
 //! **Out of scope**  A topic's own stats (`topic::stats`), requesting the next page (`admin`).
 
-use crate::admin_command::AdminReply;
-use crate::topic::TopicEnv;
 use crate::topics::Topics;
+use api::admin_command::AdminReply;
 use base::{Mono, OwnerId};
 use std::ops::Bound;
+use topic::TopicEnv;
 
 /// Bounds on a page's topics, subscriptions, producers and consumers. The maximum takes about two milliseconds for stats, and a
 /// fraction of that for metrics.

@@ -6,7 +6,7 @@
 //! **Tests**  `session/tests/storms.rs`.
 
 use crate::broker::Broker;
-use crate::event::{BrokerError, ErrorCode};
+use api::event::{BrokerError, ErrorCode};
 use base::{NamespaceName, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -12,28 +12,28 @@
 //!
 //! **Out of scope**  Whether a topic may be loaded here (`ownership`), what a topic does (`topic`).
 
-use crate::accounting::accountant::Accountant;
-use crate::accounting::sweep::Sweep;
-use crate::broker::{FIRST_SLOT, LEDGER_IDS};
 use crate::cache_usage::CacheUsage;
 use crate::geo::LinkRoutes;
-use crate::io::BrokerEffect;
 use crate::ledger_ids::LedgerIds;
 use crate::maintenance::idle::IdleTracker;
 use crate::namespace_counters::NamespaceCounters;
-use crate::non_persistent::NonPersistentTopic;
 use crate::retired::RetiredSubscriptions;
-use crate::scheduling::{LargestTopic, SchedulingClass, SchedulingClasses};
 use crate::stats_paging::PagePacer;
-use crate::timers::Timers;
-use crate::topic::open::CreateTopic;
-use crate::topic::record::TOPIC_RECORD_BIT;
-use crate::topic::{Topic, TopicEnv};
 use crate::topic_limits::PendingTopics;
 use crate::totals::Totals;
+use api::io::BrokerEffect;
+use base::timers::Timers;
 use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};
+use context::broker_context::LOG_FULL;
+use context::owners::{FIRST_SLOT, LEDGER_IDS, TOPIC_RECORD_BIT};
+use context::scheduling::{LargestTopic, SchedulingClass, SchedulingClasses};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use topic::accounting::accountant::Accountant;
+use topic::accounting::sweep::Sweep;
+use topic::non_persistent::NonPersistentTopic;
+use topic::open::CreateTopic;
+use topic::{Topic, TopicEnv};
 
 /// Topics that may keep their queues' spare capacity for the next message, a few kilobytes each.
 pub(crate) const UNSHRUNK_MAX: usize = 4096;
@@ -291,6 +291,19 @@ impl Topics {
             if let Some(next) = env.close_limiter.end(slot) {
                 self.with(next, env, Topic::handle_close_permit);
             }
+        }
+    }
+}
+
+impl Topics {
+    /// Called periodically, so that no publish waits for ever while the disk is full.
+    pub(crate) fn fail_overdue(&mut self, env: &mut TopicEnv<'_>) {
+        if !env.core.is_log_full() {
+            return;
+        }
+        let concerned = self.by_slot.iter().filter(|(_, topic)| topic.publishing.has_overdue(env.now.mono));
+        for slot in concerned.map(|(slot, _)| *slot).collect::<Vec<_>>() {
+            self.with(slot, env, |topic, env| topic.fail_overdue(LOG_FULL, env));
         }
     }
 }

@@ -2,11 +2,11 @@
 //!
 //! **Out of scope**  Per-topic counters (`topic::meters`), presentation (`admin`).
 
-use crate::admin_command::CacheStats;
-use crate::stats::RateMeter;
-use crate::topic::meters::PublishTotals;
+use api::admin_command::CacheStats;
+use api::stats::RateMeter;
 use base::Mono;
 use managed::ReadCounts;
+use topic::meters::PublishTotals;
 
 /// Counters since the start of the broker.
 #[derive(Debug, Default)]

@@ -2,14 +2,14 @@
 
 use crate::broker::Broker;
 use crate::maintenance::refresh::Scope;
-use crate::non_persistent::NonPersistentTopic;
 use crate::policy_sync;
 use crate::session::revocation::RevocationScope;
 use base::{NamespaceName, Now, RegionName, TopicName};
 use meta_api::MetaEvent;
 use std::collections::BTreeSet;
-use tenancy::keys::{self, Key};
-use tenancy::{Bundles, DirectoryChange};
+use tenancy::keys::Key;
+use tenancy::{Bundles, DirectoryChange, keys};
+use topic::non_persistent::NonPersistentTopic;
 
 impl Broker {
     /// The metadata prefixes that a broker must receive: first a snapshot, then every change.
@@ -132,7 +132,7 @@ impl Broker {
         let consequence =
             if key.starts_with(keys::REVOKED_TOKENS) { "all these tokens are refused" } else { "it counts as absent" };
         let text = format!("metadata record {key} cannot be read, {consequence}: {reason}");
-        self.out.effect(crate::io::BrokerEffect::Alarm { text });
+        self.out.effect(api::io::BrokerEffect::Alarm { text });
     }
 
     /// The bundles of the namespace whose record has this key.

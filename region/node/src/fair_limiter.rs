@@ -8,10 +8,10 @@
 //!   that time no longer counts against the window.
 //! - I3  `cost` and `by_class` are the sums of the requests in flight.
 //!
-//! **Out of scope**  A request's scheduling class, and whether several tenants are active (`broker::scheduling`).
+//! **Out of scope**  A request's scheduling class, and whether several tenants are active (`context::scheduling`).
 
 use base::{Mono, RequestId};
-use broker::scheduling::{SchedulingClass, Share};
+use context::scheduling::{SchedulingClass, Share};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::DeficitRoundRobin;

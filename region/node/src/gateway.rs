@@ -14,8 +14,8 @@
 //!
 //! **Out of scope**  Choosing the gateway (`cluster`), frame semantics (`broker`, `link`), topic ownership (passed in).
 
+use api::io::RegionEvent;
 use base::{NodeId, RegionName, TopicName};
-use broker::io::RegionEvent;
 use link::link_number;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::keys::PRIMARIES;

@@ -1,8 +1,8 @@
 //! Tests of the gateway's routing in regions of two and three nodes.
 
 use super::{Gateway, GatewayEffect};
+use api::io::RegionEvent;
 use base::{NodeId, Position, RegionName, TopicName};
-use broker::io::RegionEvent;
 use link::ATTEMPT_BITS;
 use wire::cluster::ClusterFrame;
 use wire::region::RegionFrame;

@@ -14,14 +14,16 @@ mod transit;
 use crate::gateway::{Gateway, GatewayEffect};
 use crate::peer_requests::PeerRequests;
 use admin::{AdminApi, AdminEffect, HttpId, HttpRequest, HttpResponse};
+use api::io::{BrokerEffect, BrokerInput, ClientEffect, ClientInput, RegionEvent};
 use auth::{AuditEvent, FetchedKeys};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RegionName, RequestId, earliest};
 use bookie::disk::{DiskEvent, DiskOp};
 use bookie::{Bookie, BookieEffect, LedgerListing};
 use broker::Broker;
-use broker::io::{BrokerEffect, BrokerInput, ClientEffect, ClientInput, RegionEvent};
-use cluster::{Auditor, AuditorEffect, AuditorOptions, BalanceOptions, Balancer};
-use cluster::{Controller, ControllerEffect, ControllerInput, View};
+use cluster::{
+    Auditor, AuditorEffect, AuditorOptions, BalanceOptions, Balancer, Controller, ControllerEffect, ControllerInput,
+    View,
+};
 use link::RelayRouter;
 use meta_api::{MetaEvent, MetaRequest, MetaResponse};
 use std::collections::VecDeque;
@@ -168,7 +170,7 @@ pub enum Output {
     /// For the audit log.
     Audit(Box<AuditEvent>),
     /// For a collector of traces.
-    Spans(Box<broker::spans::Spans>),
+    Spans(Box<api::spans::Spans>),
     /// Shut the process down gracefully, as after SIGTERM.
     Stop,
 }

@@ -16,7 +16,7 @@ use crate::load::Load;
 use crate::shard::{NodeHandle, ShardInput};
 use crate::task;
 use crate::write_buffer::WriteBuffer;
-use broker::io::{ConnId, ConnInfo};
+use api::io::{ConnId, ConnInfo};
 use inbound::{Inbound, StopReason};
 use outbound::Outbound;
 use std::io;

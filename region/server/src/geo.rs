@@ -5,8 +5,8 @@
 
 use crate::metrics::ServerMetrics;
 use crate::shard::{NodeHandle, ShardInput};
+use api::io::RegionEvent;
 use base::RegionName;
-use broker::io::RegionEvent;
 use node::Input;
 use quic::{Peer, PeerAddress, QuicConfig, QuicEndpoint, QuicEvent, SendErrorKind, Trust};
 use std::collections::BTreeMap;

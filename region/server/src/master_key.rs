@@ -1,11 +1,12 @@
 //! Master key files, and system entropy for encryption at rest.
 
 use crate::config::{ConfigError, ServerConfig};
-use broker::keyring::{EncryptionScope, Keyring};
+use context::keyring::{EncryptionScope, Keyring};
 use crypt::{MasterKey, Secret};
 use ring::rand::{SecureRandom, SystemRandom};
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io;
+use std::io::{Read, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;

@@ -4,7 +4,7 @@
 //! - I1  the node thread never waits: beyond [`QUEUED_SPANS_MAX`], new spans are dropped and counted.
 //! - I2  shutdown waits for the collector for at most [`FLUSH_TIMEOUT`].
 //!
-//! **Out of scope**  Span creation (`broker::spans`), encoding (`otlp`), the connection (`collector`).
+//! **Out of scope**  Span creation (`api::spans`), encoding (`otlp`), the connection (`collector`).
 
 mod collector;
 mod otlp;
@@ -12,8 +12,8 @@ mod otlp;
 use crate::config::ServerConfig;
 use crate::metrics::ServerMetrics;
 use crate::task;
+use api::spans::Spans;
 use base::NodeId;
-use broker::spans::Spans;
 use collector::{Collector, ExportError};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

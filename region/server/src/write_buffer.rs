@@ -11,7 +11,7 @@
 //!   writes nothing more while the TLS session has unsent data.
 
 use crate::handshake_limiter::UnauthenticatedConn;
-use broker::io::Outgoing;
+use api::io::Outgoing;
 use bytes::{Buf, Bytes, BytesMut};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -12,11 +12,11 @@ use crate::lookup::PARTITIONS_MAX;
 use crate::response::WebError;
 use crate::session::HandlerAction;
 use crate::unpack::{Message, UnpackedEntry, message_count};
+use api::admin_command::{Force, StartAt};
+use api::client::{Durability, SubType};
+use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
+use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, RedeliverRequest, SubscribeRequest};
 use base::{Effects, Position, TopicName};
-use broker::admin_command::{Force, StartAt};
-use broker::event::{ClientEvent, ErrorCode, OwnedDelivery};
-use broker::request::{AckRequest, AckedId, AckedIds, ClientRequest, RedeliverRequest, SubscribeRequest};
-use broker::subscription::{Durability, SubType};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Acknowledgements buffered for a disconnected consumer; further messages are redelivered.

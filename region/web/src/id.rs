@@ -7,10 +7,10 @@
 //! Positions in different topics can be equal, so a client of several topics gets ids that also hold the topic.
 
 use crate::text::decode_base64;
+use api::request::AckedId;
 use base::{Position, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use broker::request::AckedId;
 use prost::Message;
 use wire::commands::{message_id_in, position};
 use wire::payload::BATCH_MESSAGES_MAX;

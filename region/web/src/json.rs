@@ -2,9 +2,9 @@
 
 use crate::id::MessageId;
 use crate::unpack::{Chunk, Message, RawPayloadInfo};
+use api::stats::iso_time;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use broker::stats::iso_time;
 use serde::Serialize;
 use std::collections::BTreeMap;
 

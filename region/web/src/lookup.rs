@@ -4,9 +4,9 @@ use crate::response::WebError;
 use crate::route::{Request, RequestParams};
 use crate::session::{HandlerAction, LOCAL_NODE};
 use crate::target::{Target, check_count};
+use api::event::{ClientEvent, ErrorCode, LookupResult};
+use api::request::{ClientRequest, Credentials};
 use base::{Effects, Mono, TopicName};
-use broker::event::{ClientEvent, ErrorCode, LookupResult};
-use broker::request::{ClientRequest, Credentials};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

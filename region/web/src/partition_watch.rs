@@ -7,9 +7,9 @@
 use crate::lookup::PARTITIONS_MAX;
 use crate::session::HandlerAction;
 use crate::target::Target;
+use api::event::ClientEvent;
+use api::request::ClientRequest;
 use base::{Effects, Mono, TopicName};
-use broker::event::ClientEvent;
-use broker::request::ClientRequest;
 use std::time::Duration;
 
 const INTERVAL: Duration = Duration::from_secs(30);

@@ -14,8 +14,8 @@ use crate::outgoing::OutgoingMessage;
 use crate::publish::Publisher;
 use crate::response::{JsonResponse, WebError, is_retryable};
 use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
+use api::event::ClientEvent;
 use base::{Effects, Now, TopicName};
-use broker::event::ClientEvent;
 
 /// Error code: the same request may be retried on this node.
 const ERROR_RETRY: i32 = 1;

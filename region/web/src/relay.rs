@@ -4,16 +4,17 @@
 //!
 //! **Out of scope**  The connection (`server`), which topics are remote ([`crate::lookup`]).
 
-use broker::admin_command::{Force, StartAt};
-use broker::event::{ClientEvent, ErrorCode, OwnedDelivery, ProducerReady};
-use broker::request::{
+use api::admin_command::{Force, StartAt};
+use api::client::{Durability, SubType};
+use api::event::{ClientEvent, ErrorCode, OwnedDelivery, ProducerReady};
+use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, Credentials, ONLY_EXISTING,
     PublishRequest, RedeliverRequest, SubscribeRequest,
 };
-use broker::subscription::{Durability, SubType};
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use wire::commands::{self, message_id, position, schema_version};
+use wire::commands;
+use wire::commands::{message_id, position, schema_version};
 use wire::frame::{encode_command, encode_send};
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;

@@ -1,7 +1,7 @@
 //! HTTP responses and errors: a status with a reason, as Pulsar's clients expect.
 
+use api::event::ErrorCode;
 use base::NameError;
-use broker::event::ErrorCode;
 use serde::Serialize;
 use serde_json::json;
 

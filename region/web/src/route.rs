@@ -9,10 +9,10 @@ use crate::session::{Handler, HandlerAction, Transition};
 use crate::socket::{ConsumeSocket, ProduceSocket, SocketParams};
 use crate::stream::{StreamHandler, StreamParams};
 use crate::target::Target;
+use api::request::Credentials;
 use base::{Domain, Effects, NamespaceName, Now, SubscriptionName, TenantName, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use broker::request::Credentials;
 use bytes::Bytes;
 use tenancy::keys;
 

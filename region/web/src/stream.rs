@@ -14,10 +14,10 @@ use crate::response::WebError;
 use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::socket::{SUBSCRIPTION_TYPES, start_of};
 use crate::target::Target;
+use api::admin_command::StartAt;
+use api::client::{Durability, SubType};
+use api::event::ClientEvent;
 use base::{Effects, Mono, Now, TopicName, earliest};
-use broker::admin_command::StartAt;
-use broker::event::ClientEvent;
-use broker::subscription::{Durability, SubType};
 use std::time::Duration;
 
 const RECEIVER_QUEUE_SIZE: u32 = 500;

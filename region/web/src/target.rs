@@ -6,8 +6,8 @@ use crate::lookup::PARTITIONS_MAX;
 use crate::query::{Query, shorten};
 use crate::response::WebError;
 use crate::session::HandlerAction;
+use api::request::{ClientRequest, ListTopicsRequest};
 use base::{Domain, NameError, NamespaceName, TenantName, TopicName};
-use broker::request::{ClientRequest, ListTopicsRequest};
 
 #[derive(Clone, Debug)]
 pub(crate) enum Target {

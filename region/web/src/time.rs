@@ -19,7 +19,7 @@ pub(crate) fn parse(text: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::parse;
-    use broker::stats::iso_time;
+    use api::stats::iso_time;
 
     #[test]
     fn timestamps_round_trip() {

@@ -6,10 +6,10 @@
 //! **Out of scope**  Flow control ([`crate::consume`]).
 
 use crate::id::{BatchIndex, MessageId};
+use api::compression::decompress;
+use api::event::OwnedDelivery;
+use api::request::AckedId;
 use base::Position;
-use broker::compression::decompress;
-use broker::event::OwnedDelivery;
-use broker::request::AckedId;
 use bytes::Bytes;
 use serde::Serialize;
 use std::collections::BTreeMap;

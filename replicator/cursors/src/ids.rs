@@ -123,6 +123,8 @@ pub struct IdMapping {
     start: Option<(Position, Position)>,
 }
 
+base::untouched!(IdMapping);
+
 impl IdMapping {
     /// The id of the entry at `position`.
     pub fn id_of(&self, position: Position) -> Position {

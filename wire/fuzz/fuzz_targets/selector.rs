@@ -2,4 +2,4 @@
 
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| broker::fuzz::selector(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| subscription::fuzz::selector(data));

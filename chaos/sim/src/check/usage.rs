@@ -2,8 +2,8 @@
 
 use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, History, MOVER, SubKey, is_incarnation};
+use api::usage::{Amount, Meter, Usage};
 use base::Position;
-use broker::accounting::{Amount, Meter, Usage};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a subscription got: each entry's size, and its producer.

@@ -6,7 +6,7 @@ use crate::client::{Client, ClientIo, SendStamp, Stream};
 use crate::history::Ended;
 use crate::queue::{MS, Time};
 use crate::region::url_of;
-use broker::io::{ClientInput, ConnId, ConnInfo, Outgoing};
+use api::io::{ClientInput, ConnId, ConnInfo, Outgoing};
 use bytes::{Bytes, BytesMut};
 use node::Input;
 use std::collections::VecDeque;

@@ -6,8 +6,8 @@
 use super::nemesis::IDLE_TIMEOUT;
 use super::{Event, Phase, World};
 use crate::queue::{MS, SECOND};
+use api::io::RegionEvent;
 use base::RegionName;
-use broker::io::RegionEvent;
 use node::Input;
 use wire::region::RegionFrame;
 

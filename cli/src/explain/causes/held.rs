@@ -4,7 +4,7 @@ use super::Evidence;
 use crate::finding::Level::{Note, Problem, Warning};
 use crate::finding::{Finding, Level, short_list};
 use crate::template::rfc3339;
-use broker::stats::{ConsumerStats, SubscriptionStats};
+use api::stats::{ConsumerStats, SubscriptionStats};
 use parity::{format_duration, pluralize};
 
 /// A consumer that was active within this time is slow, not stuck.

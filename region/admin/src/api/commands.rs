@@ -6,13 +6,13 @@
 //! - I6  a request is never redirected after part of it was forwarded.
 
 use super::{AdminApi, AdminEffect, COMMANDS_IN_FLIGHT, GATHERED_BYTES_MAX, State, TASK_TIME_MAX, Task};
-use crate::HttpId;
-use crate::forwarding::{self, Destination, Plan};
+use crate::forwarding::{Destination, Plan};
 use crate::step::{Context, OwnerSearch, Step, Then};
+use crate::{HttpId, forwarding};
+use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind};
+use api::io::AdminId;
 use base::{Effects, Now};
 use broker::Broker;
-use broker::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind};
-use broker::io::AdminId;
 
 impl AdminApi {
     /// Records a command's reply, from the local broker or from a peer. `bytes` is the size of a peer's response.

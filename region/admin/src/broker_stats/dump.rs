@@ -3,11 +3,12 @@
 use crate::call::Call;
 use crate::report::Report;
 use crate::step::{Context, Next, Step};
-use crate::topic_stats::render::{self, StatsOptions};
+use crate::topic_stats::render;
+use crate::topic_stats::render::StatsOptions;
 use crate::topics::unexpected;
+use api::admin_command::{AdminCommand, AdminReply};
+use api::stats::TopicStats;
 use base::{OwnerId, TopicName};
-use broker::admin_command::{AdminCommand, AdminReply};
-use broker::stats::TopicStats;
 use serde::{Serialize, Serializer};
 use std::collections::BTreeMap;
 use tenancy::BundleRange;

@@ -2,11 +2,12 @@
 
 use crate::ProcessUsage;
 use crate::call::Call;
-use crate::metrics::snapshot::{self, MetricsSnapshot};
+use crate::metrics::snapshot;
+use crate::metrics::snapshot::MetricsSnapshot;
 use crate::report::Report;
 use crate::step::{Context, Next};
+use api::stats::TopicMetrics;
 use base::Now;
-use broker::stats::TopicMetrics;
 use cluster::BundleId;
 use serde::Serialize;
 use serde_json::{Value, json};

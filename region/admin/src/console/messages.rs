@@ -5,16 +5,17 @@
 //!
 //! **Out of scope**  Decoding entries (`decode`).
 
-use super::decode::{self, Payloads};
+use super::decode;
+use super::decode::Payloads;
 use super::scope::limit;
 use crate::call::Call;
 use crate::report::Report;
 use crate::response::ApiError;
 use crate::step::{Context, Next, Step};
 use crate::topics::{command, require_persistent, single, unexpected};
+use api::admin_command::{AdminReply, FailureKind, LocatedEntry, TopicOp};
+use api::log_command::{LedgerLayout, LogLayout, LogOp};
 use base::{LedgerId, Position, TopicName};
-use broker::admin_command::{AdminReply, FailureKind, LocatedEntry, TopicOp};
-use broker::log_command::{LedgerLayout, LogLayout, LogOp};
 use serde_json::{json, to_vec};
 use std::collections::VecDeque;
 

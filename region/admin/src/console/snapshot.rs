@@ -11,9 +11,9 @@
 
 use crate::step::{Context, Next, Step, Then};
 use crate::topics::unexpected;
+use api::admin_command::{AdminCommand, AdminReply};
+use api::stats::TopicMetrics;
 use base::{Mono, NamespaceName, OwnerId, SubscriptionName, TenantName, TopicName};
-use broker::admin_command::{AdminCommand, AdminReply};
-use broker::stats::TopicMetrics;
 use parity::TopicLink;
 use serde::Serialize;
 use std::collections::BTreeMap;

@@ -3,7 +3,7 @@
 //! **Tests**  `tests.rs`.
 
 use super::number;
-use broker::stats::{Counters, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
+use api::stats::{Counters, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 
 /// One metric family; its series differ only in labels and values.
 pub(super) struct Column<T> {

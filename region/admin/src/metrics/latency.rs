@@ -3,7 +3,7 @@
 use super::number;
 use super::snapshot::MetricsSnapshot;
 use super::text::{Families, Labels};
-use broker::stats::LATENCY_BOUNDS_US;
+use api::stats::LATENCY_BOUNDS_US;
 
 const NAME: &str = "pulsar_broker_publish_latency";
 const HELP: &str = "Milliseconds from the arrival of an entry until it is durable.";

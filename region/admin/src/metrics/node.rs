@@ -5,8 +5,8 @@ use super::snapshot::{Members, MetricsSnapshot};
 use super::text::{Families, Labels};
 use super::{latency, number};
 use crate::ProcessUsage;
-use broker::admin_command::BrokerStats;
-use broker::stats::{BalanceCounts, TopicMetrics};
+use api::admin_command::BrokerStats;
+use api::stats::{BalanceCounts, TopicMetrics};
 
 #[rustfmt::skip]
 const BROKER: &[Column<BrokerStats>] = &[

@@ -4,10 +4,10 @@ use super::usage::TenantsUsage;
 use crate::ResourceUsage;
 use crate::step::{Context, Next, Step};
 use crate::topics::unexpected;
+use api::admin_command::{AdminCommand, AdminReply, BrokerStats};
+use api::stats::TopicMetrics;
 use base::{NamespaceName, OwnerId};
-use broker::BrokerOptions;
-use broker::admin_command::{AdminCommand, AdminReply, BrokerStats};
-use broker::stats::TopicMetrics;
+use context::BrokerOptions;
 use std::collections::BTreeMap;
 
 #[derive(Clone, Debug)]

@@ -2,9 +2,9 @@
 
 use super::MetricsPage;
 use super::snapshot::MetricsSnapshot;
+use api::stats::{MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 use base::{RegionId, RegionName, SubscriptionName, TopicName};
-use broker::BrokerOptions;
-use broker::stats::{MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
+use context::BrokerOptions;
 use std::collections::BTreeSet;
 
 /// The metrics that Pulsar's dashboards query.

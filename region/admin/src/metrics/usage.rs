@@ -2,9 +2,9 @@
 
 use super::number;
 use super::text::{Families, Labels};
+use api::usage::Usage;
 use base::TenantName;
-use broker::BrokerContext;
-use broker::accounting::Usage;
+use context::BrokerContext;
 
 /// Maximum tenants with series, in name order.
 const TENANTS_MAX: usize = 2_000;

@@ -3,8 +3,8 @@
 use super::fixture::{Fixture, TestResponse};
 use crate::Method::{Get, Post, Put};
 use crate::{HttpId, HttpRequest};
+use api::io::BrokerInput;
 use auth::{IssuerError, IssuerKeys};
-use broker::io::BrokerInput;
 
 const ISSUER: &str = "https://id.example.com";
 /// The public half of `auth/tests/keys/ec-private.pem`.

@@ -3,12 +3,13 @@
 use crate::{
     AdminApi, AdminEffect, AdminOptions, HttpBody, HttpId, HttpRequest, HttpResponse, Method, Requester, Scheme,
 };
+use api::io::{BrokerEffect, BrokerInput};
 use auth::{AuditEvent, Authenticator, BasicUsers, OpenIdConfig, OpenIdVerifier, Providers, TlsAuth};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RegionId, RegionName, Rng};
-use broker::io::{BrokerEffect, BrokerInput};
-use broker::{Broker, BrokerContext, BrokerOptions};
+use broker::Broker;
 use bytes::Bytes;
 use cluster::{AliveRecord, NodeRecord};
+use context::{BrokerContext, BrokerOptions};
 use managed::ManagedEffect;
 use managed::testing::{Executed, Storage, StorageResponse};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};

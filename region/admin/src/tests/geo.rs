@@ -2,8 +2,8 @@
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
+use api::io::{BrokerInput, RegionEvent};
 use base::{NamespaceName, RegionName};
-use broker::io::{BrokerInput, RegionEvent};
 use serde_json::json;
 
 const STATUS: &str = "/admin/v2/meridian/geo/status";

@@ -1,10 +1,11 @@
 //! Tests of how a node handles requests from its peers.
 
 use super::fixture::Fixture;
+use crate::Method::Put;
 use crate::peer_requests::{INCOMING_MAX, INCOMING_TIME_MAX, PeerRequest};
-use crate::{AdminEffect, Method::Put, Requester};
+use crate::{AdminEffect, Requester};
+use api::admin_command::{AdminReply, FailureKind, StartAt, TopicOp};
 use base::{NamespaceName, NodeId, TopicName};
-use broker::admin_command::{AdminReply, FailureKind, StartAt, TopicOp};
 use bytes::Bytes;
 use cluster::OwnerRecord;
 use std::collections::BTreeMap;
@@ -114,7 +115,7 @@ fn an_undecodable_request_gets_a_descriptive_error() {
 fn every_operation_round_trips() {
     let name = base::SubscriptionName::parse("s").unwrap();
     let position = base::Position::new(base::LedgerId(7), -1);
-    let force = broker::admin_command::Force::Yes;
+    let force = api::admin_command::Force::Yes;
     let properties = BTreeMap::from([("k".to_owned(), "ü\"".to_owned())]);
     let mut all = vec![
         TopicOp::Create { properties: properties.clone() },

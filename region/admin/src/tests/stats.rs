@@ -65,7 +65,7 @@ fn a_cursor_has_its_ledger_switch_time_also_after_its_topic_is_loaded_again() {
     let mut bed = fixture();
     bed.ok(Put, &format!("{TP}/unload"), "");
     let time = bed.get(&format!("{TP}/internalStats"))["cursors"]["s"]["lastLedgerSwitchTimestamp"].take();
-    assert_eq!(time, broker::stats::iso_time(bed.now.wall_ms));
+    assert_eq!(time, api::stats::iso_time(bed.now.wall_ms));
 }
 
 #[test]

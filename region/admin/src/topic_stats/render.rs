@@ -1,9 +1,9 @@
 //! Stats in Pulsar's JSON format: no null fields, and -1 for values that are absent or not requested.
 //!
-//! **Out of scope**  The node-to-node stats format, which older nodes also read (`broker::stats`).
+//! **Out of scope**  The node-to-node stats format, which older nodes also read (`api::stats`).
 
 use crate::call::Call;
-use broker::stats::{BacklogAgeScope, InternalStats, TopicStats, iso_time};
+use api::stats::{BacklogAgeScope, InternalStats, TopicStats, iso_time};
 use ledger::{LedgerMetadata, LedgerState};
 use serde_json::{Value, json};
 

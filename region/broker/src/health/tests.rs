@@ -1,8 +1,8 @@
 //! Tests of the health check with bookies and metadata that respond, hang and fail.
 
 use super::*;
-use crate::admin_command::AdminCommand;
 use crate::fixture::{TestBroker, options};
+use api::admin_command::AdminCommand;
 
 fn results(replies: Vec<AdminReply>) -> Vec<String> {
     let text = |reply| if let AdminReply::Failed(failure) = reply { failure.reason } else { "ok".to_owned() };

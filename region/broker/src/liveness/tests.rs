@@ -1,11 +1,11 @@
 //! Tests of clients that reconnect while their old connections still hold producers and consumers.
 
-use crate::admin_command::{Force, StartAt, TopicOp};
 use crate::fixture::{TestBroker, options};
-use crate::ingress::PENDING_BYTES_CONN_MAX;
-use crate::io::ConnId;
-use crate::outbox::WINDOW_BYTES;
+use api::admin_command::{Force, StartAt, TopicOp};
+use api::io::ConnId;
 use base::SubscriptionName;
+use context::ingress::PENDING_BYTES_CONN_MAX;
+use context::outbox::WINDOW_BYTES;
 use std::time::Duration;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_subscribe::SubType;

@@ -13,18 +13,16 @@
 //!
 //! **Out of scope**  Deleting a topic (`inactive`), non-persistent topics (`non_persistent`).
 
-use crate::admin_command::TopicOp;
 use crate::broker::Broker;
-use crate::context::BrokerContext;
-use crate::env::SubId;
-use crate::io::BrokerEffect;
-use crate::subscription::{Durability, MoveReply, Subscription};
-use crate::timers::Timers;
-use crate::topic::call::TopicCall;
-use crate::topic::{Topic, TopicEnv};
+use api::admin_command::TopicOp;
+use api::client::Durability;
+use base::timers::Timers;
 use base::{FixedMap, Mono, Now, OwnerId, Position, SubscriptionName, earliest};
+use context::BrokerContext;
 use std::time::Duration;
-use tenancy::InactiveTopicDeleteMode;
+use subscription::env::SubId;
+use topic::call::TopicCall;
+use topic::{Topic, TopicEnv};
 
 /// Inactive time before a topic is deleted, if its policy sets none.
 const INACTIVE_DEFAULT: Duration = Duration::from_secs(60);
@@ -156,50 +154,6 @@ impl Inactivity {
         } else {
             Some((at.max(self.unlinked_since? + UNLINKED_MIN), IdleAction::Delete)) // I3
         }
-    }
-}
-
-impl Topic {
-    fn has_inactivity_policy(&self) -> bool {
-        (self.expiry().is_some() || self.settings.policies.inactive_topics.delete_while_inactive)
-            && self.is_ready()
-            && !self.publishing.is_closing()
-    }
-
-    fn expiry(&self) -> Option<Duration> {
-        let minutes = self.settings.policies.storage.subscription_expiration_minutes?;
-        Some(Duration::from_secs(u64::from(minutes) * 60))
-    }
-
-    fn is_unused(&self) -> bool {
-        let policy = self.settings.policies.inactive_topics;
-        let are_caught_up = || {
-            policy.inactive_topic_delete_mode == InactiveTopicDeleteMode::DeleteWhenSubscriptionsCaughtUp
-                && self.subs.index.consumers() == 0
-                && !self.subs.index.has_volatile()
-                && self.subs.slowest(&self.ledger).take(1).all(|(mark, _)| self.ledger.entries_after(mark) == 0)
-        };
-        policy.delete_while_inactive
-            && self.producers.is_empty()
-            && self.producers.waiting() == 0
-            && self.awaiting_epoch.is_empty()
-            && self.ledger.pending_adds() == 0
-            && self.subs.creating.is_empty()
-            && self.waiters.is_empty()
-            && self.searches.is_empty()
-            && !self.keeps_latest_values()
-            && (self.subs.by_id.is_empty() || are_caught_up())
-    }
-
-    fn expire_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
-        let Some(name) = self.subs.by_id.get(&id).map(Subscription::name) else { return };
-        let text = format!(
-            "subscription {:?} of topic {} is deleted: it had no consumer for its subscriptionExpirationTime",
-            name.as_str(),
-            self.name
-        );
-        env.out.effect(BrokerEffect::Alarm { text });
-        self.delete_subscription(id, MoveReply::Ignore, None, env);
     }
 }
 

@@ -9,26 +9,16 @@
 //!
 //! **Out of scope**  When to delete (`idle`).
 
-use crate::broker::{Broker, NO_REPLY};
-use crate::io::BrokerEffect;
-use crate::topic::{Topic, TopicEnv};
+use crate::broker::Broker;
+use api::io::BrokerEffect;
 use base::{Now, RequestId, TopicName};
+use context::owners::NO_REPLY;
 use meta_api::{Compare, MetaRequest, Write};
 use tenancy::keys;
+use topic::Topic;
 
 /// Maximum schema versions or partitions per transaction; if there are more, their records are kept.
 const TXN_KEYS_MAX: u32 = 1_000;
-
-impl Topic {
-    pub(super) fn delete_as_inactive(&mut self, extra_writes: Vec<Write>, env: &mut TopicEnv<'_>) {
-        let text =
-            format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", self.name);
-        env.out.effect(BrokerEffect::Alarm { text });
-        self.links.stop("the topic is deleted", env.out);
-        self.admin.inactive = Some(extra_writes);
-        self.delete_when_counted(env);
-    }
-}
 
 impl Broker {
     /// Deletes of the keys that only this topic uses. Partitions and regions share policies and schemas; the persistent and

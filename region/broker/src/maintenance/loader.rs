@@ -8,14 +8,14 @@
 //! - I2  rounds stop when no namespace needs them and no topic has topic-level policies.
 
 use crate::broker::Broker;
-use crate::context::BrokerContext;
 use crate::maintenance::refresh::Scope;
-use crate::topic::Phase;
-use crate::topic::open::CreateTopic;
 use base::{Domain, Mono, NamespaceName, Now, OwnerId, TopicName, earliest};
 use cluster::Owner;
+use context::BrokerContext;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, EffectivePolicies};
+use topic::Phase;
+use topic::open::CreateTopic;
 
 /// Delay from a change to the round that it triggers.
 const START_DELAY: Duration = Duration::from_secs(2);

@@ -7,9 +7,9 @@ mod idle;
 mod probes;
 mod unloaded;
 
-use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
+use api::admin_command::{AdminReply, TopicOp};
 use base::TopicName;
 use meta_api::Write;
 use std::time::Duration;

@@ -4,17 +4,17 @@
 //! right after the decision.
 
 use crate::broker::Broker;
-use crate::context::BrokerContext;
-use crate::io::ConnId;
-use crate::non_persistent::NonPersistentTopic;
-use crate::outbox::Outbox;
 use crate::ownership::Bundles;
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
-use crate::topic::open::CreateTopic;
-use crate::topic::{Topic, TopicEnv};
+use api::io::ConnId;
 use base::{Domain, Now, OwnerId, TopicName};
 use cluster::BundleId;
+use context::BrokerContext;
+use context::outbox::Outbox;
 use std::collections::BTreeMap;
+use topic::non_persistent::NonPersistentTopic;
+use topic::open::CreateTopic;
+use topic::{Topic, TopicEnv};
 
 /// An action for topics or sessions.
 #[derive(Debug)]
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn a_bundle_closes_when_it_moves_away_and_ends_when_others_have_it() {
-        let options = crate::BrokerOptions { shared: true, incarnation: 1, ..options() };
+        let options = context::BrokerOptions { shared: true, incarnation: 1, ..options() };
         let mut core =
             BrokerContext::new(options, BrokerDefaults::standalone(), Authenticator::Off, Authorization::Off);
         let mut bundles = Bundles::default();

@@ -11,19 +11,18 @@
 //!
 //! **Out of scope**  The ownership view (`cluster`).
 
-use crate::broker::OWNERSHIP_CHECKS;
-use crate::context::BrokerContext;
-use crate::io::ConnId;
 use crate::ownership::{BundleEnv, Bundles, OwnershipAction};
 use crate::pending_meta::PendingMeta;
-use crate::request::{CreateProducer, SubscribeRequest};
-use crate::subscription::ConsumerKey;
-use crate::topic::call::ClientHandle;
-use crate::topic::producers::ProducerKey;
+use api::client::{ConsumerKey, ProducerKey};
+use api::io::ConnId;
+use api::request::{CreateProducer, SubscribeRequest};
 use base::{RequestId, TopicName};
 use cluster::{Owner, Ownership};
+use context::BrokerContext;
+use context::owners::OWNERSHIP_CHECKS;
 use meta_api::{MetaRequest, MetaResponse};
 use tenancy::keys;
+use topic::call::ClientHandle;
 
 /// Maximum number of held requests; further ones are decided from the local view.
 pub(crate) const HELD_MAX: usize = 10_000;

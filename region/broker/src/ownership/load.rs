@@ -11,14 +11,14 @@
 //!
 //! **Out of scope**  Which bundle moves where (`cluster::Balancer`).
 
-use crate::admin_command::SplitStrategy;
 use crate::broker::Broker;
-use crate::context::BrokerContext;
 use crate::ownership::{BundleEnv, Bundles};
-use crate::topic::Topic;
 use crate::topics::Topics;
+use api::admin_command::SplitStrategy;
 use base::{NamespaceName, NodeId, Now};
 use cluster::{BundleId, NodeLoad, REPORTED_BUNDLES_MAX};
+use context::BrokerContext;
+use meta_api::MetaResponse;
 use std::collections::BTreeMap;
 use tenancy::{Balancing, BundleRange};
 
@@ -139,13 +139,9 @@ impl Bundles {
     }
 }
 
-impl Topic {
-    /// Messages and bytes per second, in and out.
-    fn traffic(&self, now: Now) -> (f64, f64) {
-        let own = (self.meters.messages_in.rate(now.mono), self.meters.bytes_in.rate(now.mono));
-        self.subs.by_id.values().fold(own, |(messages, bytes), sub| {
-            let (more, larger) = sub.sent_rates(now);
-            (messages + more, bytes + larger)
-        })
+impl Broker {
+    /// Counts the response to a move by this node's balancer.
+    pub fn count_move(&mut self, response: &MetaResponse) {
+        self.bundles.counts.moved.count(response);
     }
 }

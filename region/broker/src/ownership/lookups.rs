@@ -10,18 +10,18 @@
 //!
 //! **Out of scope**  Declaring a node dead (`cluster::Controller`).
 
-use crate::admin_command::{AdminReply, FailureKind};
-use crate::context::BrokerContext;
-use crate::event::{ClientEvent, ErrorCode, LookupResult};
-use crate::io::{AdminId, ConnId};
 use crate::ownership::{BundleEnv, BundleRequest, Bundles};
-use crate::topic::admin;
+use api::admin_command::{AdminReply, FailureKind};
+use api::event::{ClientEvent, ErrorCode, LookupResult};
+use api::io::{AdminId, ConnId};
 use base::{Mono, NamespaceName, NodeId, TopicName, earliest};
 use cluster::{BundleId, Owner};
+use context::BrokerContext;
 use meta_api::{Compare, MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::keys;
+use topic::admin;
 
 /// Maximum number of waiting lookups.
 const WAITING_MAX: usize = 10_000;

@@ -3,20 +3,11 @@
 //! **Out of scope**  The rules' semantics (`cluster`).
 
 use crate::broker::Broker;
-use crate::context::BrokerContext;
 use crate::ownership::{BundleEnv, OwnershipAction};
 use base::{NamespaceName, Now};
 use cluster::{Ownership, PlacementRule};
-use ledger::Zones;
 use serde::de::DeserializeOwned;
 use tenancy::{LocalPolicies, keys};
-
-impl BrokerContext {
-    /// The bookies' zones, including the namespace's bookie preferences.
-    pub(crate) fn zones_of(&self, namespace: &NamespaceName) -> Zones {
-        self.cluster.view().and_then(|view| view.zones_of(namespace)).unwrap_or_else(|| self.zones.clone())
-    }
-}
 
 impl Broker {
     /// Applies a changed or deleted namespace record.

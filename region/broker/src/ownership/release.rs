@@ -8,8 +8,8 @@
 //! **Out of scope**  Deciding to release a bundle (`cluster::Balancer`, operators); splitting a bundle once its topics are closed
 //! (`split`).
 
-use crate::io::BrokerEffect;
 use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
+use api::io::BrokerEffect;
 use cluster::{BundleId, Owner, Ownership};
 use meta_api::{MetaRequest, MetaResponse};
 

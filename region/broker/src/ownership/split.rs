@@ -13,15 +13,15 @@
 //!
 //! **Out of scope**  Choosing the split point (`tenancy::BundleRange`), assigning the parts (`cluster::View`).
 
-use crate::admin_command::{AdminReply, FailureKind, SplitStrategy};
-use crate::context::BrokerContext;
-use crate::io::{AdminId, BrokerEffect};
 use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
-use crate::topic::admin;
+use api::admin_command::{AdminReply, FailureKind, SplitStrategy};
+use api::io::{AdminId, BrokerEffect};
 use base::Domain;
 use cluster::{BundleId, Owner, OwnerChange};
+use context::BrokerContext;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use tenancy::{PolicyRecord, keys, topic_hash};
+use topic::admin;
 
 /// Maximum attempts of a split that conflicts with changes of the namespace record.
 const TRIES_MAX: u32 = 8;

@@ -2,8 +2,8 @@
 //!
 //! **Out of scope**  Releasing a bundle (`release`), process shutdown (`server`).
 
-use crate::io::BrokerEffect;
 use crate::ownership::{BundleEnv, Bundles};
+use api::io::BrokerEffect;
 use base::Mono;
 use cluster::BundleId;
 use std::num::NonZeroU32;

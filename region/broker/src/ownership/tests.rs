@@ -6,12 +6,13 @@ mod non_persistent;
 mod settings;
 
 use super::lookups::TAKEOVER_MAX;
-use crate::admin_command::{AdminCommand, AdminReply, SplitStrategy, TopicOp};
-use crate::io::{AdminId, BrokerEffect, BrokerInput, ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
-use crate::{Broker, BrokerContext, BrokerOptions};
+use crate::Broker;
+use api::admin_command::{AdminCommand, AdminReply, SplitStrategy, TopicOp};
+use api::io::{AdminId, BrokerEffect, BrokerInput, ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
 use auth::Authenticator;
 use base::{Mono, NodeId, Now, RegionId, RegionName, Rng, TopicName};
 use cluster::{AliveRecord, NodeRecord, Owner};
+use context::{BrokerContext, BrokerOptions};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use tenancy::{Authorization, BrokerDefaults, Policies, PolicyRecord, keys};
 use wire::commands::BrokerUrls;

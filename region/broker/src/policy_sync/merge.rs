@@ -2,9 +2,8 @@
 //!
 //! **Out of scope**  Storing and retrying (`policy_sync`); the field-by-field merge (`tenancy`).
 
-use crate::context::BrokerContext;
-use crate::primary;
 use base::{NamespaceName, RegionName, TenantName, TopicName};
+use context::{BrokerContext, primary};
 use parity::Divergence;
 use serde::Serialize;
 use tenancy::keys::Key;

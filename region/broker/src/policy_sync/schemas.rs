@@ -9,13 +9,13 @@
 //! **Tests**  `tests/schemas.rs`.
 
 use crate::broker::Broker;
-use crate::context::BrokerContext;
-use crate::io::BrokerEffect;
-use crate::outbox::Outbox;
 use crate::policy_sync::merge::is_topic_shared;
 use crate::schema::{SchemaRegistry, StoredSchema, encode, region_of};
+use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use bytes::Bytes;
+use context::BrokerContext;
+use context::outbox::Outbox;
 use std::collections::VecDeque;
 use tenancy::keys::{Key, schema_key, schemas_prefix};
 use wire::region::RegionFrame;

@@ -3,11 +3,11 @@
 mod schemas;
 
 use crate::broker::Broker;
-use crate::context::{BrokerContext, BrokerOptions};
-use crate::io::{BrokerEffect, BrokerInput, RegionEvent};
 use crate::policy_sync::STORING_MAX;
+use api::io::{BrokerEffect, BrokerInput, RegionEvent};
 use auth::{Action, Authenticator};
 use base::{Mono, NamespaceName, Now, RegionId, RegionName, RequestId, Rng, TopicName};
+use context::{BrokerContext, BrokerOptions};
 use meta_api::{MetaEvent, MetaRequest, MetaState, Write};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fixture::options;
-use crate::io::BrokerEffect;
+use api::io::BrokerEffect;
 use auth::Authenticator;
 use base::Mono;
 use meta_api::Versioned;

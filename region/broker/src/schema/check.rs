@@ -11,6 +11,7 @@
 //! **Tests**  `registrar/tests.rs`.
 
 use super::{StoredSchema, Versions, same_content};
+use api::admin_command::SchemaVerdict;
 use schemas::{Budget, Comparison, ParsedSchema};
 use std::task::{Poll, ready};
 use tenancy::SchemaCompatibility as Strategy;
@@ -21,19 +22,6 @@ use wire::pulsar::schema::Type;
 const VERSION_WORK: usize = 8;
 /// Bytes that are compared for one unit of work.
 const COMPARED_BYTES: usize = 64;
-
-/// The result of a check.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SchemaVerdict {
-    /// The topic has the schema as this version.
-    Registered(u64),
-    /// It is compatible with the versions in force.
-    Compatible,
-    /// Its definition is not valid.
-    Invalid(String),
-    /// The strategy refuses it.
-    Incompatible(String),
-}
 
 #[derive(Debug)]
 enum Pass {

@@ -3,18 +3,20 @@
 //! **States**  CONNECT → (fetch the issuer's keys →) CONNECTED, or an error that names the rule, followed by a close.
 
 use crate::broker::Broker;
-use crate::event::{BrokerError, ClientEvent, ErrorCode};
-use crate::io::{BrokerEffect, ClientEffect, ConnId};
-use crate::outbox::Protocol;
-use crate::request::Credentials;
+use crate::session::Phase;
 use crate::session::identity::{ConnIdentity, audit_caller, claimed_caller};
 use crate::session::issuer_keys::PendingAuth;
-use crate::session::{Phase, decoder};
-use ::auth::{AuditCaller, AuthError, RefreshSupport};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::io::{BrokerEffect, ClientEffect, ConnId};
+use api::request::Credentials;
+use auth::{AuditCaller, AuthError, RefreshSupport};
 use base::{ErrorClass, Now};
+use context::outbox::Protocol;
+use pulsar_protocol::decoder;
 use std::time::Duration;
 use tenancy::{Authorization, CallerError, Interface};
-use wire::commands::{self, BrokerUrls};
+use wire::commands;
+use wire::commands::BrokerUrls;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{CommandConnect, FeatureFlags};
 

@@ -1,26 +1,27 @@
 //! A session's consumers: subscribe, flow, acknowledgements, seek and close.
 
-use crate::admin_command::Force;
 use crate::broker::Broker;
-use crate::event::{BrokerError, ClientEvent, ErrorCode};
-use crate::io::ConnId;
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::registrar::SchemaWait;
-use crate::request::{
-    AckRequest, AckSubscriptionRequest, BACKUP_READER, OrderedNackRequest, RedeliverRequest, SeekRequest,
-    SubscribeRequest,
-};
 use crate::session::ConsumerHandle;
 use crate::session::error_pacing::is_final;
 use crate::session::produce::{check_handles, check_metadata};
-use crate::subscription::{ConsumerKey, ConsumerSpec, Durability, SubType, check_rule, distance};
-use crate::topic::call::{ClientHandle, TopicCall};
-use crate::topic::replicated::is_own_property;
-use crate::topic::subscribe::SubscribeSpec;
-use crate::topic::{Topic, TopicEnv};
+use api::admin_command::Force;
+use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::io::ConnId;
+use api::properties::is_own_property;
+use api::request::{
+    AckRequest, AckSubscriptionRequest, BACKUP_READER, OrderedNackRequest, RedeliverRequest, SeekRequest,
+    SubscribeRequest,
+};
 use base::{Now, SubscriptionName, TopicName};
 use managed::AckSet;
+use subscription::{check_rule, distance};
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
+use topic::call::{ClientHandle, TopicCall};
+use topic::subscribe::SubscribeSpec;
+use topic::{Topic, TopicEnv};
 use wire::pulsar::schema;
 
 impl Broker {
@@ -183,7 +184,7 @@ impl Broker {
         subscription: SubscriptionName,
         is_backup: bool,
     ) {
-        let slot = self.topics.by_name.get(&topic).copied().unwrap_or(crate::broker::NO_REPLY);
+        let slot = self.topics.by_name.get(&topic).copied().unwrap_or(context::owners::NO_REPLY);
         if let Some(session) = self.sessions.get_mut(&key.conn) {
             session.redirected.remove(&key.consumer_id);
             session.consumers.insert(key.consumer_id, ConsumerHandle { slot, topic, subscription, is_backup });

@@ -9,10 +9,10 @@
 //! **Tests**  `tests/storms.rs`.
 
 use crate::broker::Broker;
-use crate::event::{BrokerError, ClientEvent, ErrorCode};
-use crate::io::ConnId;
-use crate::scheduling::SchedulingClass;
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::io::ConnId;
 use base::{Mono, Now, TopicName};
+use context::scheduling::SchedulingClass;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

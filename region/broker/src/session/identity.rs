@@ -9,9 +9,9 @@
 //!
 //! **Out of scope**  Commands and responses (`connect`), whether the two roles may be combined (`tenancy::admit`).
 
-use crate::io::ConnInfo;
-use crate::request::Credentials;
-use ::auth::{AuditCaller, AuthError, AuthMethod, AuthSession, Authenticator, Principal, RefreshSupport};
+use api::io::ConnInfo;
+use api::request::Credentials;
+use auth::{AuditCaller, AuthError, AuthMethod, AuthSession, Authenticator, Principal, RefreshSupport};
 use tenancy::{Caller, ProxyRules};
 
 /// The identity of an authenticated connection.

@@ -11,13 +11,13 @@
 //!
 //! **Out of scope**  Fetching (`server`), rate limits on fetches (`auth`).
 
-use crate::admin_command::{AdminFailure, AdminReply, FailureKind};
 use crate::broker::Broker;
-use crate::event::ErrorCode;
-use crate::io::{AdminId, BrokerEffect, ConnId};
-use crate::request::Credentials;
 use crate::session::Phase;
-use ::auth::FetchedKeys;
+use api::admin_command::{AdminFailure, AdminReply, FailureKind};
+use api::event::ErrorCode;
+use api::io::{AdminId, BrokerEffect, ConnId};
+use api::request::Credentials;
+use auth::FetchedKeys;
 use base::Now;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

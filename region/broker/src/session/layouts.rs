@@ -10,10 +10,10 @@
 //!
 //! **Tests**  `tests/scalable.rs`.
 
-use crate::budget::TenantBudget;
-use crate::event::{BrokerError, ErrorCode};
-use crate::io::ConnId;
-use crate::session::HANDLES_MAX;
+use api::budget::TenantBudget;
+use api::client::HANDLES_MAX;
+use api::event::{BrokerError, ErrorCode};
+use api::io::ConnId;
 use base::{Mono, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -7,8 +7,8 @@
 //!
 //! **Out of scope**  What the requests do (`listing`, `watch_topics`).
 
-use crate::scheduling::SchedulingClass;
 use base::Mono;
+use context::scheduling::SchedulingClass;
 use std::collections::{BTreeMap, VecDeque};
 
 const WAITING_BYTES_MAX: usize = 16 << 20;

@@ -1,15 +1,16 @@
 //! Lookup and partition metadata, with automatic creation.
 
-use crate::broker::{Broker, PARTITIONS};
-use crate::event::{BrokerError, ClientEvent, ErrorCode};
-use crate::io::ConnId;
+use crate::broker::Broker;
 use crate::ownership::check::OwnershipCheck;
 use crate::pending_meta::PendingMeta;
-use crate::topic::open::CreateTopic;
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::io::ConnId;
 use base::{Now, RequestId, TopicName};
+use context::owners::PARTITIONS;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use tenancy::{Operation, PartitionedRecord, keys};
+use topic::open::CreateTopic;
 
 /// Maximum number of partitioned topics being created at once.
 const CREATIONS_MAX: usize = 10_000;

@@ -12,8 +12,6 @@
 
 mod connect;
 mod consume;
-pub(crate) mod decoder;
-pub(crate) mod encoder;
 pub(crate) mod error_pacing;
 mod identity;
 pub(crate) mod issuer_keys;
@@ -42,23 +40,20 @@ mod watch_topics;
 pub(crate) mod watchers;
 
 use crate::broker::Broker;
-use crate::event::{ClientEvent, ErrorCode};
-use crate::io::{BrokerEffect, ClientEffect, ConnId, ConnInfo};
-use crate::outbox::Protocol;
 use crate::ownership::check::OwnershipCheck;
-use crate::request::ClientRequest;
-use crate::scheduling::SchedulingClass;
-use crate::topic::call::ClientHandle;
-use crate::work::HANDLE_UNITS;
-use ::auth::AuditCaller;
+use api::event::{ClientEvent, ErrorCode};
+use api::io::{BrokerEffect, ClientEffect, ConnId, ConnInfo};
+use api::request::ClientRequest;
+use auth::AuditCaller;
 use base::{Mono, Now, OwnerId, SubscriptionName, TenantName, TopicName};
+use context::outbox::Protocol;
+use context::scheduling::SchedulingClass;
+use context::work::HANDLE_UNITS;
 use std::collections::{BTreeMap, BTreeSet};
 use teardown::Orphan;
 use tenancy::Caller;
+use topic::call::ClientHandle;
 use wire::pulsar::FeatureFlags;
-
-/// Producers and consumers that one connection may have.
-pub(crate) const HANDLES_MAX: usize = 10_000;
 
 /// The state of a connection.
 #[derive(Debug)]

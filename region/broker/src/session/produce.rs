@@ -1,19 +1,20 @@
 //! A session's producers: create, publish and close.
 
 use crate::broker::Broker;
-use crate::event::{BrokerError, ClientEvent, ErrorCode};
-use crate::io::ConnId;
-use crate::limits::{Charge, Throttle};
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::registrar::SchemaWait;
-use crate::request::{CreateProducer, PublishRequest};
+use crate::session::ProducerHandle;
 use crate::session::error_pacing::is_final;
-use crate::session::{HANDLES_MAX, ProducerHandle};
-use crate::topic::call::{ClientHandle, TopicCall};
-use crate::topic::producers::{ProducerKey, ProducerSpec};
+use api::client::{HANDLES_MAX, ProducerKey};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::io::ConnId;
+use api::request::{CreateProducer, PublishRequest};
 use base::{Now, OwnerId, TopicName};
+use context::limits::{Charge, Throttle};
 use std::collections::BTreeMap;
 use tenancy::{Object, Operation, Resource};
+use topic::call::{ClientHandle, TopicCall};
+use topic::producers::ProducerSpec;
 
 /// Bytes of a producer's or consumer's own metadata.
 const METADATA_BYTES_MAX: usize = 16 * 1024;
@@ -151,7 +152,7 @@ impl Broker {
     }
 
     fn register_producer(&mut self, key: ProducerKey, name: &TopicName) {
-        let slot = self.topics.by_name.get(name).copied().unwrap_or(crate::broker::NO_REPLY);
+        let slot = self.topics.by_name.get(name).copied().unwrap_or(context::owners::NO_REPLY);
         if let Some(session) = self.sessions.get_mut(&key.conn) {
             session.closed_producers.remove(&key.producer_id);
             session.producers.insert(key.producer_id, ProducerHandle { slot, topic: name.clone() });

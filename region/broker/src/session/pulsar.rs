@@ -5,12 +5,13 @@
 //! **Out of scope**  Handling requests (`session`), encoding events as commands (`encoder`).
 
 use crate::broker::Broker;
-use crate::event::{ClientEvent, ErrorCode};
-use crate::io::ConnId;
-use crate::request::ClientRequest;
-use crate::session::{Phase, decoder, scalable};
+use crate::session::{Phase, scalable};
+use api::event::{ClientEvent, ErrorCode};
+use api::io::ConnId;
+use api::request::ClientRequest;
 use base::Now;
 use bytes::Bytes;
+use pulsar_protocol::decoder;
 use wire::commands;
 use wire::frame::FrameError;
 use wire::pulsar::base_command::Command;

@@ -1,10 +1,10 @@
 //! Pulsar's consumer queries: last message id and consumer stats.
 
 use crate::broker::Broker;
-use crate::event::ErrorCode;
-use crate::io::ConnId;
-use crate::subscription::ConsumerReport;
+use api::event::ErrorCode;
+use api::io::ConnId;
 use base::Now;
+use subscription::ConsumerReport;
 use wire::commands;
 use wire::pulsar::{CommandConsumerStats, CommandConsumerStatsResponse, CommandGetLastMessageId, ServerError};
 

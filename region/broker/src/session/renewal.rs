@@ -4,13 +4,13 @@
 //! supports refresh is challenged once; if it has not responded by the next check, the connection is closed, as in Pulsar.
 
 use crate::broker::Broker;
-use crate::event::ErrorCode;
-use crate::io::ConnId;
 use crate::session::connect::auth_error_code;
 use crate::session::identity::{ConnIdentity, audit_caller};
 use crate::session::issuer_keys::PendingAuth;
 use crate::session::{Phase, Session};
-use ::auth::{AuthError, SessionCheck};
+use api::event::ErrorCode;
+use api::io::ConnId;
+use auth::{AuthError, SessionCheck};
 use base::Now;
 use bytes::Bytes;
 use tenancy::Interface;

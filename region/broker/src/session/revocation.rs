@@ -10,20 +10,20 @@
 //!
 //! **Out of scope**  Role permissions and the revocation list (`tenancy`), closing (`topic::revoke`).
 
-use crate::broker::{Broker, NO_REPLY};
-use crate::event::ErrorCode;
-use crate::io::ConnId;
+use crate::broker::Broker;
 use crate::session::Phase;
 use crate::session::identity::audit_caller;
-use crate::subscription::ConsumerKey;
-use crate::topic::producers::ProducerKey;
-use ::auth::Grants;
+use api::client::{ConsumerKey, ProducerKey};
+use api::event::ErrorCode;
+use api::io::ConnId;
+use auth::Grants;
 use base::{Mono, Now, OwnerId, SubscriptionName, TenantName};
+use context::owners::NO_REPLY;
 use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::time::Duration;
-use tenancy::keys::{self, Key};
-use tenancy::{Authorization, Denied, Interface, Object, Operation, SubscriptionAuthMode};
+use tenancy::keys::Key;
+use tenancy::{Authorization, Denied, Interface, Object, Operation, SubscriptionAuthMode, keys};
 
 /// Connections rechecked per batch.
 const BATCH: usize = 256;

@@ -13,13 +13,13 @@
 //!
 //! **Tests**  `tests/scalable.rs`.
 
-use super::encoder::server_error;
 use super::layouts::{LayoutStage, SessionKey};
 use super::lookup::{Partitions, Requester};
 use crate::broker::Broker;
-use crate::event::{BrokerError, ErrorCode};
-use crate::io::{ConnId, Outgoing};
+use api::event::{BrokerError, ErrorCode};
+use api::io::{ConnId, Outgoing};
 use base::{Now, TopicName};
+use pulsar_protocol::encoder::server_error;
 use tenancy::{Object, Operation};
 use wire::frame::{body_bytes_max, encode_command};
 use wire::pulsar::{

@@ -1,17 +1,17 @@
 //! Registering and reading schemas.
 
-use crate::admin_command::{AdminReply, FailureKind};
 use crate::broker::Broker;
-use crate::event::{BrokerError, ErrorCode};
-use crate::io::ConnId;
 use crate::registrar::{Registered, SchemaSubmission, SchemaWait};
-use crate::schema::{NO_STRUCTURE, SchemaVerdict, is_registrable};
-use crate::session::encoder::server_error;
-use crate::topic::admin;
-use crate::topic::call::{ClientHandle, TopicCall, failure_kind};
+use crate::schema::{NO_STRUCTURE, is_registrable};
+use api::admin_command::{AdminReply, FailureKind, SchemaVerdict};
+use api::event::{BrokerError, ErrorCode};
+use api::io::ConnId;
 use base::{Now, TopicName};
 use bytes::Bytes;
+use pulsar_protocol::encoder::server_error;
 use tenancy::{Object, Operation};
+use topic::admin;
+use topic::call::{ClientHandle, TopicCall, failure_kind};
 use wire::commands;
 use wire::pulsar::{CommandGetOrCreateSchema, CommandGetSchema, Schema};
 

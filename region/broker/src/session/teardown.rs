@@ -6,9 +6,8 @@
 //! **Tests**  `topic/tests/scale.rs`.
 
 use super::{ConsumerHandle, ProducerHandle};
-use crate::io::ConnId;
-use crate::subscription::ConsumerKey;
-use crate::topic::producers::ProducerKey;
+use api::client::{ConsumerKey, ProducerKey};
+use api::io::ConnId;
 use base::{Mono, OwnerId, SubscriptionName};
 use std::collections::{BTreeMap, VecDeque};
 

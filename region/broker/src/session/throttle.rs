@@ -9,13 +9,13 @@
 //! **Tests**  `tests/throttled.rs`, `tests/shares.rs`.
 
 use crate::broker::Broker;
-use crate::io::ConnId;
-use crate::limits::Charge;
-use crate::request::{ClientRequest, PublishRequest};
 use crate::session::Phase;
 use crate::session::throttle_queue::ThrottledPublishQueue;
-use crate::topic::producers::ProducerKey;
+use api::client::ProducerKey;
+use api::io::ConnId;
+use api::request::{ClientRequest, PublishRequest};
 use base::Now;
+use context::limits::Charge;
 
 impl Broker {
     /// Queues a request if its producer is throttled (I1); otherwise returns it.

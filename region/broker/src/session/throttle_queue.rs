@@ -7,11 +7,11 @@
 //!
 //! **Out of scope**  Deciding what waits (`limits`), resuming (`throttle`).
 
-use crate::io::ConnId;
-use crate::limits::{Charge, Throttle};
-use crate::request::ClientRequest;
-use crate::topic::producers::ProducerKey;
+use api::client::ProducerKey;
+use api::io::ConnId;
+use api::request::ClientRequest;
 use base::{FixedMap, Mono, TenantName};
+use context::limits::{Charge, Throttle};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 

@@ -9,8 +9,8 @@
 use super::listing::{JobKind, ListingJob, PATTERN_UNITS, parse_namespace, require_sendable};
 use super::pattern::{PatternError, TopicPattern};
 use crate::broker::Broker;
-use crate::event::{BrokerError, ClientEvent, ErrorCode};
-use crate::io::ConnId;
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::io::ConnId;
 use base::{NamespaceName, Now};
 use std::collections::BTreeSet;
 use std::sync::Arc;

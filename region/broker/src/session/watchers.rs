@@ -13,10 +13,10 @@
 use super::name_scan::NameScan;
 use super::pattern::TopicPattern;
 use super::topic_list::{Difference, TopicList, is_listed};
-use crate::budget::TenantBudget;
-use crate::io::ConnId;
-use crate::work::WorkMeter;
+use api::budget::TenantBudget;
+use api::io::ConnId;
 use base::{Domain, Mono, NamespaceName, Now, TenantName, TopicName};
+use context::work::WorkMeter;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;

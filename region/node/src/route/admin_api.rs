@@ -3,9 +3,9 @@
 use super::balance::parse_load;
 use super::{ADMIN_OWNER, Node, Output, Step};
 use admin::{AdminApi, AdminEffect, Requester};
+use api::io::BrokerInput;
 use base::{Effects, NodeId, Now, RequestId};
 use broker::Broker;
-use broker::io::BrokerInput;
 use wire::cluster::ClusterFrame;
 
 impl Node {

@@ -5,10 +5,10 @@
 //!   incarnations, and a slow bookie may respond to the previous one.
 
 use super::{AUDITOR_OWNER, BOOKIE_OWNER, Node, Output};
+use api::io::BrokerInput;
 use base::{Effects, LedgerId, NodeId, Now, OwnerId, RequestId};
 use bookie::disk::{AppendId, DiskEvent, Placement};
 use bookie::{BookieEffect, LedgerExistence};
-use broker::io::BrokerInput;
 use cluster::{AliveRecord, Auditor, AuditorEffect, NodeRecord, View};
 use meta_api::{MetaRequest, MetaResponse};
 use tenancy::keys;

@@ -2,8 +2,8 @@
 
 use super::{Input, Node, Output, Step};
 use crate::gateway::GatewayEffect;
+use api::io::{BrokerInput, RegionEvent};
 use base::{Now, TopicName};
-use broker::io::{BrokerInput, RegionEvent};
 use cluster::{ControllerInput, Owner};
 
 impl Node {

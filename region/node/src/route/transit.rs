@@ -2,8 +2,8 @@
 //! (`link::Transit`).
 
 use super::{Node, Output};
+use api::io::RegionEvent;
 use base::{Now, RegionName};
-use broker::io::RegionEvent;
 use link::{RelayEffect, entry_cost};
 use wire::region::RegionFrame;
 

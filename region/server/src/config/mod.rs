@@ -72,7 +72,7 @@ pub struct ServerConfig {
     pub replication: ReplicationConfig,
     pub deduplication: DeduplicationConfig,
     pub audit: AuditConfig,
-    pub metrics: broker::stats::MetricsOptions,
+    pub metrics: api::stats::MetricsOptions,
     /// Overrides the network speed that the interfaces report.
     pub network_gbps: Option<f64>,
     /// `None`: tracing is disabled.
@@ -155,7 +155,7 @@ impl ServerConfig {
                 inactivity_minutes: 360,
             },
             audit: AuditConfig::default(),
-            metrics: broker::stats::MetricsOptions::default(),
+            metrics: api::stats::MetricsOptions::default(),
             network_gbps: None,
             traces: None,
             traces_warning: None,

@@ -12,8 +12,8 @@ use crate::acceptor::is_tls;
 use crate::load::Load;
 use crate::shard::{NodeHandle, ShardInput};
 use crate::write_buffer::WriteBuffer;
+use api::io::ClientInput;
 use base::TrafficMeter;
-use broker::io::ClientInput;
 use bytes::{Bytes, BytesMut};
 use node::Input;
 use std::cell::RefCell;
@@ -334,7 +334,7 @@ mod tests {
     use crate::acceptor::Protocol;
     use crate::acceptor::tests::acceptor;
     use crate::handshake_limiter::{HandshakeLimiter, HandshakeLimits};
-    use broker::io::{ConnId, Outgoing};
+    use api::io::{ConnId, Outgoing};
     use std::net::IpAddr;
     use tokio::io::AsyncWriteExt;
     use tokio::net::{TcpListener, TcpStream};

@@ -5,7 +5,7 @@
 
 use crate::shard::{NodeHandle, ShardInput};
 use crate::write_buffer::WriteBuffer;
-use broker::io::{ClientInput, ConnId, Outgoing};
+use api::io::{ClientInput, ConnId, Outgoing};
 use bytes::Bytes;
 use node::Input;
 use std::collections::VecDeque;

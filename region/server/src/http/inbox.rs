@@ -4,7 +4,7 @@
 //! - I1  queued events are limited to [`QUEUED_BYTES_MAX`]; a session that exceeds it is closed.
 
 use crate::write_buffer::QUEUED_BYTES_MAX;
-use broker::event::ClientEvent;
+use api::event::ClientEvent;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Notify;
@@ -85,8 +85,8 @@ impl Inbox {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use api::event::OwnedDelivery;
     use base::{LedgerId, Position};
-    use broker::event::OwnedDelivery;
 
     fn entry() -> InboxItem {
         let (position, body) = (Position::new(LedgerId(1), 1), vec![0; 1 << 20].into());

@@ -11,7 +11,7 @@
 use super::inbox::{Inbox, InboxItem};
 use super::sessions::enable_keepalive;
 use crate::task;
-use broker::request::ClientRequest;
+use api::request::ClientRequest;
 use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
 use std::io;

@@ -1,7 +1,7 @@
 //! Per-tenant shares of a node's HTTP resources: concurrent clients, and bytes of request bodies.
 
+use api::budget::TenantBudget;
 use base::TenantName;
-use broker::budget::TenantBudget;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use tokio::sync::{Mutex as Queue, Notify};

@@ -7,9 +7,9 @@
 //! - I1  the inputs of one connection stay in order: its scheduling class changes only while none of them is queued.
 
 use super::ShardInput;
+use api::io::{ClientInput, ConnId};
 use base::FixedMap;
-use broker::io::{ClientInput, ConnId};
-use broker::scheduling::{SchedulingClass, Share};
+use context::scheduling::{SchedulingClass, Share};
 use node::Input;
 use std::time::Duration;
 use tenancy::DeficitRoundRobin;

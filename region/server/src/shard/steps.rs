@@ -10,10 +10,10 @@
 
 use super::ShardInput;
 use crate::metrics::ServerMetrics;
+use api::io::{ClientInput, ConnId};
 use base::{Mono, TopicName};
 use broker::Broker;
-use broker::io::{ClientInput, ConnId};
-use broker::scheduling::SchedulingClass;
+use context::scheduling::SchedulingClass;
 use node::Input;
 use std::fs::File;
 use std::os::unix::fs::FileExt;

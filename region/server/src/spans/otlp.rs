@@ -3,8 +3,8 @@
 //! **Tests**  A live scenario reads them with the official `opentelemetry-proto`.
 
 use crate::config::TracesConfig;
+use api::spans::{SpanKind, Spans};
 use base::{NodeId, RegionName};
-use broker::spans::{SpanKind, Spans};
 use bytes::Bytes;
 use prost::Message;
 

@@ -2,9 +2,9 @@
 
 use super::{Effect, HandlerResult, LOCAL_NODE, Phase, Session, Transition};
 use crate::response::WebError;
+use api::event::{ClientEvent, ErrorCode, LookupResult};
+use api::request::ClientRequest;
 use base::{Effects, Now};
-use broker::event::{ClientEvent, ErrorCode, LookupResult};
-use broker::request::ClientRequest;
 
 /// The id of the producer or consumer that a response concerns.
 fn response_id(event: &ClientEvent) -> Option<u64> {

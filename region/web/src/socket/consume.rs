@@ -15,8 +15,8 @@ use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::target::Target;
 use crate::text::strip_bom;
 use crate::unpack::Message;
+use api::event::{ClientEvent, ErrorCode};
 use base::{Effects, Mono, Now, TopicName, earliest};
-use broker::event::{ClientEvent, ErrorCode};
 use serde::Deserialize;
 use std::time::Duration;
 

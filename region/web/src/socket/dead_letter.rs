@@ -18,9 +18,9 @@ use crate::publish::{ProducerSpec, Publisher, Routing};
 use crate::response::WebError;
 use crate::session::HandlerAction;
 use crate::unpack::Message;
+use api::event::ClientEvent;
+use api::request::ClientRequest;
 use base::{Effects, Now, TopicName};
-use broker::event::ClientEvent;
-use broker::request::ClientRequest;
 use wire::pulsar::CompressionType;
 
 const IN_FLIGHT_MAX: usize = 100;

@@ -6,9 +6,9 @@ use crate::id::MessageId;
 use crate::query::{Query, shorten};
 use crate::response::WebError;
 use crate::target::Target;
+use api::admin_command::StartAt;
+use api::client::{Durability, SubType};
 use base::TopicName;
-use broker::admin_command::StartAt;
-use broker::subscription::{Durability, SubType};
 use std::time::Duration;
 
 /// The default and maximum receiver queue size.

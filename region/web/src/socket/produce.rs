@@ -9,8 +9,8 @@ use crate::outgoing::{OutgoingMessage, ProducerMessage};
 use crate::publish::{ProducerSpec, Publisher};
 use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::text::{Json, decode_base64, strip_bom};
+use api::event::ClientEvent;
 use base::{Effects, Now, TopicName};
-use broker::event::ClientEvent;
 use std::collections::VecDeque;
 
 /// Maximum messages whose responses are not yet delivered.

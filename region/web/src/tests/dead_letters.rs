@@ -3,8 +3,8 @@
 use super::fixture::{Client, at, entry, local_owner, ready, request, stored};
 use crate::id::MessageId;
 use crate::route::Verb;
-use broker::event::{ClientEvent, ErrorCode, OwnedDelivery};
-use broker::request::{AckedIds, ClientRequest, PublishRequest};
+use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
+use api::request::{AckedIds, ClientRequest, PublishRequest};
 use std::time::Duration;
 use wire::payload::PayloadView;
 

@@ -3,9 +3,9 @@
 use crate::route::{Request, Verb, route};
 use crate::session::{Effect, LOCAL_NODE, Session, SessionEnd};
 use crate::{JsonResponse, RequestParams};
+use api::event::{ClientEvent, LookupResult, OwnedDelivery, ProducerReady};
+use api::request::{ClientRequest, PublishRequest};
 use base::{Effects, LedgerId, Mono, Now, Position};
-use broker::event::{ClientEvent, LookupResult, OwnedDelivery, ProducerReady};
-use broker::request::{ClientRequest, PublishRequest};
 use bytes::Bytes;
 use serde_json::Value;
 use std::time::Duration;

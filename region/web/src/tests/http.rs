@@ -3,8 +3,8 @@
 use super::fixture::{Client, at, entry, request, stored};
 use crate::SessionEnd;
 use crate::route::{Request, Verb};
-use broker::event::{ClientEvent, ErrorCode};
-use broker::request::ClientRequest;
+use api::event::{ClientEvent, ErrorCode};
+use api::request::ClientRequest;
 use serde_json::json;
 use std::time::Duration;
 use wire::payload::PayloadView;

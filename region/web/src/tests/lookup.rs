@@ -2,9 +2,9 @@
 
 use super::fixture::{Client, local_owner, request};
 use crate::route::{Request, Verb, route};
+use api::event::{ClientEvent, ErrorCode, LookupResult};
+use api::request::ClientRequest;
 use base::{Effects, RegionName};
-use broker::event::{ClientEvent, ErrorCode, LookupResult};
-use broker::request::ClientRequest;
 use std::time::Duration;
 use wire::commands::BrokerUrls;
 

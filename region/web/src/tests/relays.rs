@@ -2,8 +2,8 @@
 
 use super::fixture::{at, entry};
 use crate::Relay;
-use broker::event::{ClientEvent, ErrorCode};
-use broker::request::{
+use api::event::{ClientEvent, ErrorCode};
+use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, Credentials, PublishRequest,
 };
 use bytes::{Bytes, BytesMut};

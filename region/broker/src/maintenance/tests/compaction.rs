@@ -1,10 +1,10 @@
 //! Tests that a compaction threshold protects a topic's messages before the first run.
 
 use super::{SECOND, backlog, publish, topic, with_clients};
-use crate::BrokerOptions;
-use crate::admin_command::{AdminReply, Force, TopicOp};
 use crate::fixture::{SMALL_LEDGERS, TestBroker, options};
+use api::admin_command::{AdminReply, Force, TopicOp};
 use base::SubscriptionName;
+use context::BrokerOptions;
 use serde_json::json;
 use tenancy::{BrokerDefaults, Policies, keys};
 

@@ -4,11 +4,11 @@ use super::probes::produce_with_schema;
 use super::{SECOND, backlog, exists, fixture, publish, set_at_run_time, topic};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
-use crate::io::BrokerInput;
+use api::io::BrokerInput;
 use meta_api::{MetaRequest, MetaResponse};
 use serde_json::json;
-use tenancy::InactiveTopicDeleteMode::{self, DeleteWhenNoSubscriptions, DeleteWhenSubscriptionsCaughtUp};
-use tenancy::{InactiveTopics, Policies, Retention, keys};
+use tenancy::InactiveTopicDeleteMode::{DeleteWhenNoSubscriptions, DeleteWhenSubscriptionsCaughtUp};
+use tenancy::{InactiveTopicDeleteMode, InactiveTopics, Policies, Retention, keys};
 use wire::pulsar::CommandProducer;
 use wire::pulsar::command_subscribe::SubType;
 

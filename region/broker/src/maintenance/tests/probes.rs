@@ -3,7 +3,7 @@
 use super::{SECOND, backlog, exists, publish, topic};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker};
-use crate::topic::Topic;
+use topic::Topic;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{
     CommandPartitionedTopicMetadata, CommandProducer, CommandSubscribe, MessageMetadata, Schema, schema,

@@ -1,11 +1,11 @@
 //! Tests that policies apply without a publish, without a client, and to many topics.
 
 use super::{SECOND, backlog, fixture, publish, topic};
-use crate::admin_command::TopicOp;
 use crate::fixture::clients::earliest;
 use crate::fixture::{TOPIC, TestBroker, options};
 use crate::maintenance::loader::OPENING_MAX;
 use crate::maintenance::refresh::REFRESHED_MAX;
+use api::admin_command::TopicOp;
 use base::NodeId;
 use serde_json::json;
 use tenancy::{BacklogPolicy, BacklogQuota, BacklogQuotaType, Policies, keys};

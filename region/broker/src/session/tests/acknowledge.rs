@@ -1,8 +1,8 @@
 //! ACK and REDELIVER.
 
-use crate::BrokerOptions;
 use crate::fixture::clients::earliest;
 use crate::fixture::{TestBroker, options};
+use context::BrokerOptions;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::SubType;

@@ -1,15 +1,15 @@
 //! Tests of non-Pulsar clients, which submit requests and receive events.
 
-use crate::BrokerOptions;
-use crate::event::{ClientEvent, ErrorCode, OwnedDelivery};
 use crate::fixture::{TOPIC, TestBroker, options};
-use crate::io::{BrokerInput, ClientInput, ConnId, ConnInfo};
-use crate::request::{
+use api::client::{Durability, SubType};
+use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
+use api::io::{BrokerInput, ClientInput, ConnId, ConnInfo};
+use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, ListTopicsRequest,
     ONLY_EXISTING, PublishRequest, SubscribeRequest,
 };
-use crate::subscription::{Durability, SubType};
 use bytes::Bytes;
+use context::BrokerOptions;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::payload::build_body;
@@ -59,7 +59,7 @@ fn subscribe(topic: &str) -> ClientRequest {
         key_shared: None,
         epoch: None,
         metadata: BTreeMap::new(),
-        start: crate::admin_command::StartAt::Earliest,
+        start: api::admin_command::StartAt::Earliest,
         properties: BTreeMap::new(),
         schema: None,
         read_compacted: false,

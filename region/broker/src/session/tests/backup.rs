@@ -1,9 +1,9 @@
 //! Tests of backup readers: only a super user's are exempt from the tenant's limits.
 
-use crate::accounting::{Amount, Meter, Usage};
 use crate::fixture::TestBroker;
 use crate::fixture::clients::{earliest, named};
-use crate::request::BACKUP_READER;
+use api::request::BACKUP_READER;
+use api::usage::{Amount, Meter, Usage};
 use base::NamespaceName;
 use serde_json::{Value, json};
 use std::time::Duration;

@@ -2,7 +2,7 @@
 
 use crate::fixture::clients::earliest;
 use crate::fixture::{TestBroker, options};
-use crate::io::{BrokerInput, ClientInput, ConnId};
+use api::io::{BrokerInput, ClientInput, ConnId};
 use bytes::Bytes;
 use std::time::Duration;
 use wire::frame::{RawFrame, encode_command};

@@ -1,8 +1,8 @@
 //! SUBSCRIBE, FLOW, CLOSE_CONSUMER and UNSUBSCRIBE.
 
-use crate::admin_command::{StartAt, TopicOp};
 use crate::fixture::clients::earliest;
 use crate::fixture::{TOPIC, TestBroker, options};
+use api::admin_command::{StartAt, TopicOp};
 use base::SubscriptionName;
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Tests that a producer or consumer stops counting against its tenant's limit, however it ends.
 
-use crate::admin_command::{Force, StartAt, TopicOp};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TestBroker, options};
+use api::admin_command::{Force, StartAt, TopicOp};
 use base::SubscriptionName;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, BacklogQuotaType, TenantInfo};

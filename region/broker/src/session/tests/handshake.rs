@@ -1,9 +1,9 @@
 //! CONNECT, PING, and unsupported commands.
 
 use crate::fixture::{TestBroker, options};
-use crate::io::{BrokerInput, ClientEffect, ClientInput, ConnId};
-use crate::{BrokerOptions, io::BrokerEffect};
+use api::io::{BrokerEffect, BrokerInput, ClientEffect, ClientInput, ConnId};
 use bytes::Bytes;
+use context::BrokerOptions;
 use std::time::Duration;
 use wire::frame::RawFrame;
 use wire::pulsar::base_command::Command;

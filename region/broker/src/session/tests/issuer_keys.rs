@@ -2,7 +2,7 @@
 
 use crate::fixture::TestBroker;
 use crate::fixture::authn::{AUTH_CHECK, ISSUER, connect, issued_token};
-use crate::io::BrokerInput;
+use api::io::BrokerInput;
 use auth::{FetchedKeys, IssuerError, IssuerKeys};
 use std::time::Duration;
 use wire::pulsar::{CommandPing, ServerError};

@@ -1,7 +1,7 @@
 //! GET_TOPICS_OF_NAMESPACE.
 
-use crate::BrokerOptions;
 use crate::fixture::{TestBroker, options};
+use context::BrokerOptions;
 use std::time::Duration;
 use tenancy::{PartitionedRecord, keys};
 use wire::pulsar::base_command::Command;

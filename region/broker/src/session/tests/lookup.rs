@@ -1,9 +1,9 @@
 //! LOOKUP and PARTITIONED_METADATA.
 
-use crate::BrokerOptions;
 use crate::fixture::{TOPIC, TestBroker, options};
-use crate::io::BrokerInput;
+use api::io::BrokerInput;
 use base::TopicName;
+use context::BrokerOptions;
 use meta_api::Write;
 use tenancy::keys::partitioned_key;
 use tenancy::{AutoTopicCreation, PartitionedRecord, Policies};

@@ -6,11 +6,11 @@
 //!
 //! **Out of scope**  The general rules behind these corner cases, which have their own tests.
 
-use crate::BrokerOptions;
-use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TestBroker, options};
+use api::admin_command::{AdminReply, TopicOp};
 use base::SubscriptionName;
+use context::BrokerOptions;
 use tenancy::Policies;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::SubType;

@@ -1,8 +1,8 @@
 //! The producer cases of `pulsar_5_0_1`: publishes that race with other events.
 
-use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TestBroker, options};
+use api::admin_command::{AdminReply, TopicOp};
 use base::EntryId;
 use std::time::Duration;
 use wire::pulsar::command_subscribe::SubType;

@@ -1,12 +1,12 @@
 //! Tests of a tenant's quotas, their reporting, and its suspension.
 
 use super::shares::{OTHER, acme, send_as, two_tenants};
-use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker};
-use crate::limits::throttle_history::THROTTLE_EVENTS_MAX;
 use crate::quotas::Throttling;
+use api::admin_command::{AdminReply, TopicOp};
 use base::{NodeId, TenantName};
+use context::limits::throttle_history::THROTTLE_EVENTS_MAX;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tenancy::{PublishRate, keys};

@@ -3,11 +3,11 @@
 //! **Not checked**  Responses to a producer or consumer that its client closed meanwhile, and to acknowledgements of a closed
 //! consumer: official clients have forgotten these by then.
 
-use crate::BrokerOptions;
-use crate::admin_command::{AdminCommand, AdminReply, Force, StartAt, TopicOp};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{SMALL_LEDGERS, TestBroker, options};
+use api::admin_command::{AdminCommand, AdminReply, Force, StartAt, TopicOp};
 use base::{Rng, SubscriptionName, TopicName};
+use context::BrokerOptions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, BacklogQuotaType, PublishRate, TenantInfo};

@@ -2,7 +2,7 @@
 
 use super::shares::{acme, two_tenants};
 use crate::fixture::{TOPIC, TestBroker};
-use crate::io::{BrokerInput, RegionEvent};
+use api::io::{BrokerInput, RegionEvent};
 use base::{NodeId, RegionName};
 use serde_json::{Value, json};
 use std::time::Duration;

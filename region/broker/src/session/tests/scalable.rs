@@ -1,13 +1,13 @@
 //! The v5 client's lookup sessions on ordinary and partitioned topics.
 
 use super::shares::{OTHER, acme, two_tenants};
-use crate::BrokerOptions;
 use crate::fixture::{TOPIC, TestBroker, options};
-use crate::io::{BrokerInput, ClientInput, ConnId};
-use crate::outbox::WINDOW_BYTES;
-use crate::session::HANDLES_MAX;
 use crate::session::layouts::{LayoutSessions, TENANT_SESSIONS_MAX, UPDATE_DELAY};
+use api::client::HANDLES_MAX;
+use api::io::{BrokerInput, ClientInput, ConnId};
 use base::TopicName;
+use context::BrokerOptions;
+use context::outbox::WINDOW_BYTES;
 use meta_api::Write;
 use serde_json::json;
 use std::collections::BTreeMap;

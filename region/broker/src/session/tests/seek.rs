@@ -1,8 +1,8 @@
 //! SEEK, GET_LAST_MESSAGE_ID and CONSUMER_STATS.
 
-use crate::admin_command::{AdminReply, TopicOp};
 use crate::fixture::clients::earliest;
 use crate::fixture::{TestBroker, options};
+use api::admin_command::{AdminReply, TopicOp};
 use std::time::Duration;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_subscribe::SubType;

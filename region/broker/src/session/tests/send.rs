@@ -1,7 +1,7 @@
 //! SEND and CLOSE_PRODUCER: receipts, their order, errors.
 
-use crate::admin_command::{Force, TopicOp};
 use crate::fixture::{TestBroker, options};
+use api::admin_command::{Force, TopicOp};
 use bytes::Bytes;
 use std::time::Duration;
 use tenancy::Policies;

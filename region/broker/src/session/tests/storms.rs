@@ -1,13 +1,13 @@
 //! Tests of request storms from one tenant on a shared node.
 
 use super::shares::{OTHER, acme, two_tenants};
-use crate::admin_command::{AdminCommand, Force, TopicOp};
 use crate::fixture::clients::earliest;
 use crate::fixture::{TOPIC, TestBroker};
-use crate::io::{ConnId, Outgoing};
-use crate::outbox::{Outbox, Protocol, TENANT_UNSENT_BYTES_MAX, WINDOW_BYTES};
-use crate::scheduling::SchedulingClass;
-use crate::tenant_memory::GRAIN_BYTES;
+use api::admin_command::{AdminCommand, Force, TopicOp};
+use api::io::{ConnId, Outgoing};
+use context::outbox::{Outbox, Protocol, TENANT_UNSENT_BYTES_MAX, WINDOW_BYTES};
+use context::scheduling::SchedulingClass;
+use context::tenant_memory::GRAIN_BYTES;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tenancy::{AutoTopicCreation, keys};

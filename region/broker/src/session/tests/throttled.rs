@@ -1,10 +1,10 @@
 //! A producer whose quota is used up.
 
 use super::shares::acme;
-use crate::admin_command::TopicOp;
 use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};
 use crate::session::throttle_queue::{CONN_BYTES_MAX, TENANT_BYTES_MAX};
+use api::admin_command::TopicOp;
 use std::time::Duration;
 use tenancy::{Policies, PublishRate};
 use wire::pulsar::base_command::Command;

@@ -176,10 +176,10 @@ fn a_blocked_client_gets_the_difference_when_it_reads_again() {
     let mut fixture = setup();
     fixture.send_command(1, watch(7, ".*"));
     fixture.take_commands(1);
-    let bytes = crate::outbox::WINDOW_BYTES;
+    let bytes = context::outbox::WINDOW_BYTES;
     fixture.stuck.insert(1);
-    let conn = crate::io::ConnId(1);
-    fixture.broker.out.send(conn, crate::io::Outgoing::One(vec![0; usize::try_from(bytes).unwrap()].into()));
+    let conn = api::io::ConnId(1);
+    fixture.broker.out.send(conn, api::io::Outgoing::One(vec![0; usize::try_from(bytes).unwrap()].into()));
     fixture.broker.take_effects();
     make(&mut fixture, &["c", "d"]);
     delete(&mut fixture, "a");
@@ -187,7 +187,7 @@ fn a_blocked_client_gets_the_difference_when_it_reads_again() {
     fixture.advance(ROUND_INTERVAL * 2);
     assert!(fixture.lines(1).is_empty());
     fixture.stuck.remove(&1);
-    fixture.handle(crate::io::BrokerInput::Client(crate::io::ClientInput::Written { conn, bytes }));
+    fixture.handle(api::io::BrokerInput::Client(api::io::ClientInput::Written { conn, bytes }));
     fixture.advance(ROUND_INTERVAL);
     assert_eq!(fixture.lines(1), ["topics 7 +c -a"]);
 }

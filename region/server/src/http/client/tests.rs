@@ -1,7 +1,7 @@
 //! HTTP clients that disconnect.
 
 use super::*;
-use broker::event::{ClientEvent, LookupResult};
+use api::event::{ClientEvent, LookupResult};
 use bytes::BytesMut;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};

@@ -1,0 +1,459 @@
+//! Admin commands for a topic or the whole broker, and their replies.
+//!
+//! Used by the admin REST API and the CLI; independent of HTTP. The caller has already authorized the command.
+
+use crate::insight::{DispatchStatus, MessageTrace};
+use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
+use crate::stats::{BacklogAgeScope, BalanceCounts, InternalStats, TopicMetrics, TopicStats};
+use base::{NamespaceName, OwnerId, Position, RegionName, SubscriptionName, TenantName, TopicName};
+use bytes::Bytes;
+use parity::{AckCheckRequest, AckCheckResponse, DigestPage, DigestRequest, TopicLink};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use tenancy::{BundleRange, Directory};
+use wire::stored::StoredHead;
+
+/// An operator's command.
+#[derive(Clone, Debug)]
+pub enum AdminCommand {
+    Topic {
+        topic: TopicName,
+        op: TopicOp,
+    },
+    /// Closes every loaded topic of the namespace; clients reconnect.
+    UnloadNamespace {
+        namespace: NamespaceName,
+    },
+    /// The namespace's topics are about to be deleted: stops clients and other regions from opening them.
+    BeginNamespaceDeletion {
+        namespace: NamespaceName,
+    },
+    /// Ensures that the topic has an owner; replies once the view shows it.
+    FindOwner {
+        topic: TopicName,
+    },
+    /// Releases one bundle and closes its topics. The next lookup assigns a new owner.
+    UnloadBundle {
+        namespace: NamespaceName,
+        bundle: BundleRange,
+    },
+    /// Splits a bundle, in this region only. With several nodes, the bundle's topics are closed first.
+    SplitBundle {
+        namespace: NamespaceName,
+        bundle: BundleRange,
+        strategy: SplitStrategy,
+        /// Assign the parts to different nodes if possible. Topics are closed even if not.
+        unload: bool,
+    },
+    /// Stores a message and reads it back.
+    CheckHealth,
+    /// Checks the backlog quotas of the next page of loaded topics.
+    CheckBacklogs {
+        after: Option<OwnerId>,
+    },
+    /// Hands off all bundles, at this rate or all at once, then exits. Replies when the handoff starts.
+    Stop {
+        bundles_per_s: Option<std::num::NonZeroU32>,
+    },
+    /// Fetches a token issuer's keys; replies when the fetch succeeds or fails.
+    FetchKeys {
+        issuer: String,
+    },
+    /// Checks a schema against the topic's versions and, unless it is a dry run, registers it.
+    RegisterSchema {
+        topic: TopicName,
+        schema: Box<wire::pulsar::Schema>,
+        is_dry_run: bool,
+    },
+    /// Stats of the next page of loaded topics. Pages are small to avoid stalling the node.
+    LoadedTopics {
+        after: Option<OwnerId>,
+    },
+    /// Like `LoadedTopics`, but only the raw metrics.
+    TopicMetrics {
+        after: Option<OwnerId>,
+    },
+    /// Replication lag of the next page of loaded topics.
+    Lags {
+        after: Option<OwnerId>,
+    },
+    /// Replication lag of all topics; starts loading those that are not loaded.
+    Survey {
+        from: Option<SurveyCursor>,
+        scope: LagScope,
+    },
+}
+
+/// Where a survey continues.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SurveyCursor {
+    pub namespace: NamespaceName,
+    pub after: Option<TopicName>,
+}
+
+/// The topics whose replication lag is reported.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LagScope {
+    Region,
+    Tenant(TenantName),
+    Namespace(NamespaceName),
+    /// Includes its partitions.
+    Topic(TopicName),
+}
+
+/// Where a bundle is split.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SplitStrategy {
+    /// In the middle of its range.
+    Range,
+    /// So that both parts have the same number of topics.
+    TopicCount,
+    /// At these hashes, in ascending order.
+    At(Vec<u32>),
+}
+
+/// An operation on one topic. Also forwarded between the nodes of a region.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TopicOp {
+    /// Creates the topic when it is missing.
+    Create {
+        properties: BTreeMap<String, String>,
+    },
+    /// Deletes it with its subscriptions; without `Force::Yes` refused while producers or consumers are connected.
+    Delete {
+        force: Force,
+    },
+    Unload,
+    Stats,
+    /// Stats including backlog timestamps, which may require reads.
+    DatedStats(BacklogAgeScope),
+    InternalStats,
+    Subscriptions,
+    CreateSubscription {
+        name: SubscriptionName,
+        start: StartAt,
+        properties: BTreeMap<String, String>,
+    },
+    DeleteSubscription {
+        name: SubscriptionName,
+        force: Force,
+    },
+    SkipAll {
+        name: SubscriptionName,
+    },
+    /// Skips the next `entries` entries that are not acknowledged.
+    Skip {
+        name: SubscriptionName,
+        entries: u64,
+    },
+    /// Acknowledges what was published more than `older_than_s` ago; all subscriptions when `name` is `None`.
+    Expire {
+        name: Option<SubscriptionName>,
+        older_than_s: u64,
+    },
+    Reset {
+        name: SubscriptionName,
+        to: StartAt,
+    },
+    /// Replaces the subscription's properties.
+    SetSubscriptionProperties {
+        name: SubscriptionName,
+        properties: BTreeMap<String, String>,
+    },
+    /// Enables or disables replication of the subscription's acknowledgements.
+    SetReplicated {
+        name: SubscriptionName,
+        on: bool,
+    },
+    /// The `nth` (from 1) entry that is not acknowledged.
+    Peek {
+        name: SubscriptionName,
+        nth: u64,
+    },
+    /// One entry by its position.
+    Entry {
+        position: Position,
+    },
+    /// The first entry published at or after this time (Unix milliseconds).
+    FirstAt {
+        publish_time_ms: u64,
+    },
+    LastMessageId,
+    Log(LogOp),
+    /// Digests of a range of the log.
+    Digest(Box<DigestRequest>),
+    /// The acknowledgements of replicated subscriptions, or their comparison with another region's.
+    Acked(Box<AckCheckRequest>),
+    /// The outstanding work that blocks a switchover from this region.
+    Drain,
+    /// The last entry received from each other region.
+    Heard,
+    /// Rejects all further messages; replies with the last position.
+    Terminate,
+    /// Hides messages superseded by a later one with the same key from `read_compacted` consumers.
+    Compact,
+    /// Status of the last compaction.
+    Compaction,
+}
+
+/// Whether an operation overrides its preconditions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Force {
+    No,
+    Yes,
+}
+
+/// Where a subscription starts or is moved to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum StartAt {
+    Earliest,
+    Latest,
+    /// This entry is the next one read.
+    Position(Position),
+    /// The entry after this one is the next one read.
+    After(Position),
+    /// The first entry published at or after this time, Unix milliseconds.
+    Time(u64),
+}
+
+/// The reply to an [`AdminCommand`]. Only the variants that are sent between nodes can be serialized.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum AdminReply {
+    Done,
+    Stats(Box<TopicStats>),
+    Internal(Box<InternalStats>),
+    Names(Vec<String>),
+    Shape(Box<LogLayout>),
+    Analysis(Box<BacklogAnalysis>),
+    /// Bytes.
+    Size(u64),
+    #[serde(skip)]
+    Entry(Box<LocatedEntry>),
+    MessageId(MessageIdView),
+    /// `last`: if set, the next page starts after this slot.
+    #[serde(skip)]
+    Topics {
+        list: Vec<(TopicName, TopicStats)>,
+        last: Option<OwnerId>,
+    },
+    /// `last`: as in `Topics`.
+    #[serde(skip)]
+    TopicMetrics {
+        list: Vec<TopicMetrics>,
+        last: Option<OwnerId>,
+    },
+    /// `last`: as in `Topics`.
+    #[serde(skip)]
+    Lags {
+        list: Vec<(TopicName, Vec<TopicLink>)>,
+        last: Option<OwnerId>,
+    },
+    /// `next`: if set, the next page starts here.
+    #[serde(skip)]
+    Survey {
+        list: Vec<(TopicName, Result<Vec<TopicLink>, parity::Uncounted>)>,
+        next: Option<SurveyCursor>,
+    },
+    /// `last`: as in `Topics`.
+    #[serde(skip)]
+    Checked {
+        last: Option<OwnerId>,
+    },
+    #[serde(skip)]
+    Schema {
+        verdict: crate::admin_command::SchemaVerdict,
+        warning: Option<String>,
+    },
+    Digest(Box<DigestPage>),
+    Acked(Box<AckCheckResponse>),
+    Drain(Box<TopicDrain>),
+    Heard(Vec<OriginWatermark>),
+    Failed(AdminFailure),
+    Compaction(CompactionStatus),
+    Dispatching(Box<DispatchStatus>),
+    Journey(Box<MessageTrace>),
+}
+
+/// Status of a topic's last compaction.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CompactionStatus {
+    #[default]
+    NotRun,
+    Running,
+    Done,
+    Failed {
+        reason: String,
+    },
+}
+
+/// A topic's outstanding work with clients and other regions.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TopicDrain {
+    pub producers: u64,
+    /// Messages whose receipt has not been sent.
+    pub publishing: u64,
+    /// Delivered for replicated subscriptions and not acknowledged.
+    pub unacked: u64,
+    /// Messages and bytes that other regions lack.
+    pub behind: BTreeMap<RegionName, (u64, u64)>,
+    /// Subscriptions whose acknowledgements another region lacks.
+    pub untold: u64,
+    /// Regions that must not become primary because of this topic, with the reason and the remedy.
+    pub blockers: BTreeMap<RegionName, String>,
+}
+
+/// The last entry received from another region.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OriginWatermark {
+    pub from: RegionName,
+    /// Its position in the origin region.
+    pub up_to: Position,
+    /// When it was stored here, Unix milliseconds, if that is known.
+    pub stored_ms: Option<u64>,
+}
+
+/// One entry as an operator sees it.
+#[derive(Clone, Debug)]
+pub struct LocatedEntry {
+    pub position: Position,
+    pub head: StoredHead,
+    pub body: Bytes,
+}
+
+/// A message id; `batch_index` −1 when the entry is no batch, `partition` −1 when the topic is no partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageIdView {
+    pub position: Position,
+    pub partition: i32,
+    pub batch_index: i32,
+}
+
+/// Broker-wide stats.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct BrokerStats {
+    pub connections: u64,
+    pub topics: u64,
+    pub cache_bytes: u64,
+    pub pending_publish_bytes: u64,
+    /// Entries made durable since startup.
+    pub publishes_total: u64,
+    /// Total publish latency of those entries, in microseconds.
+    pub publish_latency_us_total: u64,
+    pub cache: CacheStats,
+    /// Under-replicated entries and their repair.
+    pub audit: cluster::AuditStats,
+    pub primaries: PrimaryStats,
+    pub balance: BalanceCounts,
+}
+
+/// Stats of namespaces with a primary region, and of redirected clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PrimaryStats {
+    /// Namespaces whose primary is this region.
+    pub here: u64,
+    /// Namespaces whose primary is another region.
+    pub elsewhere: u64,
+    /// Namespaces in a switchover.
+    pub switching: u64,
+    /// Lookups waiting for a switchover to finish.
+    pub waiting_lookups: u64,
+    /// Lookups redirected to another region.
+    pub redirected_total: u64,
+    /// Consumers redirected to another region.
+    pub redirected_consumers_total: u64,
+}
+
+/// How the caches of all topics served reads; rates per second, throughput in bytes per second.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct CacheStats {
+    pub hits_rate: f64,
+    pub hits_throughput: f64,
+    pub misses_rate: f64,
+    pub misses_throughput: f64,
+    /// Entries evicted during about the last minute.
+    pub evictions: f64,
+}
+
+/// Why a command failed, with a message for the operator.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdminFailure {
+    pub kind: FailureKind,
+    pub reason: String,
+}
+
+/// The class of a failure; the HTTP side gives it a status code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FailureKind {
+    NotFound,
+    AlreadyExists,
+    /// A precondition failed, for example because consumers are connected.
+    Precondition,
+    /// Not possible for this kind of topic.
+    NotAllowed,
+    /// Over a limit.
+    TooMany,
+    /// Try again.
+    Unavailable,
+    /// Nothing was done: another node owns the topic as of this metadata revision.
+    Moved {
+        revision: u64,
+    },
+    Internal,
+}
+
+impl AdminFailure {
+    pub fn new(kind: FailureKind, reason: impl Into<String>) -> Self {
+        Self { kind, reason: reason.into() }
+    }
+
+    /// Rejects an unforced deletion because another region would never receive these messages.
+    pub fn not_replicated(topic: &TopicName, region: &str, messages: u64) -> Self {
+        let reason = format!(
+            "Delete forbidden: region {region} lacks {messages} messages of topic {topic}; wait for it, take it out of the \
+             replication clusters, or use force"
+        );
+        Self::new(FailureKind::Precondition, reason)
+    }
+}
+
+/// The result of a check.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SchemaVerdict {
+    /// The topic has the schema as this version.
+    Registered(u64),
+    /// It is compatible with the versions in force.
+    Compatible,
+    /// Its definition is not valid.
+    Invalid(String),
+    /// The strategy refuses it.
+    Incompatible(String),
+}
+
+impl LagScope {
+    /// Whether the scope includes topics of this namespace.
+    pub fn covers_namespace(&self, namespace: &NamespaceName) -> bool {
+        match self {
+            Self::Region => true,
+            Self::Tenant(tenant) => namespace.tenant() == tenant,
+            Self::Namespace(own) => own == namespace,
+            Self::Topic(topic) => topic.namespace() == namespace,
+        }
+    }
+
+    pub fn covers(&self, topic: &TopicName) -> bool {
+        match self {
+            Self::Topic(name) => topic == name || topic.partitioned() == *name,
+            _ => self.covers_namespace(topic.namespace()),
+        }
+    }
+
+    pub fn first_namespace<'a>(&'a self, directory: &'a Directory) -> Option<&'a NamespaceName> {
+        match self {
+            Self::Region => directory.namespace_after(None),
+            Self::Tenant(tenant) => directory.namespaces_of(tenant).next().map(|(name, _)| name),
+            Self::Namespace(namespace) => Some(namespace),
+            Self::Topic(topic) => Some(topic.namespace()),
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Identities and settings of producers and consumers.
+
+use crate::event::{ClientEvent, ErrorCode};
+use crate::io::ConnId;
+use std::collections::BTreeMap;
+
+/// How the consumers of a subscription share its messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SubType {
+    /// A single consumer.
+    Exclusive,
+    /// Each message goes to one of the consumers.
+    Shared,
+    /// One active consumer gets everything; the others are standbys.
+    Failover,
+    /// Each key goes to one of the consumers.
+    KeyShared,
+}
+
+impl SubType {
+    /// Pulsar's name for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Exclusive => "Exclusive",
+            Self::Shared => "Shared",
+            Self::Failover => "Failover",
+            Self::KeyShared => "Key_Shared",
+        }
+    }
+}
+
+/// Identifies a consumer: its connection and the id that the client chose on it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ConsumerKey {
+    pub conn: ConnId,
+    pub consumer_id: u64,
+}
+
+/// A consumer's subscribe parameters.
+#[derive(Clone, Debug)]
+pub struct ConsumerSpec {
+    pub key: ConsumerKey,
+    pub name: String,
+    /// Request id of the Subscribe command.
+    pub request_id: u64,
+    pub sub_type: SubType,
+    /// 0 is served first.
+    pub priority_level: i32,
+    /// Distance from the topic to the consumer's name on the Failover hash ring (`elect`).
+    pub distance: u32,
+    /// Only used for Key_Shared, where `None` means [`KeySharedSpec::default`].
+    pub key_shared: Option<KeySharedSpec>,
+    /// The client's consumer epoch, echoed in its messages.
+    pub epoch: Option<u64>,
+    /// Read only the newest message per key, as far as the topic is compacted.
+    pub read_compacted: bool,
+    /// The consumer reads for a super user's backup: tenant limits and billing do not apply.
+    pub is_backup: bool,
+    pub metadata: BTreeMap<String, String>,
+    /// `ip:port` of the peer.
+    pub address: String,
+    pub client_version: String,
+    /// Unix milliseconds.
+    pub connected_since_ms: u64,
+}
+
+impl ConsumerSpec {
+    /// The event that rejects this consumer.
+    pub fn rejection(&self, code: ErrorCode, text: &str) -> ClientEvent {
+        let (request_id, consumer_id) = (self.request_id, self.key.consumer_id);
+        ClientEvent::ConsumerRejected { request_id, consumer_id, code, text: text.to_owned() }
+    }
+}
+
+/// A Key_Shared consumer's policy.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct KeySharedSpec {
+    pub mode: KeySharedMode,
+    pub order: KeyOrder,
+}
+
+/// How hash slots are assigned to consumers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum KeySharedMode {
+    /// The broker splits the slots among the consumers.
+    #[default]
+    AutoSplit,
+    /// The consumer names its slots, as inclusive `(start, end)` of 0–65535, exactly as the client sent them.
+    Sticky(Vec<(i32, i32)>),
+}
+
+/// Whether a key stays in order when its consumer changes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum KeyOrder {
+    /// A key's next message waits until the former owner has acknowledged or released the earlier ones.
+    #[default]
+    Strict,
+    /// `allowOutOfOrderDelivery`.
+    Relaxed,
+}
+
+/// Whether the subscription outlives its consumers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Durability {
+    Durable,
+    NonDurable,
+}
+
+/// One producer of one connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ProducerKey {
+    pub conn: ConnId,
+    pub producer_id: u64,
+}
+
+/// Producers and consumers that one connection may have.
+pub const HANDLES_MAX: usize = 10_000;

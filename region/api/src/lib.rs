@@ -1,0 +1,16 @@
+//! Requests, events, errors and stats types: all that a protocol may know of the broker.
+
+pub mod admin_command;
+pub mod budget;
+pub mod client;
+pub mod compression;
+pub mod event;
+pub mod insight;
+pub mod io;
+pub mod log_command;
+pub mod message_size;
+pub mod properties;
+pub mod request;
+pub mod spans;
+pub mod stats;
+pub mod usage;

@@ -1,0 +1,178 @@
+//! Admin operations on persistent topics, and their replies.
+
+use crate::admin_command::StartAt;
+use base::{LedgerId, Position, SubscriptionName};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Limits on the number and total size of a topic's properties.
+const PROPERTIES_MAX: usize = 1024;
+const PROPERTIES_BYTES_MAX: usize = 64 << 10;
+
+/// An operation on one persistent topic.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LogOp {
+    /// Its ledgers and cursors.
+    Shape,
+    /// Like `Shape`, with all acknowledgements.
+    WholeShape,
+    /// Like `Shape`, with one page of acknowledgements starting at this position.
+    ShapePage(Position),
+    /// The stored bytes from this position on.
+    BytesFrom(StartAt),
+    /// The `nth` (from 1) entry from one end, or the one at the other end when there are fewer.
+    Examine {
+        from: LogEnd,
+        nth: u64,
+    },
+    /// The entry that holds the message with this index.
+    FindIndex(u64),
+    /// Counts one range of a subscription's backlog.
+    Analyze {
+        name: SubscriptionName,
+        from: StartAt,
+        entries_max: u64,
+    },
+    /// Expires (acknowledges) everything before a position.
+    ExpireBefore {
+        name: SubscriptionName,
+        place: StartAt,
+    },
+    /// Moves a subscription past the first `passed` messages of an entry.
+    ResetInBatch {
+        name: SubscriptionName,
+        position: Position,
+        passed: u32,
+    },
+    /// Deletes the ledgers that neither a cursor nor retention needs.
+    Trim,
+    /// Deletes every message.
+    Truncate,
+    ChangeProperties(PropertyChange),
+    /// What a subscription's dispatcher waits for.
+    Dispatching(SubscriptionName),
+    /// Traces the message with this client-visible id and batch index.
+    Follow {
+        id: Position,
+        index: Option<u32>,
+    },
+}
+
+/// One end of a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LogEnd {
+    Earliest,
+    Latest,
+}
+
+/// A change to a topic's user-defined properties.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PropertyChange {
+    Add(BTreeMap<String, String>),
+    Remove(String),
+}
+
+/// The ledgers of a log, oldest first, and its durable cursors.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogLayout {
+    pub created_ms: u64,
+    pub properties: BTreeMap<String, String>,
+    pub terminated: Option<Position>,
+    /// The last trimmed entry; not reported by nodes of earlier versions.
+    #[serde(default)]
+    pub trimmed: Option<Position>,
+    pub ledgers: Vec<LedgerLayout>,
+    pub cursor_ledger: Option<LedgerId>,
+    pub cursors: BTreeMap<String, CursorLayout>,
+    /// Where the next page of acknowledgements starts, if there is one.
+    #[serde(default)]
+    pub next_page: Option<Position>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LedgerLayout {
+    pub id: LedgerId,
+    pub entries: u64,
+    pub bytes: u64,
+    /// `None` while it is written.
+    pub closed_ms: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CursorLayout {
+    pub mark_delete: Position,
+    /// Entries.
+    pub backlog: u64,
+    /// The first ranges that are acknowledged beyond the mark-delete: ledger, first and last entry.
+    pub acked: Vec<(LedgerId, i64, i64)>,
+    /// Only with all acknowledgements: partly acknowledged batches, with a bit per unacknowledged message.
+    #[serde(default)]
+    pub batches: Vec<(Position, Vec<i64>)>,
+}
+
+/// Counts for one range of a backlog.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BacklogAnalysis {
+    /// What the subscription's filter lets through.
+    pub accepted: EntryCounts,
+    pub rejected: EntryCounts,
+    pub markers: u64,
+    pub first: Option<Position>,
+    pub last: Option<Position>,
+    /// Where the next range begins; `None` at the end of the log.
+    pub next: Option<Position>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntryCounts {
+    pub entries: u64,
+    pub messages: u64,
+}
+
+impl PropertyChange {
+    /// The properties after this change.
+    ///
+    /// # Errors
+    /// A message that names the exceeded limit.
+    pub fn applied_to(&self, mut properties: BTreeMap<String, String>) -> Result<BTreeMap<String, String>, String> {
+        match self {
+            Self::Remove(key) => drop(properties.remove(key)),
+            Self::Add(more) => {
+                properties.extend(more.clone());
+                let bytes: usize = properties.iter().map(|(key, value)| key.len() + value.len()).sum();
+                if properties.len() > PROPERTIES_MAX || bytes > PROPERTIES_BYTES_MAX {
+                    return Err(format!(
+                        "the properties of a topic are limited to {PROPERTIES_MAX} and {PROPERTIES_BYTES_MAX} bytes \
+                         together: remove some"
+                    ));
+                }
+            }
+        }
+        Ok(properties)
+    }
+}
+
+impl BacklogAnalysis {
+    /// Merges this range with the following one.
+    pub fn followed_by(self, later: Self) -> Self {
+        Self {
+            accepted: self.accepted.plus(later.accepted),
+            rejected: self.rejected.plus(later.rejected),
+            markers: self.markers + later.markers,
+            first: self.first.or(later.first),
+            last: later.last.or(self.last),
+            next: later.next,
+        }
+    }
+
+    /// All but markers.
+    pub fn total(&self) -> EntryCounts {
+        self.accepted.plus(self.rejected)
+    }
+}
+
+impl EntryCounts {
+    pub fn plus(self, other: Self) -> Self {
+        Self { entries: self.entries + other.entries, messages: self.messages + other.messages }
+    }
+}

@@ -1,0 +1,84 @@
+//! The `maxMessageSize` limit on the content of a message.
+//!
+//! Content is counted as it is stored: compressed if the producer compressed it, without metadata. The messages of a batch count
+//! individually; if the broker cannot see them (compression, end-to-end encryption), their average counts.
+
+use crate::event::{BrokerError, ErrorCode};
+use bytes::Bytes;
+use wire::payload::{BatchView, PayloadHints, PayloadView};
+
+/// The authentication tag that end-to-end encryption (AES-GCM) appends to the content.
+const ENCRYPTION_TAG_BYTES: usize = 16;
+/// What a batch may spend on the metadata of each message that the broker cannot see.
+const BATCHED_METADATA_BYTES: usize = 256;
+
+/// Refuses an entry with a message whose content exceeds `limit`.
+pub fn check(body: &Bytes, hints: &PayloadHints, limit: u32) -> Result<(), BrokerError> {
+    if body.len() <= limit as usize {
+        return Ok(());
+    }
+    let payload = PayloadView::parse(body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?.payload;
+    let largest = largest_content(payload, hints);
+    if largest <= limit as usize {
+        return Ok(());
+    }
+    let text = format!(
+        "message of {largest} bytes exceeds the maximum message size: maxMessageSize of the broker, the tenant or the topic is \
+         {limit}; send smaller messages or raise it"
+    );
+    Err((ErrorCode::NotAllowed, text))
+}
+
+fn largest_content(payload: Bytes, hints: &PayloadHints) -> usize {
+    let tag = if hints.has_encryption_keys { ENCRYPTION_TAG_BYTES } else { 0 };
+    let bytes = payload.len().saturating_sub(tag);
+    if !hints.is_batch {
+        return bytes;
+    }
+    if hints.has_encryption_keys || hints.compression != 0 {
+        return (bytes / hints.num_messages.max(1) as usize).saturating_sub(BATCHED_METADATA_BYTES);
+    }
+    let sizes =
+        BatchView::new(payload, hints.num_messages).map(|message| message.map_or(bytes, |one| one.payload.len()));
+    sizes.max().unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use wire::payload::{BatchBuilder, build_body};
+    use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
+
+    fn passes(metadata: &MessageMetadata, payload: &[u8]) -> bool {
+        let body = build_body(metadata, payload);
+        check(&body, &PayloadHints::scan(&body).unwrap(), 1_000).is_ok()
+    }
+
+    fn batch(sizes: &[usize]) -> (MessageMetadata, Bytes) {
+        let mut batch = BatchBuilder::default();
+        sizes.iter().for_each(|size| batch.push(SingleMessageMetadata::default(), &vec![7; *size]));
+        let num_messages_in_batch = i32::try_from(sizes.len()).ok();
+        (MessageMetadata { num_messages_in_batch, ..MessageMetadata::default() }, batch.finish())
+    }
+
+    #[test]
+    fn the_content_counts_to_the_byte_and_metadata_does_not() {
+        let properties = vec![KeyValue { key: "k".to_owned(), value: "v".repeat(5_000) }];
+        let metadata = MessageMetadata { properties, ..MessageMetadata::default() };
+        assert_eq!([1_000, 1_001, 10_000].map(|size| passes(&metadata, &vec![7; size])), [true, false, false]);
+    }
+
+    #[test]
+    fn each_message_of_a_batch_counts_by_itself() {
+        for (sizes, fits) in [(&[1_000; 5][..], true), (&[1_001, 0, 0, 0, 0], false), (&[10_000], false)] {
+            let (metadata, payload) = batch(sizes);
+            assert_eq!(passes(&metadata, &payload), fits, "{sizes:?}");
+        }
+    }
+
+    #[test]
+    fn a_compressed_batch_counts_by_its_average() {
+        let metadata = MessageMetadata { compression: Some(1), ..batch(&[0; 2]).0 };
+        assert_eq!([2_000, 10_000].map(|size| passes(&metadata, &vec![7; size])), [true, false]);
+    }
+}

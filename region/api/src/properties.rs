@@ -1,0 +1,30 @@
+//! Subscription properties that the broker manages itself.
+
+use std::collections::BTreeMap;
+
+/// Cursor property: whether the subscription is replicated, as in Pulsar.
+pub const REPLICATED: &str = "pulsar.replicated.subscription";
+
+/// Cursor property: the current seek epoch and where it starts.
+pub const EPOCH_START: &str = "meridian.replicated.since";
+
+/// The regions that have not yet confirmed a subscription that was created here, separated by commas.
+pub const UNCONFIRMED: &str = "meridian.replicated.unconfirmed";
+
+/// Whether the broker manages this subscription property, as opposed to a user property.
+pub fn is_own_property(name: &str) -> bool {
+    name == REPLICATED || is_internal_property(name)
+}
+
+/// Whether this is a broker property that no client or operator may set.
+pub fn is_internal_property(name: &str) -> bool {
+    name == EPOCH_START || name == UNCONFIRMED || name == FOLLOWS_CLAIM
+}
+
+/// Marks the properties of a new subscription as replicated.
+pub fn mark_replicated(properties: &mut BTreeMap<String, String>) {
+    properties.insert(REPLICATED.to_owned(), "1".to_owned());
+}
+
+/// Cursor property of a subscription that follows the topic's claim because of a seek, whatever its type.
+pub const FOLLOWS_CLAIM: &str = "meridian.ids.claimed";

@@ -1,0 +1,235 @@
+//! Protocol-independent client requests.
+//!
+//! The Pulsar session decodes commands into these; other protocols submit them as `ClientInput::Request`. Permissions, quotas,
+//! limits and ownership are checked on requests, so they apply to every protocol.
+//!
+//! The client chooses the ids: `request_id` is echoed in the response; `producer_id` and `consumer_id` name its handles.
+//!
+//! **Out of scope**  The responses ([`crate::event`]).
+
+use crate::admin_command::{Force, StartAt};
+use crate::client::{Durability, KeySharedSpec, SubType};
+use base::{Domain, NamespaceName, Position};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::fmt;
+use wire::pulsar::Schema;
+
+/// A request from a client.
+#[derive(Debug)]
+pub enum ClientRequest {
+    /// Presents credentials; must be the first request.
+    Authenticate(Box<Credentials>),
+    /// Keep-alive response.
+    Pong,
+    /// Gets a topic's partition count. `create`: create a missing topic if the namespace allows it.
+    GetPartitions {
+        request_id: u64,
+        topic: String,
+        create: bool,
+    },
+    /// Finds the node that owns a topic.
+    Lookup {
+        request_id: u64,
+        topic: String,
+    },
+    ListTopics(Box<ListTopicsRequest>),
+    CreateProducer(Box<CreateProducer>),
+    Publish(PublishRequest),
+    CloseProducer {
+        request_id: u64,
+        producer_id: u64,
+    },
+    Subscribe(Box<SubscribeRequest>),
+    /// Grants permits for this many more messages.
+    Flow {
+        consumer_id: u64,
+        messages: u32,
+    },
+    Ack(AckRequest),
+    /// Acknowledges without a consumer, for clients that read and acknowledge in separate requests.
+    AckSubscription(Box<AckSubscriptionRequest>),
+    Redeliver(RedeliverRequest),
+    OrderedNack(OrderedNackRequest),
+    Seek(SeekRequest),
+    CloseConsumer {
+        request_id: u64,
+        consumer_id: u64,
+    },
+    /// Deletes the subscription and closes its consumer.
+    Unsubscribe {
+        request_id: u64,
+        consumer_id: u64,
+        force: Force,
+    },
+}
+
+/// A client's credentials.
+#[derive(Clone, Default)]
+pub struct Credentials {
+    /// `token`, `basic`, `tls` …; empty when none are given.
+    pub method: String,
+    pub data: Bytes,
+    /// The principal on whose behalf a proxy connects.
+    pub original_principal: Option<String>,
+    /// The original principal's authentication method.
+    pub original_method: Option<String>,
+    pub original_data: Option<String>,
+}
+
+impl fmt::Debug for Credentials {
+    /// Omits the secrets.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Credentials").field("method", &self.method).finish_non_exhaustive()
+    }
+}
+
+/// Lists the topics of a namespace that match a pattern.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListTopicsRequest {
+    pub namespace: NamespaceName,
+    pub domain: Domain,
+    /// A regular expression for `tenant/namespace/topic`, without a partition suffix.
+    pub pattern: String,
+}
+
+/// Pulsar's producer access mode.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum AccessMode {
+    #[default]
+    Shared,
+    /// Fails if the topic has another producer.
+    Exclusive,
+    /// Waits until the topic has no other producer.
+    WaitForExclusive,
+    /// Fences the topic's other producers.
+    ExclusiveWithFencing,
+}
+
+/// Creates a producer.
+#[derive(Clone, Debug, Default)]
+pub struct CreateProducer {
+    pub request_id: u64,
+    pub producer_id: u64,
+    pub topic: String,
+    /// `None`: the broker chooses one.
+    pub name: Option<String>,
+    /// The producer's connection attempt; a higher epoch replaces a lower one.
+    pub epoch: u64,
+    pub access: AccessMode,
+    pub topic_epoch: Option<u64>,
+    pub metadata: BTreeMap<String, String>,
+    pub schema: Option<Schema>,
+    /// Created with the topic's first producer.
+    pub initial_subscription: Option<String>,
+    pub encrypted: bool,
+}
+
+/// One message or batch to be stored.
+#[derive(Clone, Debug)]
+pub struct PublishRequest {
+    pub producer_id: u64,
+    pub sequence_id: u64,
+    /// Set for a batch.
+    pub highest_sequence_id: Option<u64>,
+    /// Metadata and payload, in Pulsar's format (`wire::payload::build_body`).
+    pub body: Bytes,
+}
+
+/// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which nodes use between each
+/// other, has no field for this.
+pub const ONLY_EXISTING: &str = "meridian.only-existing";
+
+/// In the metadata of a non-durable Exclusive consumer: it reads for a backup. If its role is a super user, it is exempt from the
+/// tenant's limits and not billed; for any other role the key has no effect.
+pub const BACKUP_READER: &str = "meridian.backup";
+
+/// Creates a consumer.
+#[derive(Clone, Debug)]
+pub struct SubscribeRequest {
+    pub request_id: u64,
+    pub consumer_id: u64,
+    pub topic: String,
+    pub subscription: String,
+    pub sub_type: SubType,
+    pub durability: Durability,
+    pub consumer_name: String,
+    /// 0 is served first.
+    pub priority_level: i32,
+    pub key_shared: Option<KeySharedSpec>,
+    /// The consumer epoch, echoed in every delivery.
+    pub epoch: Option<u64>,
+    pub metadata: BTreeMap<String, String>,
+    /// Where a new subscription starts.
+    pub start: StartAt,
+    /// Properties of a new subscription.
+    pub properties: BTreeMap<String, String>,
+    /// Enables replication of the subscription's acknowledgements. `false` leaves the setting unchanged.
+    pub replicated: bool,
+    pub schema: Option<Schema>,
+    pub read_compacted: bool,
+    /// Whether a missing topic may be created.
+    pub create_topic: bool,
+}
+
+/// A message id in an acknowledgement.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AckedId {
+    pub position: Position,
+    /// Bitset of the batch's unacknowledged messages, 64 per word; empty if none remain.
+    pub ack_set: Vec<i64>,
+}
+
+/// The messages that an acknowledgement covers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AckedIds {
+    Individual(Vec<AckedId>),
+    /// Everything up to and including this id.
+    Cumulative(AckedId),
+}
+
+#[derive(Clone, Debug)]
+pub struct AckRequest {
+    pub consumer_id: u64,
+    /// `None`: the client wants no response.
+    pub request_id: Option<u64>,
+    pub acked: AckedIds,
+}
+
+/// Acknowledges messages of a subscription without a consumer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AckSubscriptionRequest {
+    pub request_id: u64,
+    pub topic: String,
+    pub subscription: String,
+    pub ids: Vec<AckedId>,
+}
+
+/// Requests redelivery of a consumer's entries.
+#[derive(Clone, Debug)]
+pub struct RedeliverRequest {
+    pub consumer_id: u64,
+    /// Empty: all of its unacknowledged entries.
+    pub positions: Vec<Position>,
+    pub epoch: Option<u64>,
+}
+
+/// A Key_Shared consumer failed to process some entries and will request their redelivery later. No later message with their keys
+/// is delivered until they are acknowledged.
+#[derive(Clone, Debug)]
+pub struct OrderedNackRequest {
+    pub consumer_id: u64,
+    pub failed: Vec<Position>,
+    /// Entries that it received but did not start to process.
+    pub returned: Vec<Position>,
+}
+
+/// Moves a subscription's cursor.
+#[derive(Clone, Debug)]
+pub struct SeekRequest {
+    pub request_id: u64,
+    pub consumer_id: u64,
+    pub to: StartAt,
+    /// Bitset of the messages to deliver from the batch at `to`, 64 per word; empty for all.
+    pub ack_set: Vec<i64>,
+}

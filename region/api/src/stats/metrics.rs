@@ -1,0 +1,128 @@
+//! A topic's raw metrics, for pages about all topics. Cheap to collect, because they contain no client details.
+
+use super::{
+    EntryStats, ReplicatorStats, RetryingStats, SubscriptionBacklog, SubscriptionTraffic, TopicStorage, TopicTraffic,
+};
+use crate::stats::drops::DropReason;
+use base::{SubscriptionName, TopicName};
+use managed::LedgerActivity;
+
+/// The per-topic detail of `/metrics`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MetricsOptions {
+    /// If off, every namespace is aggregated.
+    pub topic_level: bool,
+    /// Number of topic and namespace series beyond which the largest namespaces are aggregated; 0 for no limit.
+    pub series_max: usize,
+}
+
+impl Default for MetricsOptions {
+    fn default() -> Self {
+        Self { topic_level: true, series_max: 1_000_000 }
+    }
+}
+
+/// One loaded topic.
+#[derive(Clone, Debug)]
+pub struct TopicMetrics {
+    pub name: TopicName,
+    pub traffic: TopicTraffic,
+    pub storage: TopicStorage,
+    pub entries: EntryStats,
+    pub producers: u64,
+    pub is_publishing_held: bool,
+    pub cache_bytes: u64,
+    pub ledger_work: LedgerActivity,
+    pub subscriptions: Vec<SubscriptionMetrics>,
+    /// By remote region.
+    pub replication: Vec<(String, ReplicatorStats)>,
+    /// Since it was loaded.
+    pub counters: Counters,
+    /// Totals of all topics that its namespace has had on this node, as of their last collection.
+    pub namespace_counters: Counters,
+}
+
+/// One subscription.
+#[derive(Clone, Debug)]
+pub struct SubscriptionMetrics {
+    pub name: SubscriptionName,
+    pub traffic: SubscriptionTraffic,
+    pub backlog: SubscriptionBacklog,
+    pub retrying: RetryingStats,
+    pub drop_rate: f64,
+    /// Each consumer's name and redelivery rate, in messages per second.
+    pub consumers: Vec<(String, f64)>,
+}
+
+/// Monotonic counters.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counters {
+    pub messages_in: u64,
+    pub bytes_in: u64,
+    pub messages_out: u64,
+    pub bytes_out: u64,
+    pub rate_limited: u64,
+    pub link_repairs: u64,
+    /// In the order of [`DropReason::ALL`].
+    pub drops: [u64; DropReason::ALL.len()],
+}
+
+impl TopicMetrics {
+    /// A topic with this traffic and nothing else.
+    pub fn new(name: TopicName, traffic: TopicTraffic) -> Self {
+        let counters = Counters {
+            messages_in: traffic.msg_in_counter,
+            bytes_in: traffic.bytes_in_counter,
+            messages_out: traffic.msg_out_counter,
+            bytes_out: traffic.bytes_out_counter,
+            rate_limited: traffic.publish_rate_limited_times,
+            ..Counters::default()
+        };
+        Self {
+            name,
+            traffic,
+            storage: TopicStorage::default(),
+            entries: EntryStats::default(),
+            producers: 0,
+            is_publishing_held: false,
+            cache_bytes: 0,
+            ledger_work: LedgerActivity::default(),
+            subscriptions: Vec::new(),
+            replication: Vec::new(),
+            counters,
+            namespace_counters: Counters::default(),
+        }
+    }
+
+    pub fn consumers(&self) -> u64 {
+        self.subscriptions.iter().map(|sub| sub.consumers.len() as u64).sum()
+    }
+
+    /// Entries that are not acknowledged, once for each subscription.
+    pub fn backlog(&self) -> u64 {
+        self.subscriptions.iter().map(|sub| sub.backlog.msg_backlog).sum()
+    }
+}
+
+impl SubscriptionMetrics {
+    /// A subscription with this traffic and nothing else.
+    pub fn new(name: SubscriptionName, traffic: SubscriptionTraffic) -> Self {
+        let (backlog, retrying) = Default::default();
+        Self { name, traffic, backlog, retrying, drop_rate: 0.0, consumers: Vec::new() }
+    }
+}
+
+impl Counters {
+    /// Adds the increase from `before` to `now`.
+    pub fn add_growth(&mut self, before: &Self, now: &Self) {
+        self.messages_in += now.messages_in.saturating_sub(before.messages_in);
+        self.bytes_in += now.bytes_in.saturating_sub(before.bytes_in);
+        self.messages_out += now.messages_out.saturating_sub(before.messages_out);
+        self.bytes_out += now.bytes_out.saturating_sub(before.bytes_out);
+        self.rate_limited += now.rate_limited.saturating_sub(before.rate_limited);
+        self.link_repairs += now.link_repairs.saturating_sub(before.link_repairs);
+        for ((sum, before), now) in self.drops.iter_mut().zip(before.drops).zip(now.drops) {
+            *sum += now.saturating_sub(before);
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! Lookups of topics whose primary is another region, or is changing.
+//!
+//! A lookup does not state its purpose. If all subscriptions are replicated, every client is redirected to the primary region.
+//! Otherwise a client that supports topic migration stays for now: its readers and local subscriptions are served here, and its
+//! other producers and consumers are redirected individually (`topics`). During a switchover lookups are parked, because a
+//! rejected client would retry with exponential backoff.
+//!
+//! **Invariants**
+//! - I3  at most [`PARKED_MAX`] lookups wait, each at most [`PARKED_TIME_MAX`]; each gets exactly one response.
+
+use crate::broker::Broker;
+use crate::session::Session;
+use api::event::{ClientEvent, ErrorCode, LookupResult};
+use api::io::ConnId;
+use base::{Mono, NamespaceName, Now, RegionName, TopicName};
+use context::primary::{Routing, pick_address};
+use pulsar_protocol::client_library::ClientLibrary;
+use pulsar_protocol::encoder::MIGRATION_VERSION;
+use std::collections::VecDeque;
+use std::time::Duration;
+
+/// Maximum number of parked lookups.
+const PARKED_MAX: usize = 100_000;
+/// A switchover takes at most 10 s, and the old primary needs a moment more to roll it back.
+const PARKED_TIME_MAX: Duration = Duration::from_secs(12);
+
+/// A lookup that waits until the primary region is known.
+#[derive(Debug)]
+struct ParkedLookup {
+    conn: ConnId,
+    request_id: u64,
+    topic: TopicName,
+    until: Mono,
+}
+
+/// Parked lookups in arrival order.
+#[derive(Debug, Default)]
+pub(crate) struct ParkedLookups(VecDeque<ParkedLookup>);
+
+impl ParkedLookups {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.0.front().map(|first| first.until)
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+}
+
+/// Whether this client's producers and consumers can be redirected to another region.
+fn supports_migration(session: &Session) -> bool {
+    session.protocol_version >= MIGRATION_VERSION
+}
+
+impl Broker {
+    /// Responds to or parks the lookup of a topic that is not served here; false if it needs normal handling.
+    pub(crate) fn redirect_lookup(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &TopicName) -> bool {
+        let namespace = topic.namespace();
+        match self.core.consumer_routing(namespace) {
+            Routing::Local => self.respond_with_registered_url(conn, request_id, namespace),
+            Routing::Remote(home) => {
+                let stays =
+                    self.sessions.get(&conn).is_some_and(supports_migration) && !self.core.replicates_all(topic);
+                if stays {
+                    return false;
+                }
+                let outcome = self.primary_lookup(conn, &home.clone(), namespace);
+                self.primaries.redirected += u64::from(outcome.is_ok());
+                self.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
+                true
+            }
+            Routing::Switchover(..) | Routing::Unconfirmed if self.primaries.parked.len() < PARKED_MAX => {
+                let until = now.mono + PARKED_TIME_MAX; // I3
+                self.primaries.parked.0.push_back(ParkedLookup { conn, request_id, topic: topic.clone(), until });
+                true
+            }
+            routing => {
+                let outcome = Err((ErrorCode::NotReady, routing.reason(namespace, true)));
+                self.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
+                true
+            }
+        }
+    }
+
+    /// A standalone server with an auto-detected hostname tells clients to reuse the address that they connected to. The Go
+    /// client then picks any address of its service URL, even another region's, so it gets the registered URL instead.
+    fn respond_with_registered_url(&mut self, conn: ConnId, request_id: u64, namespace: &NamespaceName) -> bool {
+        let is_go = self
+            .sessions
+            .get(&conn)
+            .is_some_and(|session| ClientLibrary::of(&session.client_version) == ClientLibrary::Go);
+        if !is_go || !self.core.keep_client_address || self.core.primary_record(namespace).is_none() {
+            return false;
+        }
+        let urls = self.core.broker_urls(&self.core.options.region_name, conn);
+        if urls.plain.is_none() && urls.tls.is_none() {
+            return false;
+        }
+        let home = LookupResult { urls, ..self.core.local_lookup_result() };
+        self.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Ok(home) });
+        true
+    }
+
+    fn primary_lookup(
+        &self,
+        conn: ConnId,
+        home: &RegionName,
+        namespace: &NamespaceName,
+    ) -> Result<LookupResult, (ErrorCode, String)> {
+        let urls = self.core.broker_urls(home, conn);
+        let tls = self.sessions.get(&conn).is_some_and(|session| session.info.tls);
+        // A TLS client reads only the TLS URL, and a plaintext client only the other one.
+        let known = if tls { &urls.tls } else { &urls.plain };
+        if known.is_none() {
+            return Err((ErrorCode::NotReady, Routing::Remote(home).reason(namespace, false)));
+        }
+        let data = self.core.directory.cluster(home);
+        let http_url = pick_address(data.and_then(|data| data.service_url.as_ref()), conn);
+        let https_url = pick_address(data.and_then(|data| data.service_url_tls.as_ref()), conn);
+        Ok(LookupResult {
+            is_local: false,
+            keep_address: false,
+            region: Some(Box::new(home.clone())),
+            urls,
+            http_url,
+            https_url,
+        })
+    }
+
+    /// Responds to the parked lookups of a namespace whose primary is known again.
+    pub(crate) fn release_lookups(&mut self, now: Now, namespace: &NamespaceName) {
+        let parked = std::mem::take(&mut self.primaries.parked.0);
+        let (released, rest) = parked.into_iter().partition(|parked| parked.topic.namespace() == namespace);
+        self.primaries.parked.0 = rest;
+        self.retry_lookups(now, released);
+    }
+
+    fn retry_lookups(&mut self, now: Now, released: VecDeque<ParkedLookup>) {
+        for ParkedLookup { conn, request_id, topic, .. } in released {
+            if self.sessions.has(&conn) {
+                self.handle_lookup(now, conn, request_id, &topic.to_string());
+            }
+        }
+    }
+
+    /// Rejects the lookups that have been parked for too long.
+    pub(crate) fn expire_parked(&mut self, now: Now) {
+        while self.primaries.parked.next_deadline().is_some_and(|due| due <= now.mono) {
+            let Some(ParkedLookup { conn, request_id, topic, .. }) = self.primaries.parked.0.pop_front() else {
+                return;
+            };
+            let reason = self.core.consumer_routing(topic.namespace()).reason(topic.namespace(), true);
+            self.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Err((ErrorCode::NotReady, reason)) });
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! Tests of compaction: what consumers read, and the status that the admin API reports.
+
+use crate::fixture::clients::{earliest, named};
+use crate::fixture::{TOPIC, TestBroker, options};
+use api::admin_command::{AdminReply, CompactionStatus, FailureKind, Force, TopicOp};
+use base::SubscriptionName;
+use std::time::Duration;
+use wire::payload::BatchBuilder;
+use wire::pulsar::command_subscribe::SubType;
+use wire::pulsar::{
+    CommandGetLastMessageId, CommandSubscribe, CompressionType, MessageMetadata, SingleMessageMetadata,
+};
+
+fn fixture() -> TestBroker {
+    let mut broker = TestBroker::new(options(), |_| ());
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    broker
+}
+
+/// Sends `key=value`; a tombstone without a value.
+fn put(broker: &mut TestBroker, sequence: u64, pair: &str) {
+    let (key, value) = pair.split_once('=').unwrap();
+    let partition_key = Some(key.to_owned()).filter(|key| !key.is_empty());
+    let null_value = value.is_empty().then_some(true);
+    broker.send(1, sequence, MessageMetadata { partition_key, null_value, ..Default::default() }, value.as_bytes());
+}
+
+fn compact(broker: &mut TestBroker) {
+    let replies = broker.topic_op(TopicOp::Compact);
+    assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
+    broker.advance(Duration::from_secs(1));
+    assert_eq!(status(broker), CompactionStatus::Done);
+}
+
+fn status(broker: &mut TestBroker) -> CompactionStatus {
+    let replies = broker.topic_op(TopicOp::Compaction);
+    let [AdminReply::Compaction(status)] = &replies[..] else { panic!("{replies:?}") };
+    status.clone()
+}
+
+fn read_compacted(conn: u64) -> CommandSubscribe {
+    CommandSubscribe {
+        subscription: format!("newest-{conn}"),
+        read_compacted: Some(true),
+        ..earliest(conn, SubType::Exclusive)
+    }
+}
+
+/// Entry id and text of each message that a new consumer on `conn` gets.
+fn read(broker: &mut TestBroker, conn: u64, command: CommandSubscribe) -> Vec<String> {
+    broker.connect(conn);
+    broker.subscribe(conn, command);
+    broker.flow(conn, 100);
+    let lines = broker.lines(conn).into_iter();
+    lines.filter_map(|line| line.strip_prefix("message 1 at ").map(str::to_owned)).collect()
+}
+
+#[test]
+fn read_compacted_gets_the_latest_value_of_each_key_and_later_messages() {
+    let mut broker = fixture();
+    for (sequence, pair) in (0..).zip(["a=1", "b=1", "a=2", "c=1", "c=", "=x"]) {
+        put(&mut broker, sequence, pair);
+    }
+    assert_eq!(read(&mut broker, 2, read_compacted(2)).len(), 6, "nothing is hidden before the first compaction");
+    compact(&mut broker);
+    put(&mut broker, 6, "b=2");
+    assert_eq!(read(&mut broker, 3, read_compacted(3)), ["1 1", "2 2", "6 2"]);
+    assert_eq!(read(&mut broker, 4, earliest(4, SubType::Exclusive)).len(), 7, "others get everything");
+    compact(&mut broker);
+    assert_eq!(read(&mut broker, 5, read_compacted(5)), ["2 2", "6 2"]);
+    broker.restart();
+    assert_eq!(read(&mut broker, 6, read_compacted(6)), ["2 2", "6 2"]);
+    assert_eq!(status(&mut broker), CompactionStatus::Done);
+}
+
+#[test]
+fn a_batch_is_hidden_message_by_message() {
+    let mut broker = fixture();
+    let mut batch = BatchBuilder::default();
+    for key in ["a", "b", "a"] {
+        let metadata = SingleMessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() };
+        batch.push(metadata, b"v");
+    }
+    let metadata = MessageMetadata { num_messages_in_batch: Some(3), ..Default::default() };
+    broker.send(1, 0, metadata, &batch.finish());
+    put(&mut broker, 3, "b=2");
+    compact(&mut broker);
+    let lines = read(&mut broker, 2, read_compacted(2));
+    assert!(lines[0].starts_with("0 ") && lines[0].ends_with("left [4]"), "{lines:?}");
+    assert_eq!(lines[1..], ["1 2"]);
+}
+
+/// Sends a batch with one message of key `a` that is `bytes` large when decompressed.
+fn put_compressed(broker: &mut TestBroker, sequence: u64, bytes: usize) {
+    let mut batch = BatchBuilder::default();
+    batch.push(SingleMessageMetadata { partition_key: Some("a".to_owned()), ..Default::default() }, &vec![0; bytes]);
+    let plain = batch.finish();
+    let (compression, uncompressed_size) = (Some(CompressionType::Lz4 as i32), u32::try_from(plain.len()).ok());
+    let metadata =
+        MessageMetadata { num_messages_in_batch: Some(1), compression, uncompressed_size, ..Default::default() };
+    broker.send(1, sequence, metadata, &lz4_flex::block::compress(&plain));
+}
+
+#[test]
+fn highly_compressed_batches_are_opened_a_few_per_step_and_an_oversized_one_stays() {
+    let mut broker = fixture();
+    put_compressed(&mut broker, 0, 7 << 20);
+    (1..=6).for_each(|sequence| put_compressed(&mut broker, sequence, 2 << 20));
+    broker.topic_op(TopicOp::Compact);
+    let mut reads = 0;
+    while status(&mut broker) == CompactionStatus::Running {
+        broker.broker.on_deadline(broker.now);
+        let topic = broker.broker.topics.by_slot.values().next().unwrap();
+        reads += usize::from(topic.compaction.next_deadline() == Some(broker.now.mono));
+        broker.now.mono = broker.now.mono + Duration::from_secs(1);
+    }
+    assert_eq!(reads, 4, "the oversized batch, then two batches per step");
+    let entries: Vec<char> =
+        read(&mut broker, 2, read_compacted(2)).iter().filter_map(|line| line.chars().next()).collect();
+    assert_eq!(entries, ['0', '6']);
+}
+
+#[test]
+fn the_last_message_id_is_one_that_the_consumer_can_get() {
+    let mut broker = fixture();
+    for (sequence, pair) in (0..).zip(["a=1", "b=1", "b="]) {
+        put(&mut broker, sequence, pair);
+    }
+    compact(&mut broker);
+    read(&mut broker, 2, read_compacted(2));
+    read(&mut broker, 3, earliest(3, SubType::Exclusive));
+    let request = CommandGetLastMessageId { consumer_id: 1, request_id: 9 };
+    broker.send_command(2, request);
+    broker.send_command(3, request);
+    assert_eq!(broker.lines(2), ["last 9 0 batch -1 acked -1"]);
+    assert_eq!(broker.lines(3), ["last 9 2 batch -1 acked -1"]);
+    put(&mut broker, 3, "a=");
+    compact(&mut broker);
+    broker.take_commands(2);
+    broker.send_command(2, request);
+    assert_eq!(broker.lines(2), ["last 9 -1 batch -1 acked -1"]);
+}
+
+#[test]
+fn compaction_ends_with_its_subscription() {
+    let mut broker = fixture();
+    put(&mut broker, 0, "a=1");
+    put(&mut broker, 1, "a=2");
+    let name = SubscriptionName::parse("__compaction").unwrap();
+    let delete = || TopicOp::DeleteSubscription { name: name.clone(), force: Force::No };
+    assert_eq!(status(&mut broker), CompactionStatus::NotRun);
+    assert_eq!(broker.failure(delete(), &[TOPIC, "never compacted"]), FailureKind::NotFound);
+    compact(&mut broker);
+    let replies = broker.topic_op(delete());
+    assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
+    assert_eq!(read(&mut broker, 2, read_compacted(2)).len(), 2);
+}
+
+#[test]
+fn a_topic_is_compacted_when_it_has_grown_by_its_threshold() {
+    let mut broker = TestBroker::new(options(), |policies| policies.compaction_threshold_bytes = Some(1_000));
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    for sequence in 0..40 {
+        put(&mut broker, sequence, "a=some text that takes its place in the log");
+    }
+    broker.advance(Duration::from_secs(1));
+    assert!(read(&mut broker, 2, read_compacted(2)).len() < 40);
+}

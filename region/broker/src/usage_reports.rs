@@ -1,0 +1,117 @@
+//! Usage reports for shared quotas: between the nodes of a region, and between regions for tenants that opt in.
+//!
+//! Each value is named `group|tenant/RESOURCE/NAME`. Between regions, reports travel as a record under [`USAGE_KEY`] that is
+//! never stored; versions that do not know the key ignore it.
+//!
+//! **Invariants**
+//! - I1  a tenant's usage is exchanged with another region only if its record here shares its quotas with that region.
+//!
+//! **Tests**  `session/tests/quotas.rs`, `session/tests/remote_quotas.rs`.
+
+use crate::broker::Broker;
+use api::io::BrokerEffect;
+use base::{Mono, NodeId, Now, RegionName, TenantName, earliest};
+use context::limits::pools::PoolName;
+use context::remote_counts::COUNTED;
+use std::collections::BTreeMap;
+use tenancy::{PeerId, Thousandths};
+use wire::cluster::{QUOTAS_MAX, RateUsage};
+use wire::region::RegionFrame;
+
+/// The record's version field carries the reporting node's id.
+pub const USAGE_KEY: &str = "quota-use";
+const RATES: [&str; 2] = ["publish", "dispatch"];
+
+fn format_name(name: &PoolName, resource: &str) -> String {
+    match name {
+        PoolName::Group(name) => format!("group/{resource}/{name}"),
+        PoolName::Tenant(name) => format!("tenant/{resource}/{name}"),
+    }
+}
+
+fn parse_name(text: &str) -> Option<(PoolName, &str)> {
+    let (kind, rest) = text.split_once('/')?;
+    let (resource, name) = rest.split_once('/')?;
+    match kind {
+        "group" => Some((PoolName::Group(name.to_owned()), resource)),
+        "tenant" => Some((PoolName::Tenant(TenantName::parse(name).ok()?), resource)),
+        _ => None,
+    }
+}
+
+impl Broker {
+    /// When this node next reports its usage of shared quotas.
+    pub fn usage_report_due(&self) -> Option<Mono> {
+        earliest(self.limits.pools.next_heartbeat(), self.sessions.usage.remote.next_deadline())
+    }
+
+    /// The report for the other nodes; reports for other regions are emitted as effects.
+    pub fn take_usage_report(&mut self, now: Now) -> Vec<RateUsage> {
+        let mut uses = Vec::new();
+        for (name, both) in self.limits.pools.take_usage(now.mono) {
+            uses.extend(RATES.into_iter().zip(both).map(|(resource, used)| (name.clone(), resource, used)));
+        }
+        for tenant in self.sessions.usage.take_due(now.mono) {
+            let count = |resource| [self.sessions.usage.used(&tenant, resource).into(), 0];
+            uses.extend(COUNTED.map(|resource| (PoolName::Tenant(tenant.clone()), resource.as_str(), count(resource))));
+        }
+        self.report_to_regions(&uses);
+        uses.into_iter().map(|(name, resource, used)| RateUsage { name: format_name(&name, resource), used }).collect()
+    }
+
+    /// Handles a report from another node of this region.
+    pub fn handle_usage_report(&mut self, now: Now, from: NodeId, quotas: &[RateUsage]) {
+        for RateUsage { name, used } in quotas {
+            self.apply_usage(now, (None, from), name, *used);
+        }
+    }
+
+    /// Handles a report from a node of another region.
+    pub(crate) fn handle_remote_usage(&mut self, now: Now, region: &RegionName, node: NodeId, record: &[u8]) {
+        for (name, used) in serde_json::from_slice::<Vec<(String, Thousandths)>>(record).unwrap_or_default() {
+            self.apply_usage(now, (Some(region.clone()), node), &name, used);
+        }
+    }
+
+    fn apply_usage(&mut self, now: Now, from: PeerId, name: &str, used: Thousandths) {
+        let Some((name, resource)) = parse_name(name) else { return };
+        if from.0.as_ref().is_some_and(|region| !self.regions_sharing(&name).any(|own| own == region)) {
+            return; // I1
+        }
+        if let Some(index) = RATES.iter().position(|rate| *rate == resource) {
+            if let Some(rates) = self.limits.pools.rates(&name) {
+                rates[index].handle_report(now.mono, from, used);
+            }
+        } else if let (PoolName::Tenant(tenant), Some(resource)) =
+            (name, COUNTED.into_iter().find(|one| one.as_str() == resource))
+        {
+            let count = u32::try_from(used[0]).unwrap_or(u32::MAX);
+            self.sessions.usage.remote.handle_count(now.mono, from, tenant, resource, count);
+        }
+    }
+
+    fn report_to_regions(&mut self, uses: &[(PoolName, &str, Thousandths)]) {
+        let mut by_region: BTreeMap<RegionName, Vec<(String, Thousandths)>> = BTreeMap::new();
+        for (name, resource, used) in uses {
+            for region in self.regions_sharing(name).filter(|region| self.core.is_region_up(region)) {
+                by_region.entry(region.clone()).or_default().push((format_name(name, resource), *used));
+            }
+        }
+        let (NodeId(version), writer) = (self.core.options.node, self.core.options.region);
+        for (to, uses) in by_region {
+            for some in uses.chunks(QUOTAS_MAX) {
+                let value = serde_json::to_vec(some).ok().map(Into::into);
+                let frame = RegionFrame::Policy { key: USAGE_KEY.to_owned(), version, writer, value };
+                self.out.effect(BrokerEffect::Region { to: to.clone(), group: 0, frame });
+            }
+        }
+    }
+
+    fn regions_sharing(&self, name: &PoolName) -> impl Iterator<Item = &RegionName> {
+        let regions = match name {
+            PoolName::Tenant(tenant) => self.core.directory.tenant(tenant).and_then(|info| info.quota_regions()),
+            PoolName::Group(_) => None,
+        };
+        regions.into_iter().flatten().filter(|region| **region != self.core.options.region_name)
+    }
+}

@@ -1,0 +1,394 @@
+//! The broker context: options, the metadata view and authorization rules. All components read it; only the broker writes it.
+
+use crate::deleted_claims::DeletedClaims;
+use crate::keyring::Keyring;
+use crate::primary::UnconfirmedPrimaries;
+use crate::routes::RegionRoute;
+use auth::Authenticator;
+use base::{FixedSet, Mono, NodeId, RegionId, RegionName, TopicName};
+use cluster::{Ownership, View};
+use ledger::Zones;
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tenancy::keys::Key;
+use tenancy::{
+    Authorization, BrokerDefaults, Caller, CallerError, Directory, EffectivePolicies, Interface, Policies,
+    PolicySources, ProxyRules, TopicPolicies,
+};
+use wire::commands::BrokerUrls;
+
+/// A broker's settings, all taken from the server's configuration.
+#[derive(Clone, Debug)]
+pub struct BrokerOptions {
+    pub node: NodeId,
+    /// This node's incarnation: one per start.
+    pub incarnation: u64,
+    /// Whether other nodes serve topics of this region as well.
+    pub shared: bool,
+    pub region_name: RegionName,
+    pub region: RegionId,
+    /// Where clients reach this broker.
+    pub urls: BrokerUrls,
+    /// `http://host:port`, which identifies this broker; the HTTPS URL if the plaintext port is off.
+    pub http_url: String,
+    /// `https://host:port` where that port is open.
+    pub https_url: Option<String>,
+    /// Free text for the handshake.
+    pub server_version: String,
+    /// Largest message a client may send, in bytes; announced in the handshake.
+    pub message_bytes_max: u32,
+    /// Idle time after which a connection is pinged; it is closed after twice this time.
+    pub keep_alive: Duration,
+    /// How often credentials are checked for expiry.
+    pub auth_check: Duration,
+    /// Bytes published and not yet durable, over all connections.
+    pub pending_bytes_max: u64,
+    /// Bytes of recent entries that one topic may cache.
+    pub topic_cache_bytes: u64,
+    /// Bytes that all topics together may cache.
+    pub cache_bytes_max: u64,
+    /// Maximum number of concurrent connections.
+    pub connections_max: u64,
+    /// Whether key order is preserved across negative acknowledgements; advertised to clients.
+    pub ordered_negative_ack: bool,
+    /// Whether topics with a backlog are loaded before any client uses them.
+    pub load_backlogs: bool,
+    pub metrics: api::stats::MetricsOptions,
+    /// Whether traced messages produce spans.
+    pub traces: bool,
+    /// `None` outside simulations.
+    pub sim_overrides: Option<SimOverrides>,
+}
+
+impl BrokerOptions {
+    /// Defaults for node 1 of a single-node region, with the server's limits and no address. Callers override the fields they
+    /// need.
+    pub fn standard(region_name: RegionName, region: RegionId) -> Self {
+        Self {
+            node: NodeId(1),
+            incarnation: 0,
+            shared: false,
+            region_name,
+            region,
+            urls: BrokerUrls::default(),
+            http_url: String::new(),
+            https_url: None,
+            server_version: "Meridian".to_owned(),
+            message_bytes_max: 5 << 20,
+            keep_alive: Duration::from_secs(30),
+            auth_check: Duration::from_secs(60),
+            pending_bytes_max: 64 << 20,
+            topic_cache_bytes: 16 << 20,
+            cache_bytes_max: 128 << 20,
+            connections_max: 50_000,
+            ordered_negative_ack: false,
+            load_backlogs: true,
+            metrics: api::stats::MetricsOptions::default(),
+            traces: false,
+            sim_overrides: None,
+        }
+    }
+}
+
+/// Per-topic overrides for simulation: small limits and seeded bugs that make rare production paths frequent.
+#[derive(Clone, Copy, Debug)]
+pub struct SimOverrides {
+    /// Entries after which a ledger rolls over.
+    pub ledger_entries_max: u64,
+    /// Bytes beyond which the cursor ledger is replaced by a snapshot.
+    pub cursor_log_bytes_max: u64,
+    /// Entries after which the state derived from the log is saved.
+    pub checkpoint_entries: u64,
+    /// A seeded bug in the managed ledger.
+    pub managed: managed::Seeded,
+    /// A seeded bug in replication links.
+    #[cfg(feature = "seeded-bugs")]
+    pub link: Option<link::SeededBug>,
+}
+
+/// Settings and the metadata view.
+pub struct BrokerContext {
+    pub options: BrokerOptions,
+    pub directory: Directory,
+    pub authenticator: Authenticator,
+    pub authorization: Authorization,
+    /// Clients keep the address they connected to: no advertised address is configured, and this broker serves all topics.
+    pub keep_client_address: bool,
+    /// Roles that may connect on behalf of others; none by default.
+    pub proxies: ProxyRules,
+    /// Keys of encrypted tenants; has no master key by default.
+    pub keyring: Keyring,
+    /// Nodes that may take new ledgers.
+    pub bookies: Vec<NodeId>,
+    /// The zone of each bookie.
+    pub zones: Zones,
+    /// How many nodes the region has, up or down.
+    pub nodes: usize,
+    /// Which bundles are ours.
+    pub cluster: Ownership,
+    /// Namespace isolation policies: the nodes reserved for particular namespaces.
+    pub isolation: cluster::Isolation,
+    /// The metadata leader, as far as this node knows.
+    pub leader: Option<NodeId>,
+    /// The metadata Raft membership, as far as this node knows; empty in a single-node region.
+    pub members: Members,
+    /// The latest under-replication stats of this node's auditor.
+    pub audit: cluster::AuditStats,
+    /// Whether this node is the region's gateway to other regions (ADR 0010).
+    pub is_gateway: bool,
+    /// Tenant usage, as far as this node knows.
+    pub usage: crate::usage_view::UsageView,
+    /// Regions registered as clusters with a number.
+    pub(crate) region_numbers: BTreeMap<RegionName, RegionId>,
+    /// The inverse of `region_numbers`.
+    pub region_names: BTreeMap<RegionId, RegionName>,
+    pub regions_up: FixedSet<RegionName>,
+    /// The last known state of the route to each region.
+    pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
+    /// Namespaces whose primary was this region before startup and is not yet confirmed.
+    pub unconfirmed_primaries: UnconfirmedPrimaries,
+    pub deleted_claims: DeletedClaims,
+    /// Key → version of the directory's records that are replicated between regions.
+    versions: BTreeMap<String, u64>,
+    /// The last metadata revision applied.
+    pub revision: u64,
+    link_numbers: Cell<u64>,
+    /// Earliest time of the next alarm about held publishing.
+    next_hold_alarm_at: Cell<Mono>,
+    /// No bookie accepts entries, so publishes are rejected instead of left waiting.
+    log_full: bool,
+    /// This node's bookie accepts no more entries; others may.
+    bookie_full: bool,
+}
+
+/// Membership of the region's metadata Raft group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Members {
+    pub voters: BTreeSet<NodeId>,
+    pub learners: BTreeSet<NodeId>,
+}
+
+/// Bits of a link's number that count the links of one node.
+const LINK_COUNT_BITS: u32 = 24;
+/// Distance between the initial link counters of successive incarnations. It is the golden section of the counter's range, so any
+/// few consecutive incarnations start far apart.
+const LINK_COUNT_STRIDE: u64 = 0x9e_3779;
+
+/// Minimum interval between alarms about held publishing.
+const HOLD_ALARM_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Message for rejected producers and for the operator.
+pub const LOG_FULL: &str = "the disk of this region is nearly full: publishing is refused, reading and deleting \
+     go on; consume, delete topics or add space, then try again";
+/// Message for the operator when other nodes still have space.
+const BOOKIE_FULL: &str = "the disk of this node is nearly full: other nodes keep new entries, reading and deleting go \
+     on; consume, delete topics or add space";
+
+impl BrokerContext {
+    pub fn new(
+        options: BrokerOptions,
+        mut defaults: BrokerDefaults,
+        authenticator: Authenticator,
+        authorization: Authorization,
+    ) -> Self {
+        if options.shared {
+            defaults.persistence = defaults.persistence_shared.clone();
+        }
+        let (cluster, bookies) = if options.shared {
+            (Ownership::Shared(View::new(options.node, options.incarnation)), Vec::new())
+        } else {
+            (Ownership::Sole, vec![options.node])
+        };
+        let directory = Directory::new(options.region_name.clone(), defaults);
+        let link_numbers = Cell::new(first_link_count(options.incarnation));
+        Self {
+            nodes: bookies.len(),
+            bookies,
+            zones: Zones::default(),
+            isolation: cluster::Isolation::default(),
+            cluster,
+            audit: cluster::AuditStats::default(),
+            leader: (!options.shared).then_some(options.node),
+            members: Members::default(),
+            is_gateway: !options.shared,
+            options,
+            directory,
+            authenticator,
+            authorization,
+            keep_client_address: false,
+            proxies: ProxyRules::default(),
+            keyring: Keyring::default(),
+            usage: Default::default(),
+            region_numbers: BTreeMap::new(),
+            region_names: BTreeMap::new(),
+            regions_up: FixedSet::default(),
+            routes: BTreeMap::new(),
+            unconfirmed_primaries: UnconfirmedPrimaries::default(),
+            deleted_claims: DeletedClaims::default(),
+            versions: BTreeMap::new(),
+            revision: 0,
+            link_numbers,
+            next_hold_alarm_at: Cell::new(Mono(0)),
+            log_full: false,
+            bookie_full: false,
+        }
+    }
+
+    /// Checks whether a caller authenticated at `wall_ms` may connect through this listener.
+    ///
+    /// # Errors
+    /// [`CallerError`] with the broken rule and the remedy.
+    pub fn admit(&self, caller: Caller<'_>, listener: Interface, wall_ms: u64) -> Result<(), CallerError> {
+        tenancy::admit(&self.directory, &self.authorization, &self.proxies, caller, listener, wall_ms)
+    }
+
+    /// Whether entries of clients are refused for lack of space.
+    pub fn is_log_full(&self) -> bool {
+        self.log_full
+    }
+
+    /// Records whether this node's bookie is full, and returns the alarm text if that changed. A full bookie blocks publishing
+    /// only if it is the only one.
+    pub fn set_log_full(&mut self, full: bool) -> Option<&'static str> {
+        let alone = self.bookies == [self.options.node];
+        let changed = std::mem::replace(&mut self.log_full, full && alone) != (full && alone);
+        let changed = std::mem::replace(&mut self.bookie_full, full) != full || changed;
+        changed.then_some(match (self.log_full, full) {
+            (true, _) => LOG_FULL,
+            (false, true) => BOOKIE_FULL,
+            (false, false) => "the disk has room again: publishing goes on",
+        })
+    }
+
+    /// Whether the name is a partition of a partitioned topic, which exists as soon as that does.
+    pub fn is_existing_partition(&self, topic: &TopicName) -> bool {
+        let count = self.directory.partitions(&topic.partitioned());
+        topic.partition().is_some_and(|index| count.is_some_and(|count| index < count))
+    }
+
+    /// Whether the name is a nonexistent partition whose index is beyond its partitioned topic's known count.
+    pub fn is_surplus_partition(&self, topic: &TopicName) -> bool {
+        let count = topic.partition().and_then(|_| self.directory.partitions(&topic.partitioned()));
+        count.is_some_and(|count| count > 0) && !self.is_existing_partition(topic) && !self.directory.has_topic(topic)
+    }
+
+    /// Rate-limits the alarm that publishing waits for other regions: a broken link affects many topics at once.
+    pub fn may_raise_hold_alarm(&self, now: Mono) -> bool {
+        let may = self.next_hold_alarm_at.get() <= now;
+        if may {
+            self.next_hold_alarm_at.set(now + HOLD_ALARM_INTERVAL);
+        }
+        may
+    }
+
+    /// Whether this node's disk takes no entries.
+    pub fn is_bookie_full(&self) -> bool {
+        self.bookie_full
+    }
+
+    pub fn is_region_up(&self, region: &RegionName) -> bool {
+        self.regions_up.contains(region)
+    }
+
+    /// A link number unique in this process. In a multi-node region it includes the node id (ADR 0010) and differs from those of
+    /// recent incarnations, because the inter-region connection may outlive the node and deliver late responses to its old links.
+    pub fn next_link_number(&self) -> u64 {
+        self.link_numbers.set(self.link_numbers.get() + 1);
+        let count = self.link_numbers.get();
+        match self.cluster {
+            Ownership::Sole => count,
+            Ownership::Shared(_) => {
+                (self.options.node.0 & 0xffff) << LINK_COUNT_BITS | count & ((1 << LINK_COUNT_BITS) - 1)
+            }
+        }
+    }
+
+    /// The revision of the newest metadata change applied by this broker.
+    pub fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    pub fn record_revision(&mut self, revision: u64) {
+        self.revision = self.revision.max(revision);
+    }
+
+    /// The newest revision this broker has seen; owner records may arrive ahead of the watch.
+    pub fn known_revision(&self) -> u64 {
+        self.revision.max(self.cluster.view().map_or(0, View::revision))
+    }
+
+    /// Records the version of a directory record; `None` if it was deleted.
+    pub fn record_version(&mut self, key: &str, version: Option<u64>) {
+        match (Key::parse(key), version) {
+            (
+                Some(
+                    Key::Tenant(_) | Key::Namespace(_) | Key::TopicPolicies(_) | Key::Partitioned(_) | Key::Primary(_),
+                ),
+                Some(version),
+            ) => {
+                self.versions.insert(key.to_owned(), version);
+            }
+            _ => {
+                self.versions.remove(key);
+            }
+        }
+    }
+
+    /// The version of a directory record; tracked only for records replicated between regions.
+    pub fn version_of(&self, key: &str) -> Option<u64> {
+        self.versions.get(key).copied()
+    }
+
+    /// Keys of the records replicated between regions.
+    pub fn versioned_keys(&self) -> impl Iterator<Item = &String> {
+        self.versions.keys()
+    }
+
+    /// The policies that apply when no namespace overrides them.
+    pub fn default_policies(&self) -> EffectivePolicies {
+        EffectivePolicies::resolve(PolicySources {
+            cluster: self.directory.cluster_name(),
+            defaults: self.directory.defaults(),
+            tenant: None,
+            namespace: &Policies::default(),
+            topic: &TopicPolicies::default(),
+        })
+    }
+
+    /// Rebuilds the region number maps after a cluster record changed.
+    pub fn refresh_regions(&mut self) {
+        self.region_numbers = self
+            .directory
+            .clusters()
+            .filter_map(|(name, data)| data.number.map(|number| (name.clone(), number)))
+            .collect();
+        self.region_names = self.region_numbers.iter().map(|(name, number)| (*number, name.clone())).collect();
+    }
+}
+
+/// The initial link counter of an incarnation.
+fn first_link_count(incarnation: u64) -> u64 {
+    incarnation.wrapping_mul(LINK_COUNT_STRIDE) & ((1 << LINK_COUNT_BITS) - 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{LINK_COUNT_BITS, first_link_count};
+
+    #[test]
+    fn link_counters_of_successive_incarnations_start_far_apart() {
+        let all = 1_u64 << LINK_COUNT_BITS;
+        for incarnation in 1..200_u64 {
+            for before in 1..=8 {
+                let distance = first_link_count(incarnation).abs_diff(first_link_count(incarnation + before));
+                assert!(
+                    distance.min(all - distance) > 500_000,
+                    "incarnations {incarnation} and {}: {distance}",
+                    incarnation + before
+                );
+            }
+        }
+        assert_eq!(first_link_count(0), 0, "a sole node gets new connections in each incarnation");
+    }
+}

@@ -1,0 +1,21 @@
+//! State that all components of a broker share: settings, metadata view, limits and outbox.
+
+pub mod broker_context;
+pub mod close_limiter;
+pub mod deleted_claims;
+pub mod ingress;
+pub mod keyring;
+pub mod limits;
+pub mod outbox;
+pub mod owners;
+pub mod placement;
+pub mod primary;
+pub mod remote_counts;
+pub mod routes;
+pub mod scheduling;
+pub mod tenant_memory;
+pub mod tombstones;
+pub mod usage_view;
+pub mod work;
+
+pub use broker_context::{BrokerContext, BrokerOptions, Members, SimOverrides};

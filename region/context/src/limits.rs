@@ -1,0 +1,291 @@
+//! Rate limits of loaded topics (publish, dispatch, replication), composed with those of their namespace and tenant, and the
+//! tenants' fair shares where no rate applies.
+
+pub mod pools;
+pub mod publish;
+pub mod shares;
+pub mod subscribes;
+pub mod throttle_history;
+
+pub use publish::{Charge, PublishCharge, Throttle};
+
+use crate::BrokerContext;
+use crate::scheduling::SchedulingClasses;
+use api::event::{BrokerError, ErrorCode};
+use base::{FixedMap, Mono, Now, OwnerId, RegionName, TenantName, TopicName};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tenancy::{Burst, Directory, HierarchicalLimit, LimitId, PathRates, Rate, RateLimiter, RequestRates};
+use throttle_history::{LimitScope, ThrottleHistory, ThrottleReason};
+
+/// All rate limit hierarchies of a broker.
+#[derive(Debug)]
+pub struct Limits {
+    publish: HierarchicalLimit,
+    pub dispatch: HierarchicalLimit,
+    pub replication: HierarchicalLimit,
+    /// Replication links that have a rate limit.
+    links: FixedMap<OwnerId, BTreeMap<RegionName, LimitId>>,
+    topics: FixedMap<OwnerId, (LimitId, LimitId)>,
+    pub pools: pools::Pools,
+    pub subscribes: subscribes::SubscribeLimiter,
+    lookups: RequestRates,
+    connections: RequestRates,
+    pub classes: SchedulingClasses,
+    pub shares: shares::Shares,
+    pub throttles: ThrottleHistory,
+    now: Mono,
+    /// When the bytes read for digests so far are paid off.
+    digest_budget_at: Mono,
+}
+
+/// Maximum rate at which a node reads its logs to compare regions.
+pub(crate) const DIGEST_BYTES_PER_SECOND: u64 = 32 << 20;
+/// How far digest reads may run ahead of their rate.
+const DIGEST_AHEAD: Duration = Duration::from_millis(100);
+
+fn digest_time(bytes: u64) -> Duration {
+    Duration::from_micros(bytes.saturating_mul(1_000_000) / DIGEST_BYTES_PER_SECOND)
+}
+
+/// Removes the tenant's rate: it applies to all nodes together, so a pool enforces it.
+fn below_tenant(rates: PathRates) -> PathRates {
+    PathRates { tenant: Rate::NONE, ..rates }
+}
+
+impl Limits {
+    pub fn new() -> Self {
+        Self {
+            publish: HierarchicalLimit::new(),
+            dispatch: HierarchicalLimit::new(),
+            replication: HierarchicalLimit::new(),
+            links: FixedMap::default(),
+            topics: FixedMap::default(),
+            pools: pools::Pools::default(),
+            subscribes: subscribes::SubscribeLimiter::default(),
+            lookups: RequestRates::new(|tenant| tenant.lookup_rate),
+            connections: RequestRates::new(|tenant| tenant.connection_rate),
+            classes: SchedulingClasses::default(),
+            shares: shares::Shares::default(),
+            throttles: ThrottleHistory::default(),
+            now: Mono::default(),
+            digest_budget_at: Mono::default(),
+        }
+    }
+
+    /// Sets the time of the current input; limiters never see time go backwards.
+    pub fn set_now(&mut self, now: Mono) {
+        self.now = self.now.max(now);
+    }
+
+    /// Registers a topic with the rates of its policies.
+    pub fn attach(&mut self, slot: OwnerId, name: &TopicName, core: &BrokerContext) {
+        let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
+        let publish = self.publish.open(self.now, name, below_tenant(policies.rates.publish_path()));
+        let dispatch = self.dispatch.open(self.now, name, below_tenant(policies.rates.dispatch_path()));
+        self.topics.insert(slot, (publish, dispatch));
+        self.classes.attach(slot, name.tenant(), &core.directory);
+        self.pools.join(self.now, slot, name.tenant(), &policies.rates, &core.directory);
+    }
+
+    /// Applies a topic's changed rates.
+    pub fn reconfigure(
+        &mut self,
+        slot: OwnerId,
+        name: &TopicName,
+        rates: &tenancy::EffectiveRates,
+        core: &BrokerContext,
+    ) {
+        if let Some((publish, dispatch)) = self.topics.get(&slot) {
+            self.publish.reconfigure(self.now, *publish, below_tenant(rates.publish_path()));
+            self.dispatch.reconfigure(self.now, *dispatch, below_tenant(rates.dispatch_path()));
+            self.pools.join(self.now, slot, name.tenant(), rates, &core.directory);
+        }
+    }
+
+    /// Sets the dispatch rates of a topic's hierarchy.
+    pub fn set_dispatch(&mut self, slot: OwnerId, rates: PathRates) {
+        if let Some((_, dispatch)) = self.topics.get(&slot) {
+            self.dispatch.reconfigure(self.now, *dispatch, below_tenant(rates));
+        }
+    }
+
+    pub fn detach(&mut self, slot: OwnerId) {
+        self.pools.leave(slot);
+        self.classes.detach(slot);
+        if let Some((publish, dispatch)) = self.topics.remove(&slot) {
+            self.publish.close(publish);
+            self.dispatch.close(dispatch);
+        }
+        for id in self.links.remove(&slot).into_iter().flat_map(BTreeMap::into_values) {
+            self.replication.close(id);
+        }
+    }
+
+    /// The limiter for a topic's replication to another region; `None` if unlimited.
+    pub fn replication(
+        &mut self,
+        slot: OwnerId,
+        name: &TopicName,
+        region: &RegionName,
+        rates: PathRates,
+    ) -> Option<TopicDispatch<'_>> {
+        let known = self.links.get(&slot).and_then(|links| links.get(region)).copied();
+        let id = match known {
+            Some(id) => id,
+            None if rates.is_unlimited() => return None,
+            None => {
+                let id = self.replication.open(self.now, name, rates);
+                self.links.entry(slot).or_default().insert(region.clone(), id);
+                id
+            }
+        };
+        self.replication.reconfigure(self.now, id, rates);
+        Some(TopicDispatch { limit: &mut self.replication, id: Some(id), pools: None })
+    }
+
+    /// Counts a lookup or a partition metadata request.
+    ///
+    /// # Errors
+    /// `NotReady` if the tenant's rate is exceeded, so clients back off and retry; `TooMany` would make some disconnect.
+    pub fn take_lookup(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), BrokerError> {
+        let taken = self.lookups.try_take(now.mono, name.tenant(), directory);
+        taken.map_err(|rate| self.reject_over_rate(now, name, ThrottleReason::Lookups, ("lookupRate", rate)))
+    }
+
+    /// Like `take_lookup`, for a new connection.
+    pub fn take_connection(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), BrokerError> {
+        let taken = self.connections.try_take(now.mono, name.tenant(), directory);
+        taken.map_err(|rate| self.reject_over_rate(now, name, ThrottleReason::Connects, ("connectionRate", rate)))
+    }
+
+    fn reject_over_rate(
+        &mut self,
+        now: Now,
+        name: &TopicName,
+        reason: ThrottleReason,
+        (limit, rate): (&str, u32),
+    ) -> BrokerError {
+        self.throttles.record(now, name, reason, now.mono);
+        let text = format!(
+            "tenant {} has reached its limit {limit} of {rate} a second: try again, keep producers and consumers open, or have \
+             a super user raise it",
+            name.tenant()
+        );
+        (ErrorCode::NotReady, text)
+    }
+
+    /// Records that a rate limit throttles a subscription. `own`: when the subscription's own limit ends.
+    pub fn record_dispatch_throttled(&mut self, now: Now, slot: OwnerId, name: &TopicName, own: Option<Mono>) {
+        let path = self.topics.get(&slot).and_then(|(_, id)| self.dispatch.waits_for(now.mono, *id));
+        let waits = [own.map(|until| (until, LimitScope::Client)), path.map(|(until, level)| (until, level.into()))];
+        let longest = waits.into_iter().flatten().chain(self.pools.dispatch_wait(now.mono, slot)).max();
+        if let Some((until, scope)) = longest.filter(|(until, _)| *until > now.mono) {
+            self.throttles.record(now, name, ThrottleReason::Dispatch(scope), until);
+        }
+    }
+
+    /// Region-wide publish and dispatch rates of a rate-limited tenant, in messages and bytes per second.
+    pub fn used_by(&self, tenant: &TenantName) -> [[u64; 2]; 2] {
+        self.pools.used_by(tenant)
+    }
+
+    /// Reserves `bytes` of the digest read rate. Returns 0 on success, or the milliseconds to wait before trying again.
+    pub fn reserve_digest(&mut self, now: Mono, bytes: u64) -> u64 {
+        let ahead = self.digest_budget_at.since(now);
+        if ahead > DIGEST_AHEAD {
+            return u64::try_from((ahead - DIGEST_AHEAD).as_millis()).unwrap_or(u64::MAX).saturating_add(1);
+        }
+        self.digest_budget_at = self.digest_budget_at.max(now) + digest_time(bytes);
+        0
+    }
+
+    /// Corrects a reservation with the bytes actually read.
+    pub fn correct_digest(&mut self, reserved: u64, read: u64) {
+        let nanos = u64::try_from(digest_time(reserved).as_nanos()).unwrap_or(0);
+        self.digest_budget_at = Mono(self.digest_budget_at.0.saturating_sub(nanos)) + digest_time(read);
+    }
+
+    /// The dispatch side of one topic.
+    pub fn dispatch(&mut self, slot: OwnerId) -> TopicDispatch<'_> {
+        let id = self.topics.get(&slot).map(|(_, dispatch)| *dispatch);
+        let pools = self.pools.limits_dispatch(slot).then_some((&mut self.pools, slot));
+        TopicDispatch { limit: &mut self.dispatch, id, pools }
+    }
+}
+
+/// One topic's dispatch rates.
+pub struct TopicDispatch<'a> {
+    limit: &'a mut HierarchicalLimit,
+    id: Option<LimitId>,
+    pools: Option<(&'a mut pools::Pools, OwnerId)>,
+}
+
+impl TopicDispatch<'_> {
+    /// The largest amount to send at once that keeps the rate smooth.
+    pub fn burst(&self) -> Burst {
+        self.id.map(|id| self.limit.burst(id)).unwrap_or_default()
+    }
+}
+
+impl DispatchLimit for TopicDispatch<'_> {
+    fn blocked_until(&self, now: Mono) -> Option<Mono> {
+        let pooled = self.pools.as_ref().and_then(|(pools, slot)| pools.dispatch_blocked_until(now, *slot));
+        self.limit.waits_for(now, self.id?).map(|(until, _)| until).max(pooled)
+    }
+
+    fn charge(&mut self, now: Mono, messages: u32, bytes: u64) {
+        if let Some((pools, slot)) = &mut self.pools {
+            pools.charge_dispatch(now, *slot, messages, bytes);
+        }
+        if let Some(id) = self.id {
+            self.limit.charge(now, id, messages, bytes);
+        }
+    }
+}
+
+/// A subscription's dispatch limits: its topic's, and its own rate if it has one.
+pub struct SubscriptionDispatch<'a> {
+    pub topic: TopicDispatch<'a>,
+    pub own: Option<&'a mut RateLimiter>,
+    pub was_throttled: bool,
+}
+
+impl DispatchLimit for SubscriptionDispatch<'_> {
+    fn blocked_until(&self, now: Mono) -> Option<Mono> {
+        let own = self.own.as_ref().map(|own| own.wait_until(now)).filter(|until| *until > now);
+        self.topic.blocked_until(now).max(own)
+    }
+
+    fn record_throttled(&mut self) {
+        self.was_throttled = true;
+    }
+
+    fn charge(&mut self, now: Mono, messages: u32, bytes: u64) {
+        self.topic.charge(now, messages, bytes);
+        if let Some(own) = &mut self.own {
+            own.charge(now, messages, bytes);
+        }
+    }
+}
+
+/// How many messages and bytes a topic may dispatch; the topic's, namespace's and tenant's limits composed.
+pub trait DispatchLimit {
+    /// When dispatch may continue; `None` if it may now.
+    fn blocked_until(&self, now: Mono) -> Option<Mono>;
+    /// Records that this limit stopped dispatch.
+    fn record_throttled(&mut self) {}
+    /// Records what was sent.
+    fn charge(&mut self, now: Mono, messages: u32, bytes: u64);
+}
+
+/// No limit; used for backup readers.
+pub struct Unlimited;
+
+impl DispatchLimit for Unlimited {
+    fn blocked_until(&self, _: Mono) -> Option<Mono> {
+        None
+    }
+
+    fn charge(&mut self, _: Mono, _: u32, _: u64) {}
+}

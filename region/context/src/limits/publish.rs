@@ -1,0 +1,72 @@
+//! Publish rate limiting: charges a message to its producer, topic, namespace, tenant, resource group and node.
+
+use super::Limits;
+use super::throttle_history::{LimitScope, ThrottleReason};
+use base::{Mono, Now, OwnerId, TopicName};
+use tenancy::{Rate, RateLimiter};
+
+/// Whether a message has already been charged to the rate limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Charge {
+    Due,
+    Taken { pass_at: Mono },
+}
+
+/// Why a message must wait. Its session queues it and retries without charging it again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Throttle {
+    Quota(Mono),
+    /// The log, or a consumer of a non-persistent topic, may have capacity at this time.
+    Capacity(Mono),
+    /// The tenant's share of the in-flight window is used up (`shares`).
+    Share,
+}
+
+/// A message to charge.
+pub struct PublishCharge<'a> {
+    pub slot: OwnerId,
+    pub topic: &'a TopicName,
+    /// The per-producer rate, and this producer's limiter.
+    pub rate: Rate,
+    pub own: &'a mut Option<Box<RateLimiter>>,
+    pub messages: u32,
+    pub bytes: u64,
+}
+
+impl Limits {
+    /// # Errors
+    /// When the message may proceed; earlier than reported before if a rate was raised meanwhile.
+    pub fn charge_publish(&mut self, now: Now, publish: PublishCharge<'_>, charge: Charge) -> Result<(), Throttle> {
+        let PublishCharge { slot, topic, rate, own, messages, bytes } = publish;
+        if rate.is_none() {
+            *own = None;
+        } else {
+            own.get_or_insert_with(|| Box::new(RateLimiter::new(now.mono, rate))).reconfigure(now.mono, rate);
+        }
+        let id = self.topics.get(&slot).map(|(id, _)| *id);
+        let pass_at = match charge {
+            Charge::Taken { pass_at } => pass_at,
+            Charge::Due => {
+                let of_producer = own.as_mut().map(|own| own.reserve(now.mono, messages, bytes));
+                let of_path = id.map(|id| self.publish.reserve(now.mono, id, messages, bytes));
+                let pooled = self.pools.reserve_publish(now.mono, slot, messages, bytes);
+                of_producer.into_iter().chain(of_path).fold(pooled, Mono::max)
+            }
+        };
+        if pass_at <= now.mono {
+            return Ok(());
+        }
+        let waits = [
+            own.as_ref().map(|own| (own.wait_until(now.mono), LimitScope::Client)),
+            id.and_then(|id| self.publish.waits_for(now.mono, id)).map(|(until, level)| (until, level.into())),
+            self.pools.publish_wait(now.mono, slot),
+        ];
+        let longest = waits.into_iter().flatten().max().filter(|(until, _)| *until > now.mono);
+        let Some((paid_at, scope)) = longest else { return Ok(()) };
+        let until = pass_at.min(paid_at);
+        if charge == Charge::Due {
+            self.throttles.record(now, topic, ThrottleReason::Publish(scope), until);
+        }
+        Err(Throttle::Quota(until))
+    }
+}

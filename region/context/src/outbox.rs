@@ -1,0 +1,311 @@
+//! The outbox: outgoing effects of all broker components, and each connection's outbound window.
+//!
+//! **Invariants**
+//! - I1  `outstanding(conn)` is the number of bytes sent to a connection and not yet reported written.
+//! - I2  dispatch stops at [`WINDOW_BYTES`]; only responses to the client's own commands may exceed it, and those are bounded
+//!   because reading pauses.
+//! - I3  while a tenant's connections hold [`TENANT_UNSENT_BYTES_MAX`], dispatch to each stops at [`GRAIN_BYTES`], so those that
+//!   read still progress. A window reopens only through its own connection's writes, which wake its consumers.
+
+mod effect_queue;
+
+use crate::owners::{ACCOUNTS, TOPIC_REQUEST};
+use crate::scheduling::SchedulingClass;
+use crate::tenant_memory::{ConnMemory, GRAIN_BYTES, TenantMemory};
+use crate::work::WorkMeter;
+use api::client::HANDLES_MAX;
+use api::event::{BrokerError, ClientEvent, Delivery, ErrorCode, OwnedDelivery, Redirected};
+use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
+use base::{FixedMap, OwnerId, RegionName, RequestId, TopicName};
+use bytes::BytesMut;
+use effect_queue::EffectQueue;
+use meta_api::MetaRequest;
+use pulsar_protocol::client_library::ClientLibrary;
+use pulsar_protocol::encoder;
+use std::collections::BTreeMap;
+use wire::commands::BrokerUrls;
+use wire::pulsar::BaseCommand;
+
+/// Unwritten bytes of one connection at which dispatch to it pauses. Far below the limit at which the server closes a slow
+/// socket, so that responses fit beside the messages.
+pub const WINDOW_BYTES: u64 = 4 * 1024 * 1024;
+pub const TENANT_UNSENT_BYTES_MAX: u64 = 256 << 20;
+
+/// An event from a topic to another broker component, delivered after the current input.
+#[derive(Debug)]
+pub enum TopicEvent {
+    /// The topic finished opening, failed to, or is gone: its waiters can be served.
+    TopicChanged { slot: OwnerId },
+    /// A producer ended from the topic's side (unload, fencing, deletion): the session forgets it.
+    ProducerGone { conn: ConnId, producer_id: u64 },
+    /// A consumer ended from the topic's side (seek, unload, unsubscribe): the session forgets it.
+    ConsumerGone { conn: ConnId, consumer_id: u64 },
+    /// A consumer was redirected to another region; it may still acknowledge the messages it received.
+    ConsumerRedirected { conn: ConnId, consumer_id: u64 },
+    /// A new client of this topic conflicts with this connection, which is closed unless it answers a ping.
+    CheckLiveness { conn: ConnId, slot: OwnerId },
+    /// Routes responses on this link number to the topic.
+    LinkStarted { slot: OwnerId, number: u64 },
+    /// Routes entries on this link from this region to the topic.
+    LinkAccepted { slot: OwnerId, from: RegionName, link: u64 },
+    /// This region has no entry of ours for the topic, so it may lack the topic's metadata too.
+    ReplicaIsNew { topic: base::TopicName, region: RegionName },
+    /// A topic was deleted whose consumers may have seen ids up to this claim.
+    ClaimedTopicDeleted { topic: base::TopicName, claim: cursors::IdClaim },
+}
+
+/// How events are delivered to a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Protocol {
+    /// As frames of this Pulsar protocol version, 0 before CONNECT. `tls`: the connection is encrypted.
+    Pulsar { version: i32, tls: bool },
+    /// As [`ClientEvent`] values.
+    Events,
+}
+
+#[derive(Debug)]
+struct Window {
+    outstanding: u64,
+    protocol: Protocol,
+    memory: ConnMemory,
+    bytes_max: u64,
+    library: ClientLibrary,
+    /// Redirects of consumers that wait for their FLOW, by consumer id.
+    redirects: BTreeMap<u64, BrokerUrls>,
+}
+
+impl Window {
+    fn new(protocol: Protocol) -> Self {
+        Self {
+            outstanding: 0,
+            protocol,
+            memory: ConnMemory::default(),
+            bytes_max: WINDOW_BYTES,
+            library: ClientLibrary::Other,
+            redirects: BTreeMap::new(),
+        }
+    }
+
+    fn is_writable(&self) -> bool {
+        self.outstanding < self.bytes_max
+    }
+
+    fn update_memory(&mut self, unsent: &mut TenantMemory) {
+        if let Some(sum) = unsent.set(&mut self.memory, self.outstanding) {
+            self.bytes_max = if sum < TENANT_UNSENT_BYTES_MAX { WINDOW_BYTES } else { GRAIN_BYTES }; // I3
+        }
+    }
+
+    fn send(&mut self, conn: ConnId, bytes: Outgoing, effects: &mut EffectQueue) {
+        self.outstanding += bytes.len() as u64; // I1
+        effects.push(BrokerEffect::Client(ClientEffect::Send { conn, bytes }));
+    }
+
+    fn emit(&mut self, conn: ConnId, event: ClientEvent, effects: &mut EffectQueue) {
+        self.outstanding += event.bytes(); // I1
+        effects.push(BrokerEffect::Client(ClientEffect::Emit { conn, event }));
+    }
+}
+
+fn encoded(command: &BaseCommand) -> Outgoing {
+    Outgoing::One(wire::frame::encode_command(command))
+}
+
+/// Effects and topic events of the current input, and the outbound window of each connection.
+#[derive(Debug, Default)]
+pub struct Outbox {
+    effects: EffectQueue,
+    topic_events: Vec<TopicEvent>,
+    windows: FixedMap<ConnId, Window>,
+    unsent: TenantMemory,
+    /// Buffer for the headers of MESSAGE frames.
+    frames: BytesMut,
+    /// Kept here because every part of the broker has the outbox at hand.
+    pub work: WorkMeter,
+    /// The time of the input being handled, in Unix milliseconds.
+    pub wall_ms: u64,
+}
+
+impl Outbox {
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Registers a connection, or changes its protocol.
+    pub fn open_window(&mut self, conn: ConnId, protocol: Protocol) {
+        self.windows.entry(conn).or_insert_with(|| Window::new(protocol)).protocol = protocol;
+    }
+
+    /// Records which client library is on a connection, from the version string in its CONNECT.
+    pub fn set_client_version(&mut self, conn: ConnId, client_version: &str) {
+        if let Some(window) = self.windows.get_mut(&conn) {
+            window.library = ClientLibrary::of(client_version);
+        }
+    }
+
+    pub fn library(&self, conn: ConnId) -> ClientLibrary {
+        self.windows.get(&conn).map_or(ClientLibrary::Other, |window| window.library)
+    }
+
+    /// Removes a closed connection; later sends to it are dropped.
+    pub fn drop_window(&mut self, conn: ConnId) {
+        if let Some(mut window) = self.windows.remove(&conn) {
+            self.unsent.set(&mut window.memory, 0);
+        }
+    }
+
+    pub fn set_class(&mut self, conn: ConnId, class: SchedulingClass) {
+        if let Some(window) = self.windows.get_mut(&conn) {
+            self.unsent.reassign(&mut window.memory, class);
+        }
+    }
+
+    /// Bytes dispatched to a tenant's consumers and not yet written to their sockets.
+    pub fn unsent_of(&self, class: SchedulingClass) -> u64 {
+        self.unsent.of(class)
+    }
+
+    /// Sends an event to a client; dropped if its connection is closed.
+    pub fn emit(&mut self, conn: ConnId, event: ClientEvent) {
+        let Self { windows, effects, .. } = self;
+        let Some(window) = windows.get_mut(&conn) else { return };
+        match (window.protocol, event) {
+            (
+                Protocol::Pulsar { .. },
+                ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position },
+            ) => {
+                let receipt = wire::commands::receipt(producer_id, sequence_id, highest_sequence_id, position);
+                window.outstanding += effects.push_receipt(conn, &receipt); // I1
+            }
+            (Protocol::Pulsar { version, tls }, mut event) => {
+                if let ClientEvent::Redirect { urls, .. } = &mut event {
+                    window.library.adapt_redirect(urls, self.wall_ms);
+                }
+                let close = match event {
+                    ClientEvent::ConsumerRejected { consumer_id, code: ErrorCode::NotReady, .. }
+                        if window.library == ClientLibrary::Cpp =>
+                    {
+                        Some(ClientEvent::ConsumerClosed { consumer_id })
+                    }
+                    _ => None,
+                };
+                for event in std::iter::once(event).chain(close) {
+                    encoder::encode(event, version, tls, |command| window.send(conn, encoded(command), effects));
+                }
+            }
+            (Protocol::Events, event) => window.emit(conn, event, effects),
+        }
+    }
+
+    /// Sends a consumer whose SUBSCRIBE has just succeeded to other brokers. For [`ClientLibrary::Go`] that waits for the consumer's
+    /// FLOW, which shows that it has finished with this SUBSCRIBE.
+    pub fn redirect_new_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {
+        match self.windows.get_mut(&conn) {
+            Some(window) if window.library == ClientLibrary::Go && window.redirects.len() < HANDLES_MAX => {
+                window.redirects.insert(consumer_id, urls);
+            }
+            _ => self.redirect_consumer(conn, consumer_id, urls),
+        }
+    }
+
+    /// Removes the redirect that waits for this consumer's FLOW, if there is one.
+    pub fn take_redirect(&mut self, conn: ConnId, consumer_id: u64) -> Option<BrokerUrls> {
+        self.windows.get_mut(&conn)?.redirects.remove(&consumer_id)
+    }
+
+    pub fn redirect_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {
+        self.emit(conn, ClientEvent::Redirect { handle: Redirected::Consumer(consumer_id), urls });
+        self.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
+    }
+
+    /// Whether a client can be redirected, which needs a URL for its kind of connection.
+    pub fn can_redirect(&self, conn: ConnId, urls: &BrokerUrls) -> bool {
+        match self.windows.get(&conn).map(|window| window.protocol) {
+            Some(Protocol::Pulsar { version, tls }) => encoder::can_redirect(version, tls, urls),
+            Some(Protocol::Events) | None => false,
+        }
+    }
+
+    /// Sends an error response.
+    pub fn reject(&mut self, conn: ConnId, request_id: u64, (code, text): BrokerError) {
+        self.emit(conn, ClientEvent::Rejected { request_id, code, text });
+    }
+
+    /// Sends an entry to a consumer.
+    pub fn deliver(&mut self, conn: ConnId, delivery: Delivery<'_>) {
+        self.work.add(1);
+        let Self { windows, effects, frames, unsent, .. } = self;
+        let Some(window) = windows.get_mut(&conn) else { return };
+        match window.protocol {
+            Protocol::Pulsar { .. } => window.send(conn, encoder::message(delivery, frames), effects),
+            Protocol::Events => window.emit(conn, ClientEvent::Entry(Box::new(OwnedDelivery::from(delivery))), effects),
+        }
+        window.update_memory(unsent);
+    }
+
+    /// Sends a raw Pulsar command; only for the Pulsar session.
+    pub fn command(&mut self, conn: ConnId, command: &BaseCommand) {
+        self.send(conn, encoded(command));
+    }
+
+    /// Sends encoded bytes; dropped when the connection is gone.
+    pub fn send(&mut self, conn: ConnId, bytes: Outgoing) {
+        if let Some(window) = self.windows.get_mut(&conn) {
+            window.send(conn, bytes, &mut self.effects);
+        }
+    }
+
+    /// Whether the connection exists.
+    pub fn is_open(&self, conn: ConnId) -> bool {
+        self.windows.contains_key(&conn)
+    }
+
+    /// Whether dispatch to this connection may continue (I2).
+    pub fn writable(&self, conn: ConnId) -> bool {
+        self.windows.get(&conn).is_some_and(Window::is_writable)
+    }
+
+    pub fn outstanding(&self, conn: ConnId) -> u64 {
+        self.windows.get(&conn).map_or(0, |window| window.outstanding)
+    }
+
+    /// Records written bytes; returns true if the connection became writable again.
+    pub fn handle_written(&mut self, conn: ConnId, bytes: u64) -> bool {
+        let Some(window) = self.windows.get_mut(&conn) else { return false };
+        let blocked = !window.is_writable();
+        window.outstanding = window.outstanding.saturating_sub(bytes);
+        window.update_memory(&mut self.unsent);
+        blocked && window.is_writable()
+    }
+
+    pub fn effect(&mut self, effect: BrokerEffect) {
+        self.effects.push(effect);
+    }
+
+    pub fn notify(&mut self, event: TopicEvent) {
+        self.topic_events.push(event);
+    }
+
+    pub fn take_topic_events(&mut self) -> Vec<TopicEvent> {
+        std::mem::take(&mut self.topic_events)
+    }
+
+    /// All effects so far, oldest first.
+    pub fn take_effects(&mut self) -> Vec<BrokerEffect> {
+        self.drain_effects().collect()
+    }
+
+    pub fn drain_effects(&mut self) -> impl Iterator<Item = BrokerEffect> {
+        self.effects.drain()
+    }
+}
+
+impl Outbox {
+    pub fn send_usage_request(&mut self, seq: u64, request: MetaRequest) {
+        self.effect(BrokerEffect::Meta { id: RequestId::new(ACCOUNTS, seq), request });
+    }
+
+    pub fn request_mark(&mut self, slot: OwnerId, topic: &TopicName) {
+        self.send_usage_request(TOPIC_REQUEST | slot.0, MetaRequest::Get { key: tenancy::keys::usage_mark_key(topic) });
+    }
+}

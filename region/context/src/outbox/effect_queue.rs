@@ -1,0 +1,72 @@
+//! An ordered effect queue that coalesces consecutive receipts for one connection into one effect.
+//!
+//! **Invariants**
+//! - I1  no effect overtakes an earlier receipt.
+
+use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
+use bytes::{Bytes, BytesMut};
+use wire::pulsar::CommandSendReceipt;
+
+/// Pending effects, followed by the receipts being coalesced.
+#[derive(Debug, Default)]
+pub(crate) struct EffectQueue {
+    effects: Vec<BrokerEffect>,
+    /// The connection of `receipts`, which follow all `effects`.
+    conn: Option<ConnId>,
+    receipts: BytesMut,
+}
+
+impl EffectQueue {
+    pub(super) fn push(&mut self, effect: BrokerEffect) {
+        self.flush_receipts(); // I1
+        self.effects.push(effect);
+    }
+
+    /// Returns the encoded size in bytes.
+    pub(super) fn push_receipt(&mut self, conn: ConnId, receipt: &CommandSendReceipt) -> u64 {
+        if self.conn != Some(conn) {
+            self.flush_receipts();
+            self.conn = Some(conn);
+        }
+        let before = self.receipts.len();
+        wire::frame::encode_receipt(receipt, &mut self.receipts);
+        (self.receipts.len() - before) as u64
+    }
+
+    pub(super) fn drain(&mut self) -> impl Iterator<Item = BrokerEffect> {
+        self.flush_receipts();
+        self.effects.drain(..)
+    }
+
+    fn flush_receipts(&mut self) {
+        let Some(conn) = self.conn.take() else { return };
+        let bytes = Outgoing::One(Bytes::copy_from_slice(&self.receipts));
+        self.receipts.clear();
+        self.effects.push(BrokerEffect::Client(ClientEffect::Send { conn, bytes }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use wire::commands::{receipt, send_receipt};
+    use wire::frame::encode_command;
+
+    #[test]
+    fn consecutive_receipts_are_coalesced() {
+        let mut queue = EffectQueue::default();
+        for (conn, number) in [(1, 0), (1, 1), (2, 2)] {
+            queue.push_receipt(ConnId(conn), &receipt(7, number, None, None));
+        }
+        queue.push(BrokerEffect::Client(ClientEffect::PauseReads { conn: ConnId(2) }));
+        let counted = queue.push_receipt(ConnId(2), &receipt(7, 3, None, None));
+        let sent = queue.drain().map(|effect| match effect {
+            BrokerEffect::Client(ClientEffect::Send { conn, bytes: Outgoing::One(bytes) }) => Some((conn.0, bytes)),
+            _ => None,
+        });
+        let frame = |number| encode_command(&send_receipt(7, number, None, None));
+        let both = Bytes::from([frame(0), frame(1)].concat());
+        assert_eq!(sent.collect::<Vec<_>>(), [Some((1, both)), Some((2, frame(2))), None, Some((2, frame(3)))], "I1");
+        assert_eq!(counted, frame(3).len() as u64);
+    }
+}

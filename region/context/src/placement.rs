@@ -1,0 +1,92 @@
+//! Which node owns a topic, and which bookies may store it.
+
+use crate::BrokerContext;
+use api::event::{BrokerError, ErrorCode, LookupResult};
+use base::{NamespaceName, NodeId, TopicName};
+use cluster::{BundleId, Owner, Ownership};
+use ledger::Zones;
+use meta_api::Compare;
+use wire::commands::BrokerUrls;
+
+impl BrokerContext {
+    /// The bundle that holds a topic; `None` when its namespace does not exist.
+    pub fn bundle_of(&self, topic: &TopicName) -> Option<BundleId> {
+        let policies = self.directory.namespace(topic.namespace())?;
+        Some((topic.namespace().clone(), policies.bundles.range_of(topic)))
+    }
+
+    /// The owner of a topic. Without a namespace a topic has none, except in a single-node region.
+    pub fn owner_of(&self, topic: &TopicName) -> Owner {
+        match (&self.cluster, self.bundle_of(topic)) {
+            (Ownership::Sole, _) => Owner::Local { version: 0, epoch: 0, moving_to: None },
+            (Ownership::Shared(view), Some(bundle)) => view.owner(&bundle),
+            (Ownership::Shared(_), None) => Owner::Unowned,
+        }
+    }
+
+    /// The compare that guards every metadata write of the topic's log (ADR 0009 §6).
+    pub fn guard_of(&self, topic: &TopicName) -> Option<Compare> {
+        self.cluster.view()?.guard(&self.bundle_of(topic)?)
+    }
+
+    /// The lookup result for a topic that this node owns.
+    pub fn local_lookup_result(&self) -> LookupResult {
+        let options = &self.options;
+        let http_url = Some(options.http_url.clone()).filter(|url| url.starts_with("http://"));
+        let (urls, https_url) = (options.urls.clone(), options.https_url.clone());
+        LookupResult { is_local: true, keep_address: false, region: None, urls, http_url, https_url }
+    }
+
+    /// The lookup result for a topic that another node owns.
+    pub fn lookup_result_for(&self, node: NodeId) -> LookupResult {
+        let record = self.cluster.view().and_then(|view| view.node(node));
+        let http_url = record.and_then(|record| record.plain_http_url().map(str::to_owned));
+        let https_url = record.and_then(|record| record.https_url.clone());
+        LookupResult {
+            is_local: false,
+            keep_address: false,
+            region: None,
+            urls: self.urls_of(node),
+            http_url,
+            https_url,
+        }
+    }
+
+    /// Checks that the region has enough nodes for the namespace's ensemble size, counting nodes that are down.
+    ///
+    /// # Errors
+    /// `Storage`, which names the policy.
+    pub fn require_bookies(&self, topic: &TopicName) -> Result<(), BrokerError> {
+        let Ownership::Shared(view) = &self.cluster else { return Ok(()) };
+        if !topic.is_persistent() {
+            return Ok(());
+        }
+        let policies = self.directory.namespace(topic.namespace());
+        let wanted = policies
+            .and_then(|policies| policies.persistence.as_ref())
+            .map_or(0, |persistence| persistence.bookkeeper_ensemble);
+        let nodes = view.nodes().count();
+        if usize::try_from(wanted).is_ok_and(|wanted| wanted <= nodes) {
+            return Ok(());
+        }
+        let text = format!(
+            "the persistence policy of namespace {} wants {wanted} bookies and the region has {nodes} nodes: lower \
+             bookkeeperEnsemble or add nodes",
+            topic.namespace()
+        );
+        Err((ErrorCode::Storage, text))
+    }
+
+    /// Where clients reach another node.
+    pub fn urls_of(&self, node: NodeId) -> BrokerUrls {
+        let record = self.cluster.view().and_then(|view| view.node(node));
+        record.map(cluster::NodeRecord::broker_urls).unwrap_or_default()
+    }
+}
+
+impl BrokerContext {
+    /// The bookies' zones, including the namespace's bookie preferences.
+    pub fn zones_of(&self, namespace: &NamespaceName) -> Zones {
+        self.cluster.view().and_then(|view| view.zones_of(namespace)).unwrap_or_else(|| self.zones.clone())
+    }
+}

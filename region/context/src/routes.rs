@@ -1,0 +1,64 @@
+//! The state of the route to each remote region.
+
+use crate::BrokerContext;
+use base::{Now, RegionId, RegionName};
+use parity::RegionConnection;
+
+/// The last known state of the route to a region.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RegionRoute {
+    /// When it was connected or disconnected, Unix milliseconds.
+    since_ms: Option<u64>,
+    reason: Option<String>,
+    /// Relay regions, if there is no direct connection.
+    via: Vec<RegionName>,
+}
+
+impl BrokerContext {
+    /// Whether the region with this id is reachable.
+    pub fn is_region_id_up(&self, region: RegionId) -> bool {
+        self.region_names.get(&region).is_some_and(|name| self.is_region_up(name))
+    }
+
+    pub fn record_region_up(&mut self, region: &RegionName, now: Now) {
+        self.regions_up.insert(region.clone());
+        let route = self.routes.entry(region.clone()).or_default();
+        (route.since_ms, route.reason) = (Some(now.wall_ms), None);
+    }
+
+    pub fn record_region_down(&mut self, region: &RegionName, reason: String, now: Now) {
+        self.regions_up.remove(region);
+        let route = self.routes.entry(region.clone()).or_default();
+        (route.since_ms, route.reason) = (Some(now.wall_ms), Some(reason));
+    }
+
+    /// Records the relay regions on the route to a reachable region.
+    pub fn record_region_routed(&mut self, region: RegionName, by: Vec<RegionName>) {
+        self.routes.entry(region).or_default().via = by;
+    }
+
+    /// Records a failed connection attempt.
+    pub fn record_region_unreachable(&mut self, region: RegionName, reason: String) {
+        let is_up = self.is_region_up(&region);
+        let route = self.routes.entry(region).or_default();
+        if !is_up || !route.via.is_empty() {
+            route.reason = Some(reason);
+        }
+    }
+
+    /// A region's connection state; `is_needed` is left for the caller to set.
+    pub fn connection(&self, region: &RegionName) -> RegionConnection {
+        let route = self.routes.get(region).cloned().unwrap_or_default();
+        let address = self.directory.cluster(region).and_then(|data| data.replicator_url.clone());
+        let is_up = self.is_region_up(region);
+        let by = if is_up { route.via.iter().map(ToString::to_string).collect() } else { Vec::new() };
+        RegionConnection { is_up, since_ms: route.since_ms, reason: route.reason, address, is_needed: false, by }
+    }
+}
+
+impl BrokerContext {
+    /// The number of a region that is registered as a cluster.
+    pub fn region_number(&self, region: &RegionName) -> Option<RegionId> {
+        self.region_numbers.get(region).copied()
+    }
+}

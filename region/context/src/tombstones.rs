@@ -1,0 +1,88 @@
+//! Tombstones for topics and namespaces deleted in this region only.
+//!
+//! Other regions still have the topic or namespace, and their links and records would recreate it. So the deletion writes a
+//! tombstone in the same transaction; while it exists both are rejected, links permanently. Creating or using the name here
+//! removes the tombstone in the creating transaction. The topic is then a new replica, and other regions send it what they have.
+//!
+//! **Out of scope**  Tombstone storage (`tenancy::Deleted`), the behaviour of a rejected link (`topic::declined`).
+
+use crate::BrokerContext;
+use base::{NamespaceName, Now, RegionId, TopicName};
+use meta_api::Write;
+use tenancy::{Tombstone, keys};
+
+pub fn delete(keys: impl IntoIterator<Item = String>) -> Vec<Write> {
+    keys.into_iter().map(|key| Write::Delete { key }).collect()
+}
+
+pub fn put(key: String, tombstone: &Tombstone) -> Write {
+    // Numbers always serialise.
+    Write::Put { key, value: serde_json::to_vec(tombstone).unwrap_or_default().into() }
+}
+
+impl BrokerContext {
+    /// Whether a topic is replicated to other regions.
+    pub fn is_replicated(&self, topic: &TopicName) -> bool {
+        let own = self.directory.cluster_name();
+        let policies = self.directory.effective(topic);
+        policies.is_some_and(|policies| policies.replication_clusters.iter().any(|region| region != own))
+    }
+
+    /// This region's id if the topic is replicated; used for schema versions.
+    pub fn region_if_replicated(&self, topic: &TopicName) -> Option<RegionId> {
+        self.is_replicated(topic).then_some(self.options.region)
+    }
+
+    /// The tombstone writes for a topic deletion. For a partitioned topic they precede the deletion of its partitions.
+    pub fn tombstone_topic(&self, now: Now, topic: &TopicName, partitions: Option<u32>) -> Vec<Write> {
+        let deleted = self.directory.tombstones();
+        if !self.is_replicated(topic) || (partitions.is_none() && deleted.covers(topic)) {
+            return Vec::new();
+        }
+        let tombstone = Tombstone { deleted_ms: now.wall_ms, partitions, version: None };
+        let mut writes = delete(deleted.evicted_for_topic(topic.namespace()));
+        writes.push(put(keys::deleted_topic_key(topic), &tombstone));
+        writes
+    }
+
+    /// The tombstone writes for a namespace deletion.
+    pub fn tombstone_namespace(&self, now: Now, namespace: &NamespaceName) -> Vec<Write> {
+        let own = self.directory.cluster_name();
+        let record = self.directory.namespace_record(namespace);
+        let Some(record) = record.filter(|record| record.policies.replication_clusters.iter().any(|name| name != own))
+        else {
+            return Vec::new();
+        };
+        let tombstone = Tombstone { deleted_ms: now.wall_ms, partitions: None, version: Some(record.version) };
+        let mut writes = delete(self.directory.tombstones().evicted_for_namespace());
+        writes.push(put(keys::deleted_namespace_key(namespace), &tombstone));
+        writes
+    }
+
+    /// The writes that remove tombstones when a topic is created.
+    pub fn clear_topic_tombstone(&self, topic: &TopicName) -> Vec<Write> {
+        delete(self.directory.tombstones().cleared_by(topic))
+    }
+
+    /// The writes that remove the tombstone when a namespace is created.
+    pub fn clear_namespace_tombstone(&self, namespace: &NamespaceName) -> Vec<Write> {
+        let marked = self.directory.tombstones().namespace(namespace);
+        delete(marked.map(|_| keys::deleted_namespace_key(namespace)))
+    }
+
+    /// The reason for rejecting replication of this topic, if it was deleted here and not recreated.
+    pub fn deletion_reason(&self, topic: &TopicName) -> Option<String> {
+        let (directory, own) = (&self.directory, self.directory.cluster_name());
+        if directory.tombstones().namespace(topic.namespace()).is_some()
+            && directory.namespace_record(topic.namespace()).is_none()
+        {
+            return Some(format!(
+                "namespace {} was deleted in region {own}; it is replicated again when it is created there",
+                topic.namespace()
+            ));
+        }
+        let is_gone = directory.tombstones().covers(topic) && !directory.has_topic(topic);
+        is_gone
+            .then(|| format!("it was deleted in region {own}; it is replicated again when it is created or used there"))
+    }
+}

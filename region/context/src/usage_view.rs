@@ -1,0 +1,87 @@
+//! This node's view of the usage totals of all tenants.
+
+use crate::BrokerContext;
+use api::usage::Usage;
+use base::{LedgerId, NamespaceName, NodeId, TenantName};
+use meta_api::MetaEvent;
+use std::collections::{BTreeMap, BTreeSet};
+use tenancy::keys;
+
+/// A view of the records under `/usage/`.
+#[derive(Debug, Default)]
+pub struct UsageView {
+    /// Each record with its version.
+    records: BTreeMap<(NamespaceName, NodeId), (u64, Usage)>,
+    tenants: BTreeMap<TenantName, Usage>,
+    /// The size of each tenant's schemas, which are not in the records.
+    schema_bytes: BTreeMap<TenantName, u64>,
+    /// Tenants whose topics have been notified that the storage quota is reached.
+    pub full_tenants: BTreeSet<TenantName>,
+}
+
+impl UsageView {
+    /// The tenant's usage in the whole region; `None` if it has no record.
+    pub fn of(&self, tenant: &TenantName) -> Option<Usage> {
+        self.tenants.get(tenant).copied()
+    }
+
+    pub fn schema_bytes(&self, tenant: &TenantName) -> u64 {
+        self.schema_bytes.get(tenant).copied().unwrap_or(0)
+    }
+
+    pub fn set_schema_bytes(&mut self, tenant: &TenantName, bytes: u64) {
+        if bytes == 0 {
+            self.schema_bytes.remove(tenant);
+        } else {
+            self.schema_bytes.insert(tenant.clone(), bytes);
+        }
+    }
+
+    /// Applies a metadata change and returns the affected tenant.
+    pub fn apply(&mut self, event: &MetaEvent) -> Option<TenantName> {
+        let key = keys::read_usage_key(&event.key)?;
+        let tenant = key.0.tenant().clone();
+        let usage = event.value.as_deref().and_then(Usage::decode);
+        let before = match usage {
+            Some(usage) => self.records.insert(key, (event.revision, usage)),
+            None => self.records.remove(&key),
+        };
+        let sum = self.tenants.entry(tenant.clone()).or_default();
+        *sum += usage.unwrap_or_default() - before.map(|(_, usage)| usage).unwrap_or_default();
+        if *sum == Usage::default() {
+            self.tenants.remove(&tenant);
+        }
+        Some(tenant)
+    }
+
+    pub fn record(&self, namespace: &NamespaceName, node: NodeId) -> Option<(u64, Usage)> {
+        self.records.get(&(namespace.clone(), node)).copied()
+    }
+}
+
+impl BrokerContext {
+    /// The tenant's limit, and the bytes that it stores in logs and schemas.
+    pub fn storage_quota(&self, tenant: &TenantName) -> Option<(u64, u64)> {
+        let most = self.directory.tenant(tenant)?.max_stored_bytes.filter(|most| *most > 0)?;
+        Some((most, self.usage.of(tenant).map_or(0, |usage| usage.stored_bytes()) + self.usage.schema_bytes(tenant)))
+    }
+
+    /// # Errors
+    /// The error text for producers, if the tenant has reached its limit.
+    pub fn check_storage_quota(&self, tenant: &TenantName) -> Result<(), String> {
+        let Some((most, used)) = self.storage_quota(tenant).filter(|(most, used)| used >= most) else { return Ok(()) };
+        Err(format!(
+            "ProducerBlockedQuotaExceededException: tenant {tenant} has reached its limit maxStoredBytes of {most} bytes, it \
+             stores {used}: consume, truncate or delete topics, erase schemas, or have a super user raise it: meridian admin tenants update \
+             {tenant} --quota stored-bytes=N"
+        ))
+    }
+}
+
+impl BrokerContext {
+    /// Whether a log may have a backlog that must stay visible. A log that never had a cursor has none, and loading it would trim
+    /// entries that a first subscriber could still read.
+    pub fn keeps_loaded(&self, entries: u64, cursor_ledger: Option<LedgerId>) -> bool {
+        self.options.load_backlogs && entries > 0 && cursor_ledger.is_some()
+    }
+}

@@ -1,0 +1,31 @@
+//! Backlog analysis: read-only counts of the entries that the subscription's filter would accept and reject.
+
+use super::filter::Filter;
+use api::log_command::{BacklogAnalysis, EntryCounts};
+use managed::{Cursor, Entry};
+use wire::payload::PayloadHints;
+
+/// Counts `entries` until the filter's work budget is spent; `next` is the position to resume from.
+pub fn analyze(cursor: &Cursor, entries: &[Entry]) -> BacklogAnalysis {
+    let (mut analysis, mut filter) = (BacklogAnalysis::default(), Filter::default());
+    filter.configure(Some(cursor.properties()));
+    for entry in entries {
+        if filter.is_exhausted() {
+            break;
+        }
+        analysis.next = Some(entry.position.next());
+        if cursor.is_acked(entry.position) {
+            continue;
+        }
+        analysis.first.get_or_insert(entry.position);
+        analysis.last = Some(entry.position);
+        let hints = PayloadHints::scan(&entry.data.body).ok();
+        if hints.as_ref().is_some_and(|hints| hints.marker_type.is_some()) {
+            analysis.markers += 1;
+            continue;
+        }
+        let tally = if filter.accepts(entry) { &mut analysis.accepted } else { &mut analysis.rejected };
+        *tally = tally.plus(EntryCounts { entries: 1, messages: hints.map_or(1, |hints| hints.num_messages.into()) });
+    }
+    analysis
+}

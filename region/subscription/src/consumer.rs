@@ -1,0 +1,114 @@
+//! Connected consumers: identity, subscribe parameters, permits and counters.
+
+use super::meters::ConsumerMeters;
+use api::client::{ConsumerKey, ConsumerSpec};
+use api::io::ConnId;
+use base::Position;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+
+/// Maximum permits per consumer; exceeding it is a client error.
+pub(crate) const PERMITS_MAX: i64 = i32::MAX as i64;
+
+/// A connected consumer.
+#[derive(Debug)]
+pub(crate) struct Consumer {
+    pub spec: ConsumerSpec,
+    /// Messages it may be sent. Can go negative by less than one batch.
+    pub permits: i64,
+    pub meters: ConsumerMeters,
+    /// Sequence number in order of connection.
+    pub joined: u64,
+    /// The subscription's read position when the consumer connected.
+    pub read_from: Position,
+}
+
+#[cfg(feature = "testing")]
+thread_local! {
+    /// Number of consumers visited, for complexity tests.
+    pub static VISITS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
+/// All consumers of a subscription.
+#[derive(Debug, Default)]
+pub(crate) struct Consumers {
+    members: BTreeMap<ConsumerKey, Box<Consumer>>,
+    joined: u64,
+    /// `None` means all consumers. Boxed, because few topics are terminated.
+    unaware_of_end: Option<Box<UnawareOfEnd>>,
+}
+
+/// Consumers not yet notified of the end of the topic.
+#[derive(Debug, Default)]
+struct UnawareOfEnd(BTreeSet<ConsumerKey>);
+
+impl Consumers {
+    pub(super) fn insert(&mut self, spec: ConsumerSpec, read_from: Position) {
+        self.joined += 1;
+        let (key, joined) = (spec.key, self.joined);
+        let meters = ConsumerMeters::default();
+        let consumer = Consumer { spec, permits: 0, meters, joined, read_from };
+        self.members.insert(key, Box::new(consumer));
+        if let Some(unaware) = &mut self.unaware_of_end {
+            unaware.0.insert(key);
+        }
+    }
+
+    pub(super) fn remove(&mut self, key: ConsumerKey) -> Option<Consumer> {
+        if let Some(unaware) = &mut self.unaware_of_end {
+            unaware.0.remove(&key);
+        }
+        self.members.remove(&key).map(|consumer| *consumer)
+    }
+
+    pub(super) fn get(&self, key: ConsumerKey) -> Option<&Consumer> {
+        #[cfg(feature = "testing")]
+        VISITS.set(VISITS.get() + 1);
+        self.members.get(&key).map(Box::as_ref)
+    }
+
+    pub(super) fn get_mut(&mut self, key: ConsumerKey) -> Option<&mut Consumer> {
+        self.members.get_mut(&key).map(Box::as_mut)
+    }
+
+    pub(super) fn contains(&self, key: ConsumerKey) -> bool {
+        self.members.contains_key(&key)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Consumer> + '_ {
+        #[cfg(feature = "testing")]
+        VISITS.set(VISITS.get() + self.members.len());
+        self.members.values().map(Box::as_ref)
+    }
+
+    /// Returns each consumer only once.
+    pub(super) fn take_unaware_of_end(&mut self) -> BTreeSet<ConsumerKey> {
+        let unaware = self.unaware_of_end.replace(Box::default()).map(|unaware| unaware.0);
+        unaware.unwrap_or_else(|| self.iter().map(|consumer| consumer.spec.key).collect())
+    }
+
+    pub(super) fn keys(&self) -> Vec<ConsumerKey> {
+        self.members.keys().copied().collect()
+    }
+
+    pub(super) fn keys_of(&self, conn: ConnId) -> impl Iterator<Item = ConsumerKey> + '_ {
+        let key = |consumer_id| ConsumerKey { conn, consumer_id };
+        self.members.range(key(0)..=key(u64::MAX)).map(|(key, _)| *key)
+    }
+
+    /// The first consumer of each connection.
+    pub(super) fn one_per_connection(&self) -> impl Iterator<Item = ConsumerKey> + '_ {
+        std::iter::successors(self.members.keys().next().copied(), |key| {
+            let last = ConsumerKey { consumer_id: u64::MAX, ..*key };
+            self.members.range((Bound::Excluded(last), Bound::Unbounded)).next().map(|(key, _)| *key)
+        })
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.members.len()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.members.is_empty()
+    }
+}

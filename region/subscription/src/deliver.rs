@@ -1,0 +1,214 @@
+//! Delivery of one entry to one consumer, shared by all dispatchers.
+//!
+//! **Invariants**
+//! - I1  nothing is sent to a consumer without permits or to a connection whose window is full.
+//! - I2  an entry costs one permit per unacknowledged message, so permits go negative by less than one batch.
+//!   The client is sent the same number and returns that many permits.
+//! - I3  an acknowledged entry is not redelivered even before the ack is durable. Otherwise another consumer
+//!   would process a message of a key whose next messages are released once the ack is durable.
+//! - I4  a filtered entry is acknowledged before a consumer is chosen for it.
+
+use super::SubscriptionOptions;
+use super::consumer::Consumers;
+use super::cursor_ops::CursorOps;
+use super::filter::Filter;
+use super::meters::{Sent, SubscriptionMeters};
+use super::pending::RedeliveryCounts;
+use crate::env::{Env, SubId};
+use api::client::{ConsumerKey, SubType};
+use api::event::Delivery;
+use base::lazy_box::LazyBox;
+use base::{Now, Position, RegionName};
+use cursors::IdMapping;
+use managed::{AckSet, Cursor, CursorId, Entry};
+use wire::stored::StoredHead;
+
+/// The parts of a subscription that its dispatcher borrows.
+#[derive(Debug)]
+pub(crate) struct DispatchCtx<'a> {
+    pub id: SubId,
+    pub cursor: CursorId,
+    pub options: SubscriptionOptions,
+    /// Nothing is sent, even from a completed read: the cursor is being reset, or another region serves the subscription.
+    pub paused: bool,
+    /// Nothing is sent while the log ends beyond this position (`merge`).
+    pub merged_up_to: Position,
+    pub ids: &'a IdMapping,
+    pub consumers: &'a mut Consumers,
+    pub redeliveries: &'a mut RedeliveryCounts,
+    pub meters: &'a mut LazyBox<SubscriptionMeters>,
+    pub ops: &'a mut CursorOps,
+    pub filter: &'a mut Filter,
+}
+
+/// The part of an entry that neither the cursor nor a pending acknowledgement covers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Remaining {
+    All,
+    Some(AckSet),
+    Nothing,
+}
+
+/// The part of an entry to send.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Unacked {
+    /// Number of unacknowledged messages; at least 1.
+    pub messages: u32,
+    /// Bit set of those messages, 64 per word; empty for all.
+    pub left: Vec<i64>,
+}
+
+/// The cursor, which exists as long as the subscription does.
+pub(crate) fn cursor<'e>(env: &'e Env<'_>, id: CursorId) -> Option<&'e Cursor> {
+    env.ledger.cursor(id)
+}
+
+/// The last position up to which everything is acknowledged.
+pub(crate) fn mark_delete(env: &Env<'_>, id: CursorId) -> Position {
+    cursor(env, id).map_or(Position::EARLIEST, Cursor::mark_delete)
+}
+
+/// Advances `read_from` past the mark-delete position and past entries that are already acknowledged.
+pub(crate) fn skip_acked(read_from: Position, id: CursorId, env: &Env<'_>) -> Position {
+    let Some(cursor) = cursor(env, id) else { return read_from };
+    let read_from = read_from.max(cursor.mark_delete().next());
+    cursor.acked_through(read_from).map_or(read_from, Position::next)
+}
+
+impl Unacked {
+    /// The part that compaction has left; `None` if it hides the whole entry.
+    pub(super) fn compacted(self, position: Position, env: &Env<'_>) -> Option<Self> {
+        let Some(hidden) = env.compaction_cursor.and_then(|id| cursor(env, id)) else { return Some(self) };
+        if hidden.is_acked(position) {
+            return None;
+        }
+        let Some(shown) = hidden.batch_ack(position) else { return Some(self) };
+        let both = if self.left.is_empty() { shown.clone() } else { shown.intersect(&AckSet::from_wire(&self.left)) };
+        (!both.is_empty()).then(|| Self { messages: both.unacked(), left: both.to_wire() })
+    }
+}
+
+impl DispatchCtx<'_> {
+    /// Whether I1 allows sending to this consumer.
+    pub(super) fn can_take(&self, env: &Env<'_>, key: ConsumerKey) -> bool {
+        let takes = self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
+        !self.paused && takes && env.out.writable(key.conn) && !self.awaits_merge(env)
+    }
+
+    /// Whether acknowledgements of another region have to be merged before anything is sent.
+    pub(super) fn awaits_merge(&self, env: &Env<'_>) -> bool {
+        env.ledger.last_confirmed() > self.merged_up_to
+    }
+
+    /// Whether the entry at `position` must wait because the acknowledgements have too many holes.
+    pub(super) fn waits_for_holes(&self, env: &Env<'_>, position: Position) -> bool {
+        super::holes::holds_back(env.ledger, self.cursor, position)
+    }
+
+    /// Whether filtering must stop for now: dispatch is paused, the call's work budget is spent, or too many acks of filtered
+    /// entries await storage.
+    pub(super) fn is_filter_busy(&self) -> bool {
+        self.filter.is_on() && (self.paused || self.filter.is_exhausted() || self.ops.is_congested())
+    }
+
+    /// The part of `entry` to send; `None` if it is fully acknowledged (I3), filtered out (I4), or outside the key ranges of an
+    /// Exclusive consumer.
+    pub(super) fn unacked(&mut self, env: &Env<'_>, entry: &Entry) -> Option<Unacked> {
+        let messages = messages_of(entry);
+        let unacked = match self.left(env, entry.position) {
+            Remaining::Nothing => return None,
+            Remaining::Some(left) => Unacked { messages: within(&left, messages), left: left.to_wire() },
+            Remaining::All => Unacked { messages, left: Vec::new() },
+        };
+        if self.filter.is_out_of_range(entry) {
+            return None;
+        }
+        // A client's ack set may leave only indexes that the batch does not have.
+        let is_wanted = unacked.messages > 0 && self.filter.accepts(entry);
+        if !is_wanted {
+            self.ops.drop_entry(entry.position);
+            self.filter.record_dropped(unacked.messages);
+        }
+        is_wanted.then_some(unacked)
+    }
+
+    /// Whether the entry is fully acknowledged, counting pending acknowledgements.
+    pub(super) fn is_acked(&self, env: &Env<'_>, position: Position) -> bool {
+        self.left(env, position) == Remaining::Nothing
+    }
+
+    fn left(&self, env: &Env<'_>, position: Position) -> Remaining {
+        let Some(cursor) = cursor(env, self.cursor).filter(|cursor| !cursor.is_acked(position)) else {
+            return Remaining::Nothing;
+        };
+        match (cursor.batch_ack(position), self.ops.pending_ack(position)) {
+            (None, None) => Remaining::All,
+            (_, Some(None)) => Remaining::Nothing,
+            (Some(stored), None) => Remaining::Some(stored.clone()),
+            (None, Some(Some(pending))) => Remaining::Some(pending),
+            (Some(stored), Some(Some(pending))) => match stored.intersect(&pending) {
+                both if both.is_empty() => Remaining::Nothing,
+                both => Remaining::Some(both),
+            },
+        }
+    }
+
+    /// Counts the redelivery of an entry that a consumer returned unprocessed; its redelivery count does not increase.
+    pub(super) fn record_returned(&mut self, now: Now, key: ConsumerKey, position: Position, messages: u64) {
+        if self.redeliveries.count(position) > 0 {
+            return; // `send` will count it.
+        }
+        self.meters.traffic.redelivered.record(now.mono, messages);
+        if let Some(consumer) = self.consumers.get_mut(key) {
+            consumer.meters.redelivered.record(now.mono, messages);
+        }
+    }
+
+    /// Sends `entry`, charges its permits and the dispatch limits, counts it.
+    pub(super) fn send(&mut self, env: &mut Env<'_>, key: ConsumerKey, entry: &Entry, unacked: Unacked) {
+        let Some(consumer) = self.consumers.get_mut(key) else { return };
+        assert!(consumer.permits > 0 && env.out.writable(key.conn), "deliver I1: sent without permits or window");
+        let redeliveries = match consumer.spec.sub_type {
+            SubType::Shared | SubType::KeyShared => self.redeliveries.count(entry.position),
+            SubType::Exclusive | SubType::Failover => 0,
+        };
+        consumer.permits -= i64::from(unacked.messages); // I2
+        self.filter.record_sent(unacked.messages);
+        let sent = Sent { messages: unacked.messages, bytes: entry.data.body.len() as u64, redeliveries };
+        consumer.meters.record_sent(env.now, sent);
+        self.meters.traffic.record_sent(env.now, sent);
+        env.limit.charge(env.now.mono, sent.messages, sent.bytes);
+        if !consumer.spec.is_backup {
+            env.outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
+        }
+        crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
+        let delivery = Delivery {
+            consumer_id: key.consumer_id,
+            entry,
+            id: self.ids.id_of(entry.position),
+            partition: env.partition,
+            redeliveries,
+            permits: unacked.messages,
+            ack_set: unacked.left,
+            epoch: consumer.spec.epoch,
+            origin: origin_of(entry, env),
+        };
+        env.out.deliver(key.conn, delivery);
+    }
+}
+
+/// The number of messages in `left` that exist in a batch of `messages`.
+fn within(left: &AckSet, messages: u32) -> u32 {
+    left.intersect(&AckSet::all_unacked(messages)).unacked()
+}
+
+/// The region that an entry came from; `None` when it was published here, or in a region that is no longer registered.
+fn origin_of<'e>(entry: &Entry, env: &Env<'e>) -> Option<&'e RegionName> {
+    let origin = StoredHead::decode(&entry.data.head).ok()?.origin?;
+    env.regions.get(&origin.region)
+}
+
+/// Messages in an entry. A head that cannot be read counts as one message: the client checks the body itself.
+fn messages_of(entry: &Entry) -> u32 {
+    StoredHead::decode(&entry.data.head).map_or(1, |head| head.messages.max(1))
+}

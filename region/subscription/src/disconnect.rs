@@ -1,0 +1,69 @@
+//! Pausing, disconnecting and redirecting a subscription's consumers, for example on a switchover.
+//!
+//! **Out of scope**  When that happens (`home::topics`).
+
+use super::consumer::Consumers;
+use super::{Dispatcher, Subscription};
+use crate::env::Env;
+use api::client::ConsumerKey;
+use api::event::{BrokerUrls, ClientEvent, Redirected};
+use context::outbox::TopicEvent;
+use managed::ManagedLedger;
+
+impl Subscription {
+    /// Pauses or resumes delivery.
+    pub fn set_paused(&mut self, paused: bool, env: &mut Env<'_>) {
+        if std::mem::replace(&mut self.paused, paused) && !paused {
+            self.dispatch(env);
+        }
+    }
+
+    pub fn is_paused(&self) -> bool {
+        self.paused
+    }
+
+    /// Entries delivered and not yet acknowledged.
+    pub fn unacked(&self, ledger: &ManagedLedger) -> u64 {
+        let Some(cursor) = ledger.cursor(self.cursor) else { return 0 };
+        match &self.dispatcher {
+            Dispatcher::Idle => 0,
+            Dispatcher::Shared(shared) => shared.pending.len() as u64,
+            Dispatcher::Single(single) => {
+                let read_up_to = ledger.previous_position(single.read_from());
+                let passed =
+                    ledger.entries_after(cursor.mark_delete()).saturating_sub(ledger.entries_after(read_up_to));
+                passed.saturating_sub(cursor.acked_up_to(read_up_to))
+            }
+        }
+    }
+
+    /// Whether everything delivered is durably acknowledged.
+    pub fn is_settled(&self, ledger: &ManagedLedger) -> bool {
+        self.ops.is_idle() && self.unacked(ledger) == 0
+    }
+
+    /// Closes every consumer from the broker's side; the clients reconnect.
+    pub fn disconnect_all(&mut self, env: &mut Env<'_>) {
+        for ConsumerKey { conn, consumer_id } in self.consumers.keys() {
+            env.out.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
+            env.out.notify(TopicEvent::ConsumerGone { conn, consumer_id });
+        }
+        self.consumers = Consumers::default();
+        self.release_if_idle();
+    }
+
+    /// Closes every consumer and makes its client repeat the lookup, at `urls` if given.
+    pub fn redirect_all(&mut self, urls: &BrokerUrls, env: &mut Env<'_>) {
+        for key in self.consumers.keys() {
+            let consumer_id = key.consumer_id;
+            env.out.emit(
+                key.conn,
+                ClientEvent::Redirect { handle: Redirected::Consumer(consumer_id), urls: urls.clone() },
+            );
+            env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id });
+            env.out.notify(TopicEvent::ConsumerRedirected { conn: key.conn, consumer_id });
+        }
+        self.consumers = Consumers::default();
+        self.release_if_idle();
+    }
+}

@@ -1,0 +1,77 @@
+//! The environment of a subscription while it handles one input: the topic's log, the outbox, limits and request ids.
+
+use crate::outflow::Outflow;
+use base::lazy_box::LazyBox;
+use base::{Effects, FixedMap, Now, Position, RegionId, RegionName, SubscriptionName, TopicName};
+use context::limits::DispatchLimit;
+use context::outbox::Outbox;
+use managed::{CursorId, ManagedEffect, ManagedLedger, Read, ReadId};
+use std::collections::BTreeMap;
+
+/// A subscription's number within its topic, from 1; 0 is the topic itself. Never reused while the topic is loaded.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct SubId(pub u32);
+
+/// Allocates context ids for storage calls and maps pending reads to subscriptions.
+///
+/// A context carries the [`SubId`] in its upper 24 bits, so that the topic can route the completion.
+#[derive(Debug, Default)]
+pub struct StorageRequests {
+    next: u64,
+    reads: FixedMap<ReadId, SubId>,
+}
+
+const SEQ_BITS: u32 = 40;
+
+impl StorageRequests {
+    /// A fresh context for `sub`.
+    pub fn context(&mut self, sub: SubId) -> u64 {
+        self.next += 1;
+        u64::from(sub.0) << SEQ_BITS | self.next
+    }
+
+    /// The subscription that owns this context.
+    pub fn owner(ctx: u64) -> SubId {
+        SubId(u32::try_from(ctx >> SEQ_BITS).unwrap_or(0))
+    }
+
+    pub fn expect_read(&mut self, read: ReadId, sub: SubId) {
+        self.reads.insert(read, sub);
+    }
+
+    /// Removes a pending read and returns the subscription that issued it.
+    pub fn take_read(&mut self, read: ReadId) -> Option<SubId> {
+        self.reads.remove(&read)
+    }
+}
+
+/// A subscription's environment during one call.
+pub struct Env<'a> {
+    pub now: Now,
+    pub ledger: &'a mut ManagedLedger,
+    pub ledger_fx: &'a mut Effects<ManagedEffect>,
+    pub out: &'a mut Outbox,
+    pub requests: &'a mut StorageRequests,
+    pub limit: &'a mut dyn DispatchLimit,
+    /// Counts what is sent and what is acknowledged.
+    pub outflow: &'a mut LazyBox<Outflow>,
+    /// Regions that may have published entries here; their names are sent to consumers.
+    pub regions: &'a BTreeMap<RegionId, RegionName>,
+    /// The cursor that acknowledges the entries which compaction hides from `read_compacted` consumers.
+    pub compaction_cursor: Option<CursorId>,
+    /// `-1` for a topic that is no partition; goes into every message id.
+    pub partition: i32,
+    /// Topic and subscription names for spans; `None` when tracing is off.
+    pub traced: Option<(&'a TopicName, SubscriptionName)>,
+}
+
+impl Env<'_> {
+    /// Reads from the topic's log; a pending read is routed back to `sub`.
+    pub fn read(&mut self, sub: SubId, from: Position, entries_max: u32, bytes_max: u64) -> Read {
+        let read = self.ledger.read(self.now, from, entries_max, bytes_max, self.ledger_fx);
+        if let Read::Pending(id) = &read {
+            self.requests.expect_read(*id, sub);
+        }
+        read
+    }
+}

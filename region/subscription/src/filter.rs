@@ -1,0 +1,207 @@
+//! The built-in entry filter: JMS selectors and key hash ranges.
+//!
+//! With a selector in [`RULE_PROPERTY`], a subscription gets only entries with a matching message. Other entries cost no permits
+//! and are acknowledged when read. A batch is delivered whole or not at all, because clients count its messages to acknowledge
+//! it. The filter fails open: compressed or encrypted batches are delivered, as is everything if the selector cannot be parsed.
+//! An Exclusive consumer with key hash ranges gets only those keys; the others stay in the backlog.
+//!
+//! **Invariants**
+//! - I1  one call of a subscription does about [`WORK_MAX`] of work, then yields.
+//! - I2  an entry that needs more than [`ENTRY_WORK_MAX`] is delivered without further evaluation.
+//!
+//! **Out of scope**  Parsing and evaluation (`filter_parser`, `filter_rule`); where the filter is applied (`deliver`).
+
+use super::filter_parser::RuleError;
+use super::filter_rule::Rule;
+use super::key_shared::{KeyRanges, RangeError};
+use super::{Subscription, filter_parser};
+use crate::env::Env;
+use api::client::{ConsumerSpec, KeySharedMode, SubType};
+use bytes::Bytes;
+use context::work::WorkMeter;
+use managed::Entry;
+use std::collections::BTreeMap;
+use wire::payload::{BatchLabels, Labels, PayloadHints, key_hash, sticky_key_slot};
+
+/// The filters that namespaces and topics may name in their `entryFilters`.
+pub const FILTERS: [&str; 1] = ["jms"];
+/// The subscription property that holds the selector.
+pub const RULE_PROPERTY: &str = "jms.selector";
+/// The property that turns the selector off when it is set to anything but `true`.
+const ENABLED_PROPERTY: &str = "jms.filtering";
+
+/// Work budget of one call. One unit is about a nanosecond.
+const WORK_MAX: u64 = 256 << 10;
+/// The work for one entry. The longest rule needs about a fifth of it per reading for the 64 KiB of properties that a message may have.
+const ENTRY_WORK_MAX: u64 = 24 << 20;
+/// Fixed cost of inspecting one message.
+const MESSAGE_WORK: u64 = 64;
+
+/// A subscription's filter and its counters.
+#[derive(Debug, Default)]
+pub(crate) struct Filter {
+    rule: Option<Box<ParsedRule>>,
+    /// The key hash ranges of the Exclusive consumer, if it specified any.
+    slots: Option<Box<KeyRanges>>,
+    /// Messages accepted by the selector.
+    pub accepted: u64,
+    /// Messages rejected by the selector.
+    pub rejected: u64,
+    work: u64,
+    /// The work of the rule that the step's meter has not counted yet.
+    unmetered: u64,
+    /// Entries were dropped since the last `take_dropped`.
+    has_dropped: bool,
+}
+
+#[derive(Debug)]
+struct ParsedRule {
+    /// The selector's source text.
+    text: String,
+    /// `None` if it cannot be parsed.
+    rule: Option<Rule>,
+}
+
+/// The selector in a subscription's properties, unless it is blank or turned off.
+pub fn active_selector(properties: &BTreeMap<String, String>) -> Option<&String> {
+    let is_enabled = properties.get(ENABLED_PROPERTY).is_none_or(|value| value.trim().eq_ignore_ascii_case("true"));
+    properties.get(RULE_PROPERTY).filter(|text| is_enabled && !text.trim().is_empty())
+}
+
+/// Validates the selector in a subscription's properties, if there is one.
+///
+/// # Errors
+/// The parse error, as a message for the user.
+pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
+    let Some(text) = active_selector(properties) else { return Ok(()) };
+    let describe =
+        |error: RuleError| format!("the subscription property {RULE_PROPERTY} is not a valid selector: {error}");
+    filter_parser::parse(text).map(|_| ()).map_err(describe)
+}
+
+impl Filter {
+    /// Loads the selector from a subscription's properties.
+    pub(super) fn configure(&mut self, properties: Option<&BTreeMap<String, String>>) {
+        let text = properties.and_then(active_selector);
+        if self.rule.as_ref().map(|own| &own.text) != text {
+            self.rule =
+                text.map(|text| Box::new(ParsedRule { text: text.clone(), rule: filter_parser::parse(text).ok() }));
+        }
+    }
+
+    pub(super) fn is_on(&self) -> bool {
+        self.rule.is_some() || self.slots.is_some()
+    }
+
+    pub(super) fn has_key_ranges(&self) -> bool {
+        self.slots.is_some()
+    }
+
+    /// Adopts the key hash ranges of a joining Exclusive consumer, or clears them.
+    ///
+    /// # Errors
+    /// [`RangeError`] if the ranges are invalid; nothing changed.
+    pub(super) fn set_key_ranges(&mut self, spec: &ConsumerSpec) -> Result<(), RangeError> {
+        let mode = spec.key_shared.as_ref().map(|key_shared| &key_shared.mode);
+        let mut slots = None;
+        if let (SubType::Exclusive, Some(KeySharedMode::Sticky(named))) = (spec.sub_type, mode)
+            && !named.is_empty()
+        {
+            slots.insert(Box::new(KeyRanges::new())).add_sticky(spec.key, named)?;
+        }
+        self.slots = slots;
+        Ok(())
+    }
+
+    /// Resets the work budget for a new call.
+    pub(super) fn begin(&mut self) {
+        self.work = 0;
+    }
+
+    /// Counts the rule's work towards the step, so that many subscriptions with rules yield together.
+    pub(super) fn charge(&mut self, meter: &mut WorkMeter) {
+        meter.add(self.unmetered / 1_000);
+        self.unmetered %= 1_000;
+    }
+
+    /// Whether this call's work budget is spent (I1).
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.work >= WORK_MAX
+    }
+
+    /// Whether the entry's key is outside the Exclusive consumer's hash ranges.
+    pub(super) fn is_out_of_range(&mut self, entry: &Entry) -> bool {
+        let Some(slots) = self.slots.as_deref() else { return false };
+        self.work += MESSAGE_WORK;
+        let hints = PayloadHints::scan(&entry.data.body).ok().filter(|hints| hints.marker_type.is_none());
+        hints.is_some_and(|hints| slots.owner(sticky_key_slot(key_hash(&hints))).is_none())
+    }
+
+    /// Whether the selector accepts an entry.
+    pub(super) fn accepts(&mut self, entry: &Entry) -> bool {
+        if self.rule.is_none() {
+            return true;
+        }
+        let body = &entry.data.body;
+        // An entry that cannot be parsed is left to the client.
+        let Some(hints) = PayloadHints::scan(body).ok().filter(|hints| hints.marker_type.is_none()) else {
+            return true;
+        };
+        self.work += MESSAGE_WORK;
+        self.passes(body, &hints)
+    }
+
+    fn passes(&mut self, body: &Bytes, hints: &PayloadHints) -> bool {
+        let Some(rule) = self.rule.as_ref().and_then(|own| own.rule.as_ref()) else { return true };
+        let Ok(labels) = Labels::of_entry(body) else { return true };
+        let limit = self.work + ENTRY_WORK_MAX;
+        let mut passes = |message: &Labels<'_>, batch: Option<&Labels<'_>>| {
+            let work = MESSAGE_WORK + rule.work(message, batch);
+            self.work += work;
+            self.unmetered += work;
+            self.work > limit || rule.passes(message, batch) // I2
+        };
+        if !hints.is_batch {
+            return passes(&labels, None);
+        }
+        if hints.compression != 0 || hints.has_encryption_keys {
+            return true;
+        }
+        let Ok(mut batch) = BatchLabels::new(body) else { return true };
+        batch.any(|message| message.ok().is_none_or(|message| passes(&message, Some(&labels))))
+    }
+
+    /// Counts an entry that was acknowledged instead of sent.
+    pub(super) fn record_dropped(&mut self, messages: u32) {
+        self.has_dropped = true;
+        if self.rule.is_some() {
+            self.rejected += u64::from(messages);
+        }
+    }
+
+    /// Counts delivered messages.
+    pub(super) fn record_sent(&mut self, messages: u32) {
+        if self.rule.is_some() {
+            self.accepted += u64::from(messages);
+        }
+    }
+
+    pub(super) fn take_dropped(&mut self) -> bool {
+        std::mem::take(&mut self.has_dropped)
+    }
+}
+
+impl Subscription {
+    /// Reloads the selector after the cursor's properties may have changed.
+    pub fn reload_filter(&mut self, env: &Env<'_>) {
+        self.filter.configure(env.ledger.cursor(self.cursor).map(managed::Cursor::properties));
+    }
+
+    /// Ends a call: charges the filter's work and submits the acks of dropped entries.
+    pub(super) fn acknowledge_dropped(&mut self, env: &mut Env<'_>) {
+        self.filter.charge(&mut env.out.work);
+        if self.filter.take_dropped() {
+            self.ops.submit(self.op_target(), env);
+        }
+    }
+}

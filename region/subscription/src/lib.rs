@@ -1,0 +1,494 @@
+//! Subscriptions: dispatch and acknowledgement between a cursor and its consumers.
+//!
+//! Consumers join, grant permits, acknowledge and request redelivery; the subscription reads the topic's log and dispatches to
+//! them. The cursor in the managed ledger is the only durable state. Pending, waiting and redelivered entries are tracked in
+//! memory and restart from the mark-delete position.
+//!
+//! **States**  Idle (no consumers, no dispatcher, minimal memory) ⇄ Serving;  either → Resetting (consumers disconnected, the
+//! cursor moves) → back.
+//!
+//! **Invariants**
+//! - I1  an entry stays deliverable until its acknowledgement is durable: nothing is lost.
+//! - I2  Shared and Key_Shared: an entry is pending with at most one consumer (`shared`, `pending`).
+//! - I3  Key_Shared: a key's entries are sent in log order, never to two consumers at once (`route`, `draining`), and
+//!   never past a negatively acknowledged one (`retrying`).
+//! - I4  Exclusive and Failover: entries are sent in log order to one consumer (`single_active`).
+//! - I5  nothing is sent without permits, to a full connection or beyond a dispatch limit (`deliver`, `pace`).
+//! - I6  acknowledgement responses are sent in order, once durable (`cursor_ops`).
+//! - I7  all consumers have the same type and Key_Shared mode.
+//!
+//! **Out of scope**  Creating and deleting cursors, start positions, permissions, the limits' values (`topic`); storage
+//! (`managed`).
+//!
+//! **Tests**  `tests_*.rs`: cases per type, and random runs against a reference model over a real managed ledger.
+
+mod acks;
+mod admission;
+mod analysis;
+mod capacity;
+mod chunks;
+mod consumer;
+mod cursor_ops;
+mod deliver;
+mod diagnostics;
+mod disconnect;
+mod draining;
+mod elect;
+pub mod env;
+mod filter;
+mod filter_like;
+mod filter_number;
+pub mod filter_parser;
+mod filter_rule;
+pub mod fuzz;
+mod holes;
+mod key_shared;
+mod merge;
+mod meters;
+mod moves;
+mod non_persistent;
+pub mod outflow;
+mod pace;
+mod pending;
+mod rebalance;
+mod redelivery;
+mod replay;
+mod retrying;
+mod round_robin;
+mod route;
+mod shared;
+mod single_active;
+mod slot_table;
+pub mod spans;
+mod stats;
+
+#[cfg(test)]
+mod tests_acks;
+#[cfg(test)]
+mod tests_deliver;
+#[cfg(test)]
+mod tests_draft;
+#[cfg(test)]
+mod tests_filter;
+#[cfg(test)]
+mod tests_fixture;
+#[cfg(test)]
+mod tests_holes;
+#[cfg(test)]
+mod tests_key_shared;
+#[cfg(test)]
+mod tests_keys;
+#[cfg(test)]
+mod tests_model;
+#[cfg(test)]
+mod tests_moves;
+#[cfg(test)]
+mod tests_parts;
+#[cfg(test)]
+mod tests_retrying;
+#[cfg(test)]
+mod tests_shared;
+#[cfg(test)]
+mod tests_single;
+#[cfg(test)]
+mod tests_stats;
+
+use crate::env::{Env, SubId};
+pub use analysis::analyze;
+use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
+use api::event::ErrorCode;
+use api::request::{OrderedNackRequest, RedeliverRequest};
+use base::lazy_box::LazyBox;
+use base::{Mono, Position, SubscriptionName, earliest};
+#[cfg(feature = "testing")]
+pub use consumer::VISITS;
+use consumer::{Consumers, PERMITS_MAX};
+use cursor_ops::{CursorOps, OpTarget};
+use cursors::IdMapping;
+use deliver::{DispatchCtx, mark_delete};
+pub use elect::distance;
+use filter::Filter;
+pub use filter::{FILTERS, RULE_PROPERTY, active_selector, check_rule};
+pub use key_shared::{KeyRanges, MovedRanges, RangeError, SlotRange};
+use managed::{CursorId, Entry, ReadError, ReadId};
+use meters::SubscriptionMeters;
+pub use moves::MoveReply;
+pub use moves::respond_unsubscribe;
+pub use non_persistent::{NonPersistentMessage, NonPersistentSubscription};
+pub use pace::CALL_ENTRIES_MAX;
+use pending::RedeliveryCounts;
+use shared::Shared;
+use single_active::SingleActive;
+pub use stats::ConsumerReport;
+use std::collections::BTreeMap;
+use tenancy::RateLimiter;
+
+/// Settings of one subscription; a limit of 0 means unlimited.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SubscriptionOptions {
+    /// Messages sent to one Shared or Key_Shared consumer and not acknowledged.
+    pub unacked_max_per_consumer: u32,
+    /// The same limit for all consumers together.
+    pub unacked_max_per_subscription: u32,
+    /// Whether delayed delivery is enabled.
+    pub delayed_delivery: bool,
+}
+
+/// Why a consumer's command was rejected.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct SubscribeError {
+    pub code: ErrorCode,
+    pub message: String,
+}
+
+/// A Flow command that would overflow a consumer's permits; the connection should be closed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("consumer {consumer_id} asks for {requested} more permits and has {held}; the limit is {permits_max}")]
+pub struct FlowError {
+    pub consumer_id: u64,
+    pub requested: u32,
+    pub held: i64,
+    pub permits_max: i64,
+}
+
+/// How entries are given to consumers.
+#[derive(Debug)]
+pub enum Dispatcher {
+    /// No consumers are connected.
+    Idle,
+    Single(Box<SingleActive>),
+    Shared(Box<Shared>),
+}
+
+/// One subscription of a topic.
+#[derive(Debug)]
+pub struct Subscription {
+    pub id: SubId,
+    pub name: SubscriptionName,
+    pub cursor: CursorId,
+    pub durability: Durability,
+    options: SubscriptionOptions,
+    /// The type of the last consumers.
+    pub kind: Option<SubType>,
+    consumers: Consumers,
+    dispatcher: Dispatcher,
+    redeliveries: RedeliveryCounts,
+    ops: CursorOps,
+    ack_warnings: Option<Box<holes::AckWarnings>>,
+    filter: Filter,
+    /// The subscription's own dispatch rate limiter, if it has one.
+    limiter: Option<Box<RateLimiter>>,
+    resetting: bool,
+    /// Its consumers are served in another region, or temporarily in none.
+    paused: bool,
+    pub ids: LazyBox<IdMapping>,
+    /// The generation of its ids is not stored yet.
+    awaits_ids: bool,
+    /// Until then, a non-durable subscription waits for the consumers that its reset disconnected.
+    awaits_until: Option<Mono>,
+    /// Cursor properties to store once the current reset has moved the cursor.
+    reset_properties: Option<BTreeMap<String, String>>,
+    terminated: bool,
+    mark_delete_seen: Position,
+    meters: LazyBox<SubscriptionMeters>,
+    /// `None` if the subscription is not replicated.
+    merging: Option<Box<merge::MergeState>>,
+}
+
+impl Subscription {
+    /// A subscription without consumers on a cursor that exists already.
+    pub fn new(
+        id: SubId,
+        name: SubscriptionName,
+        cursor: CursorId,
+        durability: Durability,
+        options: SubscriptionOptions,
+    ) -> Self {
+        Self {
+            id,
+            name,
+            cursor,
+            durability,
+            options,
+            kind: None,
+            consumers: Consumers::default(),
+            dispatcher: Dispatcher::Idle,
+            redeliveries: RedeliveryCounts::default(),
+            ops: CursorOps::default(),
+            ack_warnings: None,
+            filter: Filter::default(),
+            limiter: None,
+            resetting: false,
+            paused: false,
+            ids: LazyBox::default(),
+            awaits_ids: false,
+            awaits_until: None,
+            reset_properties: None,
+            merging: None,
+            terminated: false,
+            mark_delete_seen: Position::EARLIEST,
+            meters: LazyBox::default(),
+        }
+    }
+
+    /// Adds a consumer. The caller sends Success right after `Ok` and then calls [`Self::after_added`].
+    ///
+    /// # Errors
+    /// [`SubscribeError`]: nothing changed.
+    pub fn add_consumer(&mut self, spec: ConsumerSpec, env: &mut Env<'_>) -> Result<(), SubscribeError> {
+        self.check_joining(&spec)?; // I7
+        self.filter.set_key_ranges(&spec).map_err(|error| rejected(ErrorCode::HashRangeConflict, error.to_string()))?;
+        self.reload_filter(env);
+        let (key, kind) = (spec.key, spec.sub_type);
+        if self.consumers.is_empty() {
+            self.dispatcher = self.dispatcher_for(&spec, env);
+        }
+        let read_from = self.read_position().unwrap_or_else(|| mark_delete(env, self.cursor).next());
+        let taken = match &mut self.dispatcher {
+            Dispatcher::Idle | Dispatcher::Single(_) => Ok(()),
+            Dispatcher::Shared(shared) => shared.add(&spec),
+        };
+        if let Err(error) = taken {
+            self.release_if_idle();
+            return Err(rejected(ErrorCode::HashRangeConflict, error.to_string()));
+        }
+        self.consumers.insert(spec, read_from);
+        self.awaits_until = None;
+        self.kind = Some(kind);
+        if let (Dispatcher::Single(single), members) = self.split() {
+            single.add(key, &members, env);
+        }
+        Ok(())
+    }
+
+    /// Sends the notifications and messages that follow a new consumer's Success.
+    pub fn after_added(&mut self, env: &mut Env<'_>) {
+        if let (Dispatcher::Single(single), members) = self.split() {
+            single.announce(&members, env);
+        }
+        self.notify_end_of_topic(env);
+        self.dispatch(env);
+    }
+
+    pub fn has_consumer(&self, key: ConsumerKey) -> bool {
+        self.consumers.contains(key)
+    }
+
+    /// Whether a consumer reads the compacted view.
+    pub fn reads_compacted(&self, key: ConsumerKey) -> bool {
+        self.consumers.get(key).is_some_and(|consumer| consumer.spec.read_compacted)
+    }
+
+    /// Removes a consumer that closed or disconnected; its pending entries go to the others.
+    pub fn remove_consumer(&mut self, key: ConsumerKey, env: &mut Env<'_>) {
+        let Some(consumer) = self.consumers.remove(key) else { return };
+        match self.split() {
+            (Dispatcher::Idle, _) => {}
+            (Dispatcher::Single(single), mut members) => single.remove(&consumer, &mut members, env),
+            (Dispatcher::Shared(shared), mut members) => shared.remove(key, &mut members, env),
+        }
+        self.acknowledge_dropped(env);
+        self.release_if_idle();
+    }
+
+    /// Gives a consumer more permits. Unknown consumers are ignored.
+    ///
+    /// # Errors
+    /// [`FlowError`]: nothing changed.
+    pub fn handle_flow(&mut self, key: ConsumerKey, permits: u32, env: &mut Env<'_>) -> Result<(), FlowError> {
+        let Some(consumer) = self.consumers.get_mut(key) else { return Ok(()) };
+        let held = consumer.permits;
+        if held + i64::from(permits) > PERMITS_MAX {
+            return Err(FlowError { consumer_id: key.consumer_id, requested: permits, held, permits_max: PERMITS_MAX });
+        }
+        consumer.permits += i64::from(permits);
+        consumer.meters.record_flow(env.now);
+        self.meters.traffic.last_flow_ms = env.now.wall_ms;
+        if let Dispatcher::Shared(shared) = &mut self.dispatcher {
+            shared.resume(key);
+        }
+        self.dispatch(env);
+        Ok(())
+    }
+
+    /// Redelivers the given entries. Without ids, and always for Exclusive and Failover, redelivers all unacknowledged ones.
+    pub fn handle_redeliver(&mut self, key: ConsumerKey, request: RedeliverRequest, env: &mut Env<'_>) {
+        if !self.consumers.contains(key) {
+            return;
+        }
+        let named = (!request.positions.is_empty()).then_some(request.positions);
+        match self.split() {
+            (Dispatcher::Idle, _) => {}
+            (Dispatcher::Single(single), mut members) => single.redeliver(key, request.epoch, &mut members, env),
+            (Dispatcher::Shared(shared), mut members) => shared.redeliver(key, named, &mut members, env),
+        }
+        self.acknowledge_dropped(env);
+    }
+
+    /// Handles negatively acknowledged and returned entries. Ignored for Exclusive and Failover, which can only rewind.
+    pub fn handle_failed(&mut self, key: ConsumerKey, request: &OrderedNackRequest, env: &mut Env<'_>) {
+        if let (Dispatcher::Shared(shared), mut members) = self.split()
+            && members.consumers.contains(key)
+        {
+            shared.negative_ack(key, request, &mut members, env);
+        }
+    }
+
+    /// Handles the completion of a read that this subscription started.
+    pub fn handle_read_done(&mut self, read: ReadId, result: Result<Vec<Entry>, ReadError>, env: &mut Env<'_>) {
+        match self.split() {
+            (Dispatcher::Idle, _) => {}
+            (Dispatcher::Single(single), mut members) => single.handle_read(read, result, &mut members, env),
+            (Dispatcher::Shared(shared), mut members) => shared.handle_read(read, result, &mut members, env),
+        }
+        self.acknowledge_dropped(env);
+    }
+
+    /// New entries are confirmed, a connection became writable, or dispatch limits changed.
+    pub fn wake(&mut self, env: &mut Env<'_>) {
+        match self.split() {
+            (Dispatcher::Idle, _) => {}
+            (Dispatcher::Single(single), mut members) => single.dispatch(&mut members, env),
+            (Dispatcher::Shared(shared), mut members) => shared.wake(&mut members, env),
+        }
+        self.acknowledge_dropped(env);
+    }
+
+    /// When to call [`Self::on_deadline`].
+    pub fn next_deadline(&self) -> Option<Mono> {
+        let dispatch = match &self.dispatcher {
+            _ if self.resetting || self.paused || self.awaits_ids => None,
+            Dispatcher::Idle => None,
+            Dispatcher::Single(single) => single.next_deadline(),
+            Dispatcher::Shared(shared) => shared.next_deadline(),
+        };
+        let own = earliest(self.awaits_until, self.merge_deadline());
+        earliest(earliest(self.ops.next_deadline(), own), dispatch)
+    }
+
+    /// A dispatch limit allows more, delayed messages are due, or the log may be less busy.
+    pub fn on_deadline(&mut self, env: &mut Env<'_>) {
+        self.ops.submit(self.op_target(), env);
+        self.ops.respond_finished(env);
+        self.dispatch(env);
+    }
+
+    /// Marks a new subscription of an already terminated topic, so that its consumers are notified.
+    pub fn mark_terminated(&mut self) {
+        self.terminated = true;
+    }
+
+    /// Handles topic termination: consumers are notified once they have acknowledged everything.
+    pub fn handle_terminated(&mut self, env: &mut Env<'_>) {
+        self.terminated = true;
+        self.notify_end_of_topic(env);
+    }
+
+    /// Fails all pending cursor operations because the subscription is deleted.
+    pub fn end(&mut self, env: &mut Env<'_>) {
+        self.ops.reject_all(&self.name, env);
+    }
+
+    /// New limits take effect at once.
+    pub fn set_options(&mut self, options: SubscriptionOptions, env: &mut Env<'_>) {
+        self.options = options;
+        if let Dispatcher::Shared(shared) = &mut self.dispatcher {
+            shared.resume_all();
+        }
+        self.dispatch(env);
+    }
+
+    pub fn id(&self) -> SubId {
+        self.id
+    }
+
+    pub fn name(&self) -> &SubscriptionName {
+        &self.name
+    }
+
+    pub fn cursor(&self) -> CursorId {
+        self.cursor
+    }
+
+    pub fn durability(&self) -> Durability {
+        self.durability
+    }
+
+    /// Frees memory that only a busy subscription needs.
+    pub fn shrink(&mut self) {
+        self.ops.shrink();
+    }
+
+    pub fn consumer_count(&self) -> usize {
+        self.consumers.len()
+    }
+
+    /// Whether its consumer reads for a backup. Such a consumer is Exclusive, so there is no other.
+    pub fn is_backup(&self) -> bool {
+        self.durability == Durability::NonDurable && self.consumers.iter().next().is_some_and(|one| one.spec.is_backup)
+    }
+
+    /// Whether any consumer is connected.
+    pub fn is_active(&self) -> bool {
+        !self.consumers.is_empty()
+    }
+
+    /// The type of the most recent consumers; `None` before the first.
+    pub fn kind(&self) -> Option<SubType> {
+        self.kind
+    }
+
+    /// Where the next read of the log starts; `None` without consumers.
+    pub fn read_position(&self) -> Option<Position> {
+        match &self.dispatcher {
+            Dispatcher::Idle => None,
+            Dispatcher::Single(single) => Some(single.read_from()),
+            Dispatcher::Shared(shared) => Some(shared.read_from()),
+        }
+    }
+
+    /// Sends as many entries as possible.
+    fn dispatch(&mut self, env: &mut Env<'_>) {
+        match self.split() {
+            (Dispatcher::Idle, _) => {}
+            (Dispatcher::Single(single), mut members) => single.dispatch(&mut members, env),
+            (Dispatcher::Shared(shared), mut members) => shared.dispatch(&mut members, env),
+        }
+        self.acknowledge_dropped(env);
+    }
+
+    /// Splits the borrow into the dispatcher and its context.
+    fn split(&mut self) -> (&mut Dispatcher, DispatchCtx<'_>) {
+        self.filter.begin();
+        let members = DispatchCtx {
+            id: self.id,
+            cursor: self.cursor,
+            options: self.options,
+            paused: self.resetting || self.paused || self.awaits_ids,
+            ids: &self.ids,
+            merged_up_to: self.merged_up_to(),
+            consumers: &mut self.consumers,
+            redeliveries: &mut self.redeliveries,
+            meters: &mut self.meters,
+            ops: &mut self.ops,
+            filter: &mut self.filter,
+        };
+        (&mut self.dispatcher, members)
+    }
+
+    fn op_target(&self) -> OpTarget {
+        OpTarget { sub: self.id, cursor: self.cursor }
+    }
+
+    /// Drops the dispatcher if there are no consumers; only the counters stay in memory.
+    fn release_if_idle(&mut self) {
+        if self.consumers.is_empty() {
+            self.dispatcher = Dispatcher::Idle;
+        }
+    }
+}
+
+pub fn rejected(code: ErrorCode, message: String) -> SubscribeError {
+    SubscribeError { code, message }
+}

@@ -1,0 +1,316 @@
+//! Outgoing traffic of a topic: entries sent to consumers and other regions, and acknowledged by them.
+//!
+//! An entry is counted when it is acknowledged. The sums are stored as the log's note, in the same cursor ledger record as the
+//! acknowledgement. Entry sizes are remembered at dispatch. An entry of unknown size, such as one that a previous owner sent, is
+//! *owed*: the record lists it until the topic has read it.
+//!
+//! **Invariants**
+//! - I1  an entry is counted when a cursor first has all of it acknowledged, and never for a rejected acknowledgement.
+//! - I2  an entry is counted at most once per region, however often its link rewinds or restarts.
+//! - I3  at most [`OWED_MAX`] ranges are owed; further ones stay uncounted.
+//!
+//! **Out of scope**  Reading owed entries (`topic::account`).
+
+use api::client::SubType;
+use api::usage::{Amount, Meter, Usage};
+use base::{Effects, Now, Position, RegionName, untouched};
+use link::{Forward, LinkEntry};
+use managed::{AckSet, Cursor, CursorId, CursorKind, Entry, ManagedEffect, ManagedLedger};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use wire::payload::PayloadHints;
+use wire::stored::StoredHead;
+
+const OWED_MAX: usize = 4_000;
+/// While at least this many ranges are owed, the record is saved only once per this many counted ranges.
+const SAVE_EVERY: usize = 128;
+/// Entry sizes remembered for a cursor with in-order acks, plus one per ack hole. Entries beyond that are owed as one range.
+const SIZES_IN_ORDER_MAX: usize = 50_000;
+/// The limit for out-of-order acks: as many entries as consumers may hold unacknowledged.
+const SIZES_MAX: usize = 1_000_000;
+
+/// An inclusive range of entries.
+pub type Span = (Position, Position);
+
+/// A log with the time and the effect list that its operations need.
+pub struct LogAccess<'a> {
+    pub now: Now,
+    pub ledger: &'a mut ManagedLedger,
+    pub fx: &'a mut Effects<ManagedEffect>,
+}
+
+/// The outflow state that is saved with the cursors.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct OutflowRecord {
+    pub passed: OutflowTotals,
+    /// The last counted position per region (I2).
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    links: BTreeMap<RegionName, Position>,
+    /// Owed ranges, each with the receiving region, or `None` for a subscription.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    owed: Vec<(Span, Option<RegionName>)>,
+}
+
+/// Counts one topic's outgoing traffic.
+#[derive(Debug, Default)]
+pub struct Outflow {
+    pub record: OutflowRecord,
+    /// Sizes of sent, unacknowledged entries.
+    sizes: BTreeMap<CursorId, BTreeMap<Position, Amount>>,
+    /// Usage that is not stored with a cursor, since the accountant last took it.
+    egress: Amount,
+    reader_out: Amount,
+    /// Entries may be owed, in memory or in the durable record.
+    pub may_owe: bool,
+}
+
+untouched!(Outflow);
+
+impl OutflowRecord {
+    pub fn durable(ledger: &ManagedLedger) -> Option<Self> {
+        serde_json::from_str(ledger.durable_annotation()?).ok()
+    }
+
+    /// The oldest owed entry.
+    pub fn oldest_owed(&self) -> Option<Position> {
+        self.owed.iter().map(|((first, _), _)| *first).min()
+    }
+
+    /// The next owed range to read.
+    pub fn next_owed(&self) -> Option<Span> {
+        self.owed.first().map(|(span, _)| *span)
+    }
+
+    fn add(&mut self, region: Option<&RegionName>, amount: Amount) {
+        *(if region.is_some() { &mut self.passed.replicated } else { &mut self.passed.out }) += amount;
+    }
+
+    fn add_owed(&mut self, (first, last): Span, region: Option<&RegionName>, ledger: &ManagedLedger) {
+        let before = self
+            .owed
+            .last_mut()
+            .filter(|((_, end), own)| own.as_ref() == region && *end < first && ledger.next_position(*end) == first);
+        if let Some(((_, end), _)) = before {
+            *end = last;
+        } else if self.owed.len() < OWED_MAX {
+            self.owed.push(((first, last), region.cloned())); // I3
+        }
+    }
+}
+
+impl Outflow {
+    // ---- sending ----
+
+    /// Counts the delivery of `messages` messages of an entry to a consumer.
+    pub(crate) fn count_delivery(
+        &mut self,
+        ledger: &ManagedLedger,
+        cursor: CursorId,
+        kind: SubType,
+        entry: &Entry,
+        messages: u32,
+    ) {
+        let sent = Amount::of(messages, entry.data.body.len());
+        self.egress += sent;
+        let Some(acks) = durable(ledger, cursor) else {
+            self.reader_out += sent;
+            return;
+        };
+        let max = match kind {
+            SubType::Exclusive | SubType::Failover => SIZES_IN_ORDER_MAX + acks.holes(),
+            SubType::Shared | SubType::KeyShared => SIZES_MAX,
+        };
+        // Evict entries that a consumer has skipped; otherwise every later entry would have to be read a second time.
+        if let Some(sizes) = self.sizes.get_mut(&cursor).filter(|sizes| sizes.len() >= max && acks.holes() > 0)
+            && let Some(oldest) = sizes.first_entry().filter(|oldest| *oldest.key() < acks.last_acked())
+        {
+            oldest.remove();
+        }
+        self.remember(cursor, entry.position, Amount::of_entry(&entry.data), max);
+    }
+
+    pub fn count_egress(&mut self, sent: Amount) {
+        self.egress += sent;
+    }
+
+    /// Remembers the sizes of entries that a link has read.
+    pub fn record_link_read(&mut self, cursor: CursorId, entries: &[LinkEntry]) {
+        for entry in entries {
+            let size = if entry.forward == Forward::Yes { Amount::of_entry(&entry.data) } else { Amount::default() };
+            self.remember(cursor, entry.position, size, SIZES_IN_ORDER_MAX);
+        }
+    }
+
+    /// Counts as zero an entry that the subscription acknowledges itself, without delivery.
+    pub(crate) fn record_dropped(&mut self, cursor: CursorId, position: Position) {
+        self.remember(cursor, position, Amount::default(), usize::MAX);
+    }
+
+    fn remember(&mut self, cursor: CursorId, position: Position, size: Amount, max: usize) {
+        let sizes = self.sizes.entry(cursor).or_default();
+        if sizes.len() < max {
+            sizes.insert(position, size);
+        }
+    }
+
+    /// Takes the egress and the traffic to readers since the last call.
+    pub fn take_unmarked(&mut self) -> Usage {
+        let mut usage = Usage::default();
+        (usage[Meter::Egress], usage[Meter::Out]) =
+            (std::mem::take(&mut self.egress), std::mem::take(&mut self.reader_out));
+        usage
+    }
+
+    // ---- acknowledging ----
+
+    /// [`ManagedLedger::ack_each`] with accounting. The entries must be distinct.
+    pub(crate) fn ack_each(&mut self, log: LogAccess<'_>, id: CursorId, acks: &[(Position, Option<AckSet>)], ctx: u64) {
+        let is_open = |position: &Position| durable(log.ledger, id).is_some_and(|cursor| !cursor.is_acked(*position));
+        let spans: Vec<Span> = acks.iter().map(|(position, _)| *position).filter(is_open).map(|at| (at, at)).collect();
+        log.ledger.hold_records();
+        log.ledger.ack_each(log.now, id, acks, ctx, log.fx);
+        self.count(log, id, None, spans);
+    }
+
+    /// [`ManagedLedger::ack_up_to`] with accounting.
+    pub(crate) fn ack_up_to(
+        &mut self,
+        log: LogAccess<'_>,
+        id: CursorId,
+        last: Position,
+        left: Option<AckSet>,
+        ctx: u64,
+    ) {
+        let spans = durable(log.ledger, id).map(|cursor| unacked_up_to(cursor, last, log.ledger)).unwrap_or_default();
+        log.ledger.hold_records();
+        log.ledger.ack_up_to(log.now, id, last, left, ctx, log.fx);
+        self.count(log, id, None, spans);
+    }
+
+    /// Cumulative ack on a link's cursor: its region has everything up to `last`.
+    pub fn ack_link(&mut self, log: LogAccess<'_>, region: &RegionName, id: CursorId, last: Position, ctx: u64) {
+        let passed = log.ledger.cursor(id).map(Cursor::mark_delete).max(self.record.links.get(region).copied()); // I2
+        let span = (log.ledger.next_position(passed.unwrap_or(last)), last);
+        log.ledger.hold_records();
+        log.ledger.ack_up_to(log.now, id, last, None, ctx, log.fx);
+        self.count(log, id, Some(region), Some(span).filter(|(first, last)| first <= last).into_iter().collect());
+    }
+
+    /// Counts the spans that the cursor has acknowledged by now (I1), and releases the held cursor record.
+    fn count(&mut self, log: LogAccess<'_>, id: CursorId, region: Option<&RegionName>, mut spans: Vec<Span>) {
+        let ledger = &*log.ledger;
+        spans.retain(|(_, last)| ledger.cursor(id).is_some_and(|cursor| cursor.is_acked(*last)));
+        let sizes = self.sizes.entry(id).or_default();
+        for &(mut next, last) in &spans {
+            while next <= last {
+                let mut end = next;
+                if let Some(size) = sizes.remove(&next) {
+                    self.record.add(region, size);
+                } else {
+                    end = sizes.range(next..=last).next().map_or(last, |(known, _)| ledger.previous_position(*known));
+                    self.record.add_owed((next, end), region, ledger);
+                    self.may_owe = true;
+                }
+                next = ledger.next_position(end).max(end.next());
+            }
+            if let Some(region) = region {
+                self.record.links.insert(region.clone(), last);
+            }
+        }
+        forget_acked(sizes, ledger.cursor(id));
+        assert!(self.record.owed.len() <= OWED_MAX, "Outflow I3");
+        let note = (!spans.is_empty()).then(|| self.encode_record(ledger));
+        log.ledger.release_records(log.now, note, log.fx);
+    }
+
+    /// Counts the first owed range up to `through`; `entries` are those of its entries that the log still has.
+    pub fn count_owed(&mut self, log: LogAccess<'_>, entries: &[Entry], through: Position) {
+        let Some(((_, last), region)) = self.record.owed.first().cloned() else { return };
+        let is_sent = |entry: &&Entry| {
+            let is_own = || StoredHead::decode(&entry.data.head).is_ok_and(|head| head.origin.is_none());
+            region.as_ref().is_none_or(|region| is_own() && forward_to(entry, region) == Forward::Yes)
+        };
+        entries
+            .iter()
+            .filter(is_sent)
+            .for_each(|entry| self.record.add(region.as_ref(), Amount::of_entry(&entry.data)));
+        if through < last {
+            self.record.owed[0].0.0 = through.next();
+        } else {
+            self.record.owed.remove(0);
+        }
+        // The record grows with the number of owed ranges, so writing it every time would be quadratic.
+        let owed = self.record.owed.len();
+        let note = (owed < SAVE_EVERY || owed.is_multiple_of(SAVE_EVERY)).then(|| self.encode_record(log.ledger));
+        log.ledger.release_records(log.now, note, log.fx);
+    }
+
+    fn encode_record(&mut self, ledger: &ManagedLedger) -> String {
+        if self.record.passed.series == 0 {
+            self.record.passed.series = ledger.record_version();
+        }
+        // Names and numbers always serialise.
+        serde_json::to_string(&self.record).unwrap_or_default()
+    }
+
+    /// Drops the sizes of skipped and expired entries, and those of deleted cursors.
+    pub fn prune(&mut self, ledger: &ManagedLedger) {
+        self.sizes.retain(|id, sizes| {
+            forget_acked(sizes, ledger.cursor(*id));
+            !sizes.is_empty()
+        });
+        if self.sizes.is_empty() {
+            self.sizes.clear(); // An emptied `BTreeMap` keeps a node allocated.
+        }
+    }
+}
+
+fn durable(ledger: &ManagedLedger, id: CursorId) -> Option<&Cursor> {
+    ledger.cursor(id).filter(|cursor| cursor.kind() == CursorKind::Durable)
+}
+
+fn forget_acked(sizes: &mut BTreeMap<Position, Amount>, cursor: Option<&Cursor>) {
+    let passed = cursor.map_or(Position::LATEST, Cursor::mark_delete);
+    while let Some(first) = sizes.first_entry().filter(|first| *first.key() <= passed) {
+        first.remove();
+    }
+}
+
+/// The unacknowledged spans up to `last`. That entry is a span of its own, since part of its batch may stay unacknowledged.
+fn unacked_up_to(cursor: &Cursor, last: Position, ledger: &ManagedLedger) -> Vec<Span> {
+    if last <= cursor.mark_delete() || !ledger.contains(last) {
+        return Vec::new();
+    }
+    let acked = cursor.individually_acked().map(|(id, start, end)| (Position::new(id, start), Position::new(id, end)));
+    let (mut spans, mut next) = (Vec::new(), ledger.next_position(cursor.mark_delete()));
+    for (start, end) in acked.take_while(|(start, _)| *start <= last) {
+        spans.extend((next < start).then(|| (next, ledger.previous_position(start))));
+        next = ledger.next_position(end);
+    }
+    spans.extend((next < last).then(|| (next, ledger.previous_position(last))));
+    spans.extend((next <= last).then_some((last, last)));
+    spans
+}
+
+/// Traffic acknowledged by a topic's cursors.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutflowTotals {
+    /// Changes, and the sums restart, after a version without accounting has written the cursors.
+    pub series: u64,
+    pub out: Amount,
+    pub replicated: Amount,
+}
+
+impl OutflowTotals {
+    pub fn is_none(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+pub fn forward_to(entry: &Entry, region: &RegionName) -> Forward {
+    let Ok(hints) = PayloadHints::scan(&entry.data.body) else { return Forward::Yes };
+    let listed =
+        hints.replicate_to.is_empty() || hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
+    if listed { Forward::Yes } else { Forward::Skip }
+}

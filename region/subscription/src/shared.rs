@@ -1,0 +1,456 @@
+//! The multi-consumer dispatcher for Shared and Key_Shared subscriptions.
+//!
+//! The log is read once, ahead of acknowledgements, and `route` chooses each entry's consumer. An entry that is blocked,
+//! redelivered or delayed waits as a position in [`Replay`] or [`Delayed`] and is read again later. Waiting entries go before new
+//! ones.
+//!
+//! **Invariants**
+//! - I1  every entry between the mark-delete and `read_from` is acknowledged (perhaps not yet durably) or in exactly
+//!   one of: pending with a consumer, replay, delayed.
+//! - I2  an entry is pending from the moment it is sent until its acknowledgement is durable, or its consumer returns
+//!   it or leaves.
+//! - I3  nothing is sent to a consumer at `unacked_max_per_consumer` messages, nor to any while the total is at
+//!   `unacked_max_per_subscription`.
+//! - I4  at most one read is in flight.
+//! - I5  (Key_Shared) at most [`LOOK_AHEAD_MAX`] entries wait in replay before reading ahead stops.
+//!
+//! **Out of scope**  Consumer selection (`route`), acknowledgement (`acks`).
+//!
+//! **Tests**  `tests_shared.rs`, `tests_key_shared.rs`, `tests_model.rs`.
+
+use super::SubscriptionOptions;
+use super::capacity::{Capacity, ReadBudget};
+use super::deliver::{DispatchCtx, Unacked, cursor, mark_delete, skip_acked};
+use super::key_shared::RangeError;
+use super::pace::{CALL_ENTRIES_MAX, Pace, READ_ENTRIES_MAX};
+use super::pending::{ENTRIES_MAX, Pending, PendingEntry};
+use super::replay::{Delayed, Replay};
+use super::round_robin::{Readiness, RoundRobin};
+use super::route::{Route, Source};
+use crate::env::Env;
+use api::client::{ConsumerKey, ConsumerSpec};
+use base::{Mono, Position, earliest};
+use managed::{Entry, Read, ReadError, ReadId};
+use std::time::Duration;
+use wire::payload::PayloadHints;
+
+/// Key_Shared entries that may wait for their consumers before reading ahead stops.
+pub(super) const LOOK_AHEAD_MAX: usize = 20_000;
+/// The same limit per consumer.
+pub(super) const LOOK_AHEAD_PER_CONSUMER_MAX: usize = 2_000;
+/// Waiting entries at most this far apart are fetched by one read.
+const GROUP_GAP_MAX: i64 = 4;
+
+/// The dispatcher.
+#[derive(Debug)]
+pub struct Shared {
+    pub(super) route: Route,
+    rotation: RoundRobin,
+    pub(super) replay: Replay,
+    pub(super) delayed: Delayed,
+    pub(super) pending: Pending,
+    read_from: Position,
+    pub reading: Option<ActiveRead>,
+    pace: Pace,
+    delayed_due: Option<Mono>,
+    /// No consumer has capacity, so new entries alone need no dispatch.
+    starved: bool,
+}
+
+/// The read in flight.
+#[derive(Debug)]
+pub enum ActiveRead {
+    Log(ReadId),
+    /// With the replay positions that it fetches.
+    Replay(ReadId, Vec<Position>),
+}
+
+/// The outcome of offering an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Offer {
+    /// It was sent, queued or skipped.
+    Done,
+    /// It must be read again later.
+    Hold,
+}
+
+impl Shared {
+    pub(super) fn new(first: &ConsumerSpec, members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
+        Self {
+            route: Route::for_first(first),
+            rotation: RoundRobin::default(),
+            replay: Replay::default(),
+            delayed: Delayed::default(),
+            pending: Pending::default(),
+            read_from: mark_delete(env, members.cursor).next(),
+            reading: None,
+            pace: Pace::new(),
+            delayed_due: None,
+            starved: false,
+        }
+    }
+
+    /// Adds a consumer, before it is added to `Consumers`.
+    ///
+    /// # Errors
+    /// [`RangeError`] if it gets no key range.
+    pub(super) fn add(&mut self, spec: &ConsumerSpec) -> Result<(), RangeError> {
+        self.route.add(spec, &self.replay)?;
+        self.rotation.add(spec.key, spec.priority_level);
+        Ok(())
+    }
+
+    /// The consumer has more permits or fewer unacknowledged messages.
+    pub(super) fn resume(&mut self, key: ConsumerKey) {
+        self.rotation.resume(key);
+        self.route.resume(key);
+    }
+
+    /// The limit on unacknowledged messages may be higher.
+    pub(super) fn resume_all(&mut self) {
+        self.rotation.exhausted().collect::<Vec<_>>().into_iter().for_each(|key| self.resume(key));
+    }
+
+    /// Requeues the pending entries of a consumer that was removed from `members`.
+    pub(super) fn remove(&mut self, key: ConsumerKey, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        for (position, entry) in self.pending.take_consumer(key) {
+            self.route.release(entry.slot, key, &self.replay);
+            self.enqueue(position, entry.slot);
+            env.out.work.add(1);
+        }
+        self.route.remove(key, &self.replay);
+        self.rotation.remove(key);
+        self.dispatch(members, env);
+    }
+
+    /// The cursor was moved before anything was sent: starts after the mark-delete.
+    pub(super) fn restart(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
+        assert!(self.pending.len() + self.replay.len() == 0, "Shared I1: restarted with pending or queued entries");
+        self.reading = None;
+        self.read_from = mark_delete(env, members.cursor).next();
+    }
+
+    pub(super) fn read_from(&self) -> Position {
+        self.read_from
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.pace.next_deadline(), self.delayed_due)
+    }
+
+    /// Releases the acknowledged part of an entry, or a trimmed entry. Returns the consumer to credit and its message count.
+    pub(super) fn settle(
+        &mut self,
+        position: Position,
+        members: &mut DispatchCtx<'_>,
+        env: &Env<'_>,
+    ) -> Option<(ConsumerKey, u64)> {
+        let cursor = cursor(env, members.cursor)?;
+        if cursor.is_acked(position) || position < env.ledger.first_position() {
+            members.redeliveries.forget(position);
+            self.dequeue(position);
+            self.route.resolve(position, &self.replay);
+            let (key, entry) = self.pending.remove(position)?;
+            self.route.release(entry.slot, key, &self.replay);
+            self.resume(key);
+            return Some((key, u64::from(entry.messages)));
+        }
+        let left = cursor.batch_ack(position)?.unacked();
+        let (key, less) = self.pending.shrink(position, left)?;
+        self.resume(key);
+        Some((key, u64::from(less)))
+    }
+
+    /// Everything up to `mark_delete` was acknowledged at once.
+    pub(super) fn forget_up_to(&mut self, mark_delete: Position) {
+        for position in self.pending.up_to(mark_delete) {
+            self.take_back(position);
+        }
+        for position in self.replay.up_to(mark_delete) {
+            self.dequeue(position);
+        }
+        self.route.resolve_up_to(mark_delete, &self.replay);
+        self.delayed.forget_up_to(mark_delete);
+    }
+
+    /// Dispatches after new entries or another wake-up, unless no consumer has capacity.
+    pub(super) fn wake(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        if !self.starved {
+            self.dispatch(members, env);
+        }
+    }
+
+    /// Sends as many entries as possible.
+    pub(super) fn dispatch(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        if members.paused {
+            return;
+        }
+        self.pace.begin(env.now.mono);
+        self.starved = false;
+        self.rotation.unblock(|conn| env.out.writable(conn)).into_iter().for_each(|key| self.route.resume(key));
+        while let Some((position, slot)) = self.delayed.take_due(env.now.wall_ms) {
+            self.enqueue(position, slot);
+        }
+        let mut left = CALL_ENTRIES_MAX;
+        while self.step(members, env, &mut left) {
+            if left == 0 {
+                self.pace.yield_now(env.now.mono);
+                break;
+            }
+        }
+        if members.filter.is_exhausted() {
+            self.pace.yield_now(env.now.mono);
+        }
+        self.rotation.end_turn();
+        let wait_ms = |due_ms: u64| Duration::from_millis(due_ms.saturating_sub(env.now.wall_ms));
+        self.delayed_due = self.delayed.next_due_ms().map(|due_ms| env.now.mono + wait_ms(due_ms));
+    }
+
+    /// The outcome of a read.
+    pub(super) fn handle_read(
+        &mut self,
+        read: ReadId,
+        result: Result<Vec<Entry>, ReadError>,
+        members: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+    ) {
+        match (self.reading.take(), result) {
+            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => self.offer_new(&entries, members, env),
+            (Some(ActiveRead::Replay(id, group)), Ok(entries)) if id == read => {
+                self.offer_group(&group, &entries, members, env)
+            }
+            (Some(ActiveRead::Log(id) | ActiveRead::Replay(id, _)), Err(error)) if id == read => {
+                self.pace.wait_after(&error, env.now.mono);
+            }
+            (other, _) => {
+                self.reading = other;
+                return;
+            }
+        }
+        self.dispatch(members, env);
+    }
+
+    /// Performs one read and dispatches it; false if nothing more can be done now.
+    fn step(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
+        let is_held = members.is_filter_busy() || members.awaits_merge(env) || !self.pace.may_continue(env);
+        if self.reading.is_some() || self.is_full(members.options) || is_held {
+            // I4
+            return false;
+        }
+        let capacity = Capacity::new(members, &self.pending, env);
+        debug_assert!(self.rotation.exhausted().take(4).all(|key| capacity.readiness(key) == Readiness::Exhausted));
+        let Some(budget) = capacity.read_budget(&mut self.rotation) else {
+            self.starved = !self.rotation.has_blocked();
+            return false;
+        };
+        let most = (READ_ENTRIES_MAX as usize, usize::try_from(budget.permits).unwrap_or(usize::MAX));
+        let waiting = self.route.candidates(&self.replay, most, &mut self.rotation, &capacity);
+        if !waiting.is_empty() {
+            return self.send_waiting(waiting, budget, members, env, left);
+        }
+        if self.delayed.is_full() || self.replay.len() >= look_ahead(members) {
+            return false;
+        }
+        self.read_from = skip_acked(self.read_from, members.cursor, env);
+        if members.waits_for_holes(env, self.read_from) {
+            return false;
+        }
+        match env.read(members.id, self.read_from, self.pace.entries(budget.permits), budget.bytes) {
+            Read::Ready(entries) => {
+                *left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
+                self.offer_new(&entries, members, env);
+                !entries.is_empty()
+            }
+            Read::Pending(read) => {
+                self.reading = Some(ActiveRead::Log(read));
+                false
+            }
+            Read::AtTail => false,
+            Read::Busy => {
+                self.pace.wait_for_log(env.now.mono);
+                false
+            }
+        }
+    }
+
+    /// Reads and offers waiting entries group by group; false if a read is in flight or the log is busy.
+    fn send_waiting(
+        &mut self,
+        waiting: Vec<Position>,
+        budget: ReadBudget,
+        members: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+        left: &mut u32,
+    ) -> bool {
+        for group in read_groups(&waiting) {
+            if *left == 0 || self.is_full(members.options) || !self.pace.may_continue(env) {
+                return true; // The next step, or the end of the call, handles the cause.
+            }
+            *left = left.saturating_sub(u32::try_from(group.len()).unwrap_or(u32::MAX));
+            let (Some(first), Some(last)) = (group.first(), group.last()) else { continue };
+            let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX);
+            let entries_max = span.min(READ_ENTRIES_MAX);
+            match env.read(members.id, *first, entries_max, budget.bytes) {
+                Read::Ready(entries) => self.offer_group(group, &entries, members, env),
+                Read::Pending(read) => {
+                    self.reading = Some(ActiveRead::Replay(read, group.to_vec()));
+                    return false;
+                }
+                Read::AtTail => self.offer_group(group, &[], members, env),
+                Read::Busy => {
+                    self.pace.wait_for_log(env.now.mono);
+                    return false;
+                }
+            }
+        }
+        true
+    }
+
+    /// Offers the entries read for the positions in `group`. Positions that the read skipped are no longer in the log.
+    fn offer_group(&mut self, group: &[Position], entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        let end = entries.last().map_or(Position::LATEST, |entry| entry.position);
+        let mut found = entries.iter().peekable();
+        for position in group.iter().filter(|position| **position <= end) {
+            while found.peek().is_some_and(|entry| entry.position < *position) {
+                found.next();
+            }
+            match found.peek() {
+                Some(entry) if entry.position == *position => self.offer_waiting(entry, members, env),
+                _ => {
+                    self.dequeue(*position);
+                    self.route.resolve(*position, &self.replay);
+                }
+            }
+        }
+    }
+
+    /// Sends one waiting entry if it may go now.
+    fn offer_waiting(&mut self, entry: &Entry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        let Some(slot) = self.replay.slot(entry.position).filter(|_| !members.is_filter_busy()) else { return };
+        let Some(unacked) = members.unacked(env, entry) else {
+            self.dequeue(entry.position);
+            return;
+        };
+        if let Some(key) = self.choose(slot, Source::Replay(entry.position), members, env) {
+            self.dequeue(entry.position);
+            self.send_to(key, slot, entry, unacked, members, env);
+        }
+    }
+
+    /// Offers entries that come next in the log; what cannot be used is read again later.
+    fn offer_new(&mut self, entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        let mut used = 0;
+        for entry in entries {
+            assert!(entry.position >= self.read_from, "Shared I1: {} read before {}", entry.position, self.read_from);
+            if self.offer_next(entry, members, env) == Offer::Hold {
+                break;
+            }
+            self.read_from = entry.position.next();
+            used += 1;
+        }
+        self.pace.adapt(entries.len(), used);
+    }
+
+    fn offer_next(&mut self, entry: &Entry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Offer {
+        if members.is_filter_busy() || members.waits_for_holes(env, entry.position) {
+            return Offer::Hold;
+        }
+        let Some(unacked) = members.unacked(env, entry) else { return Offer::Done };
+        let hints = PayloadHints::scan(&entry.data.body).unwrap_or_default();
+        let slot = self.route.slot_of(&hints);
+        let due_ms = hints.deliver_at_ms.filter(|_| members.options.delayed_delivery);
+        let due_ms = due_ms.and_then(|at| u64::try_from(at).ok()).unwrap_or(0);
+        if due_ms > env.now.wall_ms {
+            if self.delayed.is_full() {
+                return Offer::Hold;
+            }
+            self.delayed.insert(due_ms, entry.position, slot);
+            return Offer::Done;
+        }
+        if let Some(key) = self.choose(slot, Source::Log(entry.position), members, env) {
+            self.send_to(key, slot, entry, unacked, members, env);
+            return Offer::Done;
+        }
+        let others_can =
+            self.route.may_wait(slot) && self.may_send(members, env) && self.has_ready_consumer(members, env);
+        if !others_can || self.replay.len() >= look_ahead(members) {
+            return Offer::Hold;
+        }
+        self.enqueue(entry.position, slot);
+        Offer::Done
+    }
+
+    /// The consumer that gets the entry now, if it may be sent at all.
+    fn choose(
+        &mut self,
+        slot: u16,
+        source: Source,
+        members: &DispatchCtx<'_>,
+        env: &mut Env<'_>,
+    ) -> Option<ConsumerKey> {
+        if !self.may_send(members, env) {
+            return None;
+        }
+        self.route.choose(slot, source, &self.replay, &mut self.rotation, &Capacity::new(members, &self.pending, env))
+    }
+
+    fn has_ready_consumer(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
+        let capacity = Capacity::new(members, &self.pending, env);
+        self.rotation.available(|key| capacity.readiness(key)).next().is_some()
+    }
+
+    fn send_to(
+        &mut self,
+        key: ConsumerKey,
+        slot: u16,
+        entry: &Entry,
+        unacked: Unacked,
+        members: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+    ) {
+        let messages = unacked.messages;
+        self.pending.insert(key, entry.position, PendingEntry { messages, slot }); // I2
+        self.route.take(slot, key, &self.replay);
+        members.send(env, key, entry, unacked);
+    }
+
+    /// Removes an entry from the consumer that holds it.
+    pub(super) fn take_back(&mut self, position: Position) -> Option<PendingEntry> {
+        let (key, entry) = self.pending.remove(position)?;
+        self.route.release(entry.slot, key, &self.replay);
+        self.resume(key);
+        Some(entry)
+    }
+
+    pub(super) fn enqueue(&mut self, position: Position, slot: u16) {
+        assert!(self.pending.holder(position).is_none(), "Shared I1: {position} is queued while still pending");
+        self.replay.insert(position, slot);
+        self.route.refresh(slot, &self.replay);
+    }
+
+    fn dequeue(&mut self, position: Position) -> Option<u16> {
+        let slot = self.replay.remove(position)?;
+        self.route.refresh(slot, &self.replay);
+        Some(slot)
+    }
+
+    fn may_send(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
+        !members.paused && !members.awaits_merge(env) && !self.is_full(members.options) && self.pace.may_continue(env)
+    }
+
+    /// Whether the limit of all consumers together is reached (I3).
+    pub(super) fn is_full(&self, options: SubscriptionOptions) -> bool {
+        let max = u64::from(options.unacked_max_per_subscription);
+        (max > 0 && self.pending.unacked_total() >= max) || self.pending.len() >= ENTRIES_MAX
+    }
+}
+
+/// I5: how many entries may wait before reading ahead stops.
+fn look_ahead(members: &DispatchCtx<'_>) -> usize {
+    (members.consumers.len() * LOOK_AHEAD_PER_CONSUMER_MAX).min(LOOK_AHEAD_MAX)
+}
+
+/// Splits ascending positions into groups that one read each can fetch.
+fn read_groups(positions: &[Position]) -> impl Iterator<Item = &[Position]> + '_ {
+    positions.chunk_by(|a, b| a.ledger == b.ledger && b.entry.0 - a.entry.0 <= GROUP_GAP_MAX)
+}

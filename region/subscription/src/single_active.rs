@@ -1,0 +1,256 @@
+//! The single-active-consumer dispatcher for Exclusive and Failover subscriptions.
+//!
+//! The active consumer gets the log in order from the entry after the mark-delete. A newly active consumer starts there again, so
+//! the former one's unacknowledged entries are redelivered in order.
+//!
+//! **States**  Idle → Reading → Idle;  Handover (Failover only): the former active consumer is still connected and may still
+//! acknowledge what it was sent, so the new one waits until it has, at most [`HANDOVER_WAIT`].
+//!
+//! **Invariants**
+//! - I1  entries are sent in log order: the next is the first at or after `read_from` that is neither acknowledged nor,
+//!   for a consumer that reads compacted, hidden by compaction.
+//! - I2  only the active consumer is sent anything, and it is connected.
+//! - I3  the result of a read that a rewind invalidated is ignored.
+//!
+//! **Out of scope**  Redelivery of single entries: these types rewind instead. The election (`elect`).
+//!
+//! **Tests**  `tests_single.rs`, `tests_model.rs`.
+
+use super::consumer::Consumer;
+use super::deliver::{DispatchCtx, mark_delete, skip_acked};
+use super::elect::{Candidates, record_change};
+use super::pace::{CALL_ENTRIES_MAX, Pace, window};
+use crate::env::Env;
+use api::client::{ConsumerKey, SubType};
+use api::event::ClientEvent;
+use base::{Mono, Position, earliest};
+use managed::{Entry, Read, ReadError, ReadId};
+use std::time::Duration;
+
+/// How long a new active consumer waits for the acknowledgements of the former one that is still connected.
+pub(super) const HANDOVER_WAIT: Duration = Duration::from_secs(1);
+
+/// The dispatcher.
+#[derive(Debug)]
+pub struct SingleActive {
+    sub_type: SubType,
+    candidates: Candidates,
+    active: Option<ConsumerKey>,
+    read_from: Position,
+    pub reading: Option<ReadId>,
+    pace: Pace,
+    handover: Option<Handover>,
+    /// Consumers still to be notified of the active consumer.
+    unannounced: Vec<ConsumerKey>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Handover {
+    from: ConsumerKey,
+    until: Mono,
+    /// The last entry that the former active consumer was sent.
+    sent: Position,
+}
+
+impl SingleActive {
+    pub(super) fn new(sub_type: SubType, members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
+        let read_from = mark_delete(env, members.cursor).next();
+        let (active, reading, handover, unannounced) = (None, None, None, Vec::new());
+        Self {
+            sub_type,
+            candidates: Candidates::default(),
+            active,
+            read_from,
+            reading,
+            pace: Pace::new(),
+            handover,
+            unannounced,
+        }
+    }
+
+    /// Registers a consumer that was added to `members`. [`Self::announce`] sends its notification.
+    pub(super) fn add(&mut self, key: ConsumerKey, members: &DispatchCtx<'_>, env: &Env<'_>) {
+        let Some(consumer) = members.consumers.get(key) else { return };
+        self.candidates.add(consumer, env.partition);
+        self.unannounced.push(key);
+        self.elect(members, env);
+    }
+
+    /// A consumer was removed from `members`.
+    pub(super) fn remove(&mut self, consumer: &Consumer, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        let key = consumer.spec.key;
+        self.candidates.remove(consumer, env.partition);
+        self.unannounced.retain(|waiting| *waiting != key);
+        self.handover = self.handover.filter(|handover| handover.from != key);
+        self.elect(members, env);
+        self.announce(members, env);
+        self.dispatch(members, env);
+    }
+
+    pub(super) fn active(&self) -> Option<ConsumerKey> {
+        self.active
+    }
+
+    pub(super) fn read_from(&self) -> Position {
+        self.read_from
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.pace.next_deadline(), self.handover.map(|handover| handover.until))
+    }
+
+    /// Starts again after the mark-delete.
+    pub(super) fn rewind(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
+        self.reading = None;
+        self.read_from = mark_delete(env, members.cursor).next();
+    }
+
+    /// Redelivers everything that is not acknowledged when the active consumer asks for it.
+    pub(super) fn redeliver(
+        &mut self,
+        key: ConsumerKey,
+        epoch: Option<u64>,
+        members: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+    ) {
+        if self.active != Some(key) {
+            return;
+        }
+        if let (Some(consumer), Some(epoch)) = (members.consumers.get_mut(key), epoch) {
+            consumer.spec.epoch = Some(epoch);
+        }
+        self.rewind(members, env);
+        self.dispatch(members, env);
+    }
+
+    /// Sends the pending active-consumer notifications.
+    pub(super) fn announce(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) {
+        for key in std::mem::take(&mut self.unannounced) {
+            if self.sub_type == SubType::Failover && members.consumers.contains(key) {
+                let (consumer_id, is_active) = (key.consumer_id, self.active == Some(key));
+                env.out.emit(key.conn, ClientEvent::ActiveChanged { consumer_id, is_active });
+            }
+        }
+    }
+
+    /// Sends as many entries as possible.
+    pub(super) fn dispatch(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        if members.paused {
+            return;
+        }
+        self.pace.begin(env.now.mono);
+        self.check_handover(members, env);
+        let mut left = CALL_ENTRIES_MAX;
+        while let Some(active) = self.ready(members, env) {
+            if left == 0 || members.filter.is_exhausted() {
+                return self.pace.yield_now(env.now.mono);
+            }
+            if members.is_filter_busy() {
+                return; // Until storage has caught up.
+            }
+            self.read_from = skip_acked(self.read_from, members.cursor, env);
+            if let Some(hidden) = env.compaction_cursor.filter(|_| self.reads_compacted(members)) {
+                self.read_from = skip_acked(self.read_from, hidden, env);
+            }
+            if members.waits_for_holes(env, self.read_from) {
+                return;
+            }
+            let permits = members.consumers.get(active).map_or(0, |consumer| consumer.permits);
+            let (entries_max, bytes_max) = (self.pace.entries(permits), window(env, active.conn));
+            match env.read(members.id, self.read_from, entries_max, bytes_max) {
+                Read::Ready(entries) if entries.is_empty() => return,
+                Read::Ready(entries) => {
+                    left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
+                    self.send_all(&entries, members, env);
+                }
+                Read::Pending(read) => self.reading = Some(read),
+                Read::AtTail => return,
+                Read::Busy => return self.pace.wait_for_log(env.now.mono),
+            }
+        }
+    }
+
+    /// The outcome of a read.
+    pub(super) fn handle_read(
+        &mut self,
+        read: ReadId,
+        result: Result<Vec<Entry>, ReadError>,
+        members: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+    ) {
+        if self.reading != Some(read) {
+            return; // I3: a rewind invalidated it.
+        }
+        self.reading = None;
+        match result {
+            Ok(entries) => self.send_all(&entries, members, env),
+            Err(error) => self.pace.wait_after(&error, env.now.mono),
+        }
+        self.dispatch(members, env);
+    }
+
+    /// The active consumer, if a read may be started for it now.
+    fn ready(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
+        let active = self.active.filter(|active| members.can_take(env, *active))?; // I2
+        let free = self.reading.is_none() && self.handover.is_none();
+        (free && self.pace.may_continue(env)).then_some(active)
+    }
+
+    /// Sends entries in order until one cannot be sent; the rest is read again later.
+    fn send_all(&mut self, entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        let mut used = 0;
+        for entry in entries {
+            assert!(
+                entry.position >= self.read_from,
+                "SingleActive I1: {} read before {}",
+                entry.position,
+                self.read_from
+            );
+            if members.is_filter_busy() || members.waits_for_holes(env, entry.position) {
+                break;
+            }
+            let mut unacked = members.unacked(env, entry);
+            if self.reads_compacted(members) {
+                unacked = unacked.and_then(|unacked| unacked.compacted(entry.position, env));
+            }
+            if let Some(unacked) = unacked {
+                let Some(active) = self.ready(members, env) else { break };
+                members.send(env, active, entry, unacked);
+            }
+            self.read_from = entry.position.next();
+            used += 1;
+        }
+        self.pace.adapt(entries.len(), used);
+    }
+
+    fn reads_compacted(&self, members: &DispatchCtx<'_>) -> bool {
+        let active = self.active.and_then(|active| members.consumers.get(active));
+        active.is_some_and(|consumer| consumer.spec.read_compacted)
+    }
+
+    /// Chooses the active consumer anew; a change starts it after the mark-delete.
+    fn elect(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
+        let elected = self.candidates.elect(env.partition);
+        if elected == self.active {
+            return;
+        }
+        let former = self.active.filter(|former| members.consumers.contains(*former));
+        if let Some(from) = former.filter(|_| self.handover.is_none()) {
+            let sent = self.read_from.previous();
+            self.handover = Some(Handover { from, until: env.now.mono + HANDOVER_WAIT, sent });
+        }
+        self.active = elected;
+        record_change(&mut self.unannounced, members.consumers, [former, elected]);
+        self.rewind(members, env);
+    }
+
+    /// Ends the handover when its time is over or the former active consumer has acknowledged everything.
+    fn check_handover(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
+        let Some(handover) = self.handover else { return };
+        let acked = env.ledger.next_position(mark_delete(env, members.cursor)) > handover.sent;
+        if acked || env.now.mono >= handover.until {
+            self.handover = None;
+            self.rewind(members, env);
+        }
+    }
+}

@@ -1,0 +1,293 @@
+//! Stats of a subscription and its consumers, for operators and clients.
+
+use super::consumer::Consumer;
+use super::key_shared::SlotRange;
+use super::replay::DELAYED_BYTES;
+use super::route::{ByKey, Split};
+use super::shared::{ActiveRead, Shared};
+use super::{Dispatcher, Subscription};
+use api::client::{ConsumerKey, Durability, KeyOrder};
+use api::properties::is_own_property;
+use api::stats::{
+    ConsumerStats, ConsumerTraffic, CursorInternals, DrainingHash, DrainingStats, FilterStats, RetryingStats,
+    SubscriptionBacklog, SubscriptionMetrics, SubscriptionStats, SubscriptionTimes, SubscriptionTraffic, iso_time,
+};
+use base::{Mono, Now};
+use managed::{Cursor, ManagedLedger};
+use std::collections::BTreeMap;
+
+/// A consumer's stats, with those of its subscription.
+#[derive(Clone, Debug)]
+pub struct ConsumerReport {
+    pub stats: ConsumerStats,
+    pub sub_type: &'static str,
+    /// Messages per second.
+    pub expired_rate: f64,
+    /// Entries.
+    pub backlog: u64,
+}
+
+/// Maximum draining hashes listed per consumer; the count always includes all.
+const HASHES_SHOWN_MAX: usize = 100;
+
+/// Key_Shared stats of one consumer.
+#[derive(Clone, Debug, Default)]
+struct KeyStats {
+    ranges: Vec<SlotRange>,
+    draining: DrainingStats,
+    hashes: Vec<DrainingHash>,
+}
+
+impl Subscription {
+    /// Entries not acknowledged.
+    pub fn backlog(&self, ledger: &ManagedLedger) -> u64 {
+        ledger.cursor(self.cursor).map_or(0, |cursor| cursor.backlog_entries(ledger))
+    }
+
+    /// Outgoing messages and bytes per second.
+    pub fn sent_rates(&self, now: Now) -> (f64, f64) {
+        let traffic = &self.meters.traffic;
+        (traffic.messages.rate(now.mono), traffic.bytes.rate(now.mono))
+    }
+
+    /// The subscription's admin stats.
+    pub fn stats(&self, ledger: &ManagedLedger, now: Now) -> SubscriptionStats {
+        let shared = self.shared();
+        let by_key = shared.and_then(|shared| shared.route.by_key());
+        let keys = self.keys_by_consumer();
+        let mut draining = DrainingStats::default();
+        keys.values().for_each(|keys| draining.add(&keys.draining));
+        draining.draining_hashes_cleared_total = by_key.map_or(0, |by_key| by_key.drained_total());
+        let durable = self.durability == Durability::Durable;
+        SubscriptionStats {
+            traffic: self.traffic(now.mono),
+            backlog: SubscriptionBacklog {
+                non_contiguous_deleted_messages_ranges_serialized_size: ledger.range_bytes(self.cursor),
+                ..self.backlog_stats(ledger)
+            },
+            times: self.times(),
+            draining,
+            filters: self.filters(),
+            retrying: by_key.map(retrying_stats).unwrap_or_default(),
+            sub_type: self.kind.map(|kind| kind.name().to_owned()),
+            active_consumer_name: self.active_consumer().map(|consumer| consumer.spec.name.clone()),
+            consumers: self
+                .consumers
+                .iter()
+                .map(|consumer| self.stats_of(consumer, keys.get(&consumer.spec.key), now.mono))
+                .collect(),
+            is_durable: durable,
+            durable,
+            allow_out_of_order_delivery: by_key.is_some_and(|by_key| by_key.order() == KeyOrder::Relaxed),
+            key_shared_mode: by_key.map(|by_key| split_name(by_key.split()).to_owned()),
+            is_replicated: self.is_replicated(),
+            replicated: self.is_replicated(),
+            subscription_properties: self.properties(ledger),
+            ..SubscriptionStats::default()
+        }
+    }
+
+    pub fn metrics(&self, ledger: &ManagedLedger, now: Mono) -> SubscriptionMetrics {
+        let redelivered = |consumer: &Consumer| (consumer.spec.name.clone(), consumer.meters.redelivered.rate(now));
+        SubscriptionMetrics {
+            backlog: self.backlog_stats(ledger),
+            retrying: self.shared().and_then(|shared| shared.route.by_key()).map(retrying_stats).unwrap_or_default(),
+            consumers: self.consumers.iter().map(redelivered).collect(),
+            ..SubscriptionMetrics::new(self.name.clone(), self.traffic(now))
+        }
+    }
+
+    /// Fills in the read position and read state, which the cursor does not track.
+    pub fn fill_read_state(&self, ledger: &ManagedLedger, shown: &mut CursorInternals) {
+        let Some(done) = ledger.cursor(self.cursor).map(Cursor::mark_delete) else { return };
+        let read = self.read_position().map_or(done, |next| ledger.previous_position(next).max(done));
+        let (reads_log, replays) = match &self.dispatcher {
+            Dispatcher::Idle => (false, false),
+            Dispatcher::Single(single) => (single.reading.is_some(), false),
+            Dispatcher::Shared(shared) => (
+                matches!(shared.reading, Some(ActiveRead::Log(_))),
+                matches!(shared.reading, Some(ActiveRead::Replay(..))),
+            ),
+        };
+        let unread = ledger.entries_after(read);
+        shown.read_position = ledger.next_position(read).to_string();
+        // Pulsar counts the read position too.
+        shown.number_of_entries_since_first_not_acked_message = ledger.entries_after(done).saturating_sub(unread) + 1;
+        shown.active = self.is_active();
+        shown.waiting_read_op = unread == 0 && self.consumers.iter().any(|consumer| consumer.permits > 0);
+        shown.pending_read_ops = u64::from(reads_log || replays);
+        shown.subscription_have_pending_read = reads_log || shown.waiting_read_op;
+        shown.subscription_have_pending_replay_read = replays;
+    }
+
+    /// The properties set by clients.
+    fn properties(&self, ledger: &ManagedLedger) -> BTreeMap<String, String> {
+        let mut properties = ledger.cursor(self.cursor).map(Cursor::properties).cloned().unwrap_or_default();
+        properties.retain(|name, _| !is_own_property(name));
+        properties
+    }
+
+    /// One consumer's stats; `None` if it is not connected.
+    pub fn consumer_stats(&self, key: ConsumerKey, ledger: &ManagedLedger, now: Now) -> Option<ConsumerReport> {
+        let consumer = self.consumers.get(key)?;
+        Some(ConsumerReport {
+            stats: self.stats_of(consumer, None, now.mono),
+            sub_type: consumer.spec.sub_type.name(),
+            expired_rate: self.meters.expired.rate(now.mono),
+            backlog: self.backlog(ledger),
+        })
+    }
+
+    fn shared(&self) -> Option<&Shared> {
+        match &self.dispatcher {
+            Dispatcher::Shared(shared) => Some(shared),
+            Dispatcher::Idle | Dispatcher::Single(_) => None,
+        }
+    }
+
+    /// The active consumer of an Exclusive or Failover subscription.
+    pub(super) fn active_consumer(&self) -> Option<&Consumer> {
+        match &self.dispatcher {
+            Dispatcher::Single(single) => single.active().and_then(|key| self.consumers.get(key)),
+            Dispatcher::Idle | Dispatcher::Shared(_) => None,
+        }
+    }
+
+    pub fn traffic(&self, now: Mono) -> SubscriptionTraffic {
+        SubscriptionTraffic {
+            msg_rate_expired: self.meters.expired.rate(now),
+            msg_expired: self.meters.expired.count(now),
+            total_msg_expired: self.meters.expired_total,
+            ..self.meters.traffic.of_subscription(now)
+        }
+    }
+
+    fn backlog_stats(&self, ledger: &ManagedLedger) -> SubscriptionBacklog {
+        let cursor = ledger.cursor(self.cursor);
+        let entries = self.backlog(ledger);
+        let delayed = self.shared().map_or(0, |shared| shared.delayed.len() as u64);
+        let is_paused = super::holes::is_paused(ledger, self.cursor);
+        SubscriptionBacklog {
+            msg_backlog: entries,
+            backlog_size: cursor.map_or(0, |cursor| cursor.backlog_bytes(ledger)),
+            msg_backlog_no_delayed: entries.saturating_sub(delayed),
+            blocked_subscription_on_unacked_msgs: is_paused
+                || self.shared().is_some_and(|shared| shared.is_full(self.options)),
+            blocked_subscription_on_ack_holes: is_paused,
+            ack_holes: cursor.map_or(0, |cursor| cursor.holes() as u64),
+            rejected_ack_count: self.ack_warnings.as_ref().map_or(0, |warnings| warnings.rejected_total),
+            msg_delayed: delayed,
+            msg_in_replay: self.shared().map_or(0, |shared| shared.replay.len() as u64),
+            unacked_messages: self.shared().map_or(0, |shared| shared.pending.unacked_total()),
+            non_contiguous_deleted_messages_ranges: cursor.map_or(0, |cursor| cursor.range_count() as u64),
+            delayed_message_index_size_in_bytes: delayed * DELAYED_BYTES,
+            ..SubscriptionBacklog::default()
+        }
+    }
+
+    fn filters(&self) -> FilterStats {
+        let (accepted, rejected) = (self.filter.accepted, self.filter.rejected);
+        FilterStats {
+            filter_processed_msg_count: accepted + rejected,
+            filter_accepted_msg_count: accepted,
+            filter_rejected_msg_count: rejected,
+            filter_rescheduled_msg_count: 0,
+        }
+    }
+
+    fn times(&self) -> SubscriptionTimes {
+        SubscriptionTimes {
+            last_expire_timestamp: self.meters.last_expired_ms,
+            last_consumed_flow_timestamp: self.meters.traffic.last_flow_ms,
+            last_consumed_timestamp: self.meters.traffic.last_sent_ms,
+            last_acked_timestamp: self.meters.traffic.last_acked_ms,
+            last_mark_delete_advanced_timestamp: self.meters.last_mark_delete_ms,
+        }
+    }
+
+    /// Key_Shared: each consumer's hash ranges and draining hashes.
+    fn keys_by_consumer(&self) -> BTreeMap<ConsumerKey, KeyStats> {
+        let Some(shared) = self.shared() else { return BTreeMap::new() };
+        let Some(by_key) = shared.route.by_key() else { return BTreeMap::new() };
+        let with_ranges = |(owner, ranges)| (owner, KeyStats { ranges, ..KeyStats::default() });
+        let mut found: BTreeMap<ConsumerKey, KeyStats> =
+            by_key.ranges().by_owner().into_iter().map(with_ranges).collect();
+        let mut messages: BTreeMap<ConsumerKey, BTreeMap<u16, u64>> = BTreeMap::new();
+        for (hash, holder, blocked) in by_key.draining() {
+            let by_slot = messages.entry(holder).or_insert_with(|| shared.pending.unacked_by_slot(holder));
+            let unacked_messages = by_slot.get(&hash).copied().unwrap_or(0);
+            let stats = found.entry(holder).or_default();
+            stats.draining.draining_hashes_count += 1;
+            stats.draining.draining_hashes_unacked_messages += unacked_messages;
+            if stats.hashes.len() < HASHES_SHOWN_MAX {
+                stats.hashes.push(DrainingHash { hash, unacked_messages, blocked_attempts: u64::from(blocked) });
+            }
+        }
+        found
+    }
+
+    fn stats_of(&self, consumer: &Consumer, keys: Option<&KeyStats>, now: Mono) -> ConsumerStats {
+        let key = consumer.spec.key;
+        let unacked = self.shared().map_or(0, |shared| shared.pending.unacked(key));
+        let max = u64::from(self.options.unacked_max_per_consumer);
+        let mut stats = ConsumerStats {
+            draining: keys.map(|keys| keys.draining.clone()).unwrap_or_default(),
+            unacked_messages: unacked,
+            blocked_consumer_on_unacked_msgs: self.shared().is_some() && max > 0 && unacked >= max,
+            read_position_when_joining: Some(consumer.read_from.to_string()),
+            draining_hashes: keys.map(|keys| keys.hashes.clone()).unwrap_or_default(),
+            ..base_consumer_stats(consumer, now)
+        };
+        if let Some(keys) = keys {
+            fill_ranges(&mut stats, &keys.ranges);
+        }
+        stats
+    }
+}
+
+/// Fills in a Key_Shared consumer's hash ranges, in both formats that tools read.
+pub(super) fn fill_ranges(stats: &mut ConsumerStats, ranges: &[SlotRange]) {
+    stats.key_hash_ranges = Some(ranges.iter().map(|r| format!("[{}, {}]", r.start, r.end)).collect());
+    stats.key_hash_range_arrays = Some(ranges.iter().map(|r| (r.start, r.end)).collect());
+}
+
+fn retrying_stats(by_key: &ByKey) -> RetryingStats {
+    let retrying = by_key.retrying();
+    RetryingStats { retrying_hashes_count: retrying.slots() as u64, retrying_positions_count: retrying.len() as u64 }
+}
+
+/// The consumer stats that do not depend on the subscription.
+pub(super) fn base_consumer_stats(consumer: &Consumer, now: Mono) -> ConsumerStats {
+    let (spec, meters) = (&consumer.spec, &consumer.meters);
+    ConsumerStats {
+        traffic: ConsumerTraffic {
+            msg_rate_out: meters.messages.rate(now),
+            msg_throughput_out: meters.bytes.rate(now),
+            bytes_out_counter: meters.bytes_total,
+            msg_out_counter: meters.messages_total,
+            msg_rate_redeliver: meters.redelivered.rate(now),
+            message_ack_rate: meters.acked.rate(now),
+            chunked_message_rate: 0.0,
+        },
+        consumer_name: spec.name.clone(),
+        available_permits: consumer.permits,
+        avg_messages_per_entry: meters.messages_total.checked_div(meters.entries_total).unwrap_or(0),
+        address: format!("/{}", spec.address.trim_start_matches('/')),
+        connected_since: iso_time(spec.connected_since_ms),
+        client_version: spec.client_version.replace(' ', "-"),
+        last_acked_timestamp: meters.last_acked_ms,
+        last_consumed_timestamp: meters.last_sent_ms,
+        last_consumed_flow_timestamp: meters.last_flow_ms,
+        first_messages_sent_timestamp: meters.first_sent_ms,
+        first_consumed_flow_timestamp: meters.first_flow_ms,
+        metadata: spec.metadata.clone(),
+        ..ConsumerStats::default()
+    }
+}
+
+pub(super) fn split_name(split: Split) -> &'static str {
+    match split {
+        Split::Auto => "AUTO_SPLIT",
+        Split::Sticky => "STICKY",
+    }
+}

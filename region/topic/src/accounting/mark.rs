@@ -1,0 +1,158 @@
+//! Usage marks: how much of a topic the totals include, and the usage that advancing a mark adds to them.
+//!
+//! **Invariants**
+//! - I1  an update commits only while the log's record has the version that it was computed with: once another owner has opened
+//!   the log, the mark that it reads is final.
+
+use api::usage::{Amount, Meter, Usage};
+use base::{LedgerId, Position};
+use managed::ManagedRecord;
+use meta_api::Versioned;
+use serde::{Deserialize, Serialize};
+use subscription::outflow::OutflowTotals;
+
+/// The accounting record stored next to a topic's log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UsageMark {
+    /// Entries up to this position are counted as incoming traffic.
+    pub position: Position,
+    /// Bytes of that ledger up to `position`, unless it is trimmed.
+    pub tail: u64,
+    pub stored: Amount,
+    #[serde(default, skip_serializing_if = "OutflowTotals::is_none")]
+    pub passed: OutflowTotals,
+    /// A cursor ledger that is no longer written and is fully counted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sealed: Option<LedgerId>,
+}
+
+/// A usage mark and the traffic stored since.
+#[derive(Debug)]
+pub struct PendingUsage {
+    pub mark: UsageMark,
+    /// `None`: the metadata store has no mark yet.
+    pub version: Option<u64>,
+    /// The last stored entry.
+    pub position: Position,
+    pub published: Amount,
+    pub replicated: Amount,
+}
+
+/// The durable state of a log, as accounting needs it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LogSummary {
+    /// `None`: the log is deleted, and the mark must be deleted too.
+    pub log_version: Option<u64>,
+    pub tail: u64,
+    pub stored: Amount,
+    pub outflow: Option<OutflowTotals>,
+    pub sealed: Option<LedgerId>,
+}
+
+/// One update of a usage mark.
+#[derive(Debug)]
+pub struct MarkUpdate {
+    pub mark: UsageMark,
+    /// The usage to add to the totals.
+    pub usage: Usage,
+    pub mark_version: Option<u64>,
+    /// I1
+    pub log_version: Option<u64>,
+}
+
+/// The outcome of a [`MarkUpdate`].
+#[derive(Debug)]
+pub enum UpdateOutcome {
+    Written {
+        version: u64,
+    },
+    /// The log's record has changed (I1).
+    Outdated,
+    /// The metadata store has a different mark, left by an earlier topic of the same name.
+    MarkConflict(Option<Versioned>),
+    /// The transaction failed for a reason unrelated to this update.
+    Retry,
+}
+
+impl Default for UsageMark {
+    fn default() -> Self {
+        let (stored, passed) = (Amount::default(), OutflowTotals::default());
+        Self { position: Position::EARLIEST, tail: 0, stored, passed, sealed: None }
+    }
+}
+
+impl UsageMark {
+    /// A corrupt mark is treated as covering the whole log, because nothing may be counted twice.
+    pub fn decode(record: &[u8], end: Position) -> Self {
+        serde_json::from_slice(record).unwrap_or_else(|_| Self { position: end, ..Self::default() })
+    }
+
+    /// Whether the next owner of this log would find nothing to count.
+    pub fn covers(&self, log: &ManagedRecord) -> bool {
+        let last = log.ledgers.last().map_or(log.trimmed, |ledger| {
+            Position::new(ledger.id, i64::try_from(ledger.entries).unwrap_or(i64::MAX) - 1)
+        });
+        log.ledgers.iter().all(|ledger| ledger.closed_ms.is_some())
+            && self.position == last
+            && self.stored.1 == log.plain_bytes()
+            && (self.sealed == log.cursor_ledger || last == Position::EARLIEST)
+    }
+}
+
+impl Default for PendingUsage {
+    fn default() -> Self {
+        let zero = Amount::default();
+        let position = Position::EARLIEST;
+        Self { mark: UsageMark::default(), version: None, position, published: zero, replicated: zero }
+    }
+}
+
+impl PendingUsage {
+    /// `None` if the mark is up to date.
+    pub fn next_update(&self, summary: &LogSummary) -> Option<MarkUpdate> {
+        let old = self.mark;
+        // Lost or restored cursors never reduce the totals.
+        let is_behind = |new: &OutflowTotals| {
+            new.series == old.passed.series
+                && (new.out.0 < old.passed.out.0 || new.replicated.0 < old.passed.replicated.0)
+        };
+        let passed = summary.outflow.filter(|new| !is_behind(new)).unwrap_or(old.passed);
+        let LogSummary { tail, stored, sealed, .. } = *summary;
+        let mark = UsageMark { position: self.position, tail, stored, passed, sealed };
+        let has_changed = match self.version {
+            None => self.position != Position::EARLIEST,
+            // If cursors are written again, they go to a different ledger than the one in the mark.
+            Some(_) => summary.log_version.is_none() || UsageMark { sealed: mark.sealed.or(old.sealed), ..mark } != old,
+        };
+        if !has_changed {
+            return None;
+        }
+        let before = if old.passed.series == passed.series { old.passed } else { OutflowTotals::default() };
+        let mut usage = Usage::default();
+        (usage[Meter::In], usage[Meter::ReplicatedIn]) = (self.published, self.replicated);
+        usage[Meter::Out] = passed.out - before.out;
+        usage[Meter::ReplicatedOut] = passed.replicated - before.replicated;
+        usage[Meter::Stored] = mark.stored - old.stored;
+        Some(MarkUpdate { mark, usage, mark_version: self.version, log_version: summary.log_version })
+    }
+
+    pub fn apply_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome) {
+        match outcome {
+            UpdateOutcome::Written { version } => {
+                assert_eq!(
+                    self.version, update.mark_version,
+                    "PendingUsage I1: an update is based on the current mark"
+                );
+                (self.mark, self.version) = (update.mark, Some(*version));
+                self.published = self.published - update.usage[Meter::In];
+                self.replicated = self.replicated - update.usage[Meter::ReplicatedIn];
+            }
+            UpdateOutcome::MarkConflict(found) => {
+                let other = found.as_ref().map(|found| UsageMark::decode(&found.value, self.position));
+                self.mark.stored = other.unwrap_or_default().stored;
+                self.version = found.as_ref().map(|found| found.version);
+            }
+            UpdateOutcome::Outdated | UpdateOutcome::Retry => (),
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Cross-region comparison of the acknowledgements of a topic's replicated subscriptions.
+//!
+//! A region exports its acknowledgements as claims of [`CLAIM_PIECES`] items each, in the ack replication format. Given another
+//! region's claim, it reports which of those entries exist here and are unacknowledged.
+//!
+//! **Out of scope**  The comparison (`parity::AckCheck`), the ack sets (`cursors`), authorization (`admin`).
+
+use crate::admin::{fail, reply};
+use crate::{Topic, TopicEnv};
+use api::admin_command::{AdminReply, FailureKind};
+use api::io::AdminId;
+use base::{Position, SubscriptionName};
+use cursors::{AckDiff, AckSync, CursorView};
+use parity::{AckCheckRequest, AckCheckResponse, HexBytes, MissingAcks};
+use subscription::env::SubId;
+
+/// Ack ranges and batch bitset words per claim. A claim is sent back in a request, whose size is limited.
+const CLAIM_PIECES: usize = 16_384;
+
+impl Topic {
+    pub(crate) fn admin_ack_check(&self, id: AdminId, request: &AckCheckRequest, env: &mut TopicEnv<'_>) {
+        let Some(name) = &request.subscription else {
+            let subscriptions = self.replicated_names();
+            return reply(
+                env.out,
+                id,
+                AdminReply::Acked(Box::new(AckCheckResponse { subscriptions, ..AckCheckResponse::default() })),
+            );
+        };
+        let sub = SubscriptionName::parse(name).ok().and_then(|name| self.subs.by_name.get(&name).copied());
+        let sub = sub.filter(|id| self.is_shared(*id));
+        let response = match (sub, &request.claim) {
+            (None, None) => AckCheckResponse::default(),
+            (None, Some(_)) => {
+                AckCheckResponse { lacks: Some(MissingAcks::Subscription), ..AckCheckResponse::default() }
+            }
+            (Some(sub), None) => self.ack_claims(sub, name, request.page),
+            (Some(sub), Some(claim)) => match AckSync::decode(&claim.0) {
+                Ok(sync) => {
+                    AckCheckResponse { lacks: Some(self.missing_acks(sub, &sync)), ..AckCheckResponse::default() }
+                }
+                Err(error) => {
+                    let reason = format!("the claim cannot be decoded by this version: {error}");
+                    return fail(env.out, id, FailureKind::Precondition, reason);
+                }
+            },
+        };
+        reply(env.out, id, AdminReply::Acked(Box::new(response)));
+    }
+
+    fn ack_claims(&self, sub: SubId, name: &str, page: Option<Position>) -> AckCheckResponse {
+        let end = page.and_then(|from| self.inspect_shared(sub, |_, view| view.page_end(from, CLAIM_PIECES)));
+        let next_page = end.filter(|end| *end < Position::LATEST);
+        let page = page.unwrap_or(Position::EARLIEST)..next_page.unwrap_or(Position::LATEST);
+        let whole = self.inspect_shared(sub, |shared, view| shared.full_state(name, page, view));
+        let Some(mut rest) = whole else { return AckCheckResponse::default() };
+        let mut claims = Vec::new();
+        loop {
+            let acked = rest.acked.take_chunk(CLAIM_PIECES);
+            claims.push(HexBytes(AckSync { acked, ..rest.clone() }.encode()));
+            if rest.acked.is_empty() {
+                break;
+            }
+        }
+        let regions = self.settings.remote_regions.iter();
+        let is_synced = |region: &&base::RegionName| {
+            self.inspect_shared(sub, |shared, _| shared.is_streaming_to(region)) == Some(true)
+        };
+        AckCheckResponse {
+            claims,
+            next_page,
+            told: regions.filter(is_synced).cloned().collect(),
+            ..AckCheckResponse::default()
+        }
+    }
+
+    fn missing_acks(&self, sub: SubId, sync: &AckSync) -> MissingAcks {
+        match self.inspect_shared(sub, |shared, view| shared.diff(sync, view)) {
+            None => MissingAcks::Subscription,
+            Some(AckDiff::DifferentEpoch) => MissingAcks::Seek,
+            Some(AckDiff::Entries { count: 0, .. }) => MissingAcks::Nothing,
+            Some(AckDiff::Entries { count, first }) => {
+                let name = first.and_then(|first| self.log.origin_index.origin_of(first));
+                MissingAcks::Entries { count, first: name.map(|name| (name.ledger.region(), name)) }
+            }
+        }
+    }
+}

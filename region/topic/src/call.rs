@@ -1,0 +1,114 @@
+//! Requests to a topic that may have to wait until it is open.
+
+use crate::producers::ProducerSpec;
+use crate::subscribe::SubscribeSpec;
+use api::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
+use api::client::{ConsumerKey, ProducerKey};
+use api::event::ErrorCode;
+use api::io::{AdminId, BrokerEffect, ConnId};
+use api::request::AckedId;
+use base::{RegionId, RegionName, SubscriptionName};
+use context::outbox::{Outbox, TopicEvent};
+use wire::region::RegionFrame;
+
+/// A producer or consumer of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClientHandle {
+    Producer(ProducerKey),
+    Consumer(ConsumerKey),
+}
+
+impl ClientHandle {
+    pub fn conn(self) -> ConnId {
+        match self {
+            Self::Producer(key) => key.conn,
+            Self::Consumer(key) => key.conn,
+        }
+    }
+}
+
+/// A request that waits while the topic opens.
+#[derive(Debug)]
+pub enum TopicCall {
+    Produce(Box<ProducerSpec>),
+    Subscribe(Box<SubscribeSpec>),
+    /// An acknowledgement without a consumer.
+    AckFor {
+        conn: ConnId,
+        request_id: u64,
+        subscription: SubscriptionName,
+        ids: Vec<AckedId>,
+    },
+    /// A last-message-id request. It must wait, because an opening topic would wrongly appear empty.
+    LastMessage {
+        key: ConsumerKey,
+        request_id: u64,
+        subscription: SubscriptionName,
+    },
+    Admin {
+        id: AdminId,
+        op: TopicOp,
+    },
+    /// A remote region opens a replication link for this topic.
+    LinkOpen {
+        from: RegionName,
+        link: u64,
+        /// The region that published the entries; `None`: the sender.
+        origin: Option<RegionId>,
+    },
+}
+
+impl TopicCall {
+    /// The producer or consumer that the call is about.
+    pub fn handle(&self) -> Option<ClientHandle> {
+        match self {
+            Self::Produce(spec) => Some(ClientHandle::Producer(spec.key)),
+            Self::Subscribe(spec) => Some(ClientHandle::Consumer(spec.consumer.key)),
+            Self::AckFor { .. } | Self::LastMessage { .. } | Self::Admin { .. } | Self::LinkOpen { .. } => None,
+        }
+    }
+
+    /// Sends an error to the requester, in its protocol.
+    pub fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
+        match self {
+            Self::Produce(spec) => {
+                let conn = spec.key.conn;
+                out.reject(conn, spec.request_id, (code, reason.to_owned()));
+                out.notify(TopicEvent::ProducerGone { conn, producer_id: spec.key.producer_id });
+            }
+            Self::Subscribe(spec) => {
+                let key = spec.consumer.key;
+                out.emit(key.conn, spec.consumer.rejection(code, reason));
+                out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+            }
+            Self::AckFor { conn, request_id, .. }
+            | Self::LastMessage { key: ConsumerKey { conn, .. }, request_id, .. } => {
+                out.reject(conn, request_id, (code, reason.to_owned()));
+            }
+            Self::Admin { id, .. } => {
+                let reply = AdminReply::Failed(AdminFailure::new(failure_kind(code), reason));
+                out.effect(BrokerEffect::Admin { id, reply });
+            }
+            Self::LinkOpen { from, link, .. } => {
+                // After a final rejection, the other region stops retaining entries for this one.
+                let retry = code != ErrorCode::TopicNotFound;
+                let frame = RegionFrame::Refused { link, retry, reason: reason.to_owned() };
+                out.effect(BrokerEffect::Region { to: from, group: link, frame });
+            }
+        }
+    }
+}
+
+/// Maps a client error code to an admin failure kind.
+pub fn failure_kind(code: ErrorCode) -> FailureKind {
+    match code {
+        ErrorCode::TopicNotFound | ErrorCode::SubscriptionNotFound | ErrorCode::ConsumerNotFound => {
+            FailureKind::NotFound
+        }
+        ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage => FailureKind::Unavailable,
+        ErrorCode::NotAllowed => FailureKind::NotAllowed,
+        ErrorCode::ConsumerBusy | ErrorCode::ProducerBusy | ErrorCode::Terminated => FailureKind::Precondition,
+        ErrorCode::TooMany => FailureKind::TooMany,
+        _ => FailureKind::Internal,
+    }
+}

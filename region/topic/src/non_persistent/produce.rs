@@ -1,0 +1,171 @@
+//! Producer admission on a non-persistent topic. As on a persistent topic, except that epochs are not stored.
+
+use crate::TopicEnv;
+use crate::call::{ClientHandle, TopicCall};
+use crate::non_persistent::NonPersistentTopic;
+use crate::producers::{Admission, ProducerSpec};
+use crate::redirects::{LastSequenceId, redirect_if_remote, redirect_urls};
+use crate::takeover::ConnSet;
+use api::client::ProducerKey;
+use api::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady, Redirected};
+use api::io::ConnId;
+use base::TopicName;
+use context::outbox::TopicEvent;
+use context::primary::Routing;
+
+/// Closes a producer from the broker's side; its client repeats the lookup.
+pub fn close(key: ProducerKey, env: &mut TopicEnv<'_>) {
+    env.out.emit(key.conn, ClientEvent::ProducerClosed { producer_id: key.producer_id });
+    env.out.notify(TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id });
+}
+
+pub fn reject(spec: &ProducerSpec, error: BrokerError, env: &mut TopicEnv<'_>) {
+    env.out.reject(spec.key.conn, spec.request_id, error);
+    env.out.notify(TopicEvent::ProducerGone { conn: spec.key.conn, producer_id: spec.key.producer_id });
+}
+
+/// Sends the reason as an unsolicited error, which clients log. The close commands have no field for it.
+pub(super) fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
+    if let Some(reason) = reason {
+        env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
+    }
+}
+
+impl NonPersistentTopic {
+    /// Handles a request to create a producer.
+    pub(super) fn handle_produce(&mut self, spec: ProducerSpec, probed: &ConnSet, env: &mut TopicEnv<'_>) {
+        if !env.out.is_open(spec.key.conn) || redirect_if_remote(&self.name, LastSequenceId::Known(None), &spec, env) {
+            return;
+        }
+        if let Err(error) = self.check_producer(&spec) {
+            return reject(&spec, error, env);
+        }
+        self.producers.raise_epoch_floor(env.core.epoch_floor(self.name.namespace()));
+        match self.producers.check(&spec) {
+            Err(busy) => self.takeovers.add(self.slot, TopicCall::Produce(Box::new(spec)), busy, probed, env.out),
+            Ok(Admission::Queued) => {
+                // Probe the producers ahead of it: if their connections are dead, it is next.
+                self.takeovers.probe_holders(self.slot, &self.producers.holders_to_probe(), env.out);
+                let queued = ClientEvent::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
+                env.out.emit(spec.key.conn, queued);
+                self.producers.enqueue(spec);
+            }
+            Ok(Admission::Now { epoch, fenced }) => {
+                if epoch.is_some() {
+                    self.fence(&fenced, env);
+                }
+                self.admit(spec, epoch, env);
+            }
+        }
+    }
+
+    fn check_producer(&self, spec: &ProducerSpec) -> Result<(), BrokerError> {
+        let limit = self.settings.policies.limits.producers_per_topic;
+        if limit.is_some_and(|max| self.producers.len() >= max as usize) {
+            let text = format!("topic {} has reached its limit of {} producers", self.name, limit.unwrap_or(0));
+            return Err((ErrorCode::ProducerBusy, text));
+        }
+        if self.settings.policies.encryption_required && !spec.encrypted {
+            let text = format!("namespace {} requires encryption; use an encrypting producer", self.name.namespace());
+            return Err((ErrorCode::Invalid, text));
+        }
+        Ok(())
+    }
+
+    fn fence(&mut self, fenced: &[ProducerKey], env: &mut TopicEnv<'_>) {
+        for waiter in self.producers.take_waiting() {
+            let text = "another producer took over with fencing".to_owned();
+            reject(&waiter, (ErrorCode::ProducerFenced, text), env);
+        }
+        for key in fenced {
+            self.producers.remove(*key);
+            self.producer_drops.remove(key);
+            close(*key, env);
+        }
+        self.takeovers.record_departure();
+    }
+
+    fn admit(&mut self, spec: ProducerSpec, epoch: Option<u64>, env: &mut TopicEnv<'_>) {
+        self.producers.add(spec.clone(), epoch);
+        self.send_ready(&spec, env);
+    }
+
+    fn send_ready(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) {
+        let ready = ProducerReady {
+            request_id: spec.request_id,
+            name: spec.name.clone(),
+            last_sequence_id: None,
+            schema_version: spec.schema_version,
+            topic_epoch: self.producers.epoch(),
+        };
+        env.out.emit(spec.key.conn, ClientEvent::ProducerReady(Box::new(ready)));
+    }
+
+    /// Resends the success response to a producer; false if it belongs to another topic or is not admitted yet.
+    pub fn repeat_producer(
+        &mut self,
+        key: ProducerKey,
+        name: &TopicName,
+        request_id: u64,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(producer) = self.producers.get(key).filter(|_| self.name == *name) else { return false };
+        let spec = ProducerSpec { request_id, ..producer.spec.clone() };
+        self.send_ready(&spec, env);
+        true
+    }
+
+    /// Removes a producer that closed or lost its connection, and admits the next waiting one.
+    pub fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
+        self.producers.remove(key);
+        self.producer_drops.remove(&key);
+        self.forget_waiting(ClientHandle::Producer(key));
+        self.takeovers.record_departure();
+        if !self.is_ready() {
+            return;
+        }
+        if let Some(next) = self.producers.next_waiting() {
+            let epoch = self.producers.next_epoch();
+            self.admit(next, Some(epoch), env);
+        }
+    }
+
+    /// Closes a producer whose role lost its permission; false if the topic is not ready.
+    pub fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
+        if !self.is_ready() {
+            return false;
+        }
+        let waiting = self.takeovers.producers().chain(self.producers.queued()).find(|spec| spec.key == key).cloned();
+        self.remove_producer(key, env);
+        match waiting {
+            // The client still waits for the response to its create request.
+            Some(spec) => {
+                let reason = reason.unwrap_or("the permission to produce was revoked");
+                reject(&spec, (ErrorCode::Unauthorized, reason.to_owned()), env);
+            }
+            None => {
+                send_revoke_reason(key.conn, reason, env);
+                close(key, env);
+            }
+        }
+        true
+    }
+
+    /// Redirects producers if another region is primary. Consumers stay, since messages published there are replicated here.
+    pub fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
+        let core = env.core;
+        let to = match core.producer_routing(self.name.namespace()) {
+            Routing::Local => return,
+            Routing::Remote(to) => Some(to),
+            Routing::Switchover(_, to) => to,
+            Routing::Unconfirmed => None,
+        };
+        let redirect = redirect_urls(&self.name, to, env);
+        let waiting = self.producers.take_waiting().into_iter().map(|spec| spec.key);
+        for key in waiting.chain(self.producers.take_all()) {
+            let handle = Redirected::Producer(key.producer_id);
+            env.out.emit(key.conn, ClientEvent::Redirect { handle, urls: redirect.clone() });
+            close(key, env);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! Closing of producers and consumers whose role lost its permission.
+//!
+//! **Invariants**
+//! - I1  a producer's earlier messages get their responses before it is closed, because they may be in the log.
+//! - I2  a producer that is not admitted yet is rejected instead: its client still waits for the response to that request.
+//!
+//! **Out of scope**  Finding the affected clients (`session::revoked`).
+
+use crate::{Topic, TopicEnv};
+use api::client::{ConsumerKey, ProducerKey};
+use api::event::{ClientEvent, ErrorCode};
+use api::io::ConnId;
+use base::SubscriptionName;
+use context::outbox::TopicEvent;
+
+/// Sends the reason as an unsolicited error, which clients log. The close commands have no field for it.
+fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
+    if let Some(reason) = reason {
+        env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
+    }
+}
+
+impl Topic {
+    /// Closes a producer from the broker's side; false if the topic is not ready.
+    pub fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
+        if !self.is_ready() {
+            return false;
+        }
+        let event = TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id };
+        if let Some(request_id) = self.pending_request_id(key) {
+            let reason = reason.unwrap_or("the permission to produce was revoked");
+            env.out.reject(key.conn, request_id, (ErrorCode::Unauthorized, reason.to_owned()));
+            self.remove_producer(key, env);
+            env.out.notify(event);
+            return true; // I2
+        }
+        send_revoke_reason(key.conn, reason, env);
+        self.remove_producer(key, env);
+        let closed = ClientEvent::ProducerClosed { producer_id: key.producer_id };
+        // I1
+        if let Err(closed) = self.publishing.close_after(key, closed) {
+            env.out.emit(key.conn, closed);
+        }
+        env.out.notify(event);
+        true
+    }
+
+    /// Closes a consumer from the broker's side; false while it has not joined its subscription.
+    pub fn revoke_consumer(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        reason: Option<&str>,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        if !self.is_ready() || !self.has_consumer(name, key) {
+            return false;
+        }
+        send_revoke_reason(key.conn, reason, env);
+        self.close_consumer(name, key, env);
+        env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id: key.consumer_id });
+        env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+        true
+    }
+}

@@ -1,0 +1,216 @@
+//! The effective settings of a topic, derived from its policies.
+
+use crate::{Phase, compaction};
+use api::event::{BrokerError, ErrorCode};
+use base::{NamespaceName, RegionName, TopicName};
+use context::BrokerContext;
+use ledger::ReplicationConfig;
+use managed::{CheckpointRule, ManagedOptions, Retention};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use subscription::SubscriptionOptions;
+use tenancy::{EffectivePolicies, Rollover};
+
+/// Maximum distinct log options kept for sharing.
+const OPTIONS_MAX: usize = 32;
+
+/// The policies of one topic and the values derived from them.
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopicSettings {
+    pub policies: EffectivePolicies,
+    /// Regions that this topic is forwarded to.
+    pub remote_regions: BTreeSet<RegionName>,
+}
+
+/// Shares one settings instance among the topics of a namespace that have no topic-level policies.
+#[derive(Debug, Default)]
+pub struct SharedSettings {
+    by_namespace: BTreeMap<NamespaceName, Arc<TopicSettings>>,
+    /// Recently used log options, newest first.
+    log_options: Vec<Arc<ManagedOptions>>,
+}
+
+impl SharedSettings {
+    /// The current settings. They are resolved on every call, so a stale instance is never returned.
+    pub(crate) fn of(&mut self, name: &TopicName, core: &BrokerContext) -> Arc<TopicSettings> {
+        let (settings, namespace) = (TopicSettings::resolve(name, core), name.namespace());
+        if let Some(shared) = self.by_namespace.get(namespace).filter(|shared| ***shared == settings) {
+            return Arc::clone(shared);
+        }
+        let settings = Arc::new(settings);
+        if core.directory.topic_policies(name).is_none() && core.directory.namespace(namespace).is_some() {
+            self.by_namespace.insert(namespace.clone(), Arc::clone(&settings));
+        }
+        settings
+    }
+
+    /// Returns an instance shared with other logs that have equal options.
+    pub(crate) fn intern_options(&mut self, options: ManagedOptions) -> Arc<ManagedOptions> {
+        if let Some(shared) = self.log_options.iter().find(|shared| ***shared == options) {
+            return Arc::clone(shared);
+        }
+        let options = Arc::new(options);
+        self.log_options.truncate(OPTIONS_MAX - 1);
+        self.log_options.insert(0, Arc::clone(&options));
+        options
+    }
+
+    /// Called when the namespace is deleted.
+    pub fn forget(&mut self, namespace: &NamespaceName) {
+        self.by_namespace.remove(namespace);
+    }
+}
+
+impl TopicSettings {
+    /// The current settings. A deleted namespace yields the broker's defaults; its topics are closing anyway.
+    fn resolve(name: &TopicName, core: &BrokerContext) -> Self {
+        let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
+        let own = core.directory.cluster_name();
+        let all = &policies.replication_clusters;
+        // A region that was removed from the replication clusters keeps its data and exchanges nothing.
+        let others = all.iter().filter(|region| all.contains(own) && *region != own);
+        let remote_regions = others.cloned().collect();
+        Self { policies, remote_regions }
+    }
+
+    /// Whether the topic derives state from its log that a restart must rebuild.
+    pub(crate) fn derives_state(&self) -> bool {
+        self.policies.deduplication_enabled || !self.remote_regions.is_empty()
+    }
+
+    /// Whether entries from `region` are accepted.
+    pub fn replicates_with(&self, region: &RegionName) -> bool {
+        self.remote_regions.contains(region)
+    }
+
+    pub(crate) fn subscription_options(&self) -> SubscriptionOptions {
+        let limits = &self.policies.limits;
+        SubscriptionOptions {
+            unacked_max_per_consumer: limits.unacked_messages_per_consumer.unwrap_or(0),
+            unacked_max_per_subscription: limits.unacked_messages_per_subscription.unwrap_or(0),
+            delayed_delivery: self.policies.delayed_delivery.active,
+        }
+    }
+
+    /// Checks a delivery delay: the time from publish to delivery, both by the producer's clock.
+    pub(crate) fn check_delay(&self, delay_ms: i64) -> Result<(), BrokerError> {
+        let policy = self.policies.delayed_delivery;
+        let most = policy.max_delivery_delay_in_millis;
+        if !policy.active || most <= 0 || delay_ms <= most {
+            return Ok(());
+        }
+        let text = format!(
+            "Exceeds max allowed delivery delay of {most} milliseconds: the message asks for {delay_ms}; shorten it or raise \
+             maxDeliveryDelayInMillis of the policy delayedDelivery"
+        );
+        Err((ErrorCode::NotAllowed, text))
+    }
+
+    pub fn retention(&self) -> Retention {
+        let retention = self.policies.storage.retention;
+        let time = u64::try_from(retention.minutes).ok().map(|minutes| Duration::from_secs(minutes * 60));
+        let bytes = u64::try_from(retention.megabytes).ok().map(|megabytes| megabytes << 20);
+        // Pulsar: either of the two at 0 while the other is unlimited still means "keep by the other".
+        match (bytes, time) {
+            (Some(0), None) => Retention { bytes: None, time: None },
+            (bytes, time) => Retention { bytes, time },
+        }
+    }
+
+    /// The options of the topic's managed ledger.
+    pub(crate) fn managed_options(&self, name: &TopicName, core: &BrokerContext) -> ManagedOptions {
+        let mut options = ManagedOptions::new(core.options.region, self.replication(core));
+        options.guard = core.guard_of(name);
+        options.retention = compaction::log_retention(self, None);
+        options.local_bookie = Some(core.options.node);
+        options.cache_bytes_max = core.options.topic_cache_bytes;
+        set_rollover(&mut options, core.directory.defaults().rollover);
+        if let Some(rehearsal) = core.options.sim_overrides {
+            (options.inline_growth_max, options.page_ledgers) = (4, 2);
+            options.ledger_entries_max = rehearsal.ledger_entries_max;
+            options.cursor_log_bytes_max = rehearsal.cursor_log_bytes_max;
+            options.cursor_plain_max = 3;
+            options.seeded = rehearsal.managed;
+        }
+        if self.derives_state() {
+            options.checkpoint = CheckpointRule::Required;
+        }
+        options
+    }
+
+    /// The replication that the policies require, capped by the region's nodes, whether up or down. A ledger created while a node
+    /// is down leaves that ensemble slot vacant.
+    pub(crate) fn replication(&self, core: &BrokerContext) -> ReplicationConfig {
+        replication_of(&self.policies.storage.persistence, core)
+    }
+}
+
+fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
+    let or_unlimited = |limit: u64| if limit == 0 { u64::MAX } else { limit };
+    let minutes = |count: u32| Duration::from_secs(u64::from(count) * 60);
+    options.ledger_entries_max = or_unlimited(rollover.entries_max);
+    options.ledger_bytes_max = or_unlimited(u64::from(rollover.mebibytes_max) << 20);
+    options.ledger_age_min = minutes(rollover.minutes_min);
+    if rollover.minutes_max > 0 {
+        (options.ledger_age_max, options.scales_ledger_age) = (minutes(rollover.minutes_max), false);
+    }
+}
+
+/// The quorum sizes of `persistence`, capped by the number of nodes in the region.
+pub fn replication_of(persistence: &tenancy::Persistence, core: &BrokerContext) -> ReplicationConfig {
+    let nodes = u32::try_from(core.nodes.max(core.bookies.len())).unwrap_or(u32::MAX).max(1);
+    let write_quorum = persistence.bookkeeper_write_quorum.clamp(1, nodes);
+    let ensemble = persistence.bookkeeper_ensemble.clamp(write_quorum, nodes);
+    let ack_quorum = persistence.bookkeeper_ack_quorum.clamp(1, write_quorum);
+    ReplicationConfig::new(ensemble, write_quorum, ack_quorum).unwrap_or(ReplicationConfig::SINGLE)
+}
+
+impl crate::Topic {
+    /// Passes the new set of writable bookies to the log, for its next ledger and for ensemble changes.
+    pub fn handle_bookies_changed(&mut self, env: &mut crate::TopicEnv<'_>) {
+        if self.is_gone() {
+            return;
+        }
+        self.ledger.set_replication(self.settings.replication(env.core));
+        self.ledger.set_zones(env.core.zones_of(self.name.namespace()));
+        self.ledger.set_bookies(env.now, env.core.bookies.clone(), &mut self.ledger_fx);
+    }
+
+    /// Applies changed policies: rates, limits, retention and links follow at once.
+    pub fn handle_policies_changed(&mut self, env: &mut crate::TopicEnv<'_>) {
+        self.apply_keys(env);
+        let (derived, deduplicated) = (self.settings.derives_state(), self.settings.policies.deduplication_enabled);
+        self.settings = env.settings.of(&self.name, env.core);
+        env.limits.reconfigure(self.slot, &self.name, &self.settings.policies.rates, env.core);
+        if self.is_ready() && !self.settings.remote_regions.is_empty() && !derived {
+            // Reopen, because exact replication needs a replay of the stored entries. In-flight publishes get their receipts as
+            // before: there is no link to wait for yet.
+            return self.begin_close(env);
+        }
+        self.apply_dedup_policy(deduplicated, env);
+        self.apply_durability(env);
+        if matches!(self.phase, Phase::Opening(_) | Phase::Ready) {
+            self.ledger.set_replication(self.settings.replication(env.core));
+            self.apply_retention(env);
+        }
+        if !self.is_ready() {
+            return;
+        }
+        self.apply_subscription_options(env);
+        self.refresh_all_replicated(env);
+        self.links.declined.if_used().into_iter().for_each(|unwanted| unwanted.retry_all());
+        self.reconcile_links(env);
+        self.arm_backlog(env);
+        self.apply_primary(env);
+        self.wake_all(env);
+    }
+
+    pub(super) fn apply_subscription_options(&mut self, env: &mut crate::TopicEnv<'_>) {
+        let options = self.settings.subscription_options();
+        let subs: Vec<subscription::env::SubId> = self.subs.by_id.keys().copied().collect();
+        for id in subs {
+            self.with_sub(id, env, |sub, sub_env| sub.set_options(options, sub_env));
+        }
+    }
+}

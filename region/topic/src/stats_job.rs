@@ -1,0 +1,69 @@
+//! Incremental collection of the per-subscription part of `stats` and `internalStats`, for topics with thousands of
+//! subscriptions.
+//!
+//! A subscription that exists throughout is in the result, with its stats as of the step that reached it.
+//!
+//! **Out of scope**  The other stats (`stats`), the age of the backlog (`backlog_age`).
+//!
+//! **Tests**  `tests/scale.rs`.
+
+use super::Subscriptions;
+use api::io::AdminId;
+use api::stats::{BacklogAgeScope, CursorInternals, SubscriptionStats};
+use base::Now;
+use context::work::WorkMeter;
+use managed::{CursorId, ManagedLedger};
+use std::collections::BTreeMap;
+
+/// Work units for the stats of one subscription or consumer.
+const ITEM_UNITS: u64 = 4;
+
+/// The stats collected so far, by subscription or cursor name.
+#[derive(Debug)]
+pub(crate) enum Collected {
+    Stats(Option<BacklogAgeScope>, BTreeMap<String, SubscriptionStats>),
+    Internal(BTreeMap<String, CursorInternals>),
+}
+
+/// One stats request in progress.
+#[derive(Debug)]
+pub(crate) struct StatsJob {
+    pub id: AdminId,
+    pub collected: Collected,
+    /// `None` until the job first runs.
+    left: Option<Vec<CursorId>>,
+}
+
+impl StatsJob {
+    pub(super) fn new(id: AdminId, collected: Collected) -> Self {
+        Self { id, collected, left: None }
+    }
+
+    /// Collects one cursor, and more while the budget lasts; true when none is left.
+    pub(super) fn advance(
+        &mut self,
+        (subs, ledger): (&Subscriptions, &ManagedLedger),
+        internals: impl Fn(&managed::Cursor) -> CursorInternals,
+        now: Now,
+        work: &mut WorkMeter,
+    ) -> bool {
+        let left = self.left.get_or_insert_with(|| ledger.cursors().map(|(id, _)| id).collect());
+        while let Some(id) = left.pop() {
+            let Some(cursor) = ledger.cursor(id) else { continue };
+            let sub = subs.of_cursor(ledger, id);
+            match &mut self.collected {
+                Collected::Stats(_, all) => all.extend(sub.map(|sub| (sub.name().to_string(), sub.stats(ledger, now)))),
+                Collected::Internal(all) => {
+                    let mut one = internals(cursor);
+                    sub.into_iter().for_each(|sub| sub.fill_read_state(ledger, &mut one));
+                    all.insert(cursor.name().to_owned(), one);
+                }
+            }
+            work.add(ITEM_UNITS * (1 + sub.map_or(0, |sub| sub.consumer_count())) as u64);
+            if work.is_spent() {
+                break;
+            }
+        }
+        left.is_empty()
+    }
+}

@@ -1,0 +1,123 @@
+//! Indexes over the subscriptions of a topic, so that those without consumers cost nothing per message.
+//!
+//! Tracks which subscriptions have consumers, their deadlines, and the progress of the current wake-up round. A round may take
+//! several steps; a wake-up that is requested during a round starts another one after it.
+//!
+//! **Invariants**
+//! - I1  the index agrees with the subscriptions after every call into one of them (`Topic::with_sub`).
+//!
+//! **Tests**  `tests/scale.rs`.
+
+use api::client::Durability;
+use base::timers::Timers;
+use base::{Mono, earliest, untouched};
+use std::collections::BTreeSet;
+use subscription::Subscription;
+use subscription::env::SubId;
+
+/// A wake-up round in progress.
+#[derive(Clone, Copy, Debug)]
+struct WakeRound {
+    since: Mono,
+    next: SubId,
+    repeats: bool,
+}
+
+/// Connected subscriptions, their deadlines and the wake-up round of one topic.
+#[derive(Debug, Default)]
+pub struct SubscriptionIndex {
+    connected: BTreeSet<SubId>,
+    pub consumers: usize,
+    volatile: usize,
+    timers: Timers<SubId>,
+    round: Option<WakeRound>,
+    /// Set while consumers wait for a later step to join.
+    pub(super) joins_due: Option<Mono>,
+    /// Subscriptions that were added or removed, gained their first consumer or lost their last, or changed their replication,
+    /// since the topic last settled.
+    pub changed: Vec<SubId>,
+}
+
+untouched!(SubscriptionIndex);
+
+impl SubscriptionIndex {
+    /// Whether it holds nothing, so that its memory can be freed.
+    pub(super) fn is_empty(&self) -> bool {
+        self.consumers + self.volatile + self.changed.len() == 0 && self.next_deadline().is_none()
+    }
+
+    pub(super) fn add(&mut self, sub: &Subscription) {
+        self.volatile += usize::from(sub.durability() == Durability::NonDurable);
+        self.changed.push(sub.id());
+        self.update(sub, 0);
+    }
+
+    pub(super) fn remove(&mut self, sub: &Subscription) {
+        self.volatile -= usize::from(sub.durability() == Durability::NonDurable);
+        self.connected.remove(&sub.id());
+        self.consumers -= sub.consumer_count();
+        self.timers.set(sub.id(), None);
+        self.changed.push(sub.id());
+    }
+
+    /// Records the state of a subscription that had `consumers_before`.
+    pub(super) fn update(&mut self, sub: &Subscription, consumers_before: usize) {
+        self.consumers = self.consumers + sub.consumer_count() - consumers_before;
+        if sub.is_active() != (consumers_before > 0) {
+            self.changed.push(sub.id());
+            let is_new =
+                if sub.is_active() { self.connected.insert(sub.id()) } else { self.connected.remove(&sub.id()) };
+            assert!(is_new, "SubscriptionIndex I1: the consumers of {} changed unnoticed", sub.name());
+        }
+        self.timers.set(sub.id(), sub.next_deadline());
+    }
+
+    /// Whether the index would wake the subscription in time (I1). An outdated earlier deadline is harmless.
+    pub(super) fn covers(&self, sub: &Subscription) -> bool {
+        let is_timely = |due| self.timers.get(sub.id()).is_some_and(|known| known <= due);
+        self.connected.contains(&sub.id()) == sub.is_active() && sub.next_deadline().is_none_or(is_timely)
+    }
+
+    /// The subscriptions that have consumers, ascending.
+    pub(crate) fn connected(&self) -> impl Iterator<Item = SubId> + '_ {
+        self.connected.iter().copied()
+    }
+
+    /// Consumers of all subscriptions.
+    pub fn consumers(&self) -> usize {
+        self.consumers
+    }
+
+    pub(crate) fn has_volatile(&self) -> bool {
+        self.volatile > 0
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        earliest(earliest(self.timers.next(), self.round.map(|round| round.since)), self.joins_due)
+    }
+
+    /// The subscriptions whose deadlines have passed, the most overdue first.
+    pub(super) fn due(&self, now: Mono) -> impl Iterator<Item = SubId> + '_ {
+        self.timers.due(now)
+    }
+
+    /// Every subscription with consumers is to be woken at least once from now on.
+    pub(super) fn request_round(&mut self, now: Mono) {
+        match &mut self.round {
+            Some(round) => round.repeats = true,
+            None => self.round = Some(WakeRound { since: now, next: SubId(0), repeats: false }),
+        }
+    }
+
+    /// The next subscription to wake.
+    pub(super) fn next_to_wake(&mut self, now: Mono) -> Option<SubId> {
+        let round = self.round.take()?;
+        let id = self.connected.range(round.next..).next().copied();
+        match id.and_then(|id| self.connected.range(id..).nth(1)) {
+            Some(next) => self.round = Some(WakeRound { since: now, next: *next, ..round }),
+            None if round.repeats => self.request_round(now),
+            None => (),
+        }
+        id
+    }
+}
