@@ -68,7 +68,7 @@ pub enum Bug {
     /// Cluster: a recovered ledger loses the mark that its replicas must be checked.
     CheckForgotten,
     /// Cluster: liveness and ownership records are written without compare-and-set. Stored data is still protected; the ownership
-    /// invariant (`cluster::View` I3) breaks, which the checker verifies.
+    /// invariant (`membership::View` I3) breaks, which the checker verifies.
     OwnersWithoutCompare,
     /// Cluster: metadata reads are served from the node's local state, which lags behind the leader.
     StaleReads,

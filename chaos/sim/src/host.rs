@@ -191,7 +191,7 @@ impl Host {
         }
         let mut out = Vec::new();
         let mut node = Node::new(now, self.node, broker, bookie, admin, &listing, &mut out);
-        node.set_balance_options(cluster::BalanceOptions::interval(LOAD_REPORT_INTERVAL));
+        node.set_balance_options(membership::BalanceOptions::interval(LOAD_REPORT_INTERVAL));
         let space = bookie::disk::DiskEvent::Space { free_bytes: 100 << 30, total_bytes: 100 << 30 };
         node.handle(now, Input::Disk(space), &mut out);
         node.handle(now, Input::MetaEvents(region.snapshot()), &mut out);

@@ -8,12 +8,14 @@ use base::{LedgerId, NamespaceName, NodeId, RegionId, RegionName, TenantName, To
 use bookie::LedgerListing;
 use broker::Broker;
 use bytes::Bytes;
-use cluster::{AliveRecord, NodeRecord, OwnerRecord};
 use ledger::LedgerMetadata;
+use membership::{AliveRecord, NodeRecord, OwnerRecord};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use std::collections::{BTreeSet, VecDeque};
-use tenancy::keys::{self, Key};
-use tenancy::{ClusterData, Persistence, Policies, PolicyRecord, PrimaryRecord, PublishRate, Retention, TenantInfo};
+use tenancy::keys::Key;
+use tenancy::{
+    ClusterData, Persistence, Policies, PolicyRecord, PrimaryRecord, PublishRate, Retention, TenantInfo, keys,
+};
 
 /// The namespace of every run.
 pub(crate) const NAMESPACE: (&str, &str) = ("sim", "both");

@@ -5,7 +5,7 @@ use crate::response::{ApiError, json, no_content, text};
 use crate::step::{Context, Next, Step};
 use crate::{HttpResponse, Scheme, clusters};
 use base::{NamespaceName, NodeId};
-use cluster::{IsolationRole, address_of};
+use membership::{IsolationRole, address_of};
 use serde_json::json as object;
 use std::collections::BTreeMap;
 use tenancy::keys;

@@ -13,7 +13,7 @@ use crate::sweep::Sweep;
 use api::admin_command::{AdminCommand, SplitStrategy, TopicOp};
 use base::{Domain, NamespaceName, NodeId, TopicName};
 use broker::Broker;
-use cluster::{BundleId, Owner, View};
+use membership::{BundleId, Owner, View};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{BundleRange, topic_hash};
@@ -159,7 +159,7 @@ fn release(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path:
 fn find_node(view: &View, text: &str) -> Result<NodeId, ApiError> {
     let bare = |url: &str| url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/').to_owned();
     let wanted = bare(text);
-    let is_it = |(node, record, _): &(NodeId, &cluster::NodeRecord, u64)| {
+    let is_it = |(node, record, _): &(NodeId, &membership::NodeRecord, u64)| {
         wanted == bare(&record.http_url) || wanted == bare(&record.pulsar_url) || wanted == node.0.to_string()
     };
     let found = view.nodes().find(is_it).map(|(node, ..)| node);

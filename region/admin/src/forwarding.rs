@@ -16,7 +16,7 @@ use crate::{HttpResponse, Scheme};
 use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
 use base::{NodeId, TopicName};
 use broker::Broker;
-use cluster::{BundleId, Owner};
+use membership::{BundleId, Owner};
 use std::collections::BTreeMap;
 use tenancy::Directory;
 

@@ -3,13 +3,13 @@
 //! Owners are notified through their ownership records: each closes the bundle's topics and hands it over. The request continues
 //! when no handover is in progress.
 //!
-//! **Out of scope**  Choosing the new owners (`cluster::View`), closing topics (`broker`).
+//! **Out of scope**  Choosing the new owners (`membership::View`), closing topics (`broker`).
 
 use crate::response::ApiError;
 use crate::step::{Context, Next, Step, Then};
 use base::NamespaceName;
 use broker::Broker;
-use cluster::View;
+use membership::View;
 use meta_api::{MetaRequest, MetaResponse};
 
 /// Maximum attempts when owners change concurrently.

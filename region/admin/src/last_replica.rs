@@ -1,6 +1,6 @@
 //! Safety check for node removal: a paged scan for entries whose last reachable replica is on that node.
 //!
-//! **Out of scope**  Re-replication (`cluster::Auditor`).
+//! **Out of scope**  Re-replication (`membership::Auditor`).
 
 use crate::record::{decode, meta_error};
 use crate::response::ApiError;

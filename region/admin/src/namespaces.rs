@@ -14,7 +14,7 @@ use crate::step::{Context, Next, Step};
 use crate::sweep::Sweep;
 use api::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
 use base::{Domain, NamespaceName, RegionName, TopicName};
-use cluster::View;
+use membership::View;
 use meta_api::{Compare, Write};
 use std::collections::BTreeSet;
 use tenancy::{BundleRange, Policies, PolicyRecord, keys};

@@ -12,8 +12,8 @@ use crate::record::{Edit, edit_record};
 use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use base::NodeId;
-use cluster::{NodeRecord, View};
 use context::BrokerContext;
+use membership::{NodeRecord, View};
 use meta_api::{Compare, Write};
 use serde_json::{Value, json as object};
 use tenancy::keys;
@@ -25,7 +25,7 @@ pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
         let bundles =
             context.directory().namespaces().map(|(_, record)| record.policies.bundles.ranges().count()).sum();
         let (http_url, https_url) = (core.options.http_url.clone(), core.options.https_url.clone());
-        let version = Some(cluster::VERSION.to_owned());
+        let version = Some(membership::VERSION.to_owned());
         let mut record = NodeRecord { http_url, https_url, version, ..NodeRecord::default() };
         record.set_broker_urls(core.options.urls.clone());
         let node = describe(core, core.options.node, &record, true, bundles);

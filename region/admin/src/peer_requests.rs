@@ -22,7 +22,7 @@ use api::io::AdminId;
 use base::{Mono, NodeId, Now, TopicName, earliest};
 use broker::Broker;
 use bytes::Bytes;
-use cluster::Owner;
+use membership::Owner;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -342,7 +342,7 @@ pub struct BrokerStats {
     pub publish_latency_us_total: u64,
     pub cache: CacheStats,
     /// Under-replicated entries and their repair.
-    pub audit: cluster::AuditStats,
+    pub audit: membership::AuditStats,
     pub primaries: PrimaryStats,
     pub balance: BalanceCounts,
 }

@@ -353,7 +353,7 @@ impl Broker {
     }
 
     /// Stores the under-replication stats of this node's auditor.
-    pub fn set_audit(&mut self, audit: cluster::AuditStats) {
+    pub fn set_audit(&mut self, audit: membership::AuditStats) {
         self.core.audit = audit;
     }
 

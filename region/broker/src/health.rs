@@ -87,7 +87,7 @@ impl Broker {
     pub(crate) fn check_health(&mut self, now: Now, id: AdminId) {
         let reason = if self.bundles.is_stopping() {
             "the server is stopping"
-        } else if self.core.cluster.view().is_some_and(cluster::View::is_isolated) {
+        } else if self.core.cluster.view().is_some_and(membership::View::is_isolated) {
             ISOLATED
         } else if self.core.is_log_full() {
             LOG_FULL

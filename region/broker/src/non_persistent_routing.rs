@@ -7,7 +7,7 @@ use api::event::{ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::{AckRequest, ClientRequest};
 use base::{Domain, Now, OwnerId, RegionName, SubscriptionName, TopicName};
-use cluster::Ownership;
+use membership::Ownership;
 use subscription::ConsumerReport;
 use tenancy::Operation;
 use topic::TopicEnv;

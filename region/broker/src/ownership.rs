@@ -17,9 +17,9 @@ pub(crate) use actions::{BundleEnv, OwnershipAction};
 use api::event::{BrokerError, ErrorCode};
 use api::io::BrokerEffect;
 use base::{Domain, NamespaceName, NodeId, RequestId, TopicName};
-use cluster::{BundleId, Owner, Ownership, ViewChange};
 use context::BrokerContext;
 use context::owners::BUNDLES;
+use membership::{BundleId, Owner, Ownership, ViewChange};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -149,9 +149,9 @@ impl Bundles {
         env: &mut BundleEnv<'_>,
     ) -> Option<String> {
         let (changes, version) = match response {
-            MetaResponse::Committed { revision } => (cluster::written_values(request), revision),
+            MetaResponse::Committed { revision } => (membership::written_values(request), revision),
             MetaResponse::Conflict { index: 0, actual: Some(actual) } => {
-                let key = cluster::written_values(request).into_iter().map(|(key, _)| key);
+                let key = membership::written_values(request).into_iter().map(|(key, _)| key);
                 (key.map(|key| (key, Some(actual.value.clone()))).collect(), actual.version)
             }
             // The view is stale; the missing change will arrive through the watch.
@@ -182,7 +182,7 @@ impl Bundles {
             }
             return true;
         }
-        if !cluster::VIEW_PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
+        if !membership::VIEW_PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
             return false;
         }
         let Ownership::Shared(view) = &mut env.core.cluster else { return true };

@@ -19,7 +19,7 @@ impl Broker {
         prefixes.push(keys::ENCRYPTION);
         prefixes.push(keys::PLACEMENT);
         prefixes.push(keys::USAGE);
-        prefixes.extend(cluster::VIEW_PREFIXES);
+        prefixes.extend(membership::VIEW_PREFIXES);
         prefixes
     }
 
@@ -73,9 +73,7 @@ impl Broker {
                     }
                     namespaces.insert(namespace);
                 }
-                DirectoryChange::TopicPolicies(topic) => {
-                    self.refresh_topics(now, Scope::Topic(topic.partitioned()));
-                }
+                DirectoryChange::TopicPolicies(topic) => self.refresh_topics(now, Scope::Topic(topic.partitioned())),
                 DirectoryChange::Damaged { key, reason } => self.report_damaged(&key, &reason),
                 DirectoryChange::Partitioned(topic) => {
                     self.topics.creating.end(&topic);

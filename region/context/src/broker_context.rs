@@ -6,8 +6,8 @@ use crate::primary::UnconfirmedPrimaries;
 use crate::routes::RegionRoute;
 use auth::Authenticator;
 use base::{FixedSet, Mono, NodeId, RegionId, RegionName, TopicName};
-use cluster::{Ownership, View};
 use ledger::Zones;
+use membership::{Ownership, View};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -128,13 +128,13 @@ pub struct BrokerContext {
     /// Which bundles are ours.
     pub cluster: Ownership,
     /// Namespace isolation policies: the nodes reserved for particular namespaces.
-    pub isolation: cluster::Isolation,
+    pub isolation: membership::Isolation,
     /// The metadata leader, as far as this node knows.
     pub leader: Option<NodeId>,
     /// The metadata Raft membership, as far as this node knows; empty in a single-node region.
     pub members: Members,
     /// The latest under-replication stats of this node's auditor.
-    pub audit: cluster::AuditStats,
+    pub audit: membership::AuditStats,
     /// Whether this node is the region's gateway to other regions (ADR 0010).
     pub is_gateway: bool,
     /// Tenant usage, as far as this node knows.
@@ -206,9 +206,9 @@ impl BrokerContext {
             nodes: bookies.len(),
             bookies,
             zones: Zones::default(),
-            isolation: cluster::Isolation::default(),
+            isolation: membership::Isolation::default(),
             cluster,
-            audit: cluster::AuditStats::default(),
+            audit: membership::AuditStats::default(),
             leader: (!options.shared).then_some(options.node),
             members: Members::default(),
             is_gateway: !options.shared,

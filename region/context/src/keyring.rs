@@ -15,8 +15,8 @@
 use api::event::{BrokerError, ErrorCode};
 use base::{Mono, NodeId, TenantName};
 use bytes::Bytes;
-use cluster::View;
 use crypt::{Entropy, KeyError, KeyRecord, KeyVersion, LogKeys, MasterId, MasterKey, Secret};
+use membership::View;
 use meta_api::{Compare, MetaEvent, Write};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

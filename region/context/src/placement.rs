@@ -3,8 +3,8 @@
 use crate::BrokerContext;
 use api::event::{BrokerError, ErrorCode, LookupResult};
 use base::{NamespaceName, NodeId, TopicName};
-use cluster::{BundleId, Owner, Ownership};
 use ledger::Zones;
+use membership::{BundleId, Owner, Ownership};
 use meta_api::Compare;
 use wire::commands::BrokerUrls;
 
@@ -80,7 +80,7 @@ impl BrokerContext {
     /// Where clients reach another node.
     pub fn urls_of(&self, node: NodeId) -> BrokerUrls {
         let record = self.cluster.view().and_then(|view| view.node(node));
-        record.map(cluster::NodeRecord::broker_urls).unwrap_or_default()
+        record.map(membership::NodeRecord::broker_urls).unwrap_or_default()
     }
 }
 

@@ -20,11 +20,11 @@ use base::{Effects, Mono, NodeId, Now, OwnerId, RegionName, RequestId, earliest}
 use bookie::disk::{DiskEvent, DiskOp};
 use bookie::{Bookie, BookieEffect, LedgerListing};
 use broker::Broker;
-use cluster::{
+use link::RelayRouter;
+use membership::{
     Auditor, AuditorEffect, AuditorOptions, BalanceOptions, Balancer, Controller, ControllerEffect, ControllerInput,
     View,
 };
-use link::RelayRouter;
 use meta_api::{MetaEvent, MetaRequest, MetaResponse};
 use std::collections::VecDeque;
 use wire::bookie::{BookieRequest, BookieResponse};

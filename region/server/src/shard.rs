@@ -422,7 +422,9 @@ impl Shard {
                 }
                 items.push(bytes);
             }
-            ClientEffect::Emit { conn, event } => self.push_to_inbox(conn, InboxItem::Event(web::LOCAL_NODE, event)),
+            ClientEffect::Emit { conn, event } => {
+                self.push_to_inbox(conn, InboxItem::Event(http_protocol::LOCAL_NODE, event))
+            }
             ClientEffect::Authenticated { conn } => self.with_write_buffer(conn, WriteBuffer::set_authenticated),
             ClientEffect::Close { conn, reason } => {
                 tracing::debug!(conn = conn.0, "closing connection: {reason}");

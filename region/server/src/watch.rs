@@ -6,7 +6,7 @@ use crate::geo::GeoHandle;
 use crate::shard::{NodeHandle, ShardInput};
 use crate::stop;
 use base::RegionName;
-use cluster::NodeRecord;
+use membership::NodeRecord;
 use meta::Watch;
 use meta_api::MetaEvent;
 use node::{Input, Node};

@@ -8,7 +8,7 @@ use crate::report::Report;
 use crate::step::{Context, Next};
 use api::stats::TopicMetrics;
 use base::Now;
-use cluster::BundleId;
+use membership::BundleId;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

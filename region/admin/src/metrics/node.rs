@@ -26,7 +26,7 @@ const BROKER: &[Column<BrokerStats>] = &[
 
 /// Uses BookKeeper's names where they exist. Only the metadata leader reports under-replication; other nodes report 0.
 #[rustfmt::skip]
-const AUDIT: &[Column<cluster::AuditStats>] = &[
+const AUDIT: &[Column<membership::AuditStats>] = &[
     sum("auditor_NUM_UNDER_REPLICATED_LEDGERS", "Under-replicated ledgers.", |own| number(own.ledgers)),
     sum("meridian_under_replicated_entries", "Under-replicated entries.", |own| number(own.entries)),
     sum("meridian_entries_below_ack_quorum", "Entries with fewer replicas than the ack quorum.",

@@ -28,7 +28,7 @@ pub(crate) struct Members {
 }
 
 impl Members {
-    fn of(view: Option<&cluster::View>) -> Self {
+    fn of(view: Option<&membership::View>) -> Self {
         let Some(view) = view else { return Self { registered: 1, up: 1 } };
         // Without a majority no node can be marked as down, so the liveness records are stale.
         let up = if view.is_isolated() { 1 } else { view.live_nodes().count() };

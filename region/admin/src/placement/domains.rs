@@ -4,7 +4,7 @@ use super::{change, cluster_of, parse_name, read, reply};
 use crate::call::Call;
 use crate::response::{ApiError, json, unset};
 use crate::step::{Context, Next, Step};
-use cluster::address_of;
+use membership::address_of;
 use tenancy::{FailureDomain, FailureDomains, keys};
 
 const NAME: &str = "The name of a failure domain";

@@ -9,7 +9,7 @@ use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::{HttpResponse, brokers};
 use base::{NamespaceName, NodeId, RegionName};
-use cluster::{CompiledPolicy, Isolation, IsolationRole, View};
+use membership::{CompiledPolicy, Isolation, IsolationRole, View};
 use serde_json::{Value, json as object};
 use std::collections::BTreeMap;
 use tenancy::{IsolationPolicies, IsolationPolicy, UnloadScope, keys};

@@ -8,10 +8,10 @@ use auth::{AuditEvent, Authenticator, BasicUsers, OpenIdConfig, OpenIdVerifier, 
 use base::{Effects, Mono, NodeId, Now, OwnerId, RegionId, RegionName, Rng};
 use broker::Broker;
 use bytes::Bytes;
-use cluster::{AliveRecord, NodeRecord};
 use context::{BrokerContext, BrokerOptions};
 use managed::ManagedEffect;
 use managed::testing::{Executed, Storage, StorageResponse};
+use membership::{AliveRecord, NodeRecord};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use serde_json::Value;
 use std::collections::{BTreeSet, VecDeque};

@@ -4,8 +4,8 @@ use super::fixture::Fixture;
 use crate::Method::{Delete, Put};
 use crate::Scheme;
 use base::{EntryId, LedgerId, NamespaceName, NodeId};
-use cluster::{AliveRecord, NodeRecord, OwnerRecord};
 use ledger::{LedgerMetadata, LedgerState, ReplicationConfig};
+use membership::{AliveRecord, NodeRecord, OwnerRecord};
 use meta_api::{MetaRequest, MetaResponse};
 use serde_json::json;
 use tenancy::{BundleRange, keys};
@@ -42,7 +42,7 @@ fn the_status_shows_each_nodes_roles() {
     assert_eq!(shown("zone"), ["z1", "z2", "z3"]);
     let alone = Fixture::seeded().get("/admin/v2/cluster/status");
     assert_eq!(alone["nodes"][0]["metadata"], json!("leader"));
-    assert_eq!(alone["nodes"][0]["version"], json!(cluster::VERSION));
+    assert_eq!(alone["nodes"][0]["version"], json!(membership::VERSION));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::{AdminEffect, Requester};
 use api::admin_command::{AdminReply, FailureKind, StartAt, TopicOp};
 use base::{NamespaceName, NodeId, TopicName};
 use bytes::Bytes;
-use cluster::OwnerRecord;
+use membership::OwnerRecord;
 use std::collections::BTreeMap;
 use tenancy::{BundleRange, keys, topic_hash};
 

@@ -10,8 +10,8 @@
 use crate::broker::Broker;
 use crate::maintenance::refresh::Scope;
 use base::{Domain, Mono, NamespaceName, Now, OwnerId, TopicName, earliest};
-use cluster::Owner;
 use context::BrokerContext;
+use membership::Owner;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, EffectivePolicies};
 use topic::Phase;

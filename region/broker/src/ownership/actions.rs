@@ -8,9 +8,9 @@ use crate::ownership::Bundles;
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use api::io::ConnId;
 use base::{Domain, Now, OwnerId, TopicName};
-use cluster::BundleId;
 use context::BrokerContext;
 use context::outbox::Outbox;
+use membership::BundleId;
 use std::collections::BTreeMap;
 use topic::non_persistent::NonPersistentTopic;
 use topic::open::CreateTopic;
@@ -116,7 +116,7 @@ mod tests {
     use auth::Authenticator;
     use base::{Mono, NamespaceName, NodeId};
     use bytes::Bytes;
-    use cluster::{AliveRecord, OwnerRecord};
+    use membership::{AliveRecord, OwnerRecord};
     use tenancy::{Authorization, BrokerDefaults, keys};
 
     /// The actions after a record change, without a broker and with no topic loaded.

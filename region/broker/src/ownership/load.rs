@@ -9,15 +9,15 @@
 //! - I2  none starts while the disk is full: if the metadata log is full too, this node would not see its own split, and would
 //!   open no new topic of the bundle until there is space.
 //!
-//! **Out of scope**  Which bundle moves where (`cluster::Balancer`).
+//! **Out of scope**  Which bundle moves where (`membership::Balancer`).
 
 use crate::broker::Broker;
 use crate::ownership::{BundleEnv, Bundles};
 use crate::topics::Topics;
 use api::admin_command::SplitStrategy;
 use base::{NamespaceName, NodeId, Now};
-use cluster::{BundleId, NodeLoad, REPORTED_BUNDLES_MAX};
 use context::BrokerContext;
+use membership::{BundleId, NodeLoad, REPORTED_BUNDLES_MAX};
 use meta_api::MetaResponse;
 use std::collections::BTreeMap;
 use tenancy::{Balancing, BundleRange};
@@ -57,7 +57,7 @@ pub(super) struct OverloadTracker {
 impl Broker {
     /// Stores a node's load report, possibly this node's own.
     pub fn set_load(&mut self, node: NodeId, load: NodeLoad) {
-        if let cluster::Ownership::Shared(view) = &mut self.core.cluster {
+        if let membership::Ownership::Shared(view) = &mut self.core.cluster {
             view.set_load(node, load);
         }
     }

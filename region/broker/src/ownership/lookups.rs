@@ -8,15 +8,15 @@
 //! - I5  a lookup waits for a takeover at most [`TAKEOVER_MAX`], and is answered once.
 //! - I6  a bundle without an owner record is assigned only if its namespace record is unchanged, so it has not been split.
 //!
-//! **Out of scope**  Declaring a node dead (`cluster::Controller`).
+//! **Out of scope**  Declaring a node dead (`membership::Controller`).
 
 use crate::ownership::{BundleEnv, BundleRequest, Bundles};
 use api::admin_command::{AdminReply, FailureKind};
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::io::{AdminId, ConnId};
 use base::{Mono, NamespaceName, NodeId, TopicName, earliest};
-use cluster::{BundleId, Owner};
 use context::BrokerContext;
+use membership::{BundleId, Owner};
 use meta_api::{Compare, MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

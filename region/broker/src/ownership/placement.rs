@@ -5,7 +5,7 @@
 use crate::broker::Broker;
 use crate::ownership::{BundleEnv, OwnershipAction};
 use base::{NamespaceName, Now};
-use cluster::{Ownership, PlacementRule};
+use membership::{Ownership, PlacementRule};
 use serde::de::DeserializeOwned;
 use tenancy::{LocalPolicies, keys};
 

@@ -5,12 +5,12 @@
 //! **Invariants**
 //! - I3  a bundle is released only when none of its topics is loaded.
 //!
-//! **Out of scope**  Deciding to release a bundle (`cluster::Balancer`, operators); splitting a bundle once its topics are closed
+//! **Out of scope**  Deciding to release a bundle (`membership::Balancer`, operators); splitting a bundle once its topics are closed
 //! (`split`).
 
 use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
 use api::io::BrokerEffect;
-use cluster::{BundleId, Owner, Ownership};
+use membership::{BundleId, Owner, Ownership};
 use meta_api::{MetaRequest, MetaResponse};
 
 impl Bundles {
@@ -105,7 +105,7 @@ impl Bundles {
     }
 
     pub(super) fn announce_draining(&mut self, env: &mut BundleEnv<'_>) {
-        if let Some(request) = env.core.cluster.view().and_then(cluster::View::drain)
+        if let Some(request) = env.core.cluster.view().and_then(membership::View::drain)
             && !self.request_meta(request.clone(), BundleRequest::Drain { request }, env)
         {
             alarm_not_drained("too many pending requests", env);

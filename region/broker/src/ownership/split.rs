@@ -11,14 +11,14 @@
 //! - I7  a bundle is split only while none of its topics is loaded, unless this node is the only one.
 //! - I8  an operator's split request is answered exactly once.
 //!
-//! **Out of scope**  Choosing the split point (`tenancy::BundleRange`), assigning the parts (`cluster::View`).
+//! **Out of scope**  Choosing the split point (`tenancy::BundleRange`), assigning the parts (`membership::View`).
 
 use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
 use api::admin_command::{AdminReply, FailureKind, SplitStrategy};
 use api::io::{AdminId, BrokerEffect};
 use base::Domain;
-use cluster::{BundleId, Owner, OwnerChange};
 use context::BrokerContext;
+use membership::{BundleId, Owner, OwnerChange};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use tenancy::{PolicyRecord, keys, topic_hash};
 use topic::admin;

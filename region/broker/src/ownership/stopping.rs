@@ -5,7 +5,7 @@
 use crate::ownership::{BundleEnv, Bundles};
 use api::io::BrokerEffect;
 use base::Mono;
-use cluster::BundleId;
+use membership::BundleId;
 use std::num::NonZeroU32;
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 
 use super::{Node, Output, Step};
 use base::{Effects, Now};
-use cluster::{BalanceEffect, BalanceOptions, ControllerInput, NodeLoad};
+use membership::{BalanceEffect, BalanceOptions, ControllerInput, NodeLoad};
 use tenancy::BundleRange;
 use wire::cluster::{BundleUnits, ClusterFrame, QUOTAS_MAX};
 
@@ -57,7 +57,7 @@ impl Node {
         self.audit(|auditor, view, _| auditor.handle_view(now, view));
         let balancing = &self.broker.core().directory.defaults().balancing;
         self.balancer.set_enabled(balancing.enabled && balancing.shedding);
-        self.balancer.set_excluded(self.broker.core().directory.dynamic_config(cluster::SHEDDING_EXCLUDED));
+        self.balancer.set_excluded(self.broker.core().directory.dynamic_config(membership::SHEDDING_EXCLUDED));
         let Some(view) = self.broker.core().cluster.view() else { return };
         let mut fx = Effects::new();
         self.balancer.on_tick(now, own, view, &mut fx);
@@ -74,7 +74,7 @@ impl Node {
 }
 
 fn load_frame(load: NodeLoad) -> ClusterFrame {
-    let bundle = |((namespace, range), units): (cluster::BundleId, u64)| BundleUnits {
+    let bundle = |((namespace, range), units): (membership::BundleId, u64)| BundleUnits {
         namespace,
         lower: range.lower,
         upper: range.upper,

@@ -9,7 +9,7 @@ use api::io::BrokerInput;
 use base::{Effects, LedgerId, NodeId, Now, OwnerId, RequestId};
 use bookie::disk::{AppendId, DiskEvent, Placement};
 use bookie::{BookieEffect, LedgerExistence};
-use cluster::{AliveRecord, Auditor, AuditorEffect, NodeRecord, View};
+use membership::{AliveRecord, Auditor, AuditorEffect, NodeRecord, View};
 use meta_api::{MetaRequest, MetaResponse};
 use tenancy::keys;
 use wire::bookie::{BookieRequest, BookieResponse};

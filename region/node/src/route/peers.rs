@@ -4,7 +4,7 @@ use super::{Input, Node, Output, Step};
 use crate::gateway::GatewayEffect;
 use api::io::{BrokerInput, RegionEvent};
 use base::{Now, TopicName};
-use cluster::{ControllerInput, Owner};
+use membership::{ControllerInput, Owner};
 
 impl Node {
     /// Passes a region event to the broker on a sole node, otherwise to the gateway state machine.

@@ -30,7 +30,7 @@ struct FormatFile {
 
 impl FormatFile {
     fn current() -> Self {
-        Self { format: FORMAT, version: cluster::VERSION.to_owned() }
+        Self { format: FORMAT, version: membership::VERSION.to_owned() }
     }
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn check(data: &Path) -> Result<(), BootError> {
 }
 
 fn incompatibility(bytes: &[u8]) -> Option<String> {
-    let own = cluster::VERSION;
+    let own = membership::VERSION;
     match serde_json::from_slice(bytes) {
         Ok(FormatFile { format, version }) if format > FORMAT => Some(format!(
             "this data folder has format {format}, written by Meridian {version}, and this is Meridian {own}, which reads \

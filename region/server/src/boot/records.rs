@@ -9,14 +9,14 @@ use crate::cluster::handler::list_nodes;
 use crate::config::{ConfigError, ServerConfig};
 use base::{LedgerId, NodeId, RegionId, RegionName};
 use bookie::LedgerListing;
-use cluster::NodeRecord;
+use membership::NodeRecord;
 use meta::MetaHandle;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use quic::Identity;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tenancy::keys::{self, Key};
-use tenancy::{ClusterData, Policies, PolicyRecord, TenantInfo};
+use tenancy::keys::Key;
+use tenancy::{ClusterData, Policies, PolicyRecord, TenantInfo, keys};
 
 /// Attempts to write the cluster record: this many nodes may start at once.
 const PUBLISH_TRIES: usize = 20;

@@ -9,13 +9,14 @@ use super::calls::{Call, ClusterCall, ClusterResponse, JoinRequest, RegisteredNo
 use super::stamps;
 use base::{NodeId, RegionName};
 use bytes::Bytes;
-use cluster::NodeRecord;
+use membership::NodeRecord;
 use meta::{MetaHandle, PeerRequest};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use peer::{CallFuture, CallHandler};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
-use tenancy::keys::{self, Key};
+use tenancy::keys;
+use tenancy::keys::Key;
 
 const META_UNAVAILABLE: &str = "the region's metadata is unavailable; retry later";
 

@@ -14,7 +14,7 @@ use crate::boot::data_dir::DataDirState;
 use crate::config::{ConfigError, ServerConfig};
 use base::{NodeId, RegionName};
 use bytes::Bytes;
-use cluster::NodeRecord;
+use membership::NodeRecord;
 use meta::MetaHandle;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use peer::{CallError, PeerEndpoint};

@@ -194,7 +194,7 @@ impl ClusterStartup {
             record.quic_url = urls.quic_url();
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
-            record.version = Some(cluster::VERSION.to_owned());
+            record.version = Some(membership::VERSION.to_owned());
         });
         let record = record.await?;
         let me = LocalNode { node: self.membership.node, incarnation: record.incarnation, shared: true };

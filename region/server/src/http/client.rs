@@ -8,12 +8,12 @@ use api::io::{ClientInput, ConnId, ConnInfo};
 use api::request::ClientRequest;
 use base::Effects;
 use bytes::Bytes;
+use http_protocol::{Effect, Request, RequestParams, Session, SessionEnd};
 use node::Input;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
-use web::{Effect, Request, RequestParams, Session, SessionEnd};
 use wire::frame::FrameLimits;
 
 /// Timeout for releasing a client's resources before the close message, and for sending that message.
@@ -237,9 +237,9 @@ impl Client {
         for effect in self.fx.take() {
             match effect {
                 Effect::Connect { node, url } => self.relays.connect(node, url),
-                Effect::Request { node: web::LOCAL_NODE, request } => self.requests.push(request),
+                Effect::Request { node: http_protocol::LOCAL_NODE, request } => self.requests.push(request),
                 Effect::Request { node, request } => self.relays.send(node, RelayCommand::Request(request)).await,
-                Effect::Consumed { node: web::LOCAL_NODE, bytes } => self.consumed_bytes += bytes,
+                Effect::Consumed { node: http_protocol::LOCAL_NODE, bytes } => self.consumed_bytes += bytes,
                 Effect::Consumed { node, bytes } => self.relays.send(node, RelayCommand::Consumed(bytes)).await,
                 Effect::Begin => self.event = Some(SessionEvent::Begin),
                 Effect::ReadBody => self.event = Some(SessionEvent::Fetch),

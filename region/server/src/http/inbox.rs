@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 /// An item for the session.
 #[derive(Debug)]
 pub(crate) enum InboxItem {
-    /// An event and the index of its node: [`web::LOCAL_NODE`], or a relay.
+    /// An event and the index of its node: [`http_protocol::LOCAL_NODE`], or a relay.
     Event(usize, ClientEvent),
     /// The node has paused this client's requests.
     Paused,

@@ -6,13 +6,14 @@
 //! - I2  a relay closes only after the other node has read all of the client's requests. Until then it is neither aborted
 //!   nor closed with unread data, which would make the kernel discard data in flight.
 //!
-//! **Out of scope**  Protocol translation (`web::Relay`).
+//! **Out of scope**  Protocol translation (`http_protocol::Relay`).
 
 use super::inbox::{Inbox, InboxItem};
 use super::sessions::enable_keepalive;
 use crate::task;
 use api::request::ClientRequest;
 use bytes::{Bytes, BytesMut};
+use http_protocol::Relay;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
@@ -23,7 +24,6 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use web::Relay;
 use wire::frame::{FrameLimits, FrameSplitter, RawFrame, decode_command};
 
 /// Requests that may be queued for another node.

@@ -24,6 +24,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use base::TenantName;
 use bytes::Bytes;
+use http_protocol::{JsonResponse, RequestParams, SessionEnd, Verb};
 use rustix::net::sockopt;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -33,7 +34,6 @@ use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
-use web::{JsonResponse, RequestParams, SessionEnd, Verb};
 use wire::frame::FrameLimits;
 
 /// Readers, WebSockets and requests with a body of one tenant. All tenants together may have 1.5 times as many.
@@ -68,7 +68,7 @@ struct SessionRequest {
     conn: ConnId,
     info: ConnInfo,
     ends: AddressPair,
-    request: web::Request,
+    request: http_protocol::Request,
     params: RequestParams,
     body: Body,
     upgrade: Option<WebSocketUpgrade>,
@@ -103,7 +103,7 @@ impl SessionRegistry {
     pub(super) async fn try_handle(&self, peer: &ConnState, request: Request) -> Result<Response, Request> {
         let conn = ConnId(self.conns.fetch_add(1, Ordering::Relaxed) + 1);
         let head = read_head(peer, conn, &request);
-        let params = match web::route(&head) {
+        let params = match http_protocol::route(&head) {
             None => return Err(request),
             Some(Err(result)) => return Ok(render(result)),
             Some(Ok(params)) => params,
@@ -258,14 +258,14 @@ impl SessionRegistry {
     }
 }
 
-fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> web::Request {
+fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> http_protocol::Request {
     let text = |name: &str| text_of(request.headers(), name).map(str::to_owned);
     let verb = match request.method().as_str() {
         "GET" => Verb::Get,
         "POST" => Verb::Post,
         _ => Verb::Other,
     };
-    web::Request {
+    http_protocol::Request {
         client: format!("{}-{}", conn.0, peer.address),
         verb,
         path: request.uri().path().to_owned(),

@@ -12,7 +12,7 @@
 //! - I2  a damaged entry is never reported as stored: a recovery add rewrites it.
 //! - I3  within a requested range, every entry not reported as missing is indexed and not known to be damaged.
 //!
-//! **Out of scope**  Losses of unidentified records (`limbo`), re-replication (`ledger`) and its scheduling (`cluster::Auditor`).
+//! **Out of scope**  Losses of unidentified records (`limbo`), re-replication (`ledger`) and its scheduling (`membership::Auditor`).
 
 use super::files::FileNo;
 use super::{Bookie, Fx, respond};

@@ -14,7 +14,7 @@ use wire::pulsar::base_command::Command;
 fn request() -> Request {
     Request {
         client: "1".to_owned(),
-        verb: web::Verb::Get,
+        verb: http_protocol::Verb::Get,
         path: "/ws/v2/consumer/persistent/public/default/orders/audit".to_owned(),
         query: String::new(),
         tls: false,
@@ -44,7 +44,7 @@ fn local_owner() -> LookupResult {
 async fn consumer(owner: LookupResult) -> (Client, mpsc::Receiver<ShardInput>) {
     let (node, inputs) = NodeHandle::channel();
     let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false };
-    let params = web::route(&request()).unwrap().unwrap();
+    let params = http_protocol::route(&request()).unwrap().unwrap();
     let who = (ConnId(1), info);
     let limits = FrameLimits::connected(1 << 20);
     let mut client = Client::open(who, node, Clock::start(), limits, &request(), params).await.unwrap();
@@ -53,10 +53,10 @@ async fn consumer(owner: LookupResult) -> (Client, mpsc::Receiver<ShardInput>) {
         ClientEvent::Partitions { request_id: 0, outcome: Ok(0) },
         ClientEvent::Lookup { request_id: 0, outcome: Ok(owner.clone()) },
     ] {
-        client.inbox.push(InboxItem::Event(web::LOCAL_NODE, event));
+        client.inbox.push(InboxItem::Event(http_protocol::LOCAL_NODE, event));
     }
     if owner.is_local {
-        client.inbox.push(InboxItem::Event(web::LOCAL_NODE, ClientEvent::Success { request_id: 0 }));
+        client.inbox.push(InboxItem::Event(http_protocol::LOCAL_NODE, ClientEvent::Success { request_id: 0 }));
     }
     assert!(matches!(client.next_event().await, Ok(SessionEvent::Begin)));
     (client, inputs)
