@@ -72,7 +72,7 @@ def refuse_disks_that_forgot(cluster, writer):
     id, data = number(cluster, node), os.path.join(node.folder, "data")
     node.stop()
     writer.goes_on("after an orderly stop")
-    for folder, rule in (("meta", "forgot its votes"), ("log", "forgot its entries")):
+    for folder, rule in (("meta", "lost its votes"), ("log", "lost its entries")):
         aside = os.path.join(node.folder, folder + "-aside")
         os.rename(os.path.join(data, folder), aside)
         refused(node, os.path.join(data, folder), rule, "Empty the whole data folder", f"remove-node {id}")
