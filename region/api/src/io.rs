@@ -181,6 +181,8 @@ pub enum BrokerEffect {
     Alarm {
         text: String,
     },
+    /// A debug record; only if debug logging is on.
+    Log(Box<base::LogRecord>),
     /// For the audit log.
     Audit(Box<AuditEvent>),
     /// For the trace collector; fire and forget.

@@ -79,6 +79,7 @@ pub(crate) struct TestBroker {
     /// Issuers whose keys the broker requested.
     pub fetches: Vec<String>,
     pub alarms: Vec<String>,
+    pub debug_log: Vec<base::LogRecord>,
     /// Audit log events.
     pub audited: Vec<AuditEvent>,
     /// Frames for other regions.
@@ -154,6 +155,7 @@ impl TestBroker {
             replies: Vec::new(),
             fetches: Vec::new(),
             alarms: Vec::new(),
+            debug_log: Vec::new(),
             audited: Vec::new(),
             sent: Vec::new(),
             requests: 0,
@@ -288,6 +290,7 @@ impl TestBroker {
             BrokerEffect::Region { to, frame, .. } => self.sent.push((to, frame)),
             BrokerEffect::Alarm { text } => self.alarms.push(text),
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
+            BrokerEffect::Log(record) => self.debug_log.push(*record),
             BrokerEffect::Spans(spans) => panic!("spans I1: tracing is off, but got {spans:?}"),
             BrokerEffect::Audit(event) => self.audited.push(*event),
             BrokerEffect::Stop => self.stopped = true,

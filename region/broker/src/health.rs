@@ -257,6 +257,7 @@ impl Health {
                 match effect {
                     ManagedEffect::Bookie { to, request } => env.out.effect(BrokerEffect::Bookie { to, request }),
                     ManagedEffect::Meta { id, request } => env.out.effect(BrokerEffect::Meta { id, request }),
+                    ManagedEffect::Log(_) => (),
                     ManagedEffect::NeedLedgerId { id } => {
                         // Reserve two and use the second, because 0 is not a valid ledger id.
                         let request = MetaRequest::Reserve { key: keys::LEDGER_COUNTER.to_owned(), by: 2 };

@@ -57,6 +57,8 @@ pub struct BrokerOptions {
     pub metrics: api::stats::MetricsOptions,
     /// Whether traced messages produce spans.
     pub traces: bool,
+    /// Whether to emit debug log records.
+    pub debug_log: bool,
     /// `None` outside simulations.
     pub sim_overrides: Option<SimOverrides>,
 }
@@ -86,6 +88,7 @@ impl BrokerOptions {
             load_backlogs: true,
             metrics: api::stats::MetricsOptions::default(),
             traces: false,
+            debug_log: false,
             sim_overrides: None,
         }
     }

@@ -167,6 +167,8 @@ pub enum Output {
     Alarm {
         text: String,
     },
+    /// A debug record; only if debug logging is on.
+    Log(Box<base::LogRecord>),
     /// For the audit log.
     Audit(Box<AuditEvent>),
     /// For a collector of traces.
@@ -419,6 +421,7 @@ impl Node {
             }
             BrokerEffect::FetchKeys { issuer } => out.push(Output::FetchKeys { issuer }),
             BrokerEffect::Alarm { text } => out.push(Output::Alarm { text }),
+            BrokerEffect::Log(record) => out.push(Output::Log(record)),
             BrokerEffect::Audit(event) => out.push(Output::Audit(event)),
             BrokerEffect::Spans(spans) => out.push(Output::Spans(spans)),
             BrokerEffect::Stop => out.push(Output::Stop),

@@ -373,6 +373,7 @@ fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: Loca
         load_backlogs: config.load_backlogs,
         metrics: config.metrics,
         traces: config.traces.is_some(),
+        debug_log: crate::debug_log::is_enabled(),
         auth_check: Duration::from_secs(config.auth_check_s),
         ..BrokerOptions::standard(config.region.clone(), number)
     }

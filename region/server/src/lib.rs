@@ -12,6 +12,7 @@ mod boot;
 mod certificates;
 mod clock;
 mod cluster;
+mod debug_log;
 pub mod config;
 mod conn;
 mod geo;

@@ -407,6 +407,7 @@ impl Shard {
             }
             Output::FetchKeys { issuer } => self.executors.issuers.refresh(&issuer),
             Output::Alarm { text } => tracing::warn!("{text}"),
+            Output::Log(record) => crate::debug_log::write(&record),
             Output::Audit(event) => self.executors.audit.write(event),
             Output::Spans(spans) => self.executors.spans.as_ref().map_or((), |queue| queue.offer(spans)),
             Output::Stop => crate::signals::request_shutdown(),

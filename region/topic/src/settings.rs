@@ -121,6 +121,7 @@ impl TopicSettings {
     /// The options of the topic's managed ledger.
     pub(crate) fn managed_options(&self, name: &TopicName, core: &BrokerContext) -> ManagedOptions {
         let mut options = ManagedOptions::new(core.options.region, self.replication(core));
+        options.debug_log = core.options.debug_log;
         options.guard = core.guard_of(name);
         options.retention = compaction::log_retention(self, None);
         options.local_bookie = Some(core.options.node);

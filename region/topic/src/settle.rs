@@ -66,6 +66,10 @@ impl Topic {
                     ManagedEffect::Bookie { to, request } => env.out.effect(BrokerEffect::Bookie { to, request }),
                     ManagedEffect::Meta { id, request } => env.out.effect(BrokerEffect::Meta { id, request }),
                     ManagedEffect::NeedLedgerId { id } => settled.ledger_ids.push(id),
+                    ManagedEffect::Log(mut record) => {
+                        record.topic = Some(self.name.clone());
+                        env.out.effect(BrokerEffect::Log(record));
+                    }
                     ManagedEffect::Event(event) => self.handle_event(event, env),
                 }
             }

@@ -114,6 +114,14 @@ impl Context {
             seeded: self.options.seeded.ledger,
         }
     }
+
+    /// Emits a debug record if debug logging is on.
+    pub(crate) fn log(&self, ledger: LedgerId, message: std::fmt::Arguments<'_>, fx: &mut Fx) {
+        if self.options.debug_log {
+            let record = base::LogRecord { topic: None, ledger: Some(ledger), message: message.to_string() };
+            fx.push(ManagedEffect::Log(Box::new(record)));
+        }
+    }
 }
 
 /// Forwards an effect of a ledger state machine; returns it if it is an event.

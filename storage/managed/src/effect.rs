@@ -1,7 +1,7 @@
 //! Effects and events of a managed ledger.
 
 use crate::{CursorError, DeleteError, OpenError, ReadError};
-use base::{EntryData, NodeId, Position, RequestId};
+use base::{EntryData, LogRecord, NodeId, Position, RequestId};
 use bytes::Bytes;
 use meta_api::MetaRequest;
 use wire::bookie::BookieRequest;
@@ -25,6 +25,8 @@ pub enum ManagedEffect {
         id: RequestId,
     },
     Event(ManagedEvent),
+    /// Only if [`crate::ManagedOptions::debug_log`] is set.
+    Log(Box<LogRecord>),
 }
 
 /// An event for the owner.

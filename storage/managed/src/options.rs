@@ -106,6 +106,8 @@ pub struct ManagedOptions {
     /// An extra condition on every change of the record, which checks that the owner still owns the log. If it fails, the log was
     /// taken over.
     pub guard: Option<Compare>,
+    /// Whether to emit [`crate::ManagedEffect::Log`].
+    pub debug_log: bool,
     /// [`Seeded::NONE`].
     pub seeded: Seeded,
 }
@@ -142,6 +144,7 @@ impl ManagedOptions {
             bookie_timeout: Duration::from_secs(5),
             local_bookie: None,
             guard: None,
+            debug_log: false,
             seeded: Seeded::NONE,
         }
     }

@@ -477,6 +477,7 @@ impl Fixture {
             // The response repeats this warning in a header.
             BrokerEffect::Alarm { text } if text.contains("accepted a schema that Apache Pulsar refuses") => (),
             BrokerEffect::Alarm { text } => panic!("alarm: {text}"),
+            BrokerEffect::Log(record) => panic!("debug logging is off, but got {record:?}"),
             BrokerEffect::Spans(spans) => panic!("nothing is traced here: {spans:?}"),
             BrokerEffect::Audit(event) => panic!("the broker has no clients here: {event:?}"),
             _ => (),

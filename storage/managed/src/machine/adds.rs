@@ -36,7 +36,11 @@ impl ManagedLedger {
                 WriterEvent::Fenced { .. } => {
                     return self.fence("another owner has fenced the ledger being written".to_owned(), fx);
                 }
-                WriterEvent::EnsembleChanged => (),
+                WriterEvent::EnsembleChanged => {
+                    if let Some(open) = self.chain.newest() {
+                        self.cx.log(open.ledger, format_args!("ensemble changed"), fx);
+                    }
+                }
                 WriterEvent::Closed { .. } => {
                     let record = self.appender.take_closed(now);
                     self.store.change(Change::EndLedger { record });

@@ -187,6 +187,7 @@ impl ManagedLedger {
     /// Drops ledgers from memory before the commit, so that no cursor is created or reset into them meanwhile. If the commit
     /// never happens, the next owner finds them again.
     fn trim_in_memory(&mut self, now: Now, last: Position, fx: &mut Fx) {
+        self.cx.log(last.ledger, format_args!("log trimmed up to the end of this ledger"), fx);
         self.chain.trim(last.ledger);
         self.cursors.skip_trimmed(&self.chain);
         let (reads, mut scope) = self.read_scope(now, fx);
@@ -243,6 +244,7 @@ impl ManagedLedger {
         }
         match change {
             Change::StartLedger { ledger, metadata, .. } => {
+                self.cx.log(ledger, format_args!("ledger created"), fx);
                 self.chain.start(ledger);
                 self.appender.handle_started(now, ledger, metadata, version, &mut self.cx);
                 // Schedule the first check of the new ledger's age.
@@ -250,6 +252,7 @@ impl ManagedLedger {
                 self.trimming.due = earliest(self.trimming.due, Some(now.mono + age.max(Duration::from_millis(1))));
             }
             Change::EndLedger { record } => {
+                self.cx.log(record.id, format_args!("ledger closed with {} entries", record.entries), fx);
                 self.chain.end(record.id, record.closed_ms.unwrap_or(now.wall_ms));
                 if record.entries == 0 {
                     self.deletions.start(now, record.id, record.bookies, &mut self.cx, fx);
@@ -257,6 +260,7 @@ impl ManagedLedger {
                 self.trimming.recheck();
             }
             Change::FirstCursorLedger { ledger, metadata } | Change::NextCursorLedger { ledger, metadata } => {
+                self.cx.log(ledger, format_args!("cursor ledger created"), fx);
                 self.cursor_log.handle_registered(ledger, metadata, version, &mut self.cx);
             }
             Change::SwitchCursorLedger => {
