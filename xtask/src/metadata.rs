@@ -27,8 +27,6 @@ pub(crate) struct Package {
     pub(crate) dependencies: Vec<Dependency>,
     #[serde(default)]
     pub(crate) targets: Vec<Target>,
-    /// `[package.metadata]`: null when absent.
-    pub(crate) metadata: Option<PackageMetadata>,
 }
 
 /// One edge.
@@ -53,19 +51,6 @@ pub(crate) struct Dependency {
 pub(crate) struct Target {
     pub(crate) name: String,
     pub(crate) kind: Vec<String>,
-}
-
-/// `[package.metadata]`.
-#[derive(Debug, Deserialize)]
-pub(crate) struct PackageMetadata {
-    pub(crate) house: Option<Layer>,
-}
-
-/// `[package.metadata.house]`: the level and kind that the package declares.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Layer {
-    pub(crate) level: u8,
-    pub(crate) kind: String,
 }
 
 /// Which packages to ask for.

@@ -12,10 +12,10 @@ struct Boundary {
 
 const PULSAR: [&str; 4] = ["wire::commands", "wire::pulsar", "wire::frame", "ServerError"];
 const REMEDY: &str =
-    "topics emit protocol-independent client events; only `session` knows Pulsar's commands and frames";
+    "topics emit protocol-independent client events; only `protocols/pulsar` knows Pulsar's commands and frames";
 const BOUNDARIES: [Boundary; 2] = [
-    Boundary { dir: "region/broker/src/topic/", words: &PULSAR, remedy: REMEDY },
-    Boundary { dir: "region/broker/src/subscription/", words: &PULSAR, remedy: REMEDY },
+    Boundary { dir: "region/topic/src/", words: &PULSAR, remedy: REMEDY },
+    Boundary { dir: "region/subscription/src/", words: &PULSAR, remedy: REMEDY },
 ];
 
 pub(super) fn check(sources: &[SourceFile]) -> Vec<Finding> {
@@ -48,11 +48,11 @@ mod tests {
     fn a_topic_that_writes_a_frame_is_found_and_its_tests_may_read_them() {
         let file = |path: &str| SourceFile { path: path.to_owned(), text: "//! a\nuse wire::commands;\n".to_owned() };
         let found = check(&[
-            file("region/broker/src/topic/a.rs"),
-            file("region/broker/src/topic/tests/a.rs"),
+            file("region/topic/src/a.rs"),
+            file("region/topic/src/tests/a.rs"),
             file("region/broker/src/session/a.rs"),
         ]);
         assert_eq!(found.len(), 1);
-        assert_eq!(found[0].location, "region/broker/src/topic/a.rs:2");
+        assert_eq!(found[0].location, "region/topic/src/a.rs:2");
     }
 }

@@ -98,8 +98,8 @@ fn tests(crate_dir: &str, file: &SourceFile, path: &str) -> bool {
     ];
     // Invariants of a test file may be asserted by its submodules.
     let below = file.path.contains("/tests/") && path.starts_with(&module_dir(&file.path));
-    let is_test = below || beside.iter().any(|start| path.starts_with(start)) || named(file, path);
-    is_test && path.starts_with(crate_dir)
+    let is_test = below || beside.iter().any(|start| path.starts_with(start));
+    (is_test && path.starts_with(crate_dir)) || named(file, path)
 }
 
 /// Whether the header of `file` lists `path`, or a parent directory, under **Tests**.

@@ -1,63 +1,53 @@
-//! Dependency layering: the table of crate levels, checked against every Cargo.toml and the source of the core crates.
+//! Dependency layering: the table of crate levels, checked against every Cargo.toml and the source of the pure crates.
 
 use super::{Finding, SourceFile};
 use crate::metadata::Package;
 use crate::source;
 
-/// One crate's level and kind: `core` (no I/O) or `shell` (I/O layer).
-struct CrateLevel {
-    name: &'static str,
-    level: u8,
-    kind: &'static str,
+/// What a crate may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    /// State machines: no I/O, clock or entropy.
+    Pure,
+    /// May use threads, but no clock.
+    Simulation,
+    Io,
 }
 
-const fn level(name: &'static str, level: u8, kind: &'static str) -> CrateLevel {
-    CrateLevel { name, level, kind }
-}
-
-/// The levels of docs/ARCHITECTURE.md. A crate depends only on crates of strictly lower levels.
-const LEVELS: [CrateLevel; 34] = [
-    level("base", 0, "core"),
-    level("wire", 1, "core"),
-    level("auth", 1, "core"),
-    level("crypt", 1, "core"),
-    level("tenancy", 2, "core"),
-    level("ledger", 2, "core"),
-    level("bookie", 2, "core"),
-    level("meta-api", 2, "core"),
-    level("cursors", 3, "core"),
-    level("link", 3, "core"),
-    level("parity", 3, "core"),
-    level("managed", 3, "core"),
-    level("membership", 3, "core"),
-    level("schemas", 3, "core"),
-    level("broker", 4, "core"),
-    level("admin", 5, "core"),
-    level("http-protocol", 5, "core"),
-    level("node", 6, "core"),
-    level("files", 5, "shell"),
-    level("identity", 6, "shell"),
-    level("transport", 6, "shell"),
-    level("tls", 6, "shell"),
-    level("http-client", 6, "shell"),
-    level("object", 7, "shell"),
-    level("disk", 7, "shell"),
-    level("meta", 7, "shell"),
-    level("peer", 7, "shell"),
-    level("model", 7, "core"),
-    level("quic", 7, "shell"),
-    level("server", 8, "shell"),
-    level("sim", 8, "core"),
-    level("live", 8, "shell"),
-    level("meridian", 9, "shell"),
-    level("xtask", 9, "shell"),
+/// The crates by level, lowest first. A crate depends only on crates of strictly lower levels.
+const LEVELS: &[(Kind, &[&str])] = &[
+    (Kind::Pure, &["base"]),
+    (Kind::Pure, &["wire", "auth", "crypt"]),
+    (Kind::Pure, &["tenancy", "ledger", "bookie", "meta-api"]),
+    (Kind::Pure, &["cursors", "link", "parity", "managed", "membership", "schemas"]),
+    (Kind::Pure, &["api"]),
+    (Kind::Pure, &["pulsar-protocol", "http-protocol"]),
+    (Kind::Pure, &["context"]),
+    (Kind::Pure, &["subscription"]),
+    (Kind::Pure, &["topic"]),
+    (Kind::Pure, &["broker"]),
+    (Kind::Pure, &["admin"]),
+    (Kind::Pure, &["node"]),
+    (Kind::Simulation, &["model", "sim"]),
+    (Kind::Io, &["files"]),
+    (Kind::Io, &["identity", "transport", "tls", "http-client"]),
+    (Kind::Io, &["object", "disk", "meta", "peer", "quic"]),
+    (Kind::Io, &["server", "live"]),
+    (Kind::Io, &["meridian", "xtask"]),
 ];
 
-/// The highest level of I/O-free state machines. `identity` shares it: I/O crates use it, and no core crate can. `files`, on a
-/// lower level, is among [`IO_CRATES`].
-const PURE_LEVEL_MAX: u8 = 6;
+/// Dependencies that the levels allow but only tests may have.
+const ONLY_IN_TESTS: [(&str, &[&str]); 3] = [
+    ("admin", &["broker", "topic"]),
+    ("broker", &["pulsar-protocol", "http-protocol"]),
+    ("context", &["pulsar-protocol", "http-protocol"]),
+];
 
-/// Crates that a core crate cannot depend on, even in tests.
+fn level_of(name: &str) -> Option<(usize, Kind)> {
+    LEVELS.iter().enumerate().find(|(_, (_, names))| names.contains(&name)).map(|(level, (kind, _))| (level, *kind))
+}
+
+/// Crates that only I/O crates may depend on, even in tests.
 const IO_CRATES: [&str; 12] = [
     "tokio",
     "tokio-rustls",
@@ -73,7 +63,7 @@ const IO_CRATES: [&str; 12] = [
     "files",
 ];
 
-/// Forbidden in core crates up to [`PURE_LEVEL_MAX`]: files, sockets, threads, clocks, entropy, tasks.
+/// Forbidden in pure crates: files, sockets, threads, clocks, entropy, tasks.
 const IO_WORDS: [&str; 14] = [
     "std::fs",
     "std::net",
@@ -91,59 +81,50 @@ const IO_WORDS: [&str; 14] = [
     "thread_rng",
 ];
 
-/// Forbidden in core crates of any level: simulators and models may use threads, but must not depend on a clock.
+/// Forbidden in simulation crates, whose runs must not depend on a clock.
 const CLOCK_WORDS: [&str; 2] = ["Instant", "SystemTime"];
 
 /// Compares every package with the table.
 pub(super) fn check(packages: &[Package]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for package in packages {
-        let Some(entry) = LEVELS.iter().find(|entry| entry.name == package.name) else {
+        let Some((level, kind)) = level_of(&package.name) else {
             findings.push(Finding::new(&package.name, "has no level: add it to the table in xtask/src/tidy/levels.rs"));
             continue;
         };
-        findings.extend(check_declaration(package, entry));
-        findings.extend(package.dependencies.iter().filter_map(|edge| {
-            let core_uses_io = entry.kind == "core" && IO_CRATES.contains(&edge.name.as_str());
-            if core_uses_io {
-                let text = format!("is a core and depends on {}: core crates must not do I/O", edge.name);
-                return Some(Finding::new(&package.name, text));
+        let broken = package.dependencies.iter().filter_map(|edge| {
+            let (name, in_tests) = (edge.name.as_str(), edge.kind.as_deref() == Some("dev"));
+            if kind != Kind::Io && IO_CRATES.contains(&name) {
+                return Some(format!("depends on {name}, but must not do I/O"));
             }
-            let other = LEVELS.iter().find(|other| other.name == edge.name)?;
-            let itself_in_tests = other.name == entry.name && edge.kind.as_deref() == Some("dev");
-            (other.level >= entry.level && !itself_in_tests).then(|| {
-                let text = format!("level {} depends on {} of level {}", entry.level, other.name, other.level);
-                Finding::new(&package.name, text + ": a crate uses only lower levels")
-            })
-        }));
+            if !in_tests && ONLY_IN_TESTS.iter().any(|(of, names)| *of == package.name && names.contains(&name)) {
+                return Some(format!("depends on {name}, which only its tests may use: go through `api`"));
+            }
+            let (other, _) = level_of(name)?;
+            (other >= level && !(in_tests && name == package.name))
+                .then(|| format!("level {level} depends on {name} of level {other}: a crate uses only lower levels"))
+        });
+        findings.extend(broken.map(|text| Finding::new(&package.name, text)));
     }
-    let gone = LEVELS.iter().filter(|entry| !packages.iter().any(|package| package.name == entry.name));
-    findings.extend(gone.map(|entry| Finding::new(entry.name, "is in the table of levels but not in the workspace")));
+    let listed = LEVELS.iter().flat_map(|(_, names)| names.iter());
+    let gone = listed.filter(|name| !packages.iter().any(|package| package.name == **name));
+    findings.extend(gone.map(|name| Finding::new(*name, "is in the table of levels but not in the workspace")));
     findings
 }
 
-fn check_declaration(package: &Package, entry: &CrateLevel) -> Option<Finding> {
-    let declared = package.metadata.as_ref().and_then(|metadata| metadata.house.as_ref());
-    let declared = declared.map(|house| (house.level, house.kind.as_str()));
-    let expected = (entry.level, entry.kind);
-    (declared != Some(expected)).then(|| {
-        let text = format!("[package.metadata.house] says {declared:?}, the table of levels says {expected:?}");
-        Finding::new(&package.name, text)
-    })
-}
-
-/// Searches every core crate for I/O words. Binaries (`src/bin`) of core crates above [`PURE_LEVEL_MAX`] are exempt.
+/// Searches pure and simulation crates for forbidden words. The binaries (`src/bin`) of simulation crates are exempt.
 pub(super) fn check_sources(dirs: &[(String, String)], sources: &[SourceFile]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (name, dir) in dirs {
-        let Some(entry) = LEVELS.iter().find(|entry| entry.name == *name && entry.kind == "core") else { continue };
-        let below = entry.level <= PURE_LEVEL_MAX;
-        let (words, place) =
-            if below { (&IO_WORDS[..], "in an I/O-free crate") } else { (&CLOCK_WORDS[..], "in a core") };
+        let (is_pure, words, place) = match level_of(name) {
+            Some((_, Kind::Pure)) => (true, &IO_WORDS[..], "in a pure crate"),
+            Some((_, Kind::Simulation)) => (false, &CLOCK_WORDS[..], "in a simulation"),
+            Some((_, Kind::Io)) | None => continue,
+        };
         let (prefix, binaries) = (format!("{dir}src/"), format!("{dir}src/bin/"));
-        let of_core =
-            |file: &&SourceFile| file.path.starts_with(&prefix) && (below || !file.path.starts_with(&binaries));
-        for file in sources.iter().filter(of_core) {
+        let is_checked =
+            |file: &&SourceFile| file.path.starts_with(&prefix) && (is_pure || !file.path.starts_with(&binaries));
+        for file in sources.iter().filter(is_checked) {
             for (number, line) in source::code_only(&file.text).lines().enumerate() {
                 let words = words.iter().filter(|word| source::find_word(line, word).is_some());
                 findings.extend(words.map(|word| {
@@ -165,17 +146,16 @@ mod tests {
 
     /// All crates as declared, with the given dependencies for one of them.
     fn packages(of: &str, edges: &[(&str, Option<&str>)]) -> Vec<Package> {
-        let package = |entry: &super::CrateLevel| {
-            let edges: &[_] = if entry.name == of { edges } else { &[] };
+        let package = |name: &&str| {
+            let edges: &[_] = if *name == of { edges } else { &[] };
             let edges: Vec<_> = edges.iter().map(|(name, kind)| json!({"name": name, "kind": kind})).collect();
-            let house = json!({"house": {"level": entry.level, "kind": entry.kind}});
             serde_json::from_value(json!({
-                "name": entry.name, "version": "0.1.0", "source": null, "license": null, "manifest_path": "/x/Cargo.toml",
-                "dependencies": edges, "metadata": house,
+                "name": name, "version": "0.1.0", "source": null, "license": null, "manifest_path": "/x/Cargo.toml",
+                "dependencies": edges,
             }))
             .unwrap()
         };
-        LEVELS.iter().map(package).collect()
+        LEVELS.iter().flat_map(|(_, names)| names.iter()).map(package).collect()
     }
 
     #[test]
@@ -203,10 +183,9 @@ mod tests {
     }
 
     #[test]
-    fn a_declaration_that_differs_from_the_table_is_found() {
-        let mut all = packages("base", &[]);
-        all[0].metadata = None;
-        assert_eq!(check(&all).len(), 1);
+    fn only_the_tests_of_admin_may_use_the_broker() {
+        assert_eq!(check(&packages("admin", &[("broker", None)])).len(), 1);
+        assert_eq!(check(&packages("admin", &[("broker", Some("dev"))])), []);
     }
 
     #[test]

@@ -7,6 +7,7 @@ mod comments;
 mod files;
 mod levels;
 mod links;
+mod structure;
 mod supply;
 
 use crate::metadata::{Metadata, Scope};
@@ -59,6 +60,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     findings.extend(comments::check_invariants(&crate_dirs(root, &workspace), &sources));
     findings.extend(comments::check_references(&paths, &sources));
     findings.extend(links::check(&paths, &pages));
+    findings.extend(structure::check(&sources));
     findings.extend(boundaries::check(&sources));
     findings.extend(supply::check_duplicates(&supply::duplicate_versions(root)?));
     findings.extend(supply::check_origin(&everything.packages));
