@@ -113,6 +113,16 @@ pub struct TopicEnv<'a> {
     pub close_limiter: &'a mut CloseLimiter,
 }
 
+impl TopicEnv<'_> {
+    /// Emits a debug record about a topic if debug logging is on.
+    pub fn log(&mut self, topic: &TopicName, message: std::fmt::Arguments<'_>) {
+        if self.core.options.debug_log {
+            let record = base::LogRecord { topic: Some(topic.clone()), ledger: None, message: message.to_string() };
+            self.out.effect(api::io::BrokerEffect::Log(Box::new(record)));
+        }
+    }
+}
+
 /// Lifecycle state of a topic.
 #[derive(Debug)]
 pub enum Phase {

@@ -77,7 +77,7 @@ impl Storage {
         Executed::Response(match effect {
             ManagedEffect::Event(event) => return Executed::Event(event),
             ManagedEffect::Meta { id, request } => StorageResponse::Meta { id, response: self.handle_meta(&request) },
-            ManagedEffect::Log(_) => (),
+            ManagedEffect::Log(record) => panic!("debug logging is off in tests, but got {record:?}"),
             ManagedEffect::NeedLedgerId { id } => {
                 self.last_ledger += 1;
                 StorageResponse::LedgerId { id, ledger: LedgerId::compose(RegionId(1), self.last_ledger) }

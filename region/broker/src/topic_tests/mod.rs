@@ -5,6 +5,7 @@ mod admin;
 mod backfill;
 mod backlog;
 mod compaction;
+mod debug_log;
 mod deduplication;
 mod delete;
 mod dispatch;
