@@ -2,6 +2,7 @@
 //!
 //! Used by the admin REST API and the CLI; independent of HTTP. The caller has already authorized the command.
 
+pub use crate::client::StartAt;
 use crate::insight::{DispatchStatus, MessageTrace};
 use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
 use crate::stats::{BacklogAgeScope, BalanceCounts, InternalStats, TopicMetrics, TopicStats};
@@ -203,19 +204,6 @@ pub enum Force {
     Yes,
 }
 
-/// Where a subscription starts or is moved to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum StartAt {
-    Earliest,
-    Latest,
-    /// This entry is the next one read.
-    Position(Position),
-    /// The entry after this one is the next one read.
-    After(Position),
-    /// The first entry published at or after this time, Unix milliseconds.
-    Time(u64),
-}
-
 /// The reply to an [`AdminCommand`]. Only the variants that are sent between nodes can be serialized.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum AdminReply {
@@ -261,7 +249,7 @@ pub enum AdminReply {
     },
     #[serde(skip)]
     Schema {
-        verdict: crate::admin_command::SchemaVerdict,
+        verdict: SchemaVerdict,
         warning: Option<String>,
     },
     Digest(Box<DigestPage>),

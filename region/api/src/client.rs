@@ -2,6 +2,8 @@
 
 use crate::event::{ClientEvent, ErrorCode};
 use crate::io::ConnId;
+use base::Position;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// How the consumers of a subscription share its messages.
@@ -115,3 +117,20 @@ pub struct ProducerKey {
 
 /// Producers and consumers that one connection may have.
 pub const HANDLES_MAX: usize = 10_000;
+
+/// One client connection; never reused within the life of a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ConnId(pub u64);
+
+/// Where a subscription starts or is moved to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum StartAt {
+    Earliest,
+    Latest,
+    /// This entry is the next one read.
+    Position(Position),
+    /// The entry after this one is the next one read.
+    After(Position),
+    /// The first entry published at or after this time, Unix milliseconds.
+    Time(u64),
+}

@@ -1,5 +1,6 @@
 //! The broker's inputs and effects.
 
+pub use crate::client::ConnId;
 use crate::event::ClientEvent;
 use crate::request::ClientRequest;
 use auth::{AuditEvent, FetchedKeys};
@@ -9,10 +10,6 @@ use meta_api::{MetaEvent, MetaRequest, MetaResponse};
 use wire::bookie::{BookieRequest, BookieResponse};
 use wire::frame::RawFrame;
 use wire::region::RegionFrame;
-
-/// One client connection; never reused within the life of a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ConnId(pub u64);
 
 /// Identifies one admin command; echoed in its reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

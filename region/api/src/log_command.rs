@@ -1,6 +1,6 @@
 //! Admin operations on persistent topics, and their replies.
 
-use crate::admin_command::StartAt;
+use crate::client::StartAt;
 use base::{LedgerId, Position, SubscriptionName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -53,6 +53,12 @@ fn below_tenant(rates: PathRates) -> PathRates {
     PathRates { tenant: Rate::NONE, ..rates }
 }
 
+impl Default for Limits {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl Limits {
     pub fn new() -> Self {
         Self {

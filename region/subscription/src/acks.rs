@@ -5,15 +5,15 @@
 //! - I2  an id that matches no entry of this topic acknowledges nothing and gets an error that names it.
 
 use super::cursor_ops::{AckReply, Op};
-use super::deliver::{cursor, mark_delete};
 use super::{Dispatcher, MoveReply, Subscription, holes};
-use crate::env::Env;
+use crate::env::{Env, cursor, mark_delete};
 use api::client::{ConsumerKey, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::{AckRequest, AckedId, AckedIds};
 use base::{Mono, Position};
-use managed::{AckSet, CursorError, ManagedLedger};
+use cursors::AckedSet;
+use managed::{AckSet, CursorError, CursorId, ManagedLedger};
 use wire::payload::BATCH_MESSAGES_MAX;
 
 /// Ack set words needed for the largest batch.
@@ -29,6 +29,30 @@ enum AckTarget {
 }
 
 impl Subscription {
+    /// Enables or disables the replication of acknowledgements.
+    pub fn set_replicated(&mut self, replicated: bool, ledger: &ManagedLedger) {
+        self.merger.set_replicated(replicated, self.cursor, ledger);
+    }
+
+    pub fn is_replicated(&self) -> bool {
+        self.merger.is_replicated()
+    }
+
+    /// The local positions acknowledged here since the last call; none during a reset.
+    pub fn take_new_acks(&mut self, ledger: &ManagedLedger) -> Option<AckedSet> {
+        if self.resetting { None } else { self.merger.take_new_acks(self.cursor, &self.ops, ledger) }
+    }
+
+    /// Whether [`Self::merge`] can run now.
+    pub fn can_merge(&self, now: Mono) -> bool {
+        !self.resetting && self.merger.can_merge(now)
+    }
+
+    /// Applies remote acknowledgements, which ends delivery of those entries. Returns the rest to merge later.
+    pub fn merge(&mut self, positions: AckedSet, env: &mut Env<'_>) -> AckedSet {
+        self.merger.merge(positions, self.op_target(), &mut self.ops, env)
+    }
+
     /// Handles a client's acknowledgement. A requested response is sent once it is durable. Acknowledgements from unknown
     /// consumers are dropped without a response.
     pub fn handle_ack(&mut self, key: ConsumerKey, ack: AckRequest, env: &mut Env<'_>) {
@@ -83,7 +107,7 @@ impl Subscription {
         let mut outcome = Ok(());
         let mut entries = 0;
         for id in ids {
-            match self.resolve_id(id, env) {
+            match resolve_id(self.cursor, id, env) {
                 Ok(AckTarget::AlreadyAcked) => self.settle(&[(id.position, None)], env),
                 Ok(AckTarget::Entry(position, left)) => match self.queue_ack(position, left, env) {
                     Ok(()) => entries += 1,
@@ -133,18 +157,6 @@ impl Subscription {
         Ok(())
     }
 
-    /// Checks one id (I2).
-    fn resolve_id(&self, id: &AckedId, env: &Env<'_>) -> Result<AckTarget, BrokerError> {
-        let position = id.position;
-        if position <= mark_delete(env, self.cursor) || position < env.ledger.first_position() {
-            return Ok(AckTarget::AlreadyAcked);
-        }
-        if !env.ledger.contains(position) {
-            return Err(unknown_entry(position, env));
-        }
-        Ok(AckTarget::Entry(position, ack_set(id)?))
-    }
-
     /// Counts acks for Exclusive and Failover, which track no pending entries. Other types count them in `settle`.
     fn credit_entries(&mut self, key: ConsumerKey, entries: u64, env: &Env<'_>) {
         if let (Dispatcher::Single(_), Some(consumer)) = (&self.dispatcher, self.consumers.get_mut(key)) {
@@ -158,19 +170,21 @@ impl Subscription {
     pub fn handle_cursor_done(&mut self, ctx: u64, result: Result<(), CursorError>, env: &mut Env<'_>) {
         let finished = self.ops.finish(ctx, result, env.now.mono);
         if let Some((op, Ok(()))) = &finished {
-            self.record_new_acks(op);
+            self.merger.record_new_acks(op);
         }
         match finished {
             Some((Op::AckEach(acks), Ok(()))) => self.settle(&acks, env),
             Some((Op::Merge(acks), Ok(()))) => {
-                self.record_merged(None, env);
+                self.merger.record_merged(None, self.cursor, env);
                 self.settle(&acks, env);
             }
             Some((Op::MergeUpTo(_), Ok(()))) => {
-                self.record_merged(None, env);
+                self.merger.record_merged(None, self.cursor, env);
                 self.handle_advanced(0, env);
             }
-            Some((op @ (Op::Merge(_) | Op::MergeUpTo(_)), Err(_))) => self.record_merged(Some(op), env),
+            Some((op @ (Op::Merge(_) | Op::MergeUpTo(_)), Err(_))) => {
+                self.merger.record_merged(Some(op), self.cursor, env)
+            }
             Some((Op::Advance { expired, .. }, Ok(()))) => self.handle_advanced(expired, env),
             Some((Op::Reset { partial, .. }, Ok(()))) => self.handle_reset(ctx, partial, env),
             Some((Op::ResetPartial { .. }, _)) => self.store_reset_properties(ctx, env),
@@ -220,6 +234,14 @@ impl Subscription {
             env.out.emit(conn, ClientEvent::EndOfTopic { consumer_id });
         }
     }
+
+    /// Ends a call: charges the filter's work and submits the acks of dropped entries.
+    pub(super) fn acknowledge_dropped(&mut self, env: &mut Env<'_>) {
+        self.filter.charge(&mut env.out.work);
+        if self.filter.take_dropped() {
+            self.ops.submit(self.op_target(), env);
+        }
+    }
 }
 
 /// The unacknowledged rest of a batch; `None` if there is none.
@@ -238,4 +260,16 @@ fn unknown_entry(position: Position, env: &Env<'_>) -> BrokerError {
         "entry {position} does not exist in this topic, which holds {first} to {last}; it was not acknowledged"
     );
     (ErrorCode::Invalid, text)
+}
+
+/// Checks one id (I2).
+fn resolve_id(cursor: CursorId, id: &AckedId, env: &Env<'_>) -> Result<AckTarget, BrokerError> {
+    let position = id.position;
+    if position <= mark_delete(env, cursor) || position < env.ledger.first_position() {
+        return Ok(AckTarget::AlreadyAcked);
+    }
+    if !env.ledger.contains(position) {
+        return Err(unknown_entry(position, env));
+    }
+    Ok(AckTarget::Entry(position, ack_set(id)?))
 }

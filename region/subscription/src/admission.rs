@@ -9,7 +9,9 @@ use api::client::{ConsumerKey, ConsumerSpec, KeySharedMode, SubType};
 use api::event::ErrorCode;
 use api::io::ConnId;
 use api::request::RedeliverRequest;
+use base::Mono;
 use std::collections::BTreeSet;
+use tenancy::{Rate, RateLimiter};
 
 impl Subscription {
     /// The consumers that caused a rejection; empty if it would be rejected regardless of them.
@@ -41,16 +43,6 @@ impl Subscription {
         );
     }
 
-    pub(super) fn dispatcher_for(&mut self, first: &ConsumerSpec, env: &Env<'_>) -> Dispatcher {
-        let (_, members) = self.split();
-        match first.sub_type {
-            SubType::Exclusive | SubType::Failover => {
-                Dispatcher::Single(Box::new(SingleActive::new(first.sub_type, &members, env)))
-            }
-            SubType::Shared | SubType::KeyShared => Dispatcher::Shared(Box::new(Shared::new(first, &members, env))),
-        }
-    }
-
     /// I7: checks that a consumer is compatible with the connected ones.
     pub(super) fn check_joining(&self, spec: &ConsumerSpec) -> Result<(), SubscribeError> {
         let busy = |reason: String| Err(rejected(ErrorCode::ConsumerBusy, reason));
@@ -75,5 +67,25 @@ impl Subscription {
             return busy(format!("Subscription is of different type: '{}': {detail}", self.name));
         }
         Ok(())
+    }
+
+    /// Reloads the selector after the cursor's properties may have changed.
+    pub fn reload_filter(&mut self, env: &Env<'_>) {
+        self.filter.configure(env.ledger.cursor(self.cursor).map(managed::Cursor::properties));
+    }
+
+    /// Takes out the limiter, configured for `rate`, to borrow it alongside the subscription. See [`Self::restore_limiter`].
+    pub fn take_limiter(&mut self, now: Mono, rate: Rate) -> Option<Box<RateLimiter>> {
+        let own = self.limiter.take();
+        if rate.is_none() {
+            return None;
+        }
+        let mut limiter = own.unwrap_or_else(|| Box::new(RateLimiter::new(now, rate)));
+        limiter.reconfigure(now, rate);
+        Some(limiter)
+    }
+
+    pub fn restore_limiter(&mut self, limiter: Option<Box<RateLimiter>>) {
+        self.limiter = limiter;
     }
 }

@@ -11,7 +11,6 @@
 
 use super::draining::SlotHolders;
 use super::replay::Replay;
-use super::route::Source;
 use api::client::ConsumerKey;
 use base::Position;
 use wire::payload::{PayloadHints, murmur3_32};
@@ -78,4 +77,11 @@ impl Chunks {
         found.truncate(count);
         found
     }
+}
+
+/// Whether an entry was read from the log just now or waits in the replay queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    Log(Position),
+    Replay(Position),
 }

@@ -12,10 +12,9 @@
 //!
 //! **Out of scope**  The effect of a completed operation on consumers (`acks`, `moves`).
 
-use super::deliver::{cursor, mark_delete};
-use super::moves::MoveReply;
-use crate::env::{Env, SubId};
+use crate::env::{Env, SubId, cursor, mark_delete};
 use crate::outflow::LogAccess;
+use crate::reply::MoveReply;
 use api::admin_command::FailureKind;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;

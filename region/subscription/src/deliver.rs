@@ -14,13 +14,13 @@ use super::cursor_ops::CursorOps;
 use super::filter::Filter;
 use super::meters::{Sent, SubscriptionMeters};
 use super::pending::RedeliveryCounts;
-use crate::env::{Env, SubId};
+use crate::env::{Env, SubId, cursor, mark_delete};
 use api::client::{ConsumerKey, SubType};
 use api::event::Delivery;
 use base::lazy_box::LazyBox;
 use base::{Now, Position, RegionName};
 use cursors::IdMapping;
-use managed::{AckSet, Cursor, CursorId, Entry};
+use managed::{AckSet, CursorId, Entry};
 use wire::stored::StoredHead;
 
 /// The parts of a subscription that its dispatcher borrows.
@@ -56,16 +56,6 @@ pub(crate) struct Unacked {
     pub messages: u32,
     /// Bit set of those messages, 64 per word; empty for all.
     pub left: Vec<i64>,
-}
-
-/// The cursor, which exists as long as the subscription does.
-pub(crate) fn cursor<'e>(env: &'e Env<'_>, id: CursorId) -> Option<&'e Cursor> {
-    env.ledger.cursor(id)
-}
-
-/// The last position up to which everything is acknowledged.
-pub(crate) fn mark_delete(env: &Env<'_>, id: CursorId) -> Position {
-    cursor(env, id).map_or(Position::EARLIEST, Cursor::mark_delete)
 }
 
 /// Advances `read_from` past the mark-delete position and past entries that are already acknowledged.

@@ -2,6 +2,7 @@
 
 use super::consumer::Consumer;
 use super::{Dispatcher, Subscription};
+use crate::backlog;
 use crate::env::Env;
 use api::client::ConsumerKey;
 use api::insight::{DeliveryStage, DeliveryStatus, DispatchStatus};
@@ -11,10 +12,7 @@ use managed::{AckSet, ManagedLedger};
 impl Subscription {
     pub fn dispatch_status(&self, env: &Env<'_>) -> DispatchStatus {
         let ledger = &*env.ledger;
-        let delayed = match &self.dispatcher {
-            Dispatcher::Shared(shared) => Some(&shared.delayed),
-            Dispatcher::Idle | Dispatcher::Single(_) => None,
-        };
+        let delayed = self.dispatcher.shared().map(|shared| &shared.delayed);
         let backlog = self.backlog(ledger);
         let unread = self.read_position().map(|next| ledger.entries_after(ledger.previous_position(next)));
         let full = self.consumers.iter().filter(|consumer| !env.out.writable(consumer.spec.key.conn));
@@ -31,8 +29,9 @@ impl Subscription {
             unacked_max_per_consumer: self.options.unacked_max_per_consumer,
             unacked_max_per_subscription: self.options.unacked_max_per_subscription,
             full_connections: full.map(address).collect(),
-            active_address: self.active_consumer().map(address),
-            oldest: self.nth_unacked(1, ledger).map(|oldest| (oldest, self.entry_status(oldest, None, ledger))),
+            active_address: self.dispatcher.active(&self.consumers).map(address),
+            oldest: backlog::nth_unacked(self.cursor, 1, ledger)
+                .map(|oldest| (oldest, self.entry_status(oldest, None, ledger))),
         }
     }
 

@@ -1,6 +1,6 @@
 //! Pausing, disconnecting and redirecting a subscription's consumers, for example on a switchover.
 //!
-//! **Out of scope**  When that happens (`home::topics`).
+//! **Out of scope**  When that happens (`topic`).
 
 use super::consumer::Consumers;
 use super::{Dispatcher, Subscription};

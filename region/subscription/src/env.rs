@@ -5,7 +5,7 @@ use base::lazy_box::LazyBox;
 use base::{Effects, FixedMap, Now, Position, RegionId, RegionName, SubscriptionName, TopicName};
 use context::limits::DispatchLimit;
 use context::outbox::Outbox;
-use managed::{CursorId, ManagedEffect, ManagedLedger, Read, ReadId};
+use managed::{Cursor, CursorId, ManagedEffect, ManagedLedger, Read, ReadId};
 use std::collections::BTreeMap;
 
 /// A subscription's number within its topic, from 1; 0 is the topic itself. Never reused while the topic is loaded.
@@ -74,4 +74,14 @@ impl Env<'_> {
         }
         read
     }
+}
+
+/// The cursor, which exists as long as the subscription does.
+pub(crate) fn cursor<'e>(env: &'e Env<'_>, id: CursorId) -> Option<&'e Cursor> {
+    env.ledger.cursor(id)
+}
+
+/// The last position up to which everything is acknowledged.
+pub(crate) fn mark_delete(env: &Env<'_>, id: CursorId) -> Position {
+    cursor(env, id).map_or(Position::EARLIEST, Cursor::mark_delete)
 }

@@ -17,6 +17,7 @@ use super::key_shared::{KeyRanges, RangeError};
 use super::{Subscription, filter_parser};
 use crate::env::Env;
 use api::client::{ConsumerSpec, KeySharedMode, SubType};
+use api::stats::FilterStats;
 use bytes::Bytes;
 use context::work::WorkMeter;
 use managed::Entry;
@@ -80,6 +81,16 @@ pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
 }
 
 impl Filter {
+    pub(crate) fn stats(&self) -> FilterStats {
+        let (accepted, rejected) = (self.accepted, self.rejected);
+        FilterStats {
+            filter_processed_msg_count: accepted + rejected,
+            filter_accepted_msg_count: accepted,
+            filter_rejected_msg_count: rejected,
+            filter_rescheduled_msg_count: 0,
+        }
+    }
+
     /// Loads the selector from a subscription's properties.
     pub(super) fn configure(&mut self, properties: Option<&BTreeMap<String, String>>) {
         let text = properties.and_then(active_selector);
@@ -188,20 +199,5 @@ impl Filter {
 
     pub(super) fn take_dropped(&mut self) -> bool {
         std::mem::take(&mut self.has_dropped)
-    }
-}
-
-impl Subscription {
-    /// Reloads the selector after the cursor's properties may have changed.
-    pub fn reload_filter(&mut self, env: &Env<'_>) {
-        self.filter.configure(env.ledger.cursor(self.cursor).map(managed::Cursor::properties));
-    }
-
-    /// Ends a call: charges the filter's work and submits the acks of dropped entries.
-    pub(super) fn acknowledge_dropped(&mut self, env: &mut Env<'_>) {
-        self.filter.charge(&mut env.out.work);
-        if self.filter.take_dropped() {
-            self.ops.submit(self.op_target(), env);
-        }
     }
 }

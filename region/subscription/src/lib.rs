@@ -25,6 +25,7 @@
 mod acks;
 mod admission;
 mod analysis;
+pub mod backlog;
 mod capacity;
 mod chunks;
 mod consumer;
@@ -32,6 +33,7 @@ mod cursor_ops;
 mod deliver;
 mod diagnostics;
 mod disconnect;
+mod dispatcher;
 mod draining;
 mod elect;
 pub mod env;
@@ -53,6 +55,7 @@ mod pending;
 mod rebalance;
 mod redelivery;
 mod replay;
+pub mod reply;
 mod retrying;
 mod round_robin;
 mod route;
@@ -93,7 +96,9 @@ mod tests_single;
 #[cfg(test)]
 mod tests_stats;
 
-use crate::env::{Env, SubId};
+use crate::env::{Env, SubId, mark_delete};
+pub use crate::reply::MoveReply;
+pub use crate::reply::respond_unsubscribe;
 pub use analysis::analyze;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
 use api::event::ErrorCode;
@@ -105,15 +110,15 @@ pub use consumer::VISITS;
 use consumer::{Consumers, PERMITS_MAX};
 use cursor_ops::{CursorOps, OpTarget};
 use cursors::IdMapping;
-use deliver::{DispatchCtx, mark_delete};
+use deliver::DispatchCtx;
+use dispatcher::Dispatcher;
 pub use elect::distance;
 use filter::Filter;
 pub use filter::{FILTERS, RULE_PROPERTY, active_selector, check_rule};
 pub use key_shared::{KeyRanges, MovedRanges, RangeError, SlotRange};
 use managed::{CursorId, Entry, ReadError, ReadId};
+pub use merge::AckMerger;
 use meters::SubscriptionMeters;
-pub use moves::MoveReply;
-pub use moves::respond_unsubscribe;
 pub use non_persistent::{NonPersistentMessage, NonPersistentSubscription};
 pub use pace::CALL_ENTRIES_MAX;
 use pending::RedeliveryCounts;
@@ -152,15 +157,6 @@ pub struct FlowError {
     pub permits_max: i64,
 }
 
-/// How entries are given to consumers.
-#[derive(Debug)]
-pub enum Dispatcher {
-    /// No consumers are connected.
-    Idle,
-    Single(Box<SingleActive>),
-    Shared(Box<Shared>),
-}
-
 /// One subscription of a topic.
 #[derive(Debug)]
 pub struct Subscription {
@@ -192,8 +188,7 @@ pub struct Subscription {
     terminated: bool,
     mark_delete_seen: Position,
     meters: LazyBox<SubscriptionMeters>,
-    /// `None` if the subscription is not replicated.
-    merging: Option<Box<merge::MergeState>>,
+    pub merger: AckMerger,
 }
 
 impl Subscription {
@@ -225,7 +220,7 @@ impl Subscription {
             awaits_ids: false,
             awaits_until: None,
             reset_properties: None,
-            merging: None,
+            merger: AckMerger::default(),
             terminated: false,
             mark_delete_seen: Position::EARLIEST,
             meters: LazyBox::default(),
@@ -242,7 +237,8 @@ impl Subscription {
         self.reload_filter(env);
         let (key, kind) = (spec.key, spec.sub_type);
         if self.consumers.is_empty() {
-            self.dispatcher = self.dispatcher_for(&spec, env);
+            let (dispatcher, members) = self.split();
+            *dispatcher = Dispatcher::new(&spec, &members, env);
         }
         let read_from = self.read_position().unwrap_or_else(|| mark_delete(env, self.cursor).next());
         let taken = match &mut self.dispatcher {
@@ -363,7 +359,7 @@ impl Subscription {
             Dispatcher::Single(single) => single.next_deadline(),
             Dispatcher::Shared(shared) => shared.next_deadline(),
         };
-        let own = earliest(self.awaits_until, self.merge_deadline());
+        let own = earliest(self.awaits_until, self.merger.next_deadline());
         earliest(earliest(self.ops.next_deadline(), own), dispatch)
     }
 
@@ -467,7 +463,7 @@ impl Subscription {
             options: self.options,
             paused: self.resetting || self.paused || self.awaits_ids,
             ids: &self.ids,
-            merged_up_to: self.merged_up_to(),
+            merged_up_to: self.merger.merged_up_to(),
             consumers: &mut self.consumers,
             redeliveries: &mut self.redeliveries,
             meters: &mut self.meters,

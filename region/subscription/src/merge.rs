@@ -5,18 +5,15 @@
 //! - I2  remote acknowledgements are merged in operations of at most [`MERGE_ENTRIES_MAX`] entries, or one cumulative
 //!   one; the next operations start when these are done.
 //! - I3  while acknowledgements of other regions wait to be merged, nothing is dispatched from a log that has grown since the
-//!   last
-//!   merge: they may cover the new entries.
+//!   last merge: they may cover the new entries.
 //!
 //! **Out of scope**  Origin positions, regions and links (`topic::replicated`).
 
-use super::Subscription;
-use super::cursor_ops::Op;
-use super::deliver::{cursor, mark_delete};
-use crate::env::Env;
+use super::cursor_ops::{CursorOps, Op, OpTarget};
+use crate::env::{Env, cursor, mark_delete};
 use base::{Mono, Position};
 use cursors::AckedSet;
-use managed::{AckSet, ManagedLedger};
+use managed::{AckSet, CursorId, ManagedLedger};
 use std::time::Duration;
 
 /// Maximum entries per merge operation.
@@ -26,7 +23,7 @@ const RETRY_WAIT: Duration = Duration::from_secs(1);
 
 /// The state of a replicated subscription.
 #[derive(Debug)]
-pub(super) struct MergeState {
+struct MergeState {
     new_acks: AckedSet,
     /// Cumulative positions: reported (or about to be) up to the first; new up to the second.
     up_to: (Position, Position),
@@ -60,13 +57,19 @@ pub(crate) fn between(after: Position, up_to: Position, ledger: &ManagedLedger) 
     all
 }
 
-impl Subscription {
+/// The part of a subscription that exchanges acknowledgements with other regions; empty unless it is replicated.
+#[derive(Debug, Default)]
+pub struct AckMerger {
+    merging: Option<Box<MergeState>>,
+}
+
+impl AckMerger {
     /// Enables or disables the replication of acknowledgements.
-    pub fn set_replicated(&mut self, replicated: bool, ledger: &ManagedLedger) {
+    pub(super) fn set_replicated(&mut self, replicated: bool, cursor: CursorId, ledger: &ManagedLedger) {
         if replicated == self.merging.is_some() {
             return;
         }
-        let at = ledger.cursor(self.cursor).map_or(Position::EARLIEST, managed::Cursor::mark_delete);
+        let at = ledger.cursor(cursor).map_or(Position::EARLIEST, managed::Cursor::mark_delete);
         let (new_acks, rejected) = (AckedSet::default(), AckedSet::default());
         let merging = MergeState {
             new_acks,
@@ -79,7 +82,7 @@ impl Subscription {
         self.merging = replicated.then(|| Box::new(merging));
     }
 
-    pub fn is_replicated(&self) -> bool {
+    pub(super) fn is_replicated(&self) -> bool {
         self.merging.is_some()
     }
 
@@ -101,15 +104,20 @@ impl Subscription {
         }
     }
 
-    /// Whether [`Subscription::take_new_acks`] would return anything.
+    /// Whether [`Self::take_new_acks`] would return anything.
     pub fn has_new_acks(&self) -> bool {
         self.merging.as_ref().is_some_and(|merging| !merging.new_acks.is_empty() || merging.up_to.0 < merging.up_to.1)
     }
 
     /// The local positions acknowledged here since the last call.
-    pub fn take_new_acks(&mut self, ledger: &ManagedLedger) -> Option<AckedSet> {
-        let is_idle = self.ops.is_idle();
-        let merging = self.merging.as_mut().filter(|_| !self.resetting)?;
+    pub(super) fn take_new_acks(
+        &mut self,
+        cursor: CursorId,
+        ops: &CursorOps,
+        ledger: &ManagedLedger,
+    ) -> Option<AckedSet> {
+        let is_idle = ops.is_idle();
+        let merging = self.merging.as_mut()?;
         let (sent, up_to) = merging.up_to;
         if merging.new_acks.is_empty() && up_to <= sent {
             return None;
@@ -117,15 +125,16 @@ impl Subscription {
         let mut news = std::mem::take(&mut merging.new_acks);
         news.merge(&between(sent, up_to, ledger));
         // Holes filled by individual acknowledgements were already reported individually.
-        let at = ledger.cursor(self.cursor).filter(|_| is_idle).map_or(up_to, managed::Cursor::mark_delete);
+        let at = ledger.cursor(cursor).filter(|_| is_idle).map_or(up_to, managed::Cursor::mark_delete);
         merging.up_to = (at.max(up_to), at.max(up_to));
         Some(news)
     }
 
-    /// Whether [`Subscription::merge`] can run now.
-    pub fn can_merge(&self, now: Mono) -> bool {
-        let merging = self.merging.as_ref().filter(|_| !self.resetting);
-        merging.is_some_and(|merging| merging.in_flight == 0 && merging.retry_at.is_none_or(|at| at <= now))
+    /// Whether [`Self::merge`] can run now.
+    pub(super) fn can_merge(&self, now: Mono) -> bool {
+        self.merging
+            .as_ref()
+            .is_some_and(|merging| merging.in_flight == 0 && merging.retry_at.is_none_or(|at| at <= now))
     }
 
     /// Updates the limit of I3 for a log that ends at `last`. `is_pending`: acknowledgements of other regions wait; `is_behind`: some
@@ -152,8 +161,14 @@ impl Subscription {
     }
 
     /// Applies remote acknowledgements, which ends delivery of those entries. Returns the rest to merge later.
-    pub fn merge(&mut self, mut positions: AckedSet, env: &mut Env<'_>) -> AckedSet {
-        let (target, mark_delete) = (self.op_target(), mark_delete(env, self.cursor));
+    pub(super) fn merge(
+        &mut self,
+        mut positions: AckedSet,
+        target: OpTarget,
+        ops: &mut CursorOps,
+        env: &mut Env<'_>,
+    ) -> AckedSet {
+        let mark_delete = mark_delete(env, target.cursor);
         let Some(merging) = &mut self.merging else { return AckedSet::default() };
         merging.retry_at = None;
         positions.merge(&std::mem::take(&mut merging.rejected));
@@ -186,17 +201,17 @@ impl Subscription {
         each.sort_unstable_by_key(|(position, _)| *position);
         merging.in_flight = u32::from(up_to > mark_delete) + u32::from(!each.is_empty());
         if up_to > mark_delete {
-            self.ops.start(target, Op::MergeUpTo(up_to), Vec::new(), env);
+            ops.start(target, Op::MergeUpTo(up_to), Vec::new(), env);
         }
         if !each.is_empty() {
-            self.ops.start(target, Op::Merge(each), Vec::new(), env);
+            ops.start(target, Op::Merge(each), Vec::new(), env);
         }
         later
     }
 
-    /// Records a finished [`Subscription::merge`] operation; a rejected one is kept for a retry.
-    pub(super) fn record_merged(&mut self, rejected: Option<Op>, env: &Env<'_>) {
-        let at = mark_delete(env, self.cursor);
+    /// Records a finished [`Self::merge`] operation; a rejected one is kept for a retry.
+    pub(super) fn record_merged(&mut self, rejected: Option<Op>, cursor: CursorId, env: &Env<'_>) {
+        let at = mark_delete(env, cursor);
         let Some(merging) = &mut self.merging else { return };
         merging.in_flight = merging.in_flight.saturating_sub(1);
         match rejected {
@@ -217,7 +232,7 @@ impl Subscription {
     }
 
     /// When to retry a rejected merge.
-    pub fn merge_deadline(&self) -> Option<Mono> {
+    pub fn next_deadline(&self) -> Option<Mono> {
         self.merging.as_ref()?.retry_at
     }
 }

@@ -1,5 +1,6 @@
 //! Traffic counters of consumers and subscriptions.
 
+use api::stats::SubscriptionTimes;
 use api::stats::{RateMeter, SubscriptionTraffic};
 use base::{Mono, Now};
 
@@ -94,3 +95,15 @@ pub(crate) struct SubscriptionMeters {
 }
 
 base::untouched!(SubscriptionMeters);
+
+impl SubscriptionMeters {
+    pub(crate) fn times(&self) -> SubscriptionTimes {
+        SubscriptionTimes {
+            last_expire_timestamp: self.last_expired_ms,
+            last_consumed_flow_timestamp: self.traffic.last_flow_ms,
+            last_consumed_timestamp: self.traffic.last_sent_ms,
+            last_acked_timestamp: self.traffic.last_acked_ms,
+            last_mark_delete_advanced_timestamp: self.last_mark_delete_ms,
+        }
+    }
+}

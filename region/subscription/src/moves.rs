@@ -6,91 +6,21 @@
 //! - I2  at most one reset is in progress.
 
 use super::cursor_ops::Op;
-use super::deliver::mark_delete;
 use super::{SubscribeError, Subscription, rejected};
-use crate::env::Env;
-use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force};
+use crate::backlog;
+use crate::env::{Env, mark_delete};
+use crate::reply::MoveReply;
+use api::admin_command::{FailureKind, Force};
 use api::client::{ConsumerKey, Durability};
-use api::event::{BrokerError, ClientEvent, ErrorCode};
-use api::io::{AdminId, BrokerEffect, ConnId};
-use base::{ErrorClass, Mono, Position};
-use context::outbox::Outbox;
+use api::event::ErrorCode;
+use base::{Mono, Position};
 use cursors::IdMapping;
-use managed::{AckSet, CursorError, ManagedLedger};
+use managed::AckSet;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How long a non-durable subscription waits for consumers after a reset. Clients reconnect within seconds.
 const RECONNECT_MAX: Duration = Duration::from_secs(60);
-
-/// The requester of a cursor move.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MoveReply {
-    /// A client command, which gets Success or Error.
-    Client {
-        conn: ConnId,
-        request_id: u64,
-    },
-    /// An Unsubscribe command. The consumer is removed in any case, so on failure the client must also be notified of that, or it
-    /// would wait for messages forever.
-    Unsubscribe {
-        key: ConsumerKey,
-        request_id: u64,
-    },
-    /// An admin command, which gets [`BrokerEffect::Admin`].
-    Admin(AdminId),
-    Ignore,
-}
-
-impl MoveReply {
-    /// Responds with success or the cursor error.
-    pub(super) fn send(self, failure: Option<&CursorError>, env: &mut Env<'_>) {
-        let kind = |failure: &CursorError| match failure.class() {
-            ErrorClass::Retry { .. } => FailureKind::Unavailable,
-            ErrorClass::Reject => FailureKind::Precondition,
-            ErrorClass::Fatal => FailureKind::Internal,
-        };
-        self.respond(failure.map(|failure| (kind(failure), failure.to_string())), env);
-    }
-
-    /// Rejects a client's command.
-    pub(super) fn reject(self, error: BrokerError, env: &mut Env<'_>) {
-        if let Self::Client { conn, request_id } = self {
-            env.out.reject(conn, request_id, error);
-        }
-    }
-
-    pub(super) fn respond(self, failure: Option<(FailureKind, String)>, env: &mut Env<'_>) {
-        match (self, failure) {
-            (Self::Client { conn, request_id }, None) => env.out.emit(conn, ClientEvent::Success { request_id }),
-            (Self::Client { conn, request_id }, Some((_, text))) => {
-                let text = format!("Error when resetting subscription: {text}");
-                env.out.reject(conn, request_id, (ErrorCode::Failed, text));
-            }
-            (Self::Unsubscribe { key, request_id }, failure) => {
-                respond_unsubscribe(key, request_id, failure.map(|(_, text)| text), env.out);
-            }
-            (Self::Admin(id), None) => env.out.effect(BrokerEffect::Admin { id, reply: AdminReply::Done }),
-            (Self::Admin(id), Some((kind, text))) => {
-                let reply = AdminReply::Failed(AdminFailure::new(kind, text));
-                env.out.effect(BrokerEffect::Admin { id, reply });
-            }
-            (Self::Ignore, _) => {}
-        }
-    }
-}
-
-/// Responds to an Unsubscribe command.
-pub fn respond_unsubscribe(key: ConsumerKey, request_id: u64, failure: Option<String>, out: &mut Outbox) {
-    let ConsumerKey { conn, consumer_id } = key;
-    match failure {
-        None => out.emit(conn, ClientEvent::Success { request_id }),
-        Some(text) => {
-            out.reject(conn, request_id, (ErrorCode::Failed, text));
-            out.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
-        }
-    }
-}
 
 impl Subscription {
     /// Checks that this consumer may delete the subscription: it is the only one, or uses `force`.
@@ -161,7 +91,8 @@ impl Subscription {
     pub fn skip(&mut self, entries: u64, reply: MoveReply, env: &mut Env<'_>) {
         let up_to = match entries {
             0 => mark_delete(env, self.cursor),
-            _ => self.nth_left(entries, env.ledger).unwrap_or_else(|| env.ledger.last_confirmed()),
+            _ => backlog::nth_left(self.cursor, &self.ops, entries, env.ledger)
+                .unwrap_or_else(|| env.ledger.last_confirmed()),
         };
         self.mark_delete_to(up_to, reply, env);
     }
@@ -169,7 +100,7 @@ impl Subscription {
     /// Acknowledges everything up to `position` because it is too old.
     pub fn expire_up_to(&mut self, position: Position, reply: MoveReply, env: &mut Env<'_>) {
         let position = position.min(env.ledger.last_confirmed());
-        let expired = self.unacked_up_to(position, env.ledger);
+        let expired = backlog::unacked_up_to(self.cursor, position, env.ledger);
         self.advance(position, expired, reply, env);
     }
 
@@ -229,7 +160,7 @@ impl Subscription {
         let is_left = self.durability == Durability::NonDurable && self.consumers.is_empty();
         self.awaits_until = is_left.then(|| env.now.mono + RECONNECT_MAX);
         self.reset_properties = None;
-        self.clear_new_acks(mark_delete(env, self.cursor));
+        self.merger.clear_new_acks(mark_delete(env, self.cursor));
         let (dispatcher, members) = self.split();
         match dispatcher {
             super::Dispatcher::Idle => {}
@@ -237,51 +168,4 @@ impl Subscription {
             super::Dispatcher::Shared(shared) => shared.restart(&members, env),
         }
     }
-
-    /// The `nth` (from 1) unacknowledged entry, counting queued acknowledgements as applied.
-    fn nth_left(&self, nth: u64, ledger: &ManagedLedger) -> Option<Position> {
-        let cursor = ledger.cursor(self.cursor)?;
-        let mut passed = 0;
-        loop {
-            let found = self.nth_unacked(nth + passed, ledger)?;
-            let (up_to, each) = self.ops.queued();
-            let up_to = up_to.unwrap_or(Position::EARLIEST).min(found);
-            let each = each.take_while(|position| *position <= found).filter(|position| *position > up_to);
-            let waiting = self.unacked_up_to(up_to, ledger) + each.filter(|one| !cursor.is_acked(*one)).count() as u64;
-            if waiting == passed {
-                return Some(found);
-            }
-            passed = waiting; // Monotonic and bounded by the queue, so the loop ends.
-        }
-    }
-
-    /// The `nth` (from 1) entry that is not acknowledged.
-    pub fn nth_unacked(&self, nth: u64, ledger: &ManagedLedger) -> Option<Position> {
-        let cursor = ledger.cursor(self.cursor)?;
-        let mut left = nth.checked_sub(1)?;
-        let mut at = ledger.next_position(cursor.mark_delete());
-        for (acked_in, first, last) in cursor.individually_acked() {
-            let gap_end = Position::new(acked_in, first);
-            let gap =
-                if at.ledger == acked_in { first.abs_diff(at.entry.0) } else { entries_between(at, gap_end, ledger) };
-            if left < gap {
-                return ledger.position_at(at, left);
-            }
-            left -= gap;
-            at = Position::new(acked_in, last).next();
-        }
-        ledger.position_at(at, left)
-    }
-
-    /// Entries up to `position` that are not acknowledged.
-    fn unacked_up_to(&self, position: Position, ledger: &ManagedLedger) -> u64 {
-        let Some(cursor) = ledger.cursor(self.cursor) else { return 0 };
-        let all = entries_between(cursor.mark_delete().next(), position.next(), ledger);
-        all.saturating_sub(cursor.acked_up_to(position))
-    }
-}
-
-/// Entries at or after `from` and before `to`.
-fn entries_between(from: Position, to: Position, ledger: &ManagedLedger) -> u64 {
-    ledger.entries_after(from.previous()).saturating_sub(ledger.entries_after(to.previous()))
 }

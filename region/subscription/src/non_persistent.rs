@@ -316,7 +316,7 @@ impl NonPersistentSubscription {
         self.consumers.contains(key)
     }
 
-    pub fn len(&self) -> usize {
+    pub fn consumer_count(&self) -> usize {
         self.consumers.len()
     }
 

@@ -101,20 +101,3 @@ impl Pace {
 pub(crate) fn window(env: &Env<'_>, conn: ConnId) -> u64 {
     WINDOW_BYTES.saturating_sub(env.out.outstanding(conn)).clamp(READ_BYTES_MIN, READ_BYTES_MAX)
 }
-
-impl Subscription {
-    /// Takes out the limiter, configured for `rate`, to borrow it alongside the subscription. See [`Self::restore_limiter`].
-    pub fn take_limiter(&mut self, now: Mono, rate: Rate) -> Option<Box<RateLimiter>> {
-        let own = self.limiter.take();
-        if rate.is_none() {
-            return None;
-        }
-        let mut limiter = own.unwrap_or_else(|| Box::new(RateLimiter::new(now, rate)));
-        limiter.reconfigure(now, rate);
-        Some(limiter)
-    }
-
-    pub fn restore_limiter(&mut self, limiter: Option<Box<RateLimiter>>) {
-        self.limiter = limiter;
-    }
-}

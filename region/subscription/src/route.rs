@@ -17,6 +17,7 @@ use super::key_shared::{KeyRanges, MovedRanges, RangeError};
 use super::replay::Replay;
 use super::retrying::Retrying;
 use super::round_robin::{Readiness, RoundRobin};
+use crate::chunks::Source;
 use api::client::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, SubType};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,13 +28,6 @@ use wire::payload::{PayloadHints, key_hash, sticky_key_slot};
 pub(crate) enum Route {
     RoundRobin(Chunks),
     ByKey(Box<ByKey>),
-}
-
-/// Whether an entry was read from the log just now or waits in the replay queue.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Source {
-    Log(Position),
-    Replay(Position),
 }
 
 /// Key_Shared routing state.

@@ -20,14 +20,15 @@
 
 use super::SubscriptionOptions;
 use super::capacity::{Capacity, ReadBudget};
-use super::deliver::{DispatchCtx, Unacked, cursor, mark_delete, skip_acked};
+use super::deliver::{DispatchCtx, Unacked, skip_acked};
 use super::key_shared::RangeError;
 use super::pace::{CALL_ENTRIES_MAX, Pace, READ_ENTRIES_MAX};
 use super::pending::{ENTRIES_MAX, Pending, PendingEntry};
 use super::replay::{Delayed, Replay};
 use super::round_robin::{Readiness, RoundRobin};
-use super::route::{Route, Source};
-use crate::env::Env;
+use super::route::Route;
+use crate::chunks::Source;
+use crate::env::{Env, cursor, mark_delete};
 use api::client::{ConsumerKey, ConsumerSpec};
 use base::{Mono, Position, earliest};
 use managed::{Entry, Read, ReadError, ReadId};

@@ -17,10 +17,10 @@
 //! **Tests**  `tests_single.rs`, `tests_model.rs`.
 
 use super::consumer::Consumer;
-use super::deliver::{DispatchCtx, mark_delete, skip_acked};
+use super::deliver::{DispatchCtx, skip_acked};
 use super::elect::{Candidates, record_change};
 use super::pace::{CALL_ENTRIES_MAX, Pace, window};
-use crate::env::Env;
+use crate::env::{Env, mark_delete};
 use api::client::{ConsumerKey, SubType};
 use api::event::ClientEvent;
 use base::{Mono, Position, earliest};

@@ -5,7 +5,7 @@ use super::key_shared::SlotRange;
 use super::replay::DELAYED_BYTES;
 use super::route::{ByKey, Split};
 use super::shared::{ActiveRead, Shared};
-use super::{Dispatcher, Subscription};
+use super::{Dispatcher, Subscription, SubscriptionOptions};
 use api::client::{ConsumerKey, Durability, KeyOrder};
 use api::properties::is_own_property;
 use api::stats::{
@@ -13,7 +13,7 @@ use api::stats::{
     SubscriptionBacklog, SubscriptionMetrics, SubscriptionStats, SubscriptionTimes, SubscriptionTraffic, iso_time,
 };
 use base::{Mono, Now};
-use managed::{Cursor, ManagedLedger};
+use managed::{Cursor, CursorId, ManagedLedger};
 use std::collections::BTreeMap;
 
 /// A consumer's stats, with those of its subscription.
@@ -52,9 +52,9 @@ impl Subscription {
 
     /// The subscription's admin stats.
     pub fn stats(&self, ledger: &ManagedLedger, now: Now) -> SubscriptionStats {
-        let shared = self.shared();
+        let shared = self.dispatcher.shared();
         let by_key = shared.and_then(|shared| shared.route.by_key());
-        let keys = self.keys_by_consumer();
+        let keys = self.dispatcher.keys_by_consumer();
         let mut draining = DrainingStats::default();
         keys.values().for_each(|keys| draining.add(&keys.draining));
         draining.draining_hashes_cleared_total = by_key.map_or(0, |by_key| by_key.drained_total());
@@ -65,16 +65,18 @@ impl Subscription {
                 non_contiguous_deleted_messages_ranges_serialized_size: ledger.range_bytes(self.cursor),
                 ..self.backlog_stats(ledger)
             },
-            times: self.times(),
+            times: self.meters.times(),
             draining,
-            filters: self.filters(),
+            filters: self.filter.stats(),
             retrying: by_key.map(retrying_stats).unwrap_or_default(),
             sub_type: self.kind.map(|kind| kind.name().to_owned()),
-            active_consumer_name: self.active_consumer().map(|consumer| consumer.spec.name.clone()),
+            active_consumer_name: self.dispatcher.active(&self.consumers).map(|consumer| consumer.spec.name.clone()),
             consumers: self
                 .consumers
                 .iter()
-                .map(|consumer| self.stats_of(consumer, keys.get(&consumer.spec.key), now.mono))
+                .map(|consumer| {
+                    self.dispatcher.consumer_stats(consumer, keys.get(&consumer.spec.key), self.options, now.mono)
+                })
                 .collect(),
             is_durable: durable,
             durable,
@@ -82,7 +84,7 @@ impl Subscription {
             key_shared_mode: by_key.map(|by_key| split_name(by_key.split()).to_owned()),
             is_replicated: self.is_replicated(),
             replicated: self.is_replicated(),
-            subscription_properties: self.properties(ledger),
+            subscription_properties: properties(self.cursor, ledger),
             ..SubscriptionStats::default()
         }
     }
@@ -91,7 +93,12 @@ impl Subscription {
         let redelivered = |consumer: &Consumer| (consumer.spec.name.clone(), consumer.meters.redelivered.rate(now));
         SubscriptionMetrics {
             backlog: self.backlog_stats(ledger),
-            retrying: self.shared().and_then(|shared| shared.route.by_key()).map(retrying_stats).unwrap_or_default(),
+            retrying: self
+                .dispatcher
+                .shared()
+                .and_then(|shared| shared.route.by_key())
+                .map(retrying_stats)
+                .unwrap_or_default(),
             consumers: self.consumers.iter().map(redelivered).collect(),
             ..SubscriptionMetrics::new(self.name.clone(), self.traffic(now))
         }
@@ -120,37 +127,15 @@ impl Subscription {
         shown.subscription_have_pending_replay_read = replays;
     }
 
-    /// The properties set by clients.
-    fn properties(&self, ledger: &ManagedLedger) -> BTreeMap<String, String> {
-        let mut properties = ledger.cursor(self.cursor).map(Cursor::properties).cloned().unwrap_or_default();
-        properties.retain(|name, _| !is_own_property(name));
-        properties
-    }
-
     /// One consumer's stats; `None` if it is not connected.
     pub fn consumer_stats(&self, key: ConsumerKey, ledger: &ManagedLedger, now: Now) -> Option<ConsumerReport> {
         let consumer = self.consumers.get(key)?;
         Some(ConsumerReport {
-            stats: self.stats_of(consumer, None, now.mono),
+            stats: self.dispatcher.consumer_stats(consumer, None, self.options, now.mono),
             sub_type: consumer.spec.sub_type.name(),
             expired_rate: self.meters.expired.rate(now.mono),
             backlog: self.backlog(ledger),
         })
-    }
-
-    fn shared(&self) -> Option<&Shared> {
-        match &self.dispatcher {
-            Dispatcher::Shared(shared) => Some(shared),
-            Dispatcher::Idle | Dispatcher::Single(_) => None,
-        }
-    }
-
-    /// The active consumer of an Exclusive or Failover subscription.
-    pub(super) fn active_consumer(&self) -> Option<&Consumer> {
-        match &self.dispatcher {
-            Dispatcher::Single(single) => single.active().and_then(|key| self.consumers.get(key)),
-            Dispatcher::Idle | Dispatcher::Shared(_) => None,
-        }
     }
 
     pub fn traffic(&self, now: Mono) -> SubscriptionTraffic {
@@ -165,83 +150,24 @@ impl Subscription {
     fn backlog_stats(&self, ledger: &ManagedLedger) -> SubscriptionBacklog {
         let cursor = ledger.cursor(self.cursor);
         let entries = self.backlog(ledger);
-        let delayed = self.shared().map_or(0, |shared| shared.delayed.len() as u64);
+        let delayed = self.dispatcher.shared().map_or(0, |shared| shared.delayed.len() as u64);
         let is_paused = super::holes::is_paused(ledger, self.cursor);
         SubscriptionBacklog {
             msg_backlog: entries,
             backlog_size: cursor.map_or(0, |cursor| cursor.backlog_bytes(ledger)),
             msg_backlog_no_delayed: entries.saturating_sub(delayed),
             blocked_subscription_on_unacked_msgs: is_paused
-                || self.shared().is_some_and(|shared| shared.is_full(self.options)),
+                || self.dispatcher.shared().is_some_and(|shared| shared.is_full(self.options)),
             blocked_subscription_on_ack_holes: is_paused,
             ack_holes: cursor.map_or(0, |cursor| cursor.holes() as u64),
             rejected_ack_count: self.ack_warnings.as_ref().map_or(0, |warnings| warnings.rejected_total),
             msg_delayed: delayed,
-            msg_in_replay: self.shared().map_or(0, |shared| shared.replay.len() as u64),
-            unacked_messages: self.shared().map_or(0, |shared| shared.pending.unacked_total()),
+            msg_in_replay: self.dispatcher.shared().map_or(0, |shared| shared.replay.len() as u64),
+            unacked_messages: self.dispatcher.shared().map_or(0, |shared| shared.pending.unacked_total()),
             non_contiguous_deleted_messages_ranges: cursor.map_or(0, |cursor| cursor.range_count() as u64),
             delayed_message_index_size_in_bytes: delayed * DELAYED_BYTES,
             ..SubscriptionBacklog::default()
         }
-    }
-
-    fn filters(&self) -> FilterStats {
-        let (accepted, rejected) = (self.filter.accepted, self.filter.rejected);
-        FilterStats {
-            filter_processed_msg_count: accepted + rejected,
-            filter_accepted_msg_count: accepted,
-            filter_rejected_msg_count: rejected,
-            filter_rescheduled_msg_count: 0,
-        }
-    }
-
-    fn times(&self) -> SubscriptionTimes {
-        SubscriptionTimes {
-            last_expire_timestamp: self.meters.last_expired_ms,
-            last_consumed_flow_timestamp: self.meters.traffic.last_flow_ms,
-            last_consumed_timestamp: self.meters.traffic.last_sent_ms,
-            last_acked_timestamp: self.meters.traffic.last_acked_ms,
-            last_mark_delete_advanced_timestamp: self.meters.last_mark_delete_ms,
-        }
-    }
-
-    /// Key_Shared: each consumer's hash ranges and draining hashes.
-    fn keys_by_consumer(&self) -> BTreeMap<ConsumerKey, KeyStats> {
-        let Some(shared) = self.shared() else { return BTreeMap::new() };
-        let Some(by_key) = shared.route.by_key() else { return BTreeMap::new() };
-        let with_ranges = |(owner, ranges)| (owner, KeyStats { ranges, ..KeyStats::default() });
-        let mut found: BTreeMap<ConsumerKey, KeyStats> =
-            by_key.ranges().by_owner().into_iter().map(with_ranges).collect();
-        let mut messages: BTreeMap<ConsumerKey, BTreeMap<u16, u64>> = BTreeMap::new();
-        for (hash, holder, blocked) in by_key.draining() {
-            let by_slot = messages.entry(holder).or_insert_with(|| shared.pending.unacked_by_slot(holder));
-            let unacked_messages = by_slot.get(&hash).copied().unwrap_or(0);
-            let stats = found.entry(holder).or_default();
-            stats.draining.draining_hashes_count += 1;
-            stats.draining.draining_hashes_unacked_messages += unacked_messages;
-            if stats.hashes.len() < HASHES_SHOWN_MAX {
-                stats.hashes.push(DrainingHash { hash, unacked_messages, blocked_attempts: u64::from(blocked) });
-            }
-        }
-        found
-    }
-
-    fn stats_of(&self, consumer: &Consumer, keys: Option<&KeyStats>, now: Mono) -> ConsumerStats {
-        let key = consumer.spec.key;
-        let unacked = self.shared().map_or(0, |shared| shared.pending.unacked(key));
-        let max = u64::from(self.options.unacked_max_per_consumer);
-        let mut stats = ConsumerStats {
-            draining: keys.map(|keys| keys.draining.clone()).unwrap_or_default(),
-            unacked_messages: unacked,
-            blocked_consumer_on_unacked_msgs: self.shared().is_some() && max > 0 && unacked >= max,
-            read_position_when_joining: Some(consumer.read_from.to_string()),
-            draining_hashes: keys.map(|keys| keys.hashes.clone()).unwrap_or_default(),
-            ..base_consumer_stats(consumer, now)
-        };
-        if let Some(keys) = keys {
-            fill_ranges(&mut stats, &keys.ranges);
-        }
-        stats
     }
 }
 
@@ -289,5 +215,59 @@ pub(super) fn split_name(split: Split) -> &'static str {
     match split {
         Split::Auto => "AUTO_SPLIT",
         Split::Sticky => "STICKY",
+    }
+}
+
+/// The properties set by clients.
+fn properties(cursor: CursorId, ledger: &ManagedLedger) -> BTreeMap<String, String> {
+    let mut properties = ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
+    properties.retain(|name, _| !is_own_property(name));
+    properties
+}
+
+impl Dispatcher {
+    /// Key_Shared: each consumer's hash ranges and draining hashes.
+    fn keys_by_consumer(&self) -> BTreeMap<ConsumerKey, KeyStats> {
+        let Some(shared) = self.shared() else { return BTreeMap::new() };
+        let Some(by_key) = shared.route.by_key() else { return BTreeMap::new() };
+        let with_ranges = |(owner, ranges)| (owner, KeyStats { ranges, ..KeyStats::default() });
+        let mut found: BTreeMap<ConsumerKey, KeyStats> =
+            by_key.ranges().by_owner().into_iter().map(with_ranges).collect();
+        let mut messages: BTreeMap<ConsumerKey, BTreeMap<u16, u64>> = BTreeMap::new();
+        for (hash, holder, blocked) in by_key.draining() {
+            let by_slot = messages.entry(holder).or_insert_with(|| shared.pending.unacked_by_slot(holder));
+            let unacked_messages = by_slot.get(&hash).copied().unwrap_or(0);
+            let stats = found.entry(holder).or_default();
+            stats.draining.draining_hashes_count += 1;
+            stats.draining.draining_hashes_unacked_messages += unacked_messages;
+            if stats.hashes.len() < HASHES_SHOWN_MAX {
+                stats.hashes.push(DrainingHash { hash, unacked_messages, blocked_attempts: u64::from(blocked) });
+            }
+        }
+        found
+    }
+
+    fn consumer_stats(
+        &self,
+        consumer: &Consumer,
+        keys: Option<&KeyStats>,
+        options: SubscriptionOptions,
+        now: Mono,
+    ) -> ConsumerStats {
+        let key = consumer.spec.key;
+        let unacked = self.shared().map_or(0, |shared| shared.pending.unacked(key));
+        let max = u64::from(options.unacked_max_per_consumer);
+        let mut stats = ConsumerStats {
+            draining: keys.map(|keys| keys.draining.clone()).unwrap_or_default(),
+            unacked_messages: unacked,
+            blocked_consumer_on_unacked_msgs: self.shared().is_some() && max > 0 && unacked >= max,
+            read_position_when_joining: Some(consumer.read_from.to_string()),
+            draining_hashes: keys.map(|keys| keys.hashes.clone()).unwrap_or_default(),
+            ..base_consumer_stats(consumer, now)
+        };
+        if let Some(keys) = keys {
+            fill_ranges(&mut stats, &keys.ranges);
+        }
+        stats
     }
 }

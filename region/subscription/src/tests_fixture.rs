@@ -1,8 +1,11 @@
 //! Test fixture: a subscription on a managed ledger over in-memory storage, with simulated clients.
 
+mod limit;
+
 pub(super) use super::tests_draft::{Draft, pair};
 use super::{MoveReply, Subscription, SubscriptionOptions};
 use crate::env::{Env, StorageRequests, SubId};
+use crate::tests_fixture::limit::TestLimit;
 use api::admin_command::AdminReply;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, KeySharedSpec, SubType};
 use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
@@ -27,34 +30,6 @@ use wire::stored::{EntryFormat, Origin, StoredHead};
 
 static FILL: [u8; 4 << 20] = [0; 4 << 20];
 pub(super) const SUB: SubId = SubId(1);
-
-/// A dispatch limit that a test sets by hand.
-#[derive(Debug, Default)]
-pub(super) struct TestLimit {
-    pub blocked_until: Option<Mono>,
-    /// Messages until it blocks for 10 ms.
-    pub budget: Option<u32>,
-    pub messages: u64,
-    pub bytes: u64,
-}
-
-impl DispatchLimit for TestLimit {
-    fn blocked_until(&self, now: Mono) -> Option<Mono> {
-        self.blocked_until.filter(|until| *until > now)
-    }
-
-    fn charge(&mut self, now: Mono, messages: u32, bytes: u64) {
-        self.messages += u64::from(messages);
-        self.bytes += bytes;
-        if let Some(budget) = &mut self.budget {
-            *budget = budget.saturating_sub(messages);
-            if *budget == 0 {
-                self.blocked_until = Some(now + Duration::from_millis(10));
-                *budget = 3;
-            }
-        }
-    }
-}
 
 /// One MESSAGE as a client got it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -237,7 +237,7 @@ impl Topic {
 
     fn admin_peek(&mut self, id: AdminId, name: &SubscriptionName, nth: u64, env: &mut TopicEnv<'_>) {
         let Some(sub) = self.subs.named(name) else { return self.no_such_subscription(id, name, env) };
-        match sub.nth_unacked(nth, &self.ledger) {
+        match subscription::backlog::nth_unacked(sub.cursor(), nth, &self.ledger) {
             Some(position) => self.admin_entry(id, position, env),
             None => {
                 let reason =

@@ -346,7 +346,7 @@ impl Topic {
     /// Sends the replies whose acks have become durable (I2).
     fn send_pending_replies(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         if !self.replicated.pending_replies.contains_key(&id)
-            || self.subs.by_id.get(&id).is_none_or(|sub| !sub.is_merged())
+            || self.subs.by_id.get(&id).is_none_or(|sub| !sub.merger.is_merged())
         {
             return;
         }
@@ -357,7 +357,7 @@ impl Topic {
 
     /// Number of replicated subscriptions with acks that `region` lacks.
     pub(crate) fn unsynced_to(&self, region: &RegionName) -> u64 {
-        let has_new_acks = |id| self.subs.by_id.get(id).is_some_and(|sub| sub.has_new_acks());
+        let has_new_acks = |id| self.subs.by_id.get(id).is_some_and(|sub| sub.merger.has_new_acks());
         let all = self.replicated.by_sub.iter();
         all.filter(|(id, shared)| has_new_acks(id) || !shared.is_confirmed_by(region)).count() as u64
     }
@@ -369,7 +369,7 @@ impl Topic {
         }
         let wanted = |region: &&RegionName| !self.links.declined.contains(region);
         let regions: Vec<&RegionName> = self.settings.remote_regions.iter().filter(wanted).collect();
-        let is_synced = |id| self.subs.by_id.get(id).is_none_or(|sub| !sub.has_new_acks());
+        let is_synced = |id| self.subs.by_id.get(id).is_none_or(|sub| !sub.merger.has_new_acks());
         let mut all = self.replicated.by_sub.iter();
         if all.all(|(id, shared)| is_synced(id) && regions.iter().all(|region| shared.is_confirmed_by(region))) {
             self.log.origin_index.trim(self.ledger.first_position());
@@ -414,7 +414,7 @@ impl Topic {
             }
             if can_merge { shared.take_ready(view) } else { AckedSet::default() }
         });
-        let retry = self.subs.by_id.get(&id).and_then(|sub| sub.merge_deadline()).is_some_and(|at| at <= now);
+        let retry = self.subs.by_id.get(&id).and_then(|sub| sub.merger.next_deadline()).is_some_and(|at| at <= now);
         let mut is_behind = !can_merge;
         if let Some(ready) = ready.filter(|ready| !ready.is_empty() || retry) {
             let later = self.with_sub(id, env, |sub, sub_env| sub.merge(ready, sub_env)).unwrap_or_default(); // I1
@@ -426,7 +426,7 @@ impl Topic {
         let has_pending = self.replicated.by_sub.get(&id).is_some_and(ReplicatedCursor::has_pending_acks);
         let last = self.ledger.last_confirmed();
         let is_released =
-            self.subs.by_id.get_mut(&id).is_some_and(|sub| sub.limit_dispatch(has_pending, is_behind, last));
+            self.subs.by_id.get_mut(&id).is_some_and(|sub| sub.merger.limit_dispatch(has_pending, is_behind, last));
         if is_released && !self.log_grew {
             self.with_sub(id, env, |sub, sub_env| sub.wake(sub_env));
         }

@@ -36,7 +36,7 @@ impl BufferPool {
     }
 
     /// Wraps the buffer as `Bytes` that return it to the pool when dropped.
-    pub(crate) fn into_bytes(&self, memory: Vec<u8>) -> Bytes {
+    pub(crate) fn wrap(&self, memory: Vec<u8>) -> Bytes {
         if memory.len() > BUFFER_BYTES_MAX {
             return memory.into(); // I1
         }
@@ -71,7 +71,7 @@ mod tests {
     #[test]
     fn a_buffer_returns_only_when_its_last_slice_is_dropped() {
         let pool = BufferPool::default();
-        let bytes = pool.into_bytes(pool.take(300_000));
+        let bytes = pool.wrap(pool.take(300_000));
         let (address, slice) = (bytes.as_ptr(), bytes.slice(5..9));
         drop(bytes);
         assert!(pool.lock().is_empty());
@@ -84,9 +84,9 @@ mod tests {
     #[test]
     fn the_pool_limits_buffer_count_and_size() {
         let pool = BufferPool::default();
-        drop(pool.into_bytes(pool.take(BUFFER_BYTES_MAX + 1)));
+        drop(pool.wrap(pool.take(BUFFER_BYTES_MAX + 1)));
         assert!(pool.lock().is_empty(), "I1");
-        drop((0..2 * BUFFERS_MAX).map(|_| pool.into_bytes(pool.take(1))).collect::<Vec<_>>());
+        drop((0..2 * BUFFERS_MAX).map(|_| pool.wrap(pool.take(1))).collect::<Vec<_>>());
         assert_eq!(pool.lock().len(), BUFFERS_MAX, "I1");
     }
 }

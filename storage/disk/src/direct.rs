@@ -58,7 +58,7 @@ pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, pool: &Buf
             read => got += read,
         }
     }
-    Ok(pool.into_bytes(memory).slice(start + before..start + got.clamp(before, before + len)))
+    Ok(pool.wrap(memory).slice(start + before..start + got.clamp(before, before + len)))
 }
 
 /// Whether the error means that the file system does not support direct I/O.

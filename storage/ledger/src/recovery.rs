@@ -1,7 +1,7 @@
 //! Ledger recovery: fences a writer that may be dead or merely slow, and closes its ledger.
 //!
-//! **States**  Marking (metadata to InRecovery) → Fencing (fence + LAC of the current ensemble) → Copying (fencing reads from LAC
-//! + 1, written back as they arrive) → Closing (metadata to Closed) → Ended. After a lost compare-and-put the recovery restarts
+//! **States**  Marking (metadata to InRecovery) → Fencing (fence + LAC of the current ensemble) → Copying (fencing reads from
+//! LAC + 1, written back as they arrive) → Closing (metadata to Closed) → Ended. After a lost compare-and-put the recovery restarts
 //! from the current metadata; if the ledger is already closed, it ends immediately.
 //!
 //! **Invariants**

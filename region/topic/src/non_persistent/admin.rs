@@ -68,7 +68,8 @@ impl NonPersistentTopic {
 
     fn admin_delete(&mut self, id: AdminId, force: Force, env: &mut TopicEnv<'_>) {
         if force == Force::No && (!self.producers.is_empty() || !self.subs.is_empty()) {
-            let clients = self.producers.len() + self.subs.values().map(NonPersistentSubscription::len).sum::<usize>();
+            let clients =
+                self.producers.len() + self.subs.values().map(NonPersistentSubscription::consumer_count).sum::<usize>();
             let reason =
                 format!("Topic {} has {clients} connected producers/consumers; close them or use force", self.name);
             return fail(env.out, id, FailureKind::Precondition, reason);

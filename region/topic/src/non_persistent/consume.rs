@@ -52,11 +52,11 @@ impl NonPersistentTopic {
         if sub.is_none() && over(limits.subscriptions_per_topic, self.subs.len()) {
             return Err((ErrorCode::NotAllowed, format!("topic {} has reached its limit of subscriptions", self.name)));
         }
-        let all = || self.subs.values().map(NonPersistentSubscription::len).sum::<usize>();
+        let all = || self.subs.values().map(NonPersistentSubscription::consumer_count).sum::<usize>();
         if limits.consumers_per_topic.is_some_and(|max| all() >= max as usize) {
             return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", self.name)));
         }
-        if over(limits.consumers_per_subscription, sub.map_or(0, NonPersistentSubscription::len)) {
+        if over(limits.consumers_per_subscription, sub.map_or(0, NonPersistentSubscription::consumer_count)) {
             return Err((
                 ErrorCode::ConsumerBusy,
                 format!("subscription {} has reached its limit of consumers", spec.name),
@@ -85,7 +85,7 @@ impl NonPersistentTopic {
         let partition = self.partition();
         let Some(sub) = self.subs.get_mut(name) else { return };
         sub.remove(key, partition, env.out);
-        if sub.len() == 0 {
+        if sub.consumer_count() == 0 {
             self.meters.retain_sent(&sub.traffic(env.now.mono));
             self.subs.remove(name);
         }
@@ -101,7 +101,7 @@ impl NonPersistentTopic {
         force: api::admin_command::Force,
         env: &mut TopicEnv<'_>,
     ) {
-        let others = self.subs.get(name).filter(|sub| sub.has(key)).map(|sub| sub.len() - 1);
+        let others = self.subs.get(name).filter(|sub| sub.has(key)).map(|sub| sub.consumer_count() - 1);
         match others {
             None => return env.out.reject(key.conn, request_id, crate::consume::no_consumer()),
             Some(others) if others > 0 && force == api::admin_command::Force::No => {
