@@ -11,11 +11,13 @@
 use crate::deleting_namespaces::DeletingNamespaces;
 use crate::health::Health;
 use crate::maintenance::loader::BackgroundLoader;
-use crate::maintenance::refresh::PolicyRefresh;
+use crate::ownership::BundleEnv;
 use crate::ownership::Bundles;
+use crate::ownership::check::HeldRequest;
 use crate::policy_sync::PolicySync;
 use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
+use crate::router::{TopicRouter, router};
 use crate::schema::SchemaRegistry;
 use crate::schema_queries::SchemaQueries;
 use crate::sessions::Sessions;
@@ -32,7 +34,6 @@ use context::owners::{ACCOUNTS, BUNDLES, NO_REPLY, OWNERSHIP_CHECKS, PARTITIONS,
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
 use topic::call::TopicCall;
-use topic::non_persistent::NonPersistentTopic;
 use topic::open::CreateTopic;
 use topic::settings::SharedSettings;
 use topic::{Topic, TopicEnv};
@@ -45,7 +46,7 @@ pub struct Broker {
     pub(crate) out: Outbox,
     pub(crate) ingress: Ingress,
     pub(crate) limits: Limits,
-    close_limiter: CloseLimiter,
+    pub(crate) close_limiter: CloseLimiter,
     pub(crate) deleting_namespaces: DeletingNamespaces,
     pub(crate) settings: SharedSettings,
     pub(crate) schemas: Registrar,
@@ -53,7 +54,6 @@ pub struct Broker {
     pub(crate) health: Health,
     pub(crate) policy_sync: PolicySync,
     pub(crate) primaries: PrimaryState,
-    pub(crate) refresh: PolicyRefresh,
     pub(crate) rounds: BackgroundLoader,
     pub(crate) schema_queries: SchemaQueries,
 }
@@ -76,7 +76,6 @@ impl Broker {
             health: Health::new(),
             policy_sync: PolicySync::default(),
             primaries: PrimaryState::default(),
-            refresh: PolicyRefresh::default(),
             rounds: BackgroundLoader::default(),
             schema_queries: SchemaQueries::default(),
             topics: Topics::new(region, rng),
@@ -230,47 +229,30 @@ impl Broker {
         topics.with(slot, &mut env, act)
     }
 
-    /// Runs `act` on the loaded topics whose names match.
+    /// Runs `act` on the loaded persistent topics whose names match.
     pub(crate) fn with_topics(
         &mut self,
         now: Now,
         matches: impl Fn(&TopicName) -> bool,
-        mut act: impl FnMut(&mut Topic, &mut TopicEnv<'_>),
+        act: impl FnMut(&mut Topic, &mut TopicEnv<'_>),
     ) {
-        let matching = self.topics.by_name.iter().filter(|(name, _)| matches(name));
-        for slot in matching.map(|(_, slot)| *slot).collect::<Vec<_>>() {
-            self.with_topic(slot, now, &mut act);
-        }
+        self.router(now).with_persistent_topics(matches, act);
     }
 
-    /// Passes a call to a topic, loading it if necessary. Rejects the call if another node owns the topic.
+    pub(crate) fn router(&mut self, now: Now) -> TopicRouter<'_> {
+        router!(self, now)
+    }
+
     pub(crate) fn call(&mut self, now: Now, name: &TopicName, create: CreateTopic, call: TopicCall) {
-        if let Err((code, text)) = self.check_call(now, name, &call) {
-            return call.reject(code, &text, &mut self.out);
-        }
-        self.refresh_early(now, name);
-        let (topics, mut env) = self.topics_at(now);
-        let slot = topics.slot_of(name).unwrap_or_else(|| topics.open(name, create, &mut env));
-        if name.is_persistent() {
-            topics.idle.record_call(slot, &call);
-            topics.with(slot, &mut env, |topic, env| topic.handle_call(call, env));
-        } else {
-            topics.with_non_persistent(slot, &mut env, |topic, env| topic.handle_call(call, env));
-        }
+        self.router(now).call(name, create, call);
     }
 
-    fn check_call(&self, now: Now, name: &TopicName, call: &TopicCall) -> Result<(), BrokerError> {
-        self.bundles.require_owned(&self.core, name)?;
-        self.core.require_bookies(name)?;
-        if !matches!(call, TopicCall::Admin { .. }) {
-            self.deleting_namespaces.require_open(now.mono, name.namespace())?;
-        }
-        // Other topics may have used up the limit while the client's schema was being stored.
-        let is_new = || !(self.topics.has(name) || self.core.directory.has_topic(name));
-        if matches!(call, TopicCall::Produce(_) | TopicCall::Subscribe(_)) && is_new() {
-            self.check_topic_limits(name, 1)?;
-        }
-        Ok(())
+    pub(crate) fn with_bundles<R>(&mut self, now: Now, act: impl FnOnce(&mut Bundles, &mut BundleEnv<'_>) -> R) -> R {
+        self.router(now).with_bundles(act)
+    }
+
+    pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), BrokerError> {
+        self.topics.creating.check_limits(&self.core.directory, name, more)
     }
 
     /// Settles every touched topic and delivers topic events until none are left (I1).
@@ -322,7 +304,15 @@ impl Broker {
             RECORDS => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
             BUNDLES => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
             OWNERSHIP_CHECKS => {
-                self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env))
+                let checked = self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env));
+                match checked
+                    .filter(|checked| self.sessions.has(&checked.conn))
+                    .map(|it| (it.conn, it.command, it.check))
+                {
+                    Some((conn, HeldRequest::Produce(request), check)) => self.produce(now, conn, *request, check),
+                    Some((conn, HeldRequest::Subscribe(request), check)) => self.subscribe(now, conn, *request, check),
+                    None => (),
+                }
             }
             ACCOUNTS => self.handle_usage_meta(now, id.seq, response),
             NO_REPLY => (),
@@ -359,8 +349,7 @@ impl Broker {
 
     /// Starts a graceful shutdown by closing every topic; finished when [`Broker::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now) {
-        self.with_topics(now, |_| true, |topic, env| topic.begin_close(env));
-        self.with_non_persistent_topics(now, |_| true, NonPersistentTopic::close);
+        self.router(now).with_topics(|_| true, |topic, env| topic.begin_close(env));
         self.with_bundles(now, Bundles::drain);
         self.topics.accountant.stop();
         self.settle(now);

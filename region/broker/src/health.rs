@@ -76,11 +76,11 @@ enum HealthRequest {
 }
 
 pub(crate) struct HealthEnv<'a> {
-    now: Now,
-    core: &'a BrokerContext,
-    out: &'a mut Outbox,
+    pub now: Now,
+    pub core: &'a BrokerContext,
+    pub out: &'a mut Outbox,
     /// Allocates the owner id for the log's requests.
-    topics: &'a mut Topics,
+    pub topics: &'a mut Topics,
 }
 
 impl Broker {
@@ -97,11 +97,8 @@ impl Broker {
         respond(id, &Err(reason.to_owned()), &mut self.out);
     }
 
-    /// Runs `act` on the health check, then executes its log's effects.
     pub(crate) fn with_health(&mut self, now: Now, act: impl FnOnce(&mut Health, &mut HealthEnv<'_>)) {
-        let mut env = HealthEnv { now, core: &self.core, out: &mut self.out, topics: &mut self.topics };
-        act(&mut self.health, &mut env);
-        self.health.settle(&mut env);
+        self.router(now).with_health(act);
     }
 }
 
@@ -251,7 +248,7 @@ impl Health {
         self.log = Some((slot, Box::new(log)));
     }
 
-    fn settle(&mut self, env: &mut HealthEnv<'_>) {
+    pub(crate) fn settle(&mut self, env: &mut HealthEnv<'_>) {
         while !self.fx.is_empty() {
             for effect in self.fx.take() {
                 match effect {

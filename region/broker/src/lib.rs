@@ -51,6 +51,7 @@ mod registrar;
 mod replication_lag;
 mod resource_usage;
 mod retired;
+mod router;
 pub mod schema;
 mod schema_queries;
 mod session;

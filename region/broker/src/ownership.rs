@@ -2,7 +2,7 @@
 //!
 //! The topics of a lost bundle are dropped at once. A released bundle's topics are closed first; then it is handed over or left
 //! for the next lookup to assign. [`Bundles`] decides from the shared view of nodes and owners, and emits [`OwnershipAction`]s
-//! for topics and sessions.
+//! for topics.
 //!
 //! **States**  A bundle: not owned → owned → releasing (its topics close) → not owned, or split (`split`).
 //!
@@ -13,7 +13,7 @@
 //! and owners and the contents of transactions (`cluster`); node liveness (`node`).
 
 use crate::pending_meta::PendingMeta;
-pub(crate) use actions::{BundleEnv, OwnershipAction};
+pub(crate) use actions::{BundleEnv, OwnershipAction, slots_in};
 use api::event::{BrokerError, ErrorCode};
 use api::io::BrokerEffect;
 use base::{Domain, NamespaceName, NodeId, RequestId, TopicName};

@@ -9,6 +9,7 @@ use crate::broker::Broker;
 use api::event::{BrokerError, ErrorCode};
 use base::{NamespaceName, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::Directory;
 
 /// Topics that are being created here, until the directory shows them.
 #[derive(Debug, Default)]
@@ -23,6 +24,34 @@ impl PendingTopics {
         if self.0.get_mut(topic.namespace()).is_some_and(|topics| topics.remove(topic) && topics.is_empty()) {
             self.0.remove(topic.namespace());
         }
+    }
+
+    /// Checks the limits for a new topic that counts as `more` topics.
+    ///
+    /// # Errors
+    /// The limit that it would exceed.
+    pub(crate) fn check_limits(&self, directory: &Directory, name: &TopicName, more: usize) -> Result<(), BrokerError> {
+        let (namespace, tenant) = (name.namespace(), name.tenant());
+        if self.has(name) {
+            return Ok(());
+        }
+        let limit =
+            directory.effective_of_namespace(namespace).and_then(|policies| policies.limits.topics_per_namespace);
+        let count = || directory.topic_count(namespace) + self.of_namespace(namespace); // I1
+        if let Some(max) = limit.filter(|max| count() + more > *max as usize) {
+            let text = format!(
+                "Exceed maximum number of topics in namespace {namespace}: its limit maxTopicsPerNamespace is {max}"
+            );
+            return Err((ErrorCode::NotAllowed, text));
+        }
+        let limit = directory.tenant(tenant).and_then(|tenant| tenant.max_topics);
+        // A partition metadata request creates a partitioned topic but none of its partitions.
+        let count = || directory.topic_count_of_tenant(tenant).max(directory.partitioned_count_of_tenant(tenant));
+        if let Some(max) = limit.filter(|max| count() + self.of_tenant(tenant) + more > *max as usize) {
+            let text = format!("tenant {tenant} has reached its limit maxTopics of {max}: delete topics or raise it");
+            return Err((ErrorCode::NotAllowed, text));
+        }
+        Ok(())
     }
 
     fn has(&self, topic: &TopicName) -> bool {
@@ -42,34 +71,5 @@ impl Broker {
     /// Whether this node is creating a topic of the namespace that the directory does not show yet.
     pub fn is_creating_in(&self, namespace: &NamespaceName) -> bool {
         self.topics.creating.of_namespace(namespace) > 0
-    }
-
-    /// Checks the limits for a new topic that counts as `more` topics.
-    ///
-    /// # Errors
-    /// The limit that it would exceed.
-    pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), BrokerError> {
-        let (directory, pending) = (&self.core.directory, &self.topics.creating);
-        let (namespace, tenant) = (name.namespace(), name.tenant());
-        if pending.has(name) {
-            return Ok(());
-        }
-        let limit =
-            directory.effective_of_namespace(namespace).and_then(|policies| policies.limits.topics_per_namespace);
-        let count = || directory.topic_count(namespace) + pending.of_namespace(namespace); // I1
-        if let Some(max) = limit.filter(|max| count() + more > *max as usize) {
-            let text = format!(
-                "Exceed maximum number of topics in namespace {namespace}: its limit maxTopicsPerNamespace is {max}"
-            );
-            return Err((ErrorCode::NotAllowed, text));
-        }
-        let limit = directory.tenant(tenant).and_then(|tenant| tenant.max_topics);
-        // A partition metadata request creates a partitioned topic but none of its partitions.
-        let count = || directory.topic_count_of_tenant(tenant).max(directory.partitioned_count_of_tenant(tenant));
-        if let Some(max) = limit.filter(|max| count() + pending.of_tenant(tenant) + more > *max as usize) {
-            let text = format!("tenant {tenant} has reached its limit maxTopics of {max}: delete topics or raise it");
-            return Err((ErrorCode::NotAllowed, text));
-        }
-        Ok(())
     }
 }

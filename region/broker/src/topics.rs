@@ -16,6 +16,7 @@ use crate::cache_usage::CacheUsage;
 use crate::geo::LinkRoutes;
 use crate::ledger_ids::LedgerIds;
 use crate::maintenance::idle::IdleTracker;
+use crate::maintenance::refresh::PolicyRefresh;
 use crate::namespace_counters::NamespaceCounters;
 use crate::retired::RetiredSubscriptions;
 use crate::stats_paging::PagePacer;
@@ -31,6 +32,8 @@ use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use topic::accounting::accountant::Accountant;
 use topic::accounting::sweep::Sweep;
+use topic::any::AnyTopic;
+use topic::call::TopicCall;
 use topic::non_persistent::NonPersistentTopic;
 use topic::open::CreateTopic;
 use topic::{Topic, TopicEnv};
@@ -53,6 +56,7 @@ pub(crate) struct Topics {
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
     pub(crate) idle: IdleTracker,
+    pub(crate) refresh: PolicyRefresh,
     pub(crate) namespace_counters: NamespaceCounters,
     pub(crate) pacer: PagePacer,
     pub(crate) creating: PendingTopics,
@@ -79,6 +83,7 @@ impl Topics {
             largest_touched: LargestTopic::default(),
             links: LinkRoutes::default(),
             totals: Totals::default(),
+            refresh: PolicyRefresh::default(),
             idle: IdleTracker::default(),
             namespace_counters: NamespaceCounters::default(),
             pacer: PagePacer::default(),
@@ -112,7 +117,33 @@ impl Topics {
         self.cache.bytes_of(class)
     }
 
-    /// Runs `act` on a topic and marks it for settling.
+    /// The slots of the topics whose names match, in name order.
+    pub(crate) fn slots_matching(&self, matches: impl Fn(&TopicName) -> bool) -> Vec<OwnerId> {
+        self.by_name.iter().filter(|(name, _)| matches(name)).map(|(_, slot)| *slot).collect()
+    }
+
+    /// Returns a topic of either kind and marks it for settling.
+    pub(crate) fn touch(&mut self, slot: OwnerId) -> Option<AnyTopic<'_>> {
+        let topic = match self.by_slot.get_mut(&slot) {
+            Some(topic) => AnyTopic::Persistent(topic),
+            None => AnyTopic::NonPersistent(self.non_persistent.get_mut(&slot)?),
+        };
+        self.touched.insert(slot);
+        Some(topic)
+    }
+
+    /// Passes a call to a topic, loading it if necessary.
+    pub(crate) fn call(&mut self, name: &TopicName, create: CreateTopic, call: TopicCall, env: &mut TopicEnv<'_>) {
+        let slot = self.slot_of(name).unwrap_or_else(|| self.open(name, create, env));
+        if self.by_slot.contains_key(&slot) {
+            self.idle.record_call(slot, &call);
+        }
+        if let Some(mut topic) = self.touch(slot) {
+            topic.handle_call(call, env);
+        }
+    }
+
+    /// Runs `act` on a persistent topic and marks it for settling.
     pub(crate) fn with<'e, R>(
         &mut self,
         slot: OwnerId,
@@ -157,12 +188,9 @@ impl Topics {
                 }
             }
             OwnerId(owner) if owner & TOPIC_RECORD_BIT != 0 => {
-                let slot = OwnerId(owner & !TOPIC_RECORD_BIT);
-                if self.non_persistent.contains_key(&slot) {
-                    self.with_non_persistent(slot, env, |topic, env| topic.handle_record(id, response, env));
-                    return;
+                if let Some(mut topic) = self.touch(OwnerId(owner & !TOPIC_RECORD_BIT)) {
+                    topic.handle_record(id, response, env);
                 }
-                self.with(slot, env, |topic, env| topic.handle_record(id, response, env));
             }
             slot => {
                 self.with(slot, env, |topic, env| topic.handle_log_meta(id, response, env));
@@ -178,8 +206,9 @@ impl Topics {
         self.retired.on_deadline();
         for _ in 0..DUE_AT_ONCE_MAX {
             let Some(slot) = self.timers.pop_due(env.now.mono) else { return };
-            self.with(slot, env, |topic, env| topic.on_deadline(env));
-            self.with_non_persistent(slot, env, |topic, env| topic.on_deadline(env));
+            if let Some(mut topic) = self.touch(slot) {
+                topic.on_deadline(env);
+            }
             if env.out.work.is_spent() {
                 return;
             }

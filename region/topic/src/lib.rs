@@ -16,6 +16,7 @@ pub mod accounting;
 mod ack_check;
 pub mod admin;
 mod admin_reads;
+pub mod any;
 pub mod backfill;
 pub mod backlog;
 mod backlog_age;

@@ -173,7 +173,7 @@ impl Broker {
     /// Performs one due action on a topic: expires a subscription, suspends its links or deletes it.
     fn expire_one(&mut self, now: Now, slot: OwnerId) -> Option<()> {
         let name = self.with_topic(slot, now, |topic, _| topic.name.clone())?;
-        self.refresh_early(now, &name); // I2
+        self.router(now).refresh_early(&name); // I2
         let topic = self.topics.by_slot.get(&slot).filter(|topic| topic.has_inactivity_policy())?;
         let unused = self.topics.idle.by_slot.get_mut(&slot)?;
         if self.core.directory.namespace(name.namespace()).is_none() {

@@ -5,7 +5,7 @@
 //! - I2  a topic that gets a request before its turn is refreshed first.
 
 use crate::broker::Broker;
-use base::{Mono, NamespaceName, Now, OwnerId, TenantName, TopicName};
+use base::{Mono, NamespaceName, Now, TenantName, TopicName};
 use std::collections::VecDeque;
 use std::ops::Bound;
 
@@ -49,13 +49,18 @@ impl PolicyRefresh {
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         self.due
     }
+
+    /// Whether a queued change may still apply to a topic (I2).
+    pub(crate) fn is_pending_for(&self, name: &TopicName) -> bool {
+        self.waiting.iter().any(|scope| scope.covers(name))
+    }
 }
 
 impl Broker {
     /// Queues a policy change. If few topics are loaded, they are refreshed before this returns.
     pub(crate) fn refresh_topics(&mut self, now: Now, scope: Scope) {
         self.rounds.handle_policy_change(now.mono, &scope, &self.core);
-        let waiting = &mut self.refresh.waiting;
+        let waiting = &mut self.topics.refresh.waiting;
         // The first change may already have passed some topics.
         if waiting.iter().skip(1).any(|other| *other == scope || *other == Scope::Region) {
             return;
@@ -70,7 +75,7 @@ impl Broker {
     }
 
     pub(super) fn refresh_step(&mut self, now: Now) {
-        let PolicyRefresh { waiting, after, due } = &mut self.refresh;
+        let PolicyRefresh { waiting, after, due } = &mut self.topics.refresh;
         let Some(scope) = waiting.front() else { return };
         let from = after.take().map_or(Bound::Unbounded, Bound::Excluded);
         let mut slots = Vec::new();
@@ -85,20 +90,8 @@ impl Broker {
             waiting.pop_front();
         }
         *due = (!waiting.is_empty()).then_some(now.mono);
-        slots.into_iter().for_each(|slot| self.refresh_topic(now, slot));
-    }
-
-    /// Refreshes a topic now if a queued change may still apply to it (I2).
-    pub(crate) fn refresh_early(&mut self, now: Now, name: &TopicName) {
-        if self.refresh.waiting.iter().any(|scope| scope.covers(name))
-            && let Some(slot) = self.topics.slot_of(name)
-        {
-            self.refresh_topic(now, slot);
+        for slot in slots {
+            self.router(now).with_topic(slot, |topic, env| topic.handle_policies_changed(env));
         }
-    }
-
-    fn refresh_topic(&mut self, now: Now, slot: OwnerId) {
-        self.with_non_persistent(slot, now, |topic, env| topic.handle_policies_changed(env));
-        self.with_topic(slot, now, |topic, env| topic.handle_policies_changed(env));
     }
 }

@@ -1,22 +1,15 @@
 //! The interface between bundles and the rest of the broker: their environment and their actions.
 //!
-//! Bundles decide without access to topics and sessions. They return [`OwnershipAction`]s, which the broker executes in order
+//! Bundles decide without access to topics and sessions. They return [`OwnershipAction`]s, which the router executes in order
 //! right after the decision.
 
-use crate::broker::Broker;
-use crate::ownership::Bundles;
-use crate::ownership::check::{HeldRequest, OwnershipCheck};
-use api::io::ConnId;
 use base::{Domain, Now, OwnerId, TopicName};
 use context::BrokerContext;
 use context::outbox::Outbox;
 use membership::BundleId;
 use std::collections::BTreeMap;
-use topic::non_persistent::NonPersistentTopic;
-use topic::open::CreateTopic;
-use topic::{Topic, TopicEnv};
 
-/// An action for topics or sessions.
+/// An action for topics.
 #[derive(Debug)]
 pub(crate) enum OwnershipAction {
     /// Close the bundle's topics gracefully.
@@ -27,8 +20,6 @@ pub(crate) enum OwnershipAction {
     Load(TopicName),
     /// Update the topics' set of bookies for new ledgers.
     RefreshBookies,
-    /// Decide a held client request from the current view.
-    Decide { conn: ConnId, command: HeldRequest, check: OwnershipCheck },
 }
 
 /// The environment of bundles while they handle one input.
@@ -41,7 +32,20 @@ pub(crate) struct BundleEnv<'a> {
     actions: Vec<OwnershipAction>,
 }
 
-impl BundleEnv<'_> {
+impl<'a> BundleEnv<'a> {
+    pub(crate) fn new(
+        now: Now,
+        core: &'a mut BrokerContext,
+        out: &'a mut Outbox,
+        loaded: &'a BTreeMap<TopicName, OwnerId>,
+    ) -> Self {
+        Self { now, core, out, loaded, actions: Vec::new() }
+    }
+
+    pub(crate) fn into_actions(self) -> Vec<OwnershipAction> {
+        self.actions
+    }
+
     pub(super) fn push(&mut self, action: OwnershipAction) {
         self.actions.push(action);
     }
@@ -53,7 +57,10 @@ impl BundleEnv<'_> {
 }
 
 /// Scans only the bundle's namespace: a stopping node calls this for every bundle after every input.
-fn slots_in<'a>(bundle: &'a BundleId, loaded: &'a BTreeMap<TopicName, OwnerId>) -> impl Iterator<Item = OwnerId> + 'a {
+pub(crate) fn slots_in<'a>(
+    bundle: &'a BundleId,
+    loaded: &'a BTreeMap<TopicName, OwnerId>,
+) -> impl Iterator<Item = OwnerId> + 'a {
     let of_domain = move |domain| {
         let from = loaded.range(TopicName::min_in(domain, bundle.0.clone())..);
         from.take_while(move |(name, _)| name.domain() == domain && *name.namespace() == bundle.0)
@@ -62,57 +69,11 @@ fn slots_in<'a>(bundle: &'a BundleId, loaded: &'a BTreeMap<TopicName, OwnerId>) 
     all.filter(|(name, _)| bundle.1.contains(tenancy::topic_hash(name))).map(|(_, slot)| *slot)
 }
 
-impl Broker {
-    /// Runs `act` on the bundles, then executes their actions.
-    pub(crate) fn with_bundles<R>(&mut self, now: Now, act: impl FnOnce(&mut Bundles, &mut BundleEnv<'_>) -> R) -> R {
-        let (core, out, loaded) = (&mut self.core, &mut self.out, &self.topics.by_name);
-        let mut env = BundleEnv { now, core, out, loaded, actions: Vec::new() };
-        let done = act(&mut self.bundles, &mut env);
-        for action in env.actions {
-            self.execute_action(now, action);
-        }
-        done
-    }
-
-    /// Applies `end` to the bundle's persistent topics and closes its non-persistent ones.
-    fn end_topics_of(&mut self, now: Now, bundle: &BundleId, mut end: impl FnMut(&mut Topic, &mut TopicEnv<'_>)) {
-        for slot in slots_in(bundle, &self.topics.by_name).collect::<Vec<_>>() {
-            self.with_topic(slot, now, &mut end);
-            self.with_non_persistent(slot, now, NonPersistentTopic::close);
-        }
-    }
-
-    fn execute_action(&mut self, now: Now, action: OwnershipAction) {
-        match action {
-            OwnershipAction::Close(bundle) => self.end_topics_of(now, &bundle, Topic::begin_close),
-            OwnershipAction::Abort(bundle) => {
-                let reason = "another node serves the topic now; look it up again";
-                self.end_topics_of(now, &bundle, |topic, env| topic.abort(reason.to_owned(), env));
-            }
-            OwnershipAction::Load(name) if self.topics.has(&name) => (),
-            OwnershipAction::Load(name) => {
-                let (topics, mut env) = self.topics_at(now);
-                topics.open(&name, CreateTopic::Never, &mut env);
-            }
-            OwnershipAction::RefreshBookies => {
-                self.with_topics(now, |_| true, |topic, env| topic.handle_bookies_changed(env));
-                self.with_health(now, |health, env| health.handle_bookies_changed(env));
-            }
-            OwnershipAction::Decide { conn, .. } if !self.sessions.has(&conn) => (),
-            OwnershipAction::Decide { conn, command: HeldRequest::Produce(request), check } => {
-                self.produce(now, conn, *request, check)
-            }
-            OwnershipAction::Decide { conn, command: HeldRequest::Subscribe(request), check } => {
-                self.subscribe(now, conn, *request, check)
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::fixture::options;
+    use crate::ownership::Bundles;
     use auth::Authenticator;
     use base::{Mono, NamespaceName, NodeId};
     use bytes::Bytes;

@@ -11,7 +11,7 @@
 //!
 //! **Out of scope**  The ownership view (`cluster`).
 
-use crate::ownership::{BundleEnv, Bundles, OwnershipAction};
+use crate::ownership::{BundleEnv, Bundles};
 use crate::pending_meta::PendingMeta;
 use api::client::{ConsumerKey, ProducerKey};
 use api::io::ConnId;
@@ -46,10 +46,10 @@ pub(crate) enum OwnershipCheck {
 /// A held request and the keys still to read, last first.
 #[derive(Debug)]
 pub(crate) struct PendingCheck {
-    conn: ConnId,
-    command: HeldRequest,
+    pub conn: ConnId,
+    pub command: HeldRequest,
     keys: Vec<String>,
-    check: OwnershipCheck,
+    pub check: OwnershipCheck,
 }
 
 pub(super) fn pending_checks() -> PendingMeta<PendingCheck> {
@@ -94,7 +94,7 @@ impl Bundles {
         check == OwnershipCheck::NotDone && !keys_to_check(core, topic).is_empty() && !self.checks.is_full() // I4
     }
 
-    /// Holds a request until the records that would reject it have been read.
+    /// Holds a request until the records that would reject it have been read. Call only if `needs_check` is true.
     pub(crate) fn begin_check(
         &mut self,
         conn: ConnId,
@@ -103,24 +103,27 @@ impl Bundles {
         env: &mut BundleEnv<'_>,
     ) {
         let keys = keys_to_check(env.core, topic);
-        self.check_next(PendingCheck { conn, command, keys, check: OwnershipCheck::Done }, env);
+        let finished = self.check_next(PendingCheck { conn, command, keys, check: OwnershipCheck::Done }, env);
+        assert!(finished.is_none(), "I4: `needs_check` found a record to read and room to hold the request");
     }
 
-    /// Reads the next record, or has the request decided when none is left.
-    fn check_next(&mut self, pending: PendingCheck, env: &mut BundleEnv<'_>) {
-        let finished = match pending.keys.last().cloned() {
+    /// Reads the next record, or returns the request when none is left.
+    fn check_next(&mut self, pending: PendingCheck, env: &mut BundleEnv<'_>) -> Option<PendingCheck> {
+        match pending.keys.last().cloned() {
             Some(key) => self.checks.send(MetaRequest::Get { key }, pending, env.out).err(),
             None => Some(pending),
-        };
-        if let Some(PendingCheck { conn, command, check, .. }) = finished {
-            env.push(OwnershipAction::Decide { conn, command, check }); // I4
         }
     }
 
-    /// Handles the read of one record.
-    pub(crate) fn handle_check_response(&mut self, id: RequestId, response: &MetaResponse, env: &mut BundleEnv<'_>) {
-        let Some(mut pending) = self.checks.take(id) else { return };
-        let Some(key) = pending.keys.pop() else { return };
+    /// Handles the read of one record. After the last one, returns the request for its session to decide (I4).
+    pub(crate) fn handle_check_response(
+        &mut self,
+        id: RequestId,
+        response: &MetaResponse,
+        env: &mut BundleEnv<'_>,
+    ) -> Option<PendingCheck> {
+        let mut pending = self.checks.take(id)?;
+        let key = pending.keys.pop()?;
         match response {
             MetaResponse::Value(found) if key.starts_with(keys::PARTITIONED) => {
                 env.core.directory.apply(&key, found.as_ref().map(|found| &found.value[..]));
@@ -131,7 +134,7 @@ impl Bundles {
             MetaResponse::Value(None) => (),
             _ => pending.check = OwnershipCheck::Failed,
         }
-        self.check_next(pending, env);
+        self.check_next(pending, env)
     }
 
     /// Drops the held requests of closed producers and consumers (I4).

@@ -1,0 +1,194 @@
+//! [`TopicRouter`]: access to topics and bundles for the components above them (sessions, admin commands, background jobs).
+//!
+//! It checks that a topic may be served here, loads it on first use, and executes the actions that bundles return. It cannot
+//! reach sessions: what concerns them is returned, or queued in the outbox as a `TopicEvent`.
+
+use crate::deleting_namespaces::DeletingNamespaces;
+use crate::health::{Health, HealthEnv};
+use crate::ownership::{BundleEnv, Bundles, OwnershipAction, slots_in};
+use crate::topics::Topics;
+use api::event::BrokerError;
+use base::{Now, OwnerId, TopicName};
+use context::BrokerContext;
+use context::close_limiter::CloseLimiter;
+use context::ingress::Ingress;
+use context::limits::Limits;
+use context::outbox::Outbox;
+use membership::BundleId;
+use topic::any::AnyTopic;
+use topic::call::TopicCall;
+use topic::open::CreateTopic;
+use topic::settings::SharedSettings;
+use topic::{Topic, TopicEnv};
+
+/// The components below sessions, borrowed for one input.
+pub(crate) struct TopicRouter<'a> {
+    pub now: Now,
+    pub core: &'a mut BrokerContext,
+    pub out: &'a mut Outbox,
+    pub ingress: &'a mut Ingress,
+    pub limits: &'a mut Limits,
+    pub settings: &'a mut SharedSettings,
+    pub close_limiter: &'a mut CloseLimiter,
+    pub topics: &'a mut Topics,
+    pub bundles: &'a mut Bundles,
+    pub health: &'a mut Health,
+    pub deleting_namespaces: &'a mut DeletingNamespaces,
+}
+
+/// Builds a [`TopicRouter`] from a broker's fields. Unlike a method, it leaves the other fields free to be borrowed.
+macro_rules! router {
+    ($broker:expr, $now:expr) => {
+        $crate::router::TopicRouter {
+            now: $now,
+            core: &mut $broker.core,
+            out: &mut $broker.out,
+            ingress: &mut $broker.ingress,
+            limits: &mut $broker.limits,
+            settings: &mut $broker.settings,
+            close_limiter: &mut $broker.close_limiter,
+            topics: &mut $broker.topics,
+            bundles: &mut $broker.bundles,
+            health: &mut $broker.health,
+            deleting_namespaces: &mut $broker.deleting_namespaces,
+        }
+    };
+}
+pub(crate) use router;
+
+impl TopicRouter<'_> {
+    /// The topics, and the environment in which they handle an input.
+    pub(crate) fn topics_and_env(&mut self) -> (&mut Topics, TopicEnv<'_>) {
+        let Self { now, core, out, ingress, limits, settings, close_limiter, topics, .. } = self;
+        (topics, TopicEnv { now: *now, core, out, ingress, limits, settings, close_limiter })
+    }
+
+    /// Runs `act` on a topic of either kind and marks it for settling.
+    pub(crate) fn with_topic<R>(
+        &mut self,
+        slot: OwnerId,
+        act: impl FnOnce(&mut AnyTopic<'_>, &mut TopicEnv<'_>) -> R,
+    ) -> Option<R> {
+        let (topics, mut env) = self.topics_and_env();
+        topics.touch(slot).map(|mut topic| act(&mut topic, &mut env))
+    }
+
+    /// Like `with_topic`, for operations that need a log; `None` for a non-persistent topic.
+    pub(crate) fn with_persistent<R>(
+        &mut self,
+        slot: OwnerId,
+        act: impl FnOnce(&mut Topic, &mut TopicEnv<'_>) -> R,
+    ) -> Option<R> {
+        let (topics, mut env) = self.topics_and_env();
+        topics.with(slot, &mut env, act)
+    }
+
+    /// Runs `act` on the loaded topics whose names match.
+    pub(crate) fn with_topics(
+        &mut self,
+        matches: impl Fn(&TopicName) -> bool,
+        mut act: impl FnMut(&mut AnyTopic<'_>, &mut TopicEnv<'_>),
+    ) {
+        for slot in self.topics.slots_matching(matches) {
+            self.with_topic(slot, &mut act);
+        }
+    }
+
+    /// Runs `act` on the loaded persistent topics whose names match.
+    pub(crate) fn with_persistent_topics(
+        &mut self,
+        matches: impl Fn(&TopicName) -> bool,
+        mut act: impl FnMut(&mut Topic, &mut TopicEnv<'_>),
+    ) {
+        for slot in self.topics.slots_matching(matches) {
+            self.with_persistent(slot, &mut act);
+        }
+    }
+
+    /// Passes a call to a topic, loading it if necessary. Rejects the call if another node owns the topic.
+    pub(crate) fn call(&mut self, name: &TopicName, create: CreateTopic, call: TopicCall) {
+        if let Err((code, text)) = self.check_call(name, &call) {
+            return call.reject(code, &text, self.out);
+        }
+        self.refresh_early(name);
+        let (topics, mut env) = self.topics_and_env();
+        topics.call(name, create, call, &mut env);
+    }
+
+    fn check_call(&self, name: &TopicName, call: &TopicCall) -> Result<(), BrokerError> {
+        self.bundles.require_owned(self.core, name)?;
+        self.core.require_bookies(name)?;
+        if !matches!(call, TopicCall::Admin { .. }) {
+            self.deleting_namespaces.require_open(self.now.mono, name.namespace())?;
+        }
+        // Other topics may have used up the limit while the client's schema was being stored.
+        let is_new = || !(self.topics.has(name) || self.core.directory.has_topic(name));
+        if matches!(call, TopicCall::Produce(_) | TopicCall::Subscribe(_)) && is_new() {
+            self.check_topic_limits(name, 1)?;
+        }
+        Ok(())
+    }
+
+    /// Checks the limits for a new topic that counts as `more` topics.
+    ///
+    /// # Errors
+    /// The limit that it would exceed.
+    pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), BrokerError> {
+        self.topics.creating.check_limits(&self.core.directory, name, more)
+    }
+
+    /// Applies queued policy changes to a loaded topic ahead of its turn.
+    pub(crate) fn refresh_early(&mut self, name: &TopicName) {
+        if self.topics.refresh.is_pending_for(name)
+            && let Some(slot) = self.topics.slot_of(name)
+        {
+            self.with_topic(slot, |topic, env| topic.handle_policies_changed(env));
+        }
+    }
+
+    /// Loads an existing topic; returns its slot unless it was already loaded.
+    pub(crate) fn load(&mut self, name: &TopicName) -> Option<OwnerId> {
+        let (topics, mut env) = self.topics_and_env();
+        (!topics.has(name)).then(|| topics.open(name, CreateTopic::Never, &mut env))
+    }
+
+    /// Runs `act` on the health check, then executes its log's effects.
+    pub(crate) fn with_health(&mut self, act: impl FnOnce(&mut Health, &mut HealthEnv<'_>)) {
+        let mut env = HealthEnv { now: self.now, core: self.core, out: self.out, topics: self.topics };
+        act(self.health, &mut env);
+        self.health.settle(&mut env);
+    }
+
+    /// Runs `act` on the bundles, then executes their actions in order.
+    pub(crate) fn with_bundles<R>(&mut self, act: impl FnOnce(&mut Bundles, &mut BundleEnv<'_>) -> R) -> R {
+        let mut env = BundleEnv::new(self.now, self.core, self.out, &self.topics.by_name);
+        let done = act(self.bundles, &mut env);
+        for action in env.into_actions() {
+            self.execute(action);
+        }
+        done
+    }
+
+    fn execute(&mut self, action: OwnershipAction) {
+        match action {
+            OwnershipAction::Close(bundle) => self.with_topics_of(&bundle, |topic, env| topic.begin_close(env)),
+            OwnershipAction::Abort(bundle) => {
+                let reason = "another node serves the topic now; look it up again";
+                self.with_topics_of(&bundle, |topic, env| topic.abort(reason, env));
+            }
+            OwnershipAction::Load(name) => {
+                self.load(&name);
+            }
+            OwnershipAction::RefreshBookies => {
+                self.with_persistent_topics(|_| true, |topic, env| topic.handle_bookies_changed(env));
+                self.with_health(Health::handle_bookies_changed);
+            }
+        }
+    }
+
+    fn with_topics_of(&mut self, bundle: &BundleId, mut act: impl FnMut(&mut AnyTopic<'_>, &mut TopicEnv<'_>)) {
+        for slot in slots_in(bundle, &self.topics.by_name).collect::<Vec<_>>() {
+            self.with_topic(slot, &mut act);
+        }
+    }
+}
