@@ -64,7 +64,7 @@ impl Broker {
                 admin::reply(&mut self.out, id, reply);
             }
             AdminCommand::Survey { from, scope } => {
-                let reply = crate::replication_lag::page(from, &scope, now, &self.topics, &self.core, &mut self.rounds);
+                let reply = crate::replication_lag::page(from, &scope, now, &self.topics, &self.core, &mut self.loader);
                 admin::reply(&mut self.out, id, reply);
             }
         }

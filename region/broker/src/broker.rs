@@ -30,7 +30,7 @@ use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
 use context::outbox::{Outbox, Protocol, TopicEvent};
-use context::owners::{ACCOUNTS, BUNDLES, NO_REPLY, OWNERSHIP_CHECKS, PARTITIONS, RECORDS, SCHEMAS};
+use context::owners::Component;
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
 use topic::call::TopicCall;
@@ -54,7 +54,7 @@ pub struct Broker {
     pub(crate) health: Health,
     pub(crate) policy_sync: PolicySync,
     pub(crate) primaries: PrimaryState,
-    pub(crate) rounds: BackgroundLoader,
+    pub(crate) loader: BackgroundLoader,
     pub(crate) schema_queries: SchemaQueries,
 }
 
@@ -76,7 +76,7 @@ impl Broker {
             health: Health::new(),
             policy_sync: PolicySync::default(),
             primaries: PrimaryState::default(),
-            rounds: BackgroundLoader::default(),
+            loader: BackgroundLoader::default(),
             schema_queries: SchemaQueries::default(),
             topics: Topics::new(region, rng),
         }
@@ -295,15 +295,15 @@ impl Broker {
     }
 
     fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
-        match id.owner {
-            PARTITIONS => self.handle_partitions_stored(now, id, &response),
-            SCHEMAS => {
+        match Component::of(id.owner) {
+            Some(Component::Partitions) => self.handle_partitions_stored(now, id, &response),
+            Some(Component::Schemas) => {
                 let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
                 self.resume_after_schema(now, registered);
             }
-            RECORDS => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
-            BUNDLES => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
-            OWNERSHIP_CHECKS => {
+            Some(Component::PolicySync) => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
+            Some(Component::Bundles) => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
+            Some(Component::OwnershipChecks) => {
                 let checked = self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env));
                 match checked
                     .filter(|checked| self.sessions.has(&checked.conn))
@@ -314,9 +314,9 @@ impl Broker {
                     None => (),
                 }
             }
-            ACCOUNTS => self.handle_usage_meta(now, id.seq, response),
-            NO_REPLY => (),
-            owner if self.health.owns(owner) => {
+            Some(Component::Accounting) => self.handle_usage_meta(now, id.seq, response),
+            Some(Component::NoReply) => (),
+            _ if self.health.owns(id.owner) => {
                 self.with_health(now, |health, env| health.handle_meta(id, response, env))
             }
             _ => {

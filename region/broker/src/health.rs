@@ -24,7 +24,7 @@ use bytes::Bytes;
 use context::BrokerContext;
 use context::broker_context::LOG_FULL;
 use context::outbox::Outbox;
-use context::owners::{HEALTH, NO_REPLY};
+use context::owners::{Component, NO_REPLY};
 use managed::{
     Entry, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, ManagedRecord, OpenMode, Read, Retention,
 };
@@ -104,12 +104,18 @@ impl Broker {
 
 impl Health {
     pub(crate) fn new() -> Self {
-        Self { log: None, fx: Effects::new(), pending: PendingMeta::new(HEALTH, REQUESTS_MAX), probe: None, last: None }
+        Self {
+            log: None,
+            fx: Effects::new(),
+            pending: PendingMeta::new(Component::Health.id(), REQUESTS_MAX),
+            probe: None,
+            last: None,
+        }
     }
 
     /// Whether responses for this owner id belong to the health check.
     pub(crate) fn owns(&self, owner: OwnerId) -> bool {
-        owner == HEALTH || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
+        owner == Component::Health.id() || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
     }
 
     fn check(&mut self, id: AdminId, env: &mut HealthEnv<'_>) {

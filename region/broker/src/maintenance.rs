@@ -18,7 +18,7 @@ use base::{Mono, Now, earliest};
 impl Broker {
     pub(crate) fn maintenance_deadline(&self) -> Option<Mono> {
         let changes = earliest(self.topics.refresh.next_deadline(), self.keys_deadline());
-        earliest(changes, earliest(self.rounds.next_deadline(), self.topics.idle.next_deadline()))
+        earliest(changes, earliest(self.loader.next_deadline(), self.topics.idle.next_deadline()))
     }
 
     pub(crate) fn on_maintenance_deadline(&mut self, now: Now) {

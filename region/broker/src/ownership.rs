@@ -18,7 +18,7 @@ use api::event::{BrokerError, ErrorCode};
 use api::io::BrokerEffect;
 use base::{Domain, NamespaceName, NodeId, RequestId, TopicName};
 use context::BrokerContext;
-use context::owners::BUNDLES;
+use context::owners::Component;
 use membership::{BundleId, Owner, Ownership, ViewChange};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,7 +83,7 @@ impl Default for Bundles {
             lookups: lookups::Lookups::default(),
             draining: false,
             stopping: None,
-            pending: PendingMeta::new(BUNDLES, REQUESTS_MAX),
+            pending: PendingMeta::new(Component::Bundles.id(), REQUESTS_MAX),
             checks: check::pending_checks(),
             watch: load::OverloadTracker::default(),
         }

@@ -27,7 +27,7 @@ use base::{NamespaceName, RegionName, RequestId, TopicName};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::outbox::Outbox;
-use context::owners::RECORDS;
+use context::owners::Component;
 use merge::{is_deleted, is_shared, merge};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::borrow::Cow;
@@ -68,7 +68,7 @@ impl Default for PolicySync {
     fn default() -> Self {
         Self {
             waiting: BTreeMap::new(),
-            storing: PendingMeta::new(RECORDS, STORING_MAX),
+            storing: PendingMeta::new(Component::PolicySync.id(), STORING_MAX),
             queued: VecDeque::new(),
             transfers: Default::default(),
         }

@@ -24,7 +24,7 @@ use base::{Mono, Now, RequestId, TopicName};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::outbox::Outbox;
-use context::owners::SCHEMAS;
+use context::owners::Component;
 use meta_api::{Compare, MetaRequest, MetaResponse, VALUE_BYTES_MAX, Write};
 use prost::Message;
 use queue::FairQueue;
@@ -152,7 +152,7 @@ impl Registrar {
         Self {
             registry: SchemaRegistry::default(),
             queue: FairQueue::new(),
-            writes: PendingMeta::new(SCHEMAS, WRITES_MAX),
+            writes: PendingMeta::new(Component::Schemas.id(), WRITES_MAX),
             step: Mono::default(),
             budget: Budget::new(STEP_WORK),
         }

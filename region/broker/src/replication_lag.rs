@@ -46,7 +46,7 @@ pub(crate) fn page(
     now: Now,
     topics: &Topics,
     core: &BrokerContext,
-    rounds: &mut BackgroundLoader,
+    loader: &mut BackgroundLoader,
 ) -> AdminReply {
     let directory = &core.directory;
     let start = |namespace: &NamespaceName| SurveyCursor { namespace: namespace.clone(), after: None };
@@ -77,7 +77,7 @@ pub(crate) fn page(
                 by_default.then_some(Err(Uncounted::Unreplicated))
             };
             if matches!(state, Some(Err(Uncounted::Unloaded | Uncounted::Unowned))) {
-                rounds.begin_by(now.mono);
+                loader.begin_by(now.mono);
             }
             list.extend(state.map(|state| (name, state)));
         }

@@ -26,7 +26,7 @@ use api::io::BrokerEffect;
 use base::timers::Timers;
 use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};
 use context::broker_context::LOG_FULL;
-use context::owners::{FIRST_SLOT, LEDGER_IDS, TOPIC_RECORD_BIT};
+use context::owners::{Component, FIRST_SLOT, TOPIC_RECORD_BIT};
 use context::scheduling::{LargestTopic, SchedulingClass, SchedulingClasses};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -182,7 +182,7 @@ impl Topics {
     /// Routes a metadata response to a topic or to the ledger id allocator.
     pub(crate) fn handle_meta(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
         match id.owner {
-            LEDGER_IDS => {
+            owner if owner == Component::LedgerIds.id() => {
                 for (slot, request, ledger) in self.ledger_ids.handle_response(&response) {
                     self.with(slot, env, |topic, env| topic.handle_ledger_id(request, ledger, env));
                 }
@@ -221,7 +221,7 @@ impl Topics {
             self.settle_one(slot, env);
         }
         if let Some(request) = self.ledger_ids.reservation(env.now.wall_ms) {
-            env.out.effect(BrokerEffect::Meta { id: RequestId::new(LEDGER_IDS, 0), request });
+            env.out.effect(BrokerEffect::Meta { id: RequestId::new(Component::LedgerIds.id(), 0), request });
         }
     }
 

@@ -36,7 +36,7 @@ impl Broker {
             }
             let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
             if self.with_bundles(now, |bundles, env| bundles.handle_record(key, revision, value, env)) {
-                self.rounds.handle_owners_changed(now.mono);
+                self.loader.handle_owners_changed(now.mono);
                 self.topics.sweep.schedule(now.mono);
                 continue;
             }

@@ -9,7 +9,7 @@
 
 mod effect_queue;
 
-use crate::owners::{ACCOUNTS, TOPIC_REQUEST};
+use crate::owners::{Component, TOPIC_REQUEST};
 use crate::scheduling::SchedulingClass;
 use crate::tenant_memory::{ConnMemory, GRAIN_BYTES, TenantMemory};
 use crate::work::WorkMeter;
@@ -302,7 +302,7 @@ impl Outbox {
 
 impl Outbox {
     pub fn send_usage_request(&mut self, seq: u64, request: MetaRequest) {
-        self.effect(BrokerEffect::Meta { id: RequestId::new(ACCOUNTS, seq), request });
+        self.effect(BrokerEffect::Meta { id: RequestId::new(Component::Accounting.id(), seq), request });
     }
 
     pub fn request_mark(&mut self, slot: OwnerId, topic: &TopicName) {

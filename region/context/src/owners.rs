@@ -2,35 +2,71 @@
 
 use base::OwnerId;
 
-/// First topic slot. Lower owner ids are broker components, except 8 to 12: the node's other state machines (`node::route`).
+/// Topic slots count up from here. A topic's random generator is seeded from its slot, so another value changes every simulator run.
 pub const FIRST_SLOT: u64 = 16;
 
-/// The broker's ledger id reservations.
-pub const LEDGER_IDS: OwnerId = OwnerId(1);
+/// [`Component`] ids are the last 256 of the 32 bits that an owner may use; the node tags requests to peers in the bits above.
+const FIRST_COMPONENT: u64 = (1 << 32) - 256;
 
-/// Partitioned topics that sessions create.
-pub const PARTITIONS: OwnerId = OwnerId(2);
+/// Declares [`Component`] together with the list of its variants, so that none can be left out.
+macro_rules! components {
+    ($($(#[$doc:meta])* $name:ident,)*) => {
+        /// A sender of metadata or bookie requests that exists once per node.
+        ///
+        /// Its id is never stored, and peers only echo it, so variants can be added and reordered freely.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Component {
+            $($(#[$doc])* $name,)*
+        }
 
-/// Requests whose response is ignored.
-pub const NO_REPLY: OwnerId = OwnerId(3);
+        const COMPONENTS: &[Component] = &[$(Component::$name),*];
+    };
+}
 
-/// Schemas that sessions register.
-pub const SCHEMAS: OwnerId = OwnerId(4);
+components! {
+    /// Requests whose response is ignored.
+    NoReply,
+    /// The broker's ledger id reservations.
+    LedgerIds,
+    /// Partitioned topics that sessions create.
+    Partitions,
+    /// Schemas that sessions register.
+    Schemas,
+    /// Records that came from other regions.
+    PolicySync,
+    /// Bundle ownership changes.
+    Bundles,
+    /// Ownership checks for client commands that may have reached the wrong node.
+    OwnershipChecks,
+    /// Usage records and per-topic accounting positions.
+    Accounting,
+    /// The health check.
+    Health,
+    /// The admin API.
+    Admin,
+    /// The membership controller.
+    Controller,
+    /// The auditor of under-replicated ledgers.
+    Auditor,
+    /// The bookie's checks for orphaned ledgers; sequence numbers are ledger ids.
+    Bookie,
+    /// The load balancer.
+    Balancer,
+}
 
-/// Records that came from other regions.
-pub const RECORDS: OwnerId = OwnerId(5);
+impl Component {
+    pub const fn id(self) -> OwnerId {
+        OwnerId(FIRST_COMPONENT + self as u64)
+    }
 
-/// Bundle ownership changes.
-pub const BUNDLES: OwnerId = OwnerId(6);
+    /// The component with this id; `None` for a topic or another log.
+    pub fn of(owner: OwnerId) -> Option<Self> {
+        COMPONENTS.get(usize::try_from(owner.0.checked_sub(FIRST_COMPONENT)?).ok()?).copied()
+    }
+}
 
-/// Ownership checks for client commands that may have reached the wrong node.
-pub const OWNERSHIP_CHECKS: OwnerId = OwnerId(7);
-
-/// Usage records and per-topic accounting positions.
-pub const ACCOUNTS: OwnerId = OwnerId(14);
-
-/// The health check.
-pub const HEALTH: OwnerId = OwnerId(15);
+/// The owner of requests whose response is ignored.
+pub const NO_REPLY: OwnerId = Component::NoReply.id();
 
 /// Requests of the topic itself, as opposed to those of its log, carry this bit in the owner.
 pub const TOPIC_RECORD_BIT: u64 = 1 << 63;
@@ -40,3 +76,20 @@ pub const TOPIC_REQUEST: u64 = 1 << 62;
 
 /// Request id bit that marks the sweep's request. Ids with neither bit belong to the accountant.
 pub const SWEEP_REQUEST: u64 = 1 << 61;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_id_names_one_component_and_a_slot_names_none() {
+        for component in COMPONENTS {
+            assert_eq!(Component::of(component.id()), Some(*component));
+            assert!(u32::try_from(component.id().0).is_ok(), "{component:?} leaves the upper bits free");
+        }
+        for slot in [0, FIRST_SLOT + 1, FIRST_COMPONENT - 1] {
+            assert_eq!(Component::of(OwnerId(slot)), None);
+            assert_eq!(Component::of(OwnerId(slot | TOPIC_RECORD_BIT)), None);
+        }
+    }
+}

@@ -11,4 +11,4 @@ mod gateway;
 mod peer_requests;
 mod route;
 
-pub use route::{ADMIN_OWNER, CONTROLLER_OWNER, Input, Node, Output};
+pub use route::{ADMIN_OWNER, Input, Node, Output};

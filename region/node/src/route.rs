@@ -20,6 +20,7 @@ use base::{Effects, Mono, NodeId, Now, OwnerId, RegionName, RequestId, earliest}
 use bookie::disk::{DiskEvent, DiskOp};
 use bookie::{Bookie, BookieEffect, LedgerListing};
 use broker::Broker;
+use context::owners::Component;
 use link::RelayRouter;
 use membership::{
     Auditor, AuditorEffect, AuditorOptions, BalanceOptions, Balancer, Controller, ControllerEffect, ControllerInput,
@@ -31,17 +32,8 @@ use wire::bookie::{BookieRequest, BookieResponse};
 use wire::cluster::ClusterFrame;
 use wire::region::RegionFrame;
 
-/// The owner of the admin API's metadata requests; below every topic's slot.
-pub const ADMIN_OWNER: OwnerId = OwnerId(8);
-/// The owner of the controller's metadata requests.
-pub const CONTROLLER_OWNER: OwnerId = OwnerId(9);
-
-/// The owner of the auditor's requests to the metadata and to bookies.
-pub(crate) const AUDITOR_OWNER: OwnerId = OwnerId(10);
-/// The owner of the bookie's metadata requests; their sequence numbers are ledger ids.
-pub(crate) const BOOKIE_OWNER: OwnerId = OwnerId(11);
-/// The owner of the balancer's metadata requests.
-pub(crate) const BALANCER_OWNER: OwnerId = OwnerId(12);
+/// The owner of the admin API's requests.
+pub const ADMIN_OWNER: OwnerId = Component::Admin.id();
 
 /// All inputs of a node.
 #[derive(Debug)]
@@ -223,9 +215,9 @@ impl Node {
             broker,
             bookie,
             admin,
-            controller: Controller::new(id, CONTROLLER_OWNER),
-            auditor: Auditor::new(AUDITOR_OWNER, AuditorOptions::standard()),
-            balancer: Balancer::new(BALANCER_OWNER, BalanceOptions::standard()),
+            controller: Controller::new(id, Component::Controller.id()),
+            auditor: Auditor::new(Component::Auditor.id(), AuditorOptions::standard()),
+            balancer: Balancer::new(Component::Balancer.id(), BalanceOptions::standard()),
             gateway: Gateway::new(id),
             transit: RelayRouter::new(region),
             sole_view: None,
@@ -270,14 +262,16 @@ impl Node {
             Input::Client(input) => self.send_to_broker(now, BrokerInput::Client(input)),
             Input::Disk(DiskEvent::Appended { done }) => self.handle_appended(now, &done, out),
             Input::Disk(event) => self.with_bookie(|bookie, fx| bookie.handle_disk(now, event, fx)),
-            Input::Meta { id, response } => match id.owner {
-                ADMIN_OWNER => {
+            Input::Meta { id, response } => match Component::of(id.owner) {
+                Some(Component::Admin) => {
                     self.with_admin(|admin, broker, fx| admin.handle_meta(now, id, response, broker, fx));
                 }
-                CONTROLLER_OWNER => self.control(now, ControllerInput::Meta { id, response }),
-                AUDITOR_OWNER => self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx)),
-                BOOKIE_OWNER => self.handle_ledger_check(id, &response),
-                BALANCER_OWNER => self.handle_balancer_meta(id, &response),
+                Some(Component::Controller) => self.control(now, ControllerInput::Meta { id, response }),
+                Some(Component::Auditor) => {
+                    self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
+                }
+                Some(Component::Bookie) => self.handle_ledger_check(id, &response),
+                Some(Component::Balancer) => self.handle_balancer_meta(id, &response),
                 _ => {
                     self.limiters.writes.complete(id);
                     self.send_to_broker(now, BrokerInput::Meta { id, response });

@@ -100,12 +100,12 @@ impl BackgroundLoader {
 
 impl Broker {
     pub(super) fn on_loader_deadline(&mut self, now: Now) {
-        if self.rounds.next_deadline().is_none_or(|due| due > now.mono) {
+        if self.loader.next_deadline().is_none_or(|due| due > now.mono) {
             return;
         }
         self.start_primary_tracking(now);
-        let mut round = self.rounds.round.take().unwrap_or_else(|| {
-            self.rounds.next = None;
+        let mut round = self.loader.round.take().unwrap_or_else(|| {
+            self.loader.next = None;
             LoadRound::default()
         });
         let is_opening = |slot: &OwnerId| {
@@ -119,7 +119,7 @@ impl Broker {
             let Some(namespace) = self.core.directory.namespace_after(round.done.as_ref()).cloned() else { return };
             let after = round.seen.take().filter(|topic| *topic.namespace() == namespace);
             if after.is_some() || may_have_work(&namespace, &self.core) {
-                self.rounds.begin_by(now.mono + ROUND_INTERVAL); // I2
+                self.loader.begin_by(now.mono + ROUND_INTERVAL); // I2
                 let after = after.as_ref().map(TopicName::local);
                 round.seen = self.core.directory.topics_of(&namespace, Domain::Persistent, after, 1).pop();
             }
@@ -130,7 +130,7 @@ impl Broker {
                 None => round.done = Some(namespace),
             }
         }
-        self.rounds.round = Some(LoadRound { due: now.mono + STEP_INTERVAL, ..round });
+        self.loader.round = Some(LoadRound { due: now.mono + STEP_INTERVAL, ..round });
     }
 
     /// Returns the topic's slot if this call loads it.
@@ -139,7 +139,7 @@ impl Broker {
             return None;
         }
         if self.core.owner_of(name) == Owner::Unowned {
-            self.rounds.begin_by(now.mono + START_DELAY);
+            self.loader.begin_by(now.mono + START_DELAY);
             let bundle = self.core.bundle_of(name).filter(|_| self.core.leader == Some(self.core.options.node))?;
             self.with_bundles(now, |bundles, env| bundles.assign(&bundle, env));
             return None;

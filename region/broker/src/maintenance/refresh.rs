@@ -59,7 +59,7 @@ impl PolicyRefresh {
 impl Broker {
     /// Queues a policy change. If few topics are loaded, they are refreshed before this returns.
     pub(crate) fn refresh_topics(&mut self, now: Now, scope: Scope) {
-        self.rounds.handle_policy_change(now.mono, &scope, &self.core);
+        self.loader.handle_policy_change(now.mono, &scope, &self.core);
         let waiting = &mut self.topics.refresh.waiting;
         // The first change may already have passed some topics.
         if waiting.iter().skip(1).any(|other| *other == scope || *other == Scope::Region) {

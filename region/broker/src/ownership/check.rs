@@ -18,7 +18,7 @@ use api::io::ConnId;
 use api::request::{CreateProducer, SubscribeRequest};
 use base::{RequestId, TopicName};
 use context::BrokerContext;
-use context::owners::OWNERSHIP_CHECKS;
+use context::owners::Component;
 use membership::{Owner, Ownership};
 use meta_api::{MetaRequest, MetaResponse};
 use tenancy::keys;
@@ -53,7 +53,7 @@ pub(crate) struct PendingCheck {
 }
 
 pub(super) fn pending_checks() -> PendingMeta<PendingCheck> {
-    PendingMeta::new(OWNERSHIP_CHECKS, HELD_MAX) // I4
+    PendingMeta::new(Component::OwnershipChecks.id(), HELD_MAX) // I4
 }
 
 impl PendingCheck {

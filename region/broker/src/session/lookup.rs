@@ -6,7 +6,7 @@ use crate::pending_meta::PendingMeta;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use base::{Now, RequestId, TopicName};
-use context::owners::PARTITIONS;
+use context::owners::Component;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use tenancy::{Operation, PartitionedRecord, keys};
@@ -32,7 +32,7 @@ pub(super) enum Requester {
 }
 
 pub(crate) fn pending_creations() -> PendingMeta<Creation> {
-    PendingMeta::new(PARTITIONS, CREATIONS_MAX)
+    PendingMeta::new(Component::Partitions.id(), CREATIONS_MAX)
 }
 
 /// How many partitions a topic has.

@@ -4,11 +4,12 @@
 //! - I1  a response from another node's bookie is delivered only if this incarnation sent the request: request ids repeat across
 //!   incarnations, and a slow bookie may respond to the previous one.
 
-use super::{AUDITOR_OWNER, BOOKIE_OWNER, Node, Output};
+use super::{Node, Output};
 use api::io::BrokerInput;
 use base::{Effects, LedgerId, NodeId, Now, OwnerId, RequestId};
 use bookie::disk::{AppendId, DiskEvent, Placement};
 use bookie::{BookieEffect, LedgerExistence};
+use context::owners::Component;
 use membership::{AliveRecord, Auditor, AuditorEffect, NodeRecord, View};
 use meta_api::{MetaRequest, MetaResponse};
 use tenancy::keys;
@@ -69,7 +70,8 @@ impl Node {
     }
 
     fn route_bookie_responses(&mut self, now: Now, mut responses: Vec<(NodeId, BookieResponse)>) {
-        for (from, response) in responses.extract_if(.., |(_, response)| response.id().owner == AUDITOR_OWNER) {
+        for (from, response) in responses.extract_if(.., |(_, response)| response.id().owner == Component::Auditor.id())
+        {
             self.route_bookie_response(now, from, response);
         }
         if !responses.is_empty() {
@@ -88,7 +90,7 @@ impl Node {
 
     /// Routes a response to the auditor or the broker.
     pub(super) fn route_bookie_response(&mut self, now: Now, from: NodeId, response: BookieResponse) {
-        if response.id().owner == AUDITOR_OWNER {
+        if response.id().owner == Component::Auditor.id() {
             self.audit(|auditor, view, fx| auditor.handle_bookie(now, from, response, view, fx));
         } else {
             self.complete_read(&response);
@@ -130,7 +132,7 @@ impl Node {
             BookieEffect::Respond { to, response } => out.push(Output::PeerResponse { to, response }),
             BookieEffect::CheckLedger { ledger } => {
                 let request = MetaRequest::Get { key: ledger.key() };
-                out.push(Output::Meta { id: RequestId::new(BOOKIE_OWNER, ledger.0), request });
+                out.push(Output::Meta { id: RequestId::new(Component::Bookie.id(), ledger.0), request });
             }
         }
     }
