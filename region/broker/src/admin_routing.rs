@@ -6,10 +6,11 @@
 
 use crate::broker::Broker;
 use crate::registrar::{SchemaSubmission, SchemaWait};
+use crate::router::TopicRouter;
 use crate::topics::DUE_AT_ONCE_MAX;
 use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
-use base::{NamespaceName, Now, OwnerId, TopicName};
+use base::{Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
 use topic::admin;
 use topic::call::TopicCall;
@@ -18,9 +19,9 @@ use topic::open::CreateTopic;
 impl Broker {
     pub(crate) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
         match command {
-            AdminCommand::Topic { topic, op } => self.admin_topic(now, id, &topic, op),
+            AdminCommand::Topic { topic, op } => route_to_topic(id, &topic, op, &mut self.router(now)),
             AdminCommand::UnloadNamespace { namespace } => {
-                self.close_namespace(now, &namespace);
+                self.router(now).unload_namespace(&namespace);
                 admin::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::BeginNamespaceDeletion { namespace } => {
@@ -28,20 +29,23 @@ impl Broker {
                 admin::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FindOwner { topic } => {
-                self.with_bundles(now, |bundles, env| bundles.find_owner(id, &topic, env));
+                self.router(now).with_bundles(|bundles, env| bundles.find_owner(id, &topic, env));
             }
             AdminCommand::UnloadBundle { namespace, bundle } => {
-                self.with_bundles(now, |bundles, env| bundles.unload((namespace, bundle), env));
+                self.router(now).with_bundles(|bundles, env| bundles.unload((namespace, bundle), env));
                 admin::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::SplitBundle { namespace, bundle, strategy, unload } => {
                 let bundle = (namespace, bundle);
-                self.with_bundles(now, |bundles, env| bundles.split(Some(id), &bundle, strategy, unload, env));
+                self.router(now).with_bundles(|bundles, env| bundles.split(Some(id), &bundle, strategy, unload, env));
             }
-            AdminCommand::CheckHealth => self.check_health(now, id),
-            AdminCommand::CheckBacklogs { after } => self.check_backlogs(now, id, after),
+            AdminCommand::CheckHealth => {
+                let is_stopping = self.bundles.is_stopping();
+                self.router(now).with_health(|health, env| health.check(id, is_stopping, env));
+            }
+            AdminCommand::CheckBacklogs { after } => check_backlogs(id, after, &mut self.router(now)),
             AdminCommand::Stop { bundles_per_s } => {
-                self.with_bundles(now, |bundles, env| bundles.stop(bundles_per_s, env));
+                self.router(now).with_bundles(|bundles, env| bundles.stop(bundles_per_s, env));
                 admin::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FetchKeys { issuer } => self.fetch_keys_for_admin(id, issuer),
@@ -50,13 +54,11 @@ impl Broker {
                 self.register_schema(now, SchemaSubmission { topic, schema: *schema, permission: Ok(()), then });
             }
             AdminCommand::LoadedTopics { after } => {
-                let (topics, env) = self.topics_at(now);
-                let reply = topics.stats_page(after, &env);
+                let reply = self.router(now).with_table(|topics, env| topics.stats_page(after, env));
                 admin::reply(&mut self.out, id, reply);
             }
             AdminCommand::TopicMetrics { after } => {
-                let (topics, env) = self.topics_at(now);
-                let reply = topics.metrics_page(after, &env);
+                let reply = self.router(now).with_table(|topics, env| topics.metrics_page(after, env));
                 admin::reply(&mut self.out, id, reply);
             }
             AdminCommand::Lags { after } => {
@@ -64,66 +66,67 @@ impl Broker {
                 admin::reply(&mut self.out, id, reply);
             }
             AdminCommand::Survey { from, scope } => {
-                let reply = crate::replication_lag::page(from, &scope, now, &self.topics, &self.core, &mut self.loader);
+                let reply = crate::replication_lag::page(
+                    from,
+                    &scope,
+                    now,
+                    &self.topics,
+                    &self.core,
+                    &mut self.maintenance.loader,
+                );
                 admin::reply(&mut self.out, id, reply);
             }
         }
     }
+}
 
-    fn admin_topic(&mut self, now: Now, id: AdminId, topic: &TopicName, op: TopicOp) {
-        if let (TopicOp::Create { .. }, Some(_), Err(_)) =
-            (&op, topic.partition(), self.bundles.require_owned(&self.core, topic))
-        {
-            // A partition exists as soon as its topic's record does; its owner creates the rest on first use.
-            return admin::reply(&mut self.out, id, AdminReply::Done);
-        }
-        let exists = self.core.directory.has_topic(topic) || self.topics.has(topic);
-        let create = match (&op, exists) {
-            (TopicOp::Create { .. }, true) => {
-                let reason = format!("This topic already exists: {topic}");
-                return admin::fail(&mut self.out, id, FailureKind::AlreadyExists, reason);
-            }
-            (TopicOp::Create { properties }, false) => CreateTopic::IfAbsent { properties: properties.clone() },
-            (_, true) => CreateTopic::Never,
-            (_, false) if self.core.is_existing_partition(topic) && self.core.deletion_reason(topic).is_none() => {
-                CreateTopic::IfAbsent { properties: BTreeMap::new() }
-            }
-            (TopicOp::Unload, false) => {
-                return admin::reply(&mut self.out, id, AdminReply::Done);
-            }
-            (_, false) => {
-                let reason = format!("Topic {topic} not found");
-                return admin::fail(&mut self.out, id, FailureKind::NotFound, reason);
-            }
-        };
-        if let Err((_, text)) = self.bundles.require_owned(&self.core, topic) {
-            let kind = FailureKind::Moved { revision: self.core.known_revision() };
-            return admin::fail(&mut self.out, id, kind, text);
-        }
-        let op = match op {
-            // Replies once the topic is open.
-            TopicOp::Create { .. } if topic.is_persistent() => TopicOp::LastMessageId,
-            TopicOp::Create { .. } => TopicOp::Subscriptions,
-            op => op,
-        };
-        self.call(now, topic, create, TopicCall::Admin { id, op });
+/// Passes an operation to its topic, loading the topic if it exists and this node owns it.
+fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut TopicRouter<'_>) {
+    if let (TopicOp::Create { .. }, Some(_), Err(_)) =
+        (&op, topic.partition(), router.bundles.require_owned(router.core, topic))
+    {
+        // A partition exists as soon as its topic's record does; its owner creates the rest on first use.
+        return admin::reply(router.out, id, AdminReply::Done);
     }
+    let exists = router.core.directory.has_topic(topic) || router.topics.has(topic);
+    let create = match (&op, exists) {
+        (TopicOp::Create { .. }, true) => {
+            let reason = format!("This topic already exists: {topic}");
+            return admin::fail(router.out, id, FailureKind::AlreadyExists, reason);
+        }
+        (TopicOp::Create { properties }, false) => CreateTopic::IfAbsent { properties: properties.clone() },
+        (_, true) => CreateTopic::Never,
+        (_, false) if router.core.is_existing_partition(topic) && router.core.deletion_reason(topic).is_none() => {
+            CreateTopic::IfAbsent { properties: BTreeMap::new() }
+        }
+        (TopicOp::Unload, false) => {
+            return admin::reply(router.out, id, AdminReply::Done);
+        }
+        (_, false) => {
+            let reason = format!("Topic {topic} not found");
+            return admin::fail(router.out, id, FailureKind::NotFound, reason);
+        }
+    };
+    if let Err((_, text)) = router.bundles.require_owned(router.core, topic) {
+        let kind = FailureKind::Moved { revision: router.core.known_revision() };
+        return admin::fail(router.out, id, kind, text);
+    }
+    let op = match op {
+        // Replies once the topic is open.
+        TopicOp::Create { .. } if topic.is_persistent() => TopicOp::LastMessageId,
+        TopicOp::Create { .. } => TopicOp::Subscriptions,
+        op => op,
+    };
+    router.call(topic, create, TopicCall::Admin { id, op });
+}
 
-    fn check_backlogs(&mut self, now: Now, id: AdminId, after: Option<OwnerId>) {
-        let from = OwnerId(after.map_or(0, |slot| slot.0 + 1));
-        let slots: Vec<OwnerId> =
-            self.topics.by_slot.range(from..).map(|(slot, _)| *slot).take(DUE_AT_ONCE_MAX).collect();
-        for slot in &slots {
-            self.with_topic(*slot, now, |topic, env| topic.check_backlog_now(env));
-        }
-        let last = slots.last().copied().filter(|_| slots.len() == DUE_AT_ONCE_MAX);
-        admin::reply(&mut self.out, id, AdminReply::Checked { last });
+fn check_backlogs(id: AdminId, after: Option<OwnerId>, router: &mut TopicRouter<'_>) {
+    let from = OwnerId(after.map_or(0, |slot| slot.0 + 1));
+    let slots: Vec<OwnerId> =
+        router.topics.by_slot.range(from..).map(|(slot, _)| *slot).take(DUE_AT_ONCE_MAX).collect();
+    for slot in &slots {
+        router.with_persistent(*slot, |topic, env| topic.check_backlog_now(env));
     }
-
-    /// Closes the topics of a namespace that is deleted or unloaded.
-    pub(crate) fn close_namespace(&mut self, now: Now, namespace: &NamespaceName) {
-        self.topics.namespace_counters.forget_if_deleted(namespace, &self.core);
-        self.with_topics(now, |name| name.namespace() == namespace, |topic, env| topic.begin_close(env));
-        self.with_non_persistent_topics(now, |name| name.namespace() == namespace, |topic, env| topic.unload(env));
-    }
+    let last = slots.last().copied().filter(|_| slots.len() == DUE_AT_ONCE_MAX);
+    admin::reply(router.out, id, AdminReply::Checked { last });
 }

@@ -46,7 +46,7 @@ impl Broker {
     pub(crate) fn handle_bookie_response(&mut self, now: Now, from: NodeId, response: BookieResponse) {
         let slot = response.id().owner;
         if self.health.owns(slot) {
-            return self.with_health(now, |health, env| health.handle_bookie(from, response, env));
+            return self.router(now).with_health(|health, env| health.handle_bookie(from, response, env));
         }
         self.with_topic(slot, now, |topic, env| topic.handle_bookie(from, response, env));
     }

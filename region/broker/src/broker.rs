@@ -8,9 +8,15 @@
 //!
 //! **Out of scope**  Command semantics (`session`), topic behaviour (`topic`), executing effects (`node`).
 
+mod regions;
+mod reports;
+
 use crate::deleting_namespaces::DeletingNamespaces;
 use crate::health::Health;
-use crate::maintenance::loader::BackgroundLoader;
+use crate::maintenance::Maintenance;
+use crate::usage::sweep::Sweeper;
+use base::NamespaceName;
+
 use crate::ownership::BundleEnv;
 use crate::ownership::Bundles;
 use crate::ownership::check::HeldRequest;
@@ -22,7 +28,7 @@ use crate::schema::SchemaRegistry;
 use crate::schema_queries::SchemaQueries;
 use crate::sessions::Sessions;
 use crate::topics::Topics;
-use api::admin_command::BrokerStats;
+use api::admin_command::{BrokerStats, PrimaryStats};
 use api::event::BrokerError;
 use api::io::{BrokerEffect, BrokerInput, ClientInput};
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
@@ -30,7 +36,7 @@ use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
 use context::outbox::{Outbox, Protocol, TopicEvent};
-use context::owners::Component;
+use context::owners::{Component, SWEEP_REQUEST};
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
 use topic::call::TopicCall;
@@ -54,7 +60,8 @@ pub struct Broker {
     pub(crate) health: Health,
     pub(crate) policy_sync: PolicySync,
     pub(crate) primaries: PrimaryState,
-    pub(crate) loader: BackgroundLoader,
+    pub(crate) maintenance: Maintenance,
+    sweeper: Sweeper,
     pub(crate) schema_queries: SchemaQueries,
 }
 
@@ -76,7 +83,8 @@ impl Broker {
             health: Health::new(),
             policy_sync: PolicySync::default(),
             primaries: PrimaryState::default(),
-            loader: BackgroundLoader::default(),
+            maintenance: Maintenance::default(),
+            sweeper: Sweeper::default(),
             schema_queries: SchemaQueries::default(),
             topics: Topics::new(region, rng),
         }
@@ -107,7 +115,7 @@ impl Broker {
         self.out.wall_ms = now.wall_ms;
         self.out.work.begin_step();
         if !matches!(input, BrokerInput::MetaEvents(_)) {
-            self.start_primary_tracking(now);
+            self.primaries.start(&mut router!(self, now));
         }
         match input {
             BrokerInput::Client(ClientInput::Opened { conn, info }) => {
@@ -172,7 +180,9 @@ impl Broker {
         let clients = earliest(clients, self.policy_sync.transfers.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
-        let rest = earliest(rest, earliest(self.maintenance_deadline(), self.usage_deadline()));
+        let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
+        let rest = earliest(rest, self.topics.accountant.next_deadline());
+        let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
         earliest(earliest(clients, self.primaries.next_deadline()), rest)
     }
 
@@ -186,8 +196,7 @@ impl Broker {
         if self.sessions.are_due(now) {
             self.check_sessions(now);
             self.warn_of_quotas(now);
-            let (topics, mut env) = self.topics_at(now);
-            topics.fail_overdue(&mut env);
+            self.router(now).with_table(Topics::fail_overdue);
         }
         self.on_schemas_deadline(now);
         self.run_rechecks(now);
@@ -200,22 +209,37 @@ impl Broker {
         self.send_due_layouts(now);
         self.out.work.begin_step();
         self.continue_listings(now);
-        self.with_bundles(now, Bundles::on_deadline);
-        self.with_health(now, Health::on_deadline);
-        self.on_primary_deadline(now);
-        self.on_maintenance_deadline(now);
-        self.on_sweep_deadline(now);
+        self.run_background_jobs(now);
         self.out.work.begin_step();
-        let (topics, mut env) = self.topics_at(now);
-        topics.on_deadline(&mut env);
+        self.router(now).with_table(Topics::on_deadline);
         self.settle(now);
         self.resume_waiting_producers(now);
     }
 
-    /// The topics, and the environment in which they handle an input.
-    pub(crate) fn topics_at(&mut self, now: Now) -> (&mut Topics, TopicEnv<'_>) {
-        let Self { core, out, ingress, limits, settings, close_limiter, topics, .. } = self;
-        (topics, TopicEnv { now, core, out, ingress, limits, settings, close_limiter })
+    fn run_background_jobs(&mut self, now: Now) {
+        self.router(now).with_bundles(Bundles::on_deadline);
+        self.router(now).with_health(Health::on_deadline);
+        for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
+            self.apply_primary(now, &namespace);
+        }
+        self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
+        self.expire_parked(now);
+        let router = &mut router!(self, now);
+        router.refresh_step();
+        self.maintenance.keys.on_deadline(now, router.core, router.out);
+        // The loader and the sweep may load topics before any input has started the tracking of primaries.
+        if self.maintenance.loader.is_due(now.mono) {
+            self.primaries.start(router);
+            self.maintenance.loader.step(router);
+        }
+        while self.maintenance.inactive.expire_next(&self.schemas.registry, &mut router!(self, now)) {
+            self.settle(now); // Sets the topic's next deadline.
+        }
+        if self.sweeper.next_deadline(&self.topics.sweep).is_some_and(|due| due <= now.mono) {
+            let router = &mut router!(self, now);
+            self.primaries.start(router);
+            self.sweeper.step(router);
+        }
     }
 
     /// Runs `act` on a topic and marks it for settling.
@@ -225,18 +249,7 @@ impl Broker {
         now: Now,
         act: impl FnOnce(&mut Topic, &mut TopicEnv<'_>) -> R,
     ) -> Option<R> {
-        let (topics, mut env) = self.topics_at(now);
-        topics.with(slot, &mut env, act)
-    }
-
-    /// Runs `act` on the loaded persistent topics whose names match.
-    pub(crate) fn with_topics(
-        &mut self,
-        now: Now,
-        matches: impl Fn(&TopicName) -> bool,
-        act: impl FnMut(&mut Topic, &mut TopicEnv<'_>),
-    ) {
-        self.router(now).with_persistent_topics(matches, act);
+        self.router(now).with_persistent(slot, act)
     }
 
     pub(crate) fn router(&mut self, now: Now) -> TopicRouter<'_> {
@@ -258,13 +271,12 @@ impl Broker {
     /// Settles every touched topic and delivers topic events until none are left (I1).
     pub(crate) fn settle(&mut self, now: Now) {
         loop {
-            let (topics, mut env) = self.topics_at(now);
-            topics.settle(&mut env);
+            self.router(now).with_table(Topics::settle);
             let events = self.out.take_topic_events();
             if events.is_empty() && self.topics.touched.is_empty() {
-                self.with_bundles(now, Bundles::release);
+                self.router(now).with_bundles(Bundles::release);
                 if self.topics.touched.is_empty() {
-                    return self.flush_usage(now);
+                    return self.topics.flush_usage(now, &self.core, &mut self.out);
                 }
             }
             for event in events {
@@ -302,9 +314,12 @@ impl Broker {
                 self.resume_after_schema(now, registered);
             }
             Some(Component::PolicySync) => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
-            Some(Component::Bundles) => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
+            Some(Component::Bundles) => {
+                self.router(now).with_bundles(|bundles, env| bundles.handle_meta(id, response, env))
+            }
             Some(Component::OwnershipChecks) => {
-                let checked = self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env));
+                let checked =
+                    self.router(now).with_bundles(|bundles, env| bundles.handle_check_response(id, &response, env));
                 match checked
                     .filter(|checked| self.sessions.has(&checked.conn))
                     .map(|it| (it.conn, it.command, it.check))
@@ -314,15 +329,17 @@ impl Broker {
                     None => (),
                 }
             }
-            Some(Component::Accounting) => self.handle_usage_meta(now, id.seq, response),
+            Some(Component::Accounting) if id.seq & SWEEP_REQUEST != 0 => {
+                self.sweeper.handle_page(now.mono, id.seq, response, &mut self.topics, &self.core);
+            }
+            Some(Component::Accounting) => {
+                self.router(now).with_table(|topics, env| topics.handle_usage_meta(id.seq, response, env))
+            }
             Some(Component::NoReply) => (),
             _ if self.health.owns(id.owner) => {
-                self.with_health(now, |health, env| health.handle_meta(id, response, env))
+                self.router(now).with_health(|health, env| health.handle_meta(id, response, env))
             }
-            _ => {
-                let (topics, mut env) = self.topics_at(now);
-                topics.handle_meta(id, response, &mut env);
-            }
+            _ => self.router(now).with_table(|topics, env| topics.handle_meta(id, response, env)),
         }
     }
 
@@ -337,9 +354,18 @@ impl Broker {
             publish_latency_us_total: self.topics.totals.publishes.latency_us,
             cache: self.topics.totals.cache(now.mono),
             audit: self.core.audit,
-            primaries: self.primary_stats(),
+            primaries: PrimaryStats {
+                waiting_lookups: self.primaries.parked.len() as u64,
+                redirected_total: self.primaries.redirected,
+                ..self.primaries.stats(&self.core)
+            },
             balance: self.bundles.counts,
         }
+    }
+
+    /// Whether this node is creating a topic of the namespace that the directory does not show yet.
+    pub fn is_creating_in(&self, namespace: &NamespaceName) -> bool {
+        self.topics.creating.of_namespace(namespace) > 0
     }
 
     /// Stores the under-replication stats of this node's auditor.
@@ -350,7 +376,7 @@ impl Broker {
     /// Starts a graceful shutdown by closing every topic; finished when [`Broker::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now) {
         self.router(now).with_topics(|_| true, |topic, env| topic.begin_close(env));
-        self.with_bundles(now, Bundles::drain);
+        self.router(now).with_bundles(Bundles::drain);
         self.topics.accountant.stop();
         self.settle(now);
     }
@@ -365,15 +391,15 @@ impl Broker {
         if !connected {
             self.sessions.usage.remote.forget_node(node);
         }
-        self.with_bundles(now, |bundles, env| bundles.set_peer(node, connected, env));
+        self.router(now).with_bundles(|bundles, env| bundles.set_peer(node, connected, env));
         self.settle(now);
     }
 
     /// Sets whether this node is partitioned from the majority of its region.
     pub fn set_isolated(&mut self, now: Now, isolated: bool) {
-        self.with_bundles(now, |bundles, env| bundles.set_isolated(isolated, env));
+        self.router(now).with_bundles(|bundles, env| bundles.set_isolated(isolated, env));
         if isolated {
-            self.with_health(now, Health::handle_isolated);
+            self.router(now).with_health(Health::handle_isolated);
         }
         self.settle(now);
     }

@@ -14,7 +14,6 @@
 //!
 //! **Tests**  `health/tests.rs`.
 
-use crate::broker::Broker;
 use crate::pending_meta::PendingMeta;
 use crate::topics::Topics;
 use api::admin_command::{AdminReply, FailureKind};
@@ -83,25 +82,6 @@ pub(crate) struct HealthEnv<'a> {
     pub topics: &'a mut Topics,
 }
 
-impl Broker {
-    pub(crate) fn check_health(&mut self, now: Now, id: AdminId) {
-        let reason = if self.bundles.is_stopping() {
-            "the server is stopping"
-        } else if self.core.cluster.view().is_some_and(membership::View::is_isolated) {
-            ISOLATED
-        } else if self.core.is_log_full() {
-            LOG_FULL
-        } else {
-            return self.with_health(now, |health, env| health.check(id, env));
-        };
-        respond(id, &Err(reason.to_owned()), &mut self.out);
-    }
-
-    pub(crate) fn with_health(&mut self, now: Now, act: impl FnOnce(&mut Health, &mut HealthEnv<'_>)) {
-        self.router(now).with_health(act);
-    }
-}
-
 impl Health {
     pub(crate) fn new() -> Self {
         Self {
@@ -118,7 +98,21 @@ impl Health {
         owner == Component::Health.id() || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
     }
 
-    fn check(&mut self, id: AdminId, env: &mut HealthEnv<'_>) {
+    /// Handles a health check request; a node that cannot serve fails it without a probe.
+    pub(crate) fn check(&mut self, id: AdminId, is_stopping: bool, env: &mut HealthEnv<'_>) {
+        let reason = if is_stopping {
+            "the server is stopping"
+        } else if env.core.cluster.view().is_some_and(membership::View::is_isolated) {
+            ISOLATED
+        } else if env.core.is_log_full() {
+            LOG_FULL
+        } else {
+            return self.join_probe(id, env);
+        };
+        respond(id, &Err(reason.to_owned()), env.out);
+    }
+
+    fn join_probe(&mut self, id: AdminId, env: &mut HealthEnv<'_>) {
         let now = env.now.mono;
         match (&mut self.probe, &self.last) {
             (Some(probe), _) if probe.waiters.len() < WAITERS_MAX => probe.waiters.push(id), // I1, I2

@@ -6,15 +6,16 @@
 #[cfg(test)]
 mod tests;
 
-use crate::broker::Broker;
-use crate::maintenance::refresh::Scope;
 use api::io::BrokerEffect;
 use auth::{AuditCaller, AuditEvent, AuditKind, AuditResult};
 use base::{Mono, Now, RequestId, TenantName};
-use context::keyring::{EncryptionScope, NodeKeys, TenantKey, json, unchanged};
+use context::BrokerContext;
+use context::keyring::{EncryptionScope, Keyring, NodeKeys, TenantKey, json, unchanged};
+use context::outbox::Outbox;
 use context::owners::NO_REPLY;
 use crypt::KeyRecord;
 use meta_api::{Compare, MetaEvent, MetaRequest, Write};
+use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::keys;
 use tenancy::keys::NODE_MASTER_KEYS;
@@ -24,80 +25,95 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// Maximum number of keys being created at once.
 const CREATING_MAX: usize = 64;
 
-impl Broker {
-    /// A record under [`keys::ENCRYPTION`] changed.
-    pub(crate) fn handle_key_record(&mut self, now: Now, event: &MetaEvent) {
-        self.schedule_key_maintenance(now);
-        let keyring = &mut self.core.keyring;
+/// Pending key writes and their retries.
+#[derive(Debug, Default)]
+pub(crate) struct KeyMaintenance {
+    due: Option<Mono>,
+    /// Earliest time to announce this node's master keys again.
+    announce_at: Mono,
+    /// The retry time and the proposed key of each tenant.
+    creating: BTreeMap<TenantName, (Mono, KeyRecord)>,
+}
+
+impl KeyMaintenance {
+    /// A record under [`keys::ENCRYPTION`] changed; returns the tenant whose topics must pick up its keys.
+    pub(crate) fn handle_record(
+        &mut self,
+        now: Now,
+        event: &MetaEvent,
+        keyring: &mut Keyring,
+        out: &mut Outbox,
+    ) -> Option<TenantName> {
+        self.schedule(now, keyring);
         let Some(tenant) = keyring.apply(event) else {
             // Keys proposed before the region had a master key have lost their transaction; retry now.
-            return keyring.maintenance.creating.values_mut().for_each(|(retry_at, _)| *retry_at = now.mono);
+            self.creating.values_mut().for_each(|(retry_at, _)| *retry_at = now.mono);
+            return None;
         };
-        let (offered, key) = (keyring.maintenance.creating.remove(&tenant), keyring.tenants.get(&tenant));
+        let (offered, key) = (self.creating.remove(&tenant), keyring.tenants.get(&tenant));
         if offered.is_some_and(|(_, offered)| key.is_some_and(|key| key.record == offered)) {
-            self.out.effect(BrokerEffect::Audit(Box::new(key_created_event(&tenant))));
+            out.effect(BrokerEffect::Audit(Box::new(key_created_event(&tenant))));
         }
         let is_first = || keyring.tenants.values().filter_map(TenantKey::error).nth(1).is_none();
         if let Some(error) = key.and_then(TenantKey::error).filter(|_| is_first()) {
             let text = format!(
                 "topics of tenant {tenant}, and perhaps of others, are not served here for lack of its key: {error}"
             );
-            self.out.effect(BrokerEffect::Alarm { text });
+            out.effect(BrokerEffect::Alarm { text });
         }
-        self.refresh_topics(now, Scope::Tenant(tenant));
+        Some(tenant)
     }
 
     /// Schedules maintenance after a change that may require it.
-    pub(crate) fn schedule_key_maintenance(&mut self, now: Now) {
-        let keyring = &mut self.core.keyring;
-        keyring.maintenance.due = keyring.local.as_ref().map(|_| now.mono);
+    pub(crate) fn schedule(&mut self, now: Now, keyring: &Keyring) {
+        self.due = keyring.local.as_ref().map(|_| now.mono);
     }
 
-    pub(crate) fn keys_deadline(&self) -> Option<Mono> {
-        self.core.keyring.maintenance.due
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.due
     }
 
-    pub(crate) fn on_keys_deadline(&mut self, now: Now) {
-        if self.keys_deadline().is_some_and(|due| due <= now.mono) {
-            let is_pending = self.announce_masters(now) | self.create_keys(now);
-            self.core.keyring.maintenance.due = is_pending.then_some(now.mono + RETRY_AFTER);
+    pub(crate) fn on_deadline(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) {
+        if self.due.is_some_and(|due| due <= now.mono) {
+            let is_pending = self.announce_masters(now, core, out) | self.create_keys(now, core, out);
+            self.due = is_pending.then_some(now.mono + RETRY_AFTER);
         }
     }
 
     /// Returns whether the view still lacks this node's announcement.
-    fn announce_masters(&mut self, now: Now) -> bool {
-        let (options, keyring) = (&self.core.options, &mut self.core.keyring);
+    fn announce_masters(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> bool {
+        let (options, keyring) = (&core.options, &core.keyring);
         let stored = keyring.nodes.get(&options.node);
         let announced = stored.and_then(|(_, announced)| announced.as_ref());
         if !options.shared || announced.is_some_and(|announced| announced.incarnation >= options.incarnation) {
             return false;
         }
-        if keyring.maintenance.announce_at <= now.mono {
+        if self.announce_at <= now.mono {
             let key = format!("{NODE_MASTER_KEYS}{}", options.node);
             let compare = vec![unchanged(key.clone(), stored.map(|(version, _)| *version))];
             let value = json(&NodeKeys { incarnation: options.incarnation, masters: keyring.master_ids() });
-            keyring.maintenance.announce_at = now.mono + RETRY_AFTER;
-            self.out.effect(unawaited(compare, vec![Write::Put { key, value }]));
+            self.announce_at = now.mono + RETRY_AFTER;
+            out.effect(unawaited(compare, vec![Write::Put { key, value }]));
         }
         true
     }
 
     /// Returns whether any tenant still lacks its key.
-    fn create_keys(&mut self, now: Now) -> bool {
-        let (keyring, directory) = (&mut self.core.keyring, &self.core.directory);
+    fn create_keys(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> bool {
+        let (keyring, directory) = (&core.keyring, &core.directory);
         if keyring.scope != EncryptionScope::All {
             return false;
         }
-        keyring.maintenance.creating.retain(|tenant, _| directory.tenant(tenant).is_some());
+        self.creating.retain(|tenant, _| directory.tenant(tenant).is_some());
         let missing = directory.tenants().map(|(tenant, _)| tenant).filter(|tenant| keyring.tenant(tenant).is_none());
         let missing: Vec<&TenantName> = missing.take(CREATING_MAX).collect();
         for &tenant in &missing {
-            let offered = keyring.maintenance.creating.get(tenant);
+            let offered = self.creating.get(tenant);
             if offered.is_some_and(|(retry_at, _)| now.mono < *retry_at) {
                 continue;
             }
             // The error is reported to the clients that open a topic.
-            let fresh = keyring.rotate((tenant, &KeyRecord::default()), self.core.cluster.view(), now.wall_ms);
+            let fresh = keyring.rotate((tenant, &KeyRecord::default()), core.cluster.view(), now.wall_ms);
             let Ok((fresh, master_unchanged, first)) = fresh else { break };
             // Reuse the proposed key if possible: an earlier attempt may still commit, and is then recognized as ours.
             let record =
@@ -105,11 +121,11 @@ impl Broker {
             let key = keys::tenant_keys_key(tenant);
             let exists = Compare::Exists { key: keys::tenant_key(tenant) };
             let compare = vec![Compare::Absent { key: key.clone() }, exists, master_unchanged];
-            self.out.effect(unawaited(
+            out.effect(unawaited(
                 compare,
                 first.into_iter().chain([Write::Put { key, value: json(&record) }]).collect(),
             ));
-            keyring.maintenance.creating.insert(tenant.clone(), (now.mono + RETRY_AFTER, record));
+            self.creating.insert(tenant.clone(), (now.mono + RETRY_AFTER, record));
         }
         !missing.is_empty()
     }

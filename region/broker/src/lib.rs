@@ -48,6 +48,7 @@ mod policy_sync;
 mod primary_region;
 pub mod quotas;
 mod registrar;
+mod replication;
 mod replication_lag;
 mod resource_usage;
 mod retired;

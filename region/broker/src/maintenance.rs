@@ -1,30 +1,44 @@
 //! Policy-driven background maintenance.
 //!
-//! `refresh` applies changed policies to loaded topics, `loader` loads topics with time-based policies, and `idle` deletes
-//! inactive subscriptions and topics. None of them sets a deadline unless a policy requires it.
+//! `loader` loads topics with time-based policies, `inactive` deletes inactive subscriptions and topics, and `keys` creates
+//! encryption keys. None of them sets a deadline unless a policy requires it.
 //!
 //! **Tests**  `tests/`: whole brokers; `tests/effects.rs` shows what each policy does.
 
 pub(crate) mod idle;
-mod inactive;
+pub(crate) mod inactive;
 pub(crate) mod loader;
 pub(crate) mod refresh;
 #[cfg(test)]
 mod tests;
 
-use crate::broker::Broker;
-use base::{Mono, Now, earliest};
+use crate::key_maintenance::KeyMaintenance;
+use crate::maintenance::inactive::InactiveCleanup;
+use crate::maintenance::loader::BackgroundLoader;
+use crate::maintenance::refresh::Scope;
+use crate::router::TopicRouter;
+use crate::topics::Topics;
+use base::{Mono, earliest};
 
-impl Broker {
-    pub(crate) fn maintenance_deadline(&self) -> Option<Mono> {
-        let changes = earliest(self.topics.refresh.next_deadline(), self.keys_deadline());
-        earliest(changes, earliest(self.loader.next_deadline(), self.topics.idle.next_deadline()))
+/// The background jobs that policies require.
+#[derive(Debug, Default)]
+pub(crate) struct Maintenance {
+    pub keys: KeyMaintenance,
+    pub loader: BackgroundLoader,
+    pub inactive: InactiveCleanup,
+}
+
+impl Maintenance {
+    pub(crate) fn next_deadline(&self, topics: &Topics) -> Option<Mono> {
+        let changes = earliest(topics.refresh.next_deadline(), self.keys.next_deadline());
+        earliest(changes, earliest(self.loader.next_deadline(), self.inactive.next_deadline(&topics.idle)))
     }
 
-    pub(crate) fn on_maintenance_deadline(&mut self, now: Now) {
-        self.refresh_step(now);
-        self.on_keys_deadline(now);
-        self.on_loader_deadline(now);
-        self.on_idle_deadline(now);
+    /// Queues a policy change for loaded and unloaded topics. If few topics are loaded, they are refreshed before this returns.
+    pub(crate) fn handle_policy_change(&mut self, scope: Scope, router: &mut TopicRouter<'_>) {
+        self.loader.handle_policy_change(router.now.mono, &scope, router.core);
+        if router.topics.refresh.push(scope) {
+            router.refresh_step();
+        }
     }
 }

@@ -27,7 +27,7 @@ mod actions;
 pub(crate) mod check;
 pub(crate) mod load;
 mod lookups;
-mod placement;
+pub(crate) mod placement;
 mod release;
 mod split;
 mod stopping;

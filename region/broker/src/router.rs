@@ -8,13 +8,13 @@ use crate::health::{Health, HealthEnv};
 use crate::ownership::{BundleEnv, Bundles, OwnershipAction, slots_in};
 use crate::topics::Topics;
 use api::event::BrokerError;
-use base::{Now, OwnerId, TopicName};
+use base::{Domain, NamespaceName, Now, OwnerId, TopicName};
 use context::BrokerContext;
 use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
 use context::outbox::Outbox;
-use membership::BundleId;
+use membership::{BundleId, Owner, Ownership};
 use topic::any::AnyTopic;
 use topic::call::TopicCall;
 use topic::open::CreateTopic;
@@ -61,6 +61,12 @@ impl TopicRouter<'_> {
     pub(crate) fn topics_and_env(&mut self) -> (&mut Topics, TopicEnv<'_>) {
         let Self { now, core, out, ingress, limits, settings, close_limiter, topics, .. } = self;
         (topics, TopicEnv { now: *now, core, out, ingress, limits, settings, close_limiter })
+    }
+
+    /// Runs `act` on the table of loaded topics.
+    pub(crate) fn with_table<R>(&mut self, act: impl FnOnce(&mut Topics, &mut TopicEnv<'_>) -> R) -> R {
+        let (topics, mut env) = self.topics_and_env();
+        act(topics, &mut env)
     }
 
     /// Runs `act` on a topic of either kind and marks it for settling.
@@ -137,6 +143,13 @@ impl TopicRouter<'_> {
         self.topics.creating.check_limits(&self.core.directory, name, more)
     }
 
+    /// Applies the oldest queued policy change to the next few loaded topics.
+    pub(crate) fn refresh_step(&mut self) {
+        for slot in self.topics.refresh.step(self.now.mono, &self.topics.by_name) {
+            self.with_topic(slot, |topic, env| topic.handle_policies_changed(env));
+        }
+    }
+
     /// Applies queued policy changes to a loaded topic ahead of its turn.
     pub(crate) fn refresh_early(&mut self, name: &TopicName) {
         if self.topics.refresh.is_pending_for(name)
@@ -150,6 +163,48 @@ impl TopicRouter<'_> {
     pub(crate) fn load(&mut self, name: &TopicName) -> Option<OwnerId> {
         let (topics, mut env) = self.topics_and_env();
         (!topics.has(name)).then(|| topics.open(name, CreateTopic::Never, &mut env))
+    }
+
+    /// Loads a topic for a background job if this node may serve it. On the leader, assigns an owner to a topic that has none.
+    pub(crate) fn load_or_assign(&mut self, name: &TopicName) -> Option<OwnerId> {
+        if self.core.owner_of(name) == Owner::Unowned {
+            let bundle = self.core.bundle_of(name).filter(|_| self.core.leader == Some(self.core.options.node))?;
+            self.with_bundles(|bundles, env| bundles.assign(&bundle, env));
+            return None;
+        }
+        self.bundles.require_owned(self.core, name).and_then(|()| self.core.require_bookies(name)).ok()?;
+        self.load(name)
+    }
+
+    /// On a single-node region, loads the non-persistent topics left by an earlier process, so that unused ones are deleted. With
+    /// several nodes, the bundle's owner does that.
+    pub(crate) fn load_non_persistent(&mut self) {
+        if !matches!(self.core.cluster, Ownership::Sole) {
+            return;
+        }
+        let directory = &self.core.directory;
+        let all = directory.namespaces().map(|(namespace, _)| namespace);
+        let names = all.flat_map(|namespace| directory.topics_of(namespace, Domain::NonPersistent, None, usize::MAX));
+        for name in names.collect::<Vec<_>>() {
+            self.load(&name);
+        }
+    }
+
+    /// Closes the topics of a namespace that is deleted or unloaded.
+    pub(crate) fn unload_namespace(&mut self, namespace: &NamespaceName) {
+        self.topics.namespace_counters.forget_if_deleted(namespace, self.core);
+        self.with_topics(|name| name.namespace() == namespace, |topic, env| topic.unload(env));
+    }
+
+    /// Forgets a deleted namespace and closes its topics.
+    pub(crate) fn remove_namespace(&mut self, namespace: &NamespaceName) {
+        self.deleting_namespaces.end(namespace);
+        self.settings.forget(namespace);
+        self.with_topics(
+            |name| name.namespace() == namespace && !name.is_persistent(),
+            |topic, env| topic.begin_close(env),
+        );
+        self.unload_namespace(namespace);
     }
 
     /// Runs `act` on the health check, then executes its log's effects.

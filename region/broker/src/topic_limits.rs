@@ -5,7 +5,6 @@
 //!
 //! **Tests**  `session/tests/storms.rs`.
 
-use crate::broker::Broker;
 use api::event::{BrokerError, ErrorCode};
 use base::{NamespaceName, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,18 +57,11 @@ impl PendingTopics {
         self.0.get(topic.namespace()).is_some_and(|topics| topics.contains(topic))
     }
 
-    fn of_namespace(&self, namespace: &NamespaceName) -> usize {
+    pub(crate) fn of_namespace(&self, namespace: &NamespaceName) -> usize {
         self.0.get(namespace).map_or(0, BTreeSet::len)
     }
 
     fn of_tenant(&self, tenant: &TenantName) -> usize {
         self.0.iter().filter(|(namespace, _)| namespace.tenant() == tenant).map(|(_, topics)| topics.len()).sum()
-    }
-}
-
-impl Broker {
-    /// Whether this node is creating a topic of the namespace that the directory does not show yet.
-    pub fn is_creating_in(&self, namespace: &NamespaceName) -> bool {
-        self.topics.creating.of_namespace(namespace) > 0
     }
 }

@@ -1,5 +1,5 @@
-//! Usage accounting across the topics of a node: writes totals, sweeps unloaded topics and applies storage quotas.
+//! Usage accounting above the loaded topics: sweeps unloaded topics, applies storage quotas and reports the use of shared quotas.
 
 mod flush;
-mod storage_quota;
-mod sweep;
+pub(crate) mod storage_quota;
+pub(crate) mod sweep;

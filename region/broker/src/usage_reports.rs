@@ -8,10 +8,13 @@
 //!
 //! **Tests**  `session/tests/quotas.rs`, `session/tests/remote_quotas.rs`.
 
-use crate::broker::Broker;
+use crate::resource_usage::ResourceUsage;
 use api::io::BrokerEffect;
-use base::{Mono, NodeId, Now, RegionName, TenantName, earliest};
-use context::limits::pools::PoolName;
+use base::{NodeId, Now, RegionName, TenantName};
+use context::BrokerContext;
+use context::limits::Limits;
+use context::limits::pools::{PoolName, Pools};
+use context::outbox::Outbox;
 use context::remote_counts::COUNTED;
 use std::collections::BTreeMap;
 use tenancy::{PeerId, Thousandths};
@@ -39,35 +42,43 @@ fn parse_name(text: &str) -> Option<(PoolName, &str)> {
     }
 }
 
-impl Broker {
-    /// When this node next reports its usage of shared quotas.
-    pub fn usage_report_due(&self) -> Option<Mono> {
-        earliest(self.limits.pools.next_heartbeat(), self.sessions.usage.remote.next_deadline())
+/// The two kinds of shared quota that reports cover, borrowed for one report.
+pub(crate) struct UsageReports<'a> {
+    core: &'a BrokerContext,
+    /// Publish and dispatch rates.
+    pools: &'a mut Pools,
+    /// Producer, consumer and connection counts.
+    counts: &'a mut ResourceUsage,
+}
+
+impl<'a> UsageReports<'a> {
+    pub(crate) fn new(core: &'a BrokerContext, limits: &'a mut Limits, counts: &'a mut ResourceUsage) -> Self {
+        Self { core, pools: &mut limits.pools, counts }
     }
 
     /// The report for the other nodes; reports for other regions are emitted as effects.
-    pub fn take_usage_report(&mut self, now: Now) -> Vec<RateUsage> {
+    pub(crate) fn take(&mut self, now: Now, out: &mut Outbox) -> Vec<RateUsage> {
         let mut uses = Vec::new();
-        for (name, both) in self.limits.pools.take_usage(now.mono) {
+        for (name, both) in self.pools.take_usage(now.mono) {
             uses.extend(RATES.into_iter().zip(both).map(|(resource, used)| (name.clone(), resource, used)));
         }
-        for tenant in self.sessions.usage.take_due(now.mono) {
-            let count = |resource| [self.sessions.usage.used(&tenant, resource).into(), 0];
+        for tenant in self.counts.take_due(now.mono) {
+            let count = |resource| [self.counts.used(&tenant, resource).into(), 0];
             uses.extend(COUNTED.map(|resource| (PoolName::Tenant(tenant.clone()), resource.as_str(), count(resource))));
         }
-        self.report_to_regions(&uses);
+        self.report_to_regions(&uses, out);
         uses.into_iter().map(|(name, resource, used)| RateUsage { name: format_name(&name, resource), used }).collect()
     }
 
     /// Handles a report from another node of this region.
-    pub fn handle_usage_report(&mut self, now: Now, from: NodeId, quotas: &[RateUsage]) {
+    pub(crate) fn handle_from_node(&mut self, now: Now, from: NodeId, quotas: &[RateUsage]) {
         for RateUsage { name, used } in quotas {
             self.apply_usage(now, (None, from), name, *used);
         }
     }
 
     /// Handles a report from a node of another region.
-    pub(crate) fn handle_remote_usage(&mut self, now: Now, region: &RegionName, node: NodeId, record: &[u8]) {
+    pub(crate) fn handle_from_region(&mut self, now: Now, region: &RegionName, node: NodeId, record: &[u8]) {
         for (name, used) in serde_json::from_slice::<Vec<(String, Thousandths)>>(record).unwrap_or_default() {
             self.apply_usage(now, (Some(region.clone()), node), &name, used);
         }
@@ -79,18 +90,18 @@ impl Broker {
             return; // I1
         }
         if let Some(index) = RATES.iter().position(|rate| *rate == resource) {
-            if let Some(rates) = self.limits.pools.rates(&name) {
+            if let Some(rates) = self.pools.rates(&name) {
                 rates[index].handle_report(now.mono, from, used);
             }
         } else if let (PoolName::Tenant(tenant), Some(resource)) =
             (name, COUNTED.into_iter().find(|one| one.as_str() == resource))
         {
             let count = u32::try_from(used[0]).unwrap_or(u32::MAX);
-            self.sessions.usage.remote.handle_count(now.mono, from, tenant, resource, count);
+            self.counts.remote.handle_count(now.mono, from, tenant, resource, count);
         }
     }
 
-    fn report_to_regions(&mut self, uses: &[(PoolName, &str, Thousandths)]) {
+    fn report_to_regions(&self, uses: &[(PoolName, &str, Thousandths)], out: &mut Outbox) {
         let mut by_region: BTreeMap<RegionName, Vec<(String, Thousandths)>> = BTreeMap::new();
         for (name, resource, used) in uses {
             for region in self.regions_sharing(name).filter(|region| self.core.is_region_up(region)) {
@@ -102,7 +113,7 @@ impl Broker {
             for some in uses.chunks(QUOTAS_MAX) {
                 let value = serde_json::to_vec(some).ok().map(Into::into);
                 let frame = RegionFrame::Policy { key: USAGE_KEY.to_owned(), version, writer, value };
-                self.out.effect(BrokerEffect::Region { to: to.clone(), group: 0, frame });
+                out.effect(BrokerEffect::Region { to: to.clone(), group: 0, frame });
             }
         }
     }

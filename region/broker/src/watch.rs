@@ -1,15 +1,22 @@
 //! The metadata watch: applies changes to the view and notifies the affected components.
 
 use crate::broker::Broker;
+use crate::maintenance::inactive;
 use crate::maintenance::refresh::Scope;
+use crate::ownership::placement::place_namespace;
 use crate::policy_sync;
+use crate::policy_sync::schemas::TransferScope;
+use crate::router::router;
 use crate::session::revocation::RevocationScope;
-use base::{NamespaceName, Now, RegionName, TopicName};
+use crate::usage::storage_quota;
+use api::io::BrokerEffect;
+use base::{NamespaceName, Now, RegionName};
+use context::BrokerContext;
 use meta_api::MetaEvent;
 use std::collections::BTreeSet;
 use tenancy::keys::Key;
 use tenancy::{Bundles, DirectoryChange, keys};
-use topic::non_persistent::NonPersistentTopic;
+use topic::Topic;
 
 impl Broker {
     /// The metadata prefixes that a broker must receive: first a snapshot, then every change.
@@ -29,18 +36,18 @@ impl Broker {
         self.bundles.begin_batch();
         self.topics.sweep.ensure_started(now.mono);
         for event in events {
-            let before = self.bundles_at(&event.key);
+            let before = bundles_at(&event.key, &self.core);
             self.core.record_revision(event.revision);
             if self.handle_non_directory_record(now, &event) {
                 continue;
             }
             let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
-            if self.with_bundles(now, |bundles, env| bundles.handle_record(key, revision, value, env)) {
-                self.loader.handle_owners_changed(now.mono);
+            if self.router(now).with_bundles(|bundles, env| bundles.handle_record(key, revision, value, env)) {
+                self.maintenance.loader.handle_owners_changed(now.mono);
                 self.topics.sweep.schedule(now.mono);
                 continue;
             }
-            let clusters = self.clusters_at(&event.key);
+            let clusters = clusters_at(&event.key, &self.core);
             let (gone, permissions) = (event.value.is_none(), self.permissions_at(&event.key));
             let change = self.core.directory.apply(&event.key, event.value.as_deref());
             self.record_revocation(&event.key, &permissions, &mut revoked);
@@ -49,130 +56,139 @@ impl Broker {
             if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
                 policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);
             }
-            match change {
-                DirectoryChange::Cluster(_) => {
-                    self.core.refresh_regions();
-                    self.refresh_topics(now, Scope::Region);
+            self.handle_directory_change(now, &change, gone);
+            if let DirectoryChange::Namespace(namespace) = change {
+                if clusters != clusters_at(&event.key, &self.core) {
+                    let scope = TransferScope::Namespace(namespace.clone());
+                    self.policy_sync.transfers.start(
+                        now.mono,
+                        scope,
+                        &self.schemas.registry,
+                        &self.core,
+                        &mut self.out,
+                    );
                 }
-                DirectoryChange::Tenant(tenant) => {
-                    self.limits.classes.update(&tenant, &self.core.directory);
-                    self.sessions.usage.remote.track(&tenant, &self.core.directory);
-                    self.sessions.watchers.record_permission_change(now, &tenant);
-                    self.apply_storage_quota(now, &tenant);
-                    self.refresh_topics(now, Scope::Tenant(tenant));
+                if before.is_some() && before != bundles_at(&event.key, &self.core) {
+                    split.insert(namespace.clone());
                 }
-                DirectoryChange::Namespace(namespace) => {
-                    self.sessions.watchers.record_permission_change(now, namespace.tenant());
-                    self.place_namespace(now, &namespace);
-                    self.handle_namespace_changed(now, &namespace, gone);
-                    if clusters != self.clusters_at(&event.key) {
-                        self.send_schemas_of(now, &namespace);
-                    }
-                    if before.is_some() && before != self.bundles_at(&event.key) {
-                        split.insert(namespace.clone());
-                    }
-                    namespaces.insert(namespace);
-                }
-                DirectoryChange::TopicPolicies(topic) => self.refresh_topics(now, Scope::Topic(topic.partitioned())),
-                DirectoryChange::Damaged { key, reason } => self.report_damaged(&key, &reason),
-                DirectoryChange::Partitioned(topic) => {
-                    self.topics.creating.end(&topic);
-                    self.sessions.watchers.record_partitioned(now, &topic);
-                    self.sessions.layouts.record_partitioned(now.mono, &topic, self.core.directory.partitions(&topic));
-                }
-                DirectoryChange::Topic(topic) => self.handle_topic_changed(now, &topic, gone),
-                DirectoryChange::Primary(namespace) => self.handle_primary_changed(now, &namespace),
-                DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
-                    self.refresh_topics(now, Scope::Region)
-                }
-                DirectoryChange::RevokedTokens(_) | DirectoryChange::Unrelated => (),
+                namespaces.insert(namespace);
             }
         }
         for namespace in split {
-            self.with_bundles(now, |bundles, env| bundles.load_after_split(&namespace, env));
+            self.router(now).with_bundles(|bundles, env| bundles.load_after_split(&namespace, env));
         }
-        self.with_bundles(now, |bundles, env| bundles.end_batch(&namespaces, env));
+        self.router(now).with_bundles(|bundles, env| bundles.end_batch(&namespaces, env));
         self.recheck_affected(now, &revoked);
         self.notify_watchers(now);
     }
 
+    /// Notifies the components that a change of the directory concerns; `gone` is true for a deletion.
+    fn handle_directory_change(&mut self, now: Now, change: &DirectoryChange, gone: bool) {
+        let router = &mut router!(self, now);
+        match change {
+            DirectoryChange::Cluster(_) => {
+                router.core.refresh_regions();
+                self.maintenance.handle_policy_change(Scope::Region, router);
+            }
+            DirectoryChange::Tenant(tenant) => {
+                router.limits.classes.update(tenant, &router.core.directory);
+                self.sessions.usage.remote.track(tenant, &router.core.directory);
+                self.sessions.watchers.record_permission_change(now, tenant);
+                storage_quota::apply(tenant, router);
+                self.maintenance.handle_policy_change(Scope::Tenant(tenant.clone()), router);
+            }
+            DirectoryChange::Namespace(namespace) => {
+                self.sessions.watchers.record_permission_change(now, namespace.tenant());
+                if place_namespace(namespace, router.core) {
+                    router.with_persistent_topics(|name| name.namespace() == namespace, Topic::handle_bookies_changed);
+                }
+                if gone {
+                    return router.remove_namespace(namespace);
+                }
+                policy_sync::send_records_of(namespace, router.core, router.out);
+                self.maintenance.handle_policy_change(Scope::Namespace(namespace.clone()), router);
+            }
+            DirectoryChange::TopicPolicies(topic) => {
+                self.maintenance.handle_policy_change(Scope::Topic(topic.partitioned()), router);
+            }
+            DirectoryChange::Damaged { key, reason } => router.out.effect(damage_alarm(key, reason)),
+            DirectoryChange::Partitioned(topic) => {
+                router.topics.creating.end(topic);
+                self.sessions.watchers.record_partitioned(now, topic);
+                self.sessions.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
+            }
+            DirectoryChange::Topic(topic) => {
+                self.sessions.watchers.record_topic(now, topic);
+                if !gone {
+                    return router.topics.creating.end(topic);
+                }
+                router.deleting_namespaces.record_progress(now.mono, topic.namespace());
+                inactive::handle_topic_gone(topic, &self.schemas.registry, router);
+                // If this node creates the topic again, its positions must follow those that other regions have from the old owner.
+                if topic.is_persistent() && router.core.cluster.view().is_some() && router.core.is_replicated(topic) {
+                    router.topics.ledger_ids.discard_block();
+                }
+            }
+            DirectoryChange::Primary(namespace) => {
+                if self.primaries.handle_change(now, namespace, router.core) {
+                    self.apply_primary(now, namespace);
+                }
+            }
+            DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
+                self.maintenance.handle_policy_change(Scope::Region, router);
+            }
+            DirectoryChange::RevokedTokens(_) | DirectoryChange::Unrelated => (),
+        }
+    }
+
     /// Handles a record that is kept outside the directory; returns false for all others.
     fn handle_non_directory_record(&mut self, now: Now, event: &MetaEvent) -> bool {
-        match event.key.as_str() {
-            key if key.starts_with(keys::SCHEMAS) => self.handle_schema_changed(now, event),
-            key if key.starts_with(keys::ENCRYPTION) => self.handle_key_record(now, event),
-            key if key.starts_with(keys::USAGE) => self.handle_usage_changed(now, event),
-            key => {
-                if key.starts_with(keys::TENANTS) || key.starts_with(keys::NODES) {
-                    self.schedule_key_maintenance(now);
-                }
-                return false;
+        let (key, router) = (event.key.as_str(), &mut router!(self, now));
+        if key.starts_with(keys::SCHEMAS) {
+            let registry = &mut self.schemas.registry;
+            if let Some(tenant) = registry.apply(key, event.value.as_deref()) {
+                router.core.usage.set_schema_bytes(&tenant, registry.usage_of_tenant(&tenant).bytes);
+                storage_quota::apply(&tenant, router);
             }
+            policy_sync::schemas::send_registered(key, registry, router.core, router.out);
+            self.finish_schema_queries(now, Some(key));
+        } else if key.starts_with(keys::ENCRYPTION) {
+            if let Some(tenant) = self.maintenance.keys.handle_record(now, event, &mut router.core.keyring, router.out)
+            {
+                self.maintenance.handle_policy_change(Scope::Tenant(tenant), router);
+            }
+        } else if key.starts_with(keys::USAGE) {
+            if let Some(tenant) = router.core.usage.apply(event) {
+                storage_quota::apply(&tenant, router);
+            }
+        } else {
+            if key.starts_with(keys::TENANTS) || key.starts_with(keys::NODES) {
+                self.maintenance.keys.schedule(now, &router.core.keyring);
+            }
+            return false;
         }
         true
     }
+}
 
-    fn handle_topic_changed(&mut self, now: Now, topic: &TopicName, gone: bool) {
-        self.sessions.watchers.record_topic(now, topic);
-        if gone {
-            self.deleting_namespaces.record_progress(now.mono, topic.namespace());
-            self.handle_topic_gone(now, topic);
-            // If this node creates the topic again, its positions must follow those that other regions have from the old owner.
-            if topic.is_persistent() && self.core.cluster.view().is_some() && self.core.is_replicated(topic) {
-                self.topics.ledger_ids.discard_block();
-            }
-        } else {
-            self.topics.creating.end(topic);
-        }
-    }
+fn damage_alarm(key: &str, reason: &str) -> BrokerEffect {
+    let consequence =
+        if key.starts_with(keys::REVOKED_TOKENS) { "all these tokens are refused" } else { "it counts as absent" };
+    BrokerEffect::Alarm { text: format!("metadata record {key} cannot be read, {consequence}: {reason}") }
+}
 
-    fn report_damaged(&mut self, key: &str, reason: &str) {
-        let consequence =
-            if key.starts_with(keys::REVOKED_TOKENS) { "all these tokens are refused" } else { "it counts as absent" };
-        let text = format!("metadata record {key} cannot be read, {consequence}: {reason}");
-        self.out.effect(api::io::BrokerEffect::Alarm { text });
+/// The namespace whose record has this key.
+fn namespace_at(key: &str) -> Option<NamespaceName> {
+    match key.starts_with(keys::NAMESPACES).then(|| Key::parse(key))? {
+        Some(Key::Namespace(namespace)) => Some(namespace),
+        _ => None,
     }
+}
 
-    /// The bundles of the namespace whose record has this key.
-    fn bundles_at(&self, key: &str) -> Option<Bundles> {
-        if !key.starts_with(keys::NAMESPACES) {
-            return None;
-        }
-        let Some(Key::Namespace(namespace)) = Key::parse(key) else { return None };
-        self.core.directory.namespace(&namespace).map(|policies| policies.bundles.clone())
-    }
+fn bundles_at(key: &str, core: &BrokerContext) -> Option<Bundles> {
+    Some(core.directory.namespace(&namespace_at(key)?)?.bundles.clone())
+}
 
-    fn handle_schema_changed(&mut self, now: Now, event: &MetaEvent) {
-        if let Some(tenant) = self.schemas.registry.apply(&event.key, event.value.as_deref()) {
-            self.core.usage.set_schema_bytes(&tenant, self.schemas.registry.usage_of_tenant(&tenant).bytes);
-            self.apply_storage_quota(now, &tenant);
-        }
-        policy_sync::schemas::send_registered(&event.key, &self.schemas.registry, &self.core, &mut self.out);
-        self.finish_schema_queries(now, Some(&event.key));
-    }
-
-    /// Sends a namespace's schemas after its replication list changed.
-    fn send_schemas_of(&mut self, now: Now, namespace: &NamespaceName) {
-        let scope = policy_sync::schemas::TransferScope::Namespace(namespace.clone());
-        self.policy_sync.transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
-    }
-
-    /// The regions of the namespace whose record has this key.
-    fn clusters_at(&self, key: &str) -> Option<BTreeSet<RegionName>> {
-        let Some(Key::Namespace(namespace)) = Key::parse(key).filter(|_| key.starts_with(keys::NAMESPACES)) else {
-            return None;
-        };
-        Some(self.core.directory.namespace(&namespace)?.replication_clusters.clone())
-    }
-
-    fn handle_namespace_changed(&mut self, now: Now, namespace: &NamespaceName, gone: bool) {
-        if gone {
-            self.deleting_namespaces.end(namespace);
-            self.settings.forget(namespace);
-            self.with_non_persistent_topics(now, |name| name.namespace() == namespace, NonPersistentTopic::close);
-            return self.close_namespace(now, namespace);
-        }
-        policy_sync::send_records_of(namespace, &self.core, &mut self.out);
-        self.refresh_topics(now, Scope::Namespace(namespace.clone()));
-    }
+fn clusters_at(key: &str, core: &BrokerContext) -> Option<BTreeSet<RegionName>> {
+    Some(core.directory.namespace(&namespace_at(key)?)?.replication_clusters.clone())
 }

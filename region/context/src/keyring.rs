@@ -13,7 +13,7 @@
 //! without their key (`topic::encryption`).
 
 use api::event::{BrokerError, ErrorCode};
-use base::{Mono, NodeId, TenantName};
+use base::{NodeId, TenantName};
 use bytes::Bytes;
 use crypt::{Entropy, KeyError, KeyRecord, KeyVersion, LogKeys, MasterId, MasterKey, Secret};
 use membership::View;
@@ -109,7 +109,6 @@ pub struct Keyring {
     region: Option<(u64, Option<MasterId>)>,
     pub nodes: BTreeMap<NodeId, (u64, Option<NodeKeys>)>,
     pub tenants: BTreeMap<TenantName, TenantKey>,
-    pub maintenance: KeyMaintenance,
 }
 
 impl Keyring {
@@ -312,14 +311,4 @@ pub fn unchanged(key: String, version: Option<u64>) -> Compare {
 pub fn json(record: &impl Serialize) -> Bytes {
     // These records hold only numbers, strings and lists.
     serde_json::to_vec(record).unwrap_or_else(|error| panic!("a key record must serialize to JSON: {error}")).into()
-}
-
-/// Maintenance work in progress.
-#[derive(Debug, Default)]
-pub struct KeyMaintenance {
-    pub due: Option<Mono>,
-    /// Earliest time to announce this node's master keys again.
-    pub announce_at: Mono,
-    /// The retry time and the proposed key of each tenant.
-    pub creating: BTreeMap<TenantName, (Mono, KeyRecord)>,
 }

@@ -152,7 +152,7 @@ fn with_all_tenants_encrypted_messages_wait_while_key_creation_is_retried() {
     assert!(fixture.lines(1)[0].starts_with("receipt") && is_encrypted(&fixture));
     assert_eq!(fixture.audited.iter().map(|event| event.object.as_str()).collect::<Vec<_>>(), ["tenant acme"]);
     fixture.advance(Duration::from_secs(1));
-    assert_eq!(fixture.broker.keys_deadline(), None);
+    assert_eq!(fixture.broker.maintenance.keys.next_deadline(), None);
 }
 
 #[test]

@@ -11,13 +11,12 @@
 //! - I3  a topic is kept while another region lacks some of its entries, has a link to it, or is unreachable; a region that has
 //!   declined the topic does not count.
 //!
-//! **Out of scope**  Deleting a topic (`inactive`), non-persistent topics (`non_persistent`).
+//! **Out of scope**  Executing the actions (`maintenance::inactive`), non-persistent topics (`non_persistent`).
 
-use crate::broker::Broker;
 use api::admin_command::TopicOp;
 use api::client::Durability;
 use base::timers::Timers;
-use base::{FixedMap, Mono, Now, OwnerId, Position, SubscriptionName, earliest};
+use base::{FixedMap, Mono, OwnerId, Position, SubscriptionName, earliest};
 use context::BrokerContext;
 use std::time::Duration;
 use subscription::env::SubId;
@@ -28,9 +27,6 @@ use topic::{Topic, TopicEnv};
 const INACTIVE_DEFAULT: Duration = Duration::from_secs(60);
 /// How long other regions must have no link to a topic before it counts as unused there; their replica may be moving or loading.
 const UNLINKED_MIN: Duration = Duration::from_secs(120);
-/// Subscriptions and topics deleted per step, and the pause between steps.
-const DELETIONS_PER_STEP: usize = 16;
-const STEP_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The inactivity state of one topic.
 #[derive(Debug, Default)]
@@ -44,9 +40,10 @@ struct Inactivity {
     unlinked_since: Option<Mono>,
 }
 
-/// The next action on a topic that stays unused.
+/// The next action on a topic or subscription that stays unused.
 #[derive(Clone, Copy, Debug)]
-enum IdleAction {
+pub(crate) enum IdleAction {
+    ExpireSubscription(SubId),
     SuspendLinks,
     Delete,
 }
@@ -56,12 +53,31 @@ enum IdleAction {
 pub(crate) struct IdleTracker {
     by_slot: FixedMap<OwnerId, Inactivity>,
     timers: Timers,
-    paused_until: Mono,
 }
 
 impl IdleTracker {
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
-        self.timers.next().map(|due| due.max(self.paused_until))
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.timers.next()
+    }
+
+    /// Takes a topic that may have an action due. Its next deadline is set when it settles.
+    pub(crate) fn pop_due(&mut self, now: Mono) -> Option<OwnerId> {
+        self.timers.pop_due(now)
+    }
+
+    /// The action that is due under the topic's current policies (I2).
+    pub(crate) fn due_action(&mut self, now: Mono, topic: &Topic, core: &BrokerContext) -> Option<IdleAction> {
+        let unused = self.by_slot.get_mut(&topic.slot).filter(|_| topic.has_inactivity_policy())?;
+        if core.directory.namespace(topic.name.namespace()).is_none() {
+            *unused = Inactivity::default(); // The namespace's record is unreadable, so its policies are unknown.
+        }
+        unused.observe(topic, &topic.subs.index.changed, now, core);
+        let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now);
+        let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
+        if let Some(expired) = oldest.and_then(|since| since.due(now).next()) {
+            return Some(IdleAction::ExpireSubscription(expired));
+        }
+        unused.next_action(topic).filter(|(at, _)| *at <= now).map(|(_, action)| action)
     }
 
     /// Called after a topic has settled; true if its links were resumed and it must settle again.
@@ -153,44 +169,6 @@ impl Inactivity {
             Some((at, IdleAction::SuspendLinks))
         } else {
             Some((at.max(self.unlinked_since? + UNLINKED_MIN), IdleAction::Delete)) // I3
-        }
-    }
-}
-
-impl Broker {
-    pub(super) fn on_idle_deadline(&mut self, now: Now) {
-        if self.topics.idle.next_deadline().is_none_or(|due| due > now.mono) {
-            return;
-        }
-        self.topics.idle.paused_until = now.mono + STEP_INTERVAL;
-        for _ in 0..DELETIONS_PER_STEP {
-            let Some(slot) = self.topics.idle.timers.pop_due(now.mono) else { return };
-            self.expire_one(now, slot);
-            self.settle(now); // Sets the topic's next deadline.
-        }
-    }
-
-    /// Performs one due action on a topic: expires a subscription, suspends its links or deletes it.
-    fn expire_one(&mut self, now: Now, slot: OwnerId) -> Option<()> {
-        let name = self.with_topic(slot, now, |topic, _| topic.name.clone())?;
-        self.router(now).refresh_early(&name); // I2
-        let topic = self.topics.by_slot.get(&slot).filter(|topic| topic.has_inactivity_policy())?;
-        let unused = self.topics.idle.by_slot.get_mut(&slot)?;
-        if self.core.directory.namespace(name.namespace()).is_none() {
-            *unused = Inactivity::default(); // The namespace's record is unreadable, so its policies are unknown.
-        }
-        unused.observe(topic, &topic.subs.index.changed, now.mono, &self.core);
-        let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now.mono);
-        let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
-        if let Some(expired) = oldest.and_then(|since| since.due(now.mono).next()) {
-            return self.with_topic(slot, now, |topic, env| topic.expire_subscription(expired, env));
-        }
-        match unused.next_action(topic).filter(|(at, _)| *at <= now.mono)?.1 {
-            IdleAction::SuspendLinks => self.with_topic(slot, now, Topic::suspend_links),
-            IdleAction::Delete => {
-                let extra_writes = self.owned_key_deletions(&name);
-                self.with_topic(slot, now, |topic, env| topic.delete_as_inactive(extra_writes, env))
-            }
         }
     }
 }

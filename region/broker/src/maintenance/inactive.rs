@@ -1,64 +1,111 @@
-//! Deletion of an inactive topic.
+//! Expiry of inactive subscriptions and deletion of inactive topics.
 //!
-//! The log is deleted first, then the record, policies and schemas in one transaction. Unlike an explicit deletion it leaves no
-//! tombstone, so a region that uses the topic again recreates it.
+//! A topic's log is deleted first, then the record, policies and schemas in one transaction. Unlike an explicit deletion it
+//! leaves no tombstone, so a region that uses the topic again recreates it.
 //!
 //! **Invariants**
 //! - I1  clients are told to retry until this node's directory shows the topic deleted and it can be recreated.
 //! - I2  a partitioned topic is deleted only in a transaction that finds none of its partitions.
 //!
-//! **Out of scope**  When to delete (`idle`).
+//! **Out of scope**  When to delete (`topics::idle`).
 
-use crate::broker::Broker;
+use crate::maintenance::idle::{IdleAction, IdleTracker};
+use crate::router::TopicRouter;
+use crate::schema::SchemaRegistry;
 use api::io::BrokerEffect;
-use base::{Now, RequestId, TopicName};
+use base::{Mono, OwnerId, RequestId, TopicName};
+use context::BrokerContext;
 use context::owners::NO_REPLY;
 use meta_api::{Compare, MetaRequest, Write};
+use std::time::Duration;
 use tenancy::keys;
 use topic::Topic;
 
 /// Maximum schema versions or partitions per transaction; if there are more, their records are kept.
 const TXN_KEYS_MAX: u32 = 1_000;
+/// Subscriptions and topics deleted per step, and the pause between steps.
+const DELETIONS_PER_STEP: usize = 16;
+const STEP_INTERVAL: Duration = Duration::from_millis(20);
 
-impl Broker {
-    /// Deletes of the keys that only this topic uses. Partitions and regions share policies and schemas; the persistent and
-    /// non-persistent topics of a name share schemas.
-    pub(super) fn owned_key_deletions(&self, name: &TopicName) -> Vec<Write> {
-        if name.partition().is_some() || self.core.is_replicated(name) {
-            return Vec::new();
-        }
-        let is_shared = self.core.directory.exists_in_other_domain(name);
-        let versions =
-            self.schemas.registry.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);
-        let schemas = versions.into_iter().flatten().map(|(version, _)| keys::schema_version_key(name, *version));
-        schemas.chain([keys::topic_policies_key(name)]).map(|key| Write::Delete { key }).collect()
+/// Executes the idle tracker's actions at a bounded rate.
+#[derive(Debug, Default)]
+pub(crate) struct InactiveCleanup {
+    paused_until: Mono,
+    /// Actions left in the current step.
+    budget: usize,
+}
+
+impl InactiveCleanup {
+    pub(super) fn next_deadline(&self, idle: &IdleTracker) -> Option<Mono> {
+        idle.next_deadline().map(|due| due.max(self.paused_until))
     }
 
-    /// Called when the directory shows that a topic is deleted.
-    pub(crate) fn handle_topic_gone(&mut self, now: Now, name: &TopicName) {
-        let is_inactive = |slot: &_| self.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.inactive.is_some());
-        let Some(slot) = self.topics.slot_of(name).filter(is_inactive) else { return };
-        self.with_topic(slot, now, Topic::handle_record_deleted); // I1
-        if let Some(request) = self.partitioned_deletion(&name.partitioned()) {
-            self.out.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
+    /// Handles the next topic that is due; returns false when the step is over. Topics must settle between two calls.
+    pub(crate) fn expire_next(&mut self, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>) -> bool {
+        let (now, idle) = (router.now.mono, &mut router.topics.idle);
+        if self.next_deadline(idle).is_some_and(|due| due <= now) {
+            (self.paused_until, self.budget) = (now + STEP_INTERVAL, DELETIONS_PER_STEP);
         }
+        let due = if self.budget > 0 { idle.pop_due(now) } else { None };
+        let Some(slot) = due else {
+            self.budget = 0;
+            return false;
+        };
+        self.budget -= 1;
+        expire(slot, schemas, router);
+        true
     }
+}
 
-    fn partitioned_deletion(&self, name: &TopicName) -> Option<MetaRequest> {
-        let directory = &self.core.directory;
-        let count = directory.partitions(name).filter(|count| *count <= TXN_KEYS_MAX)?;
-        let partitions = || (0..count).map(|index| name.with_partition(index));
-        if !directory.defaults().delete_inactive_partitioned
-            || self.core.is_replicated(name)
-            || partitions().any(|partition| directory.has_topic(&partition))
-        {
-            return None;
-        }
-        let key = keys::partitioned_key(name);
-        let mut compare = vec![Compare::Version { version: self.core.version_of(&key)?, key: key.clone() }];
-        compare.extend(partitions().map(|partition| Compare::Absent { key: keys::topic_key(&partition) })); // I2
-        let mut writes = self.owned_key_deletions(name);
-        writes.push(Write::Delete { key });
-        Some(MetaRequest::Txn { compare, writes })
+/// Performs one due action on a topic: expires a subscription, suspends its links or deletes it.
+fn expire(slot: OwnerId, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>) -> Option<()> {
+    let name = router.with_persistent(slot, |topic, _| topic.name.clone())?;
+    router.refresh_early(&name);
+    let topic = router.topics.by_slot.get(&slot)?;
+    let action = router.topics.idle.due_action(router.now.mono, topic, router.core)?;
+    router.with_persistent(slot, |topic, env| match action {
+        IdleAction::ExpireSubscription(expired) => topic.expire_subscription(expired, env),
+        IdleAction::SuspendLinks => topic.suspend_links(env),
+        IdleAction::Delete => topic.delete_as_inactive(owned_key_deletions(&name, env.core, schemas), env),
+    })
+}
+
+/// Called when the directory shows that a topic is deleted.
+pub(crate) fn handle_topic_gone(name: &TopicName, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>) {
+    let is_inactive = |slot: &_| router.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.inactive.is_some());
+    let Some(slot) = router.topics.slot_of(name).filter(is_inactive) else { return };
+    router.with_persistent(slot, Topic::handle_record_deleted); // I1
+    if let Some(request) = partitioned_deletion(&name.partitioned(), router.core, schemas) {
+        router.out.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
     }
+}
+
+/// Deletes of the keys that only this topic uses. Partitions and regions share policies and schemas; the persistent and
+/// non-persistent topics of a name share schemas.
+fn owned_key_deletions(name: &TopicName, core: &BrokerContext, schemas: &SchemaRegistry) -> Vec<Write> {
+    if name.partition().is_some() || core.is_replicated(name) {
+        return Vec::new();
+    }
+    let is_shared = core.directory.exists_in_other_domain(name);
+    let versions = schemas.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);
+    let schemas = versions.into_iter().flatten().map(|(version, _)| keys::schema_version_key(name, *version));
+    schemas.chain([keys::topic_policies_key(name)]).map(|key| Write::Delete { key }).collect()
+}
+
+fn partitioned_deletion(name: &TopicName, core: &BrokerContext, schemas: &SchemaRegistry) -> Option<MetaRequest> {
+    let directory = &core.directory;
+    let count = directory.partitions(name).filter(|count| *count <= TXN_KEYS_MAX)?;
+    let partitions = || (0..count).map(|index| name.with_partition(index));
+    if !directory.defaults().delete_inactive_partitioned
+        || core.is_replicated(name)
+        || partitions().any(|partition| directory.has_topic(&partition))
+    {
+        return None;
+    }
+    let key = keys::partitioned_key(name);
+    let mut compare = vec![Compare::Version { version: core.version_of(&key)?, key: key.clone() }];
+    compare.extend(partitions().map(|partition| Compare::Absent { key: keys::topic_key(&partition) })); // I2
+    let mut writes = owned_key_deletions(name, core, schemas);
+    writes.push(Write::Delete { key });
+    Some(MetaRequest::Txn { compare, writes })
 }

@@ -7,15 +7,14 @@
 //! - I1  at most [`OPENING_MAX`] topics are opened at a time, to leave storage capacity for topics with clients.
 //! - I2  rounds stop when no namespace needs them and no topic has topic-level policies.
 
-use crate::broker::Broker;
 use crate::maintenance::refresh::Scope;
-use base::{Domain, Mono, NamespaceName, Now, OwnerId, TopicName, earliest};
+use crate::router::TopicRouter;
+use base::{Domain, Mono, NamespaceName, OwnerId, TopicName, earliest};
 use context::BrokerContext;
 use membership::Owner;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, EffectivePolicies};
 use topic::Phase;
-use topic::open::CreateTopic;
 
 /// Delay from a change to the round that it triggers.
 const START_DELAY: Duration = Duration::from_secs(2);
@@ -96,56 +95,51 @@ impl BackgroundLoader {
     pub(crate) fn begin_by(&mut self, at: Mono) {
         self.next = earliest(self.next, Some(at));
     }
-}
 
-impl Broker {
-    pub(super) fn on_loader_deadline(&mut self, now: Now) {
-        if self.loader.next_deadline().is_none_or(|due| due > now.mono) {
-            return;
-        }
-        self.start_primary_tracking(now);
-        let mut round = self.loader.round.take().unwrap_or_else(|| {
-            self.loader.next = None;
+    pub(crate) fn is_due(&self, now: Mono) -> bool {
+        self.next_deadline().is_some_and(|due| due <= now)
+    }
+
+    /// Runs one step of a round, starting a round if none is running.
+    pub(crate) fn step(&mut self, router: &mut TopicRouter<'_>) {
+        let now = router.now;
+        let mut round = self.round.take().unwrap_or_else(|| {
+            self.next = None;
             LoadRound::default()
         });
         let is_opening = |slot: &OwnerId| {
-            self.topics.by_slot.get(slot).is_some_and(|topic| matches!(topic.phase, Phase::Opening(_)))
+            router.topics.by_slot.get(slot).is_some_and(|topic| matches!(topic.phase, Phase::Opening(_)))
         };
         round.opening.retain(|(slot, until)| now.mono < *until && is_opening(slot));
         for _ in 0..SCANNED_MAX {
-            if round.opening.len() >= OPENING_MAX || self.bundles.is_assigning_many() {
+            if round.opening.len() >= OPENING_MAX || router.bundles.is_assigning_many() {
                 break; // I1
             }
-            let Some(namespace) = self.core.directory.namespace_after(round.done.as_ref()).cloned() else { return };
+            let Some(namespace) = router.core.directory.namespace_after(round.done.as_ref()).cloned() else { return };
             let after = round.seen.take().filter(|topic| *topic.namespace() == namespace);
-            if after.is_some() || may_have_work(&namespace, &self.core) {
-                self.loader.begin_by(now.mono + ROUND_INTERVAL); // I2
+            if after.is_some() || may_have_work(&namespace, router.core) {
+                self.begin_by(now.mono + ROUND_INTERVAL); // I2
                 let after = after.as_ref().map(TopicName::local);
-                round.seen = self.core.directory.topics_of(&namespace, Domain::Persistent, after, 1).pop();
+                round.seen = router.core.directory.topics_of(&namespace, Domain::Persistent, after, 1).pop();
             }
             match &round.seen {
                 Some(name) => {
-                    round.opening.extend(self.load_if_needed(now, name).map(|slot| (slot, now.mono + OPEN_TIMEOUT)))
+                    round.opening.extend(self.load_if_needed(name, router).map(|slot| (slot, now.mono + OPEN_TIMEOUT)))
                 }
                 None => round.done = Some(namespace),
             }
         }
-        self.loader.round = Some(LoadRound { due: now.mono + STEP_INTERVAL, ..round });
+        self.round = Some(LoadRound { due: now.mono + STEP_INTERVAL, ..round });
     }
 
     /// Returns the topic's slot if this call loads it.
-    fn load_if_needed(&mut self, now: Now, name: &TopicName) -> Option<OwnerId> {
-        if self.topics.has(name) || !has_work(&self.core.directory.effective(name)?, &self.core) {
+    fn load_if_needed(&mut self, name: &TopicName, router: &mut TopicRouter<'_>) -> Option<OwnerId> {
+        if router.topics.has(name) || !has_work(&router.core.directory.effective(name)?, router.core) {
             return None;
         }
-        if self.core.owner_of(name) == Owner::Unowned {
-            self.loader.begin_by(now.mono + START_DELAY);
-            let bundle = self.core.bundle_of(name).filter(|_| self.core.leader == Some(self.core.options.node))?;
-            self.with_bundles(now, |bundles, env| bundles.assign(&bundle, env));
-            return None;
+        if router.core.owner_of(name) == Owner::Unowned {
+            self.begin_by(router.now.mono + START_DELAY);
         }
-        self.bundles.require_owned(&self.core, name).and_then(|()| self.core.require_bookies(name)).ok()?;
-        let (topics, mut env) = self.topics_at(now);
-        Some(topics.open(name, CreateTopic::Never, &mut env))
+        router.load_or_assign(name)
     }
 }

@@ -4,12 +4,12 @@
 //! - I1  a step refreshes at most [`REFRESHED_MAX`] topics, then yields to other inputs.
 //! - I2  a topic that gets a request before its turn is refreshed first.
 
-use crate::broker::Broker;
-use base::{Mono, NamespaceName, Now, TenantName, TopicName};
+use base::{Mono, NamespaceName, OwnerId, TenantName, TopicName};
+use std::collections::BTreeMap;
 use std::collections::VecDeque;
 use std::ops::Bound;
 
-pub(super) const REFRESHED_MAX: usize = 128;
+pub(crate) const REFRESHED_MAX: usize = 128;
 /// Topic names scanned per step.
 const SCANNED_MAX: usize = 8_192;
 /// Maximum queued changes; more are collapsed into one for the whole region.
@@ -46,7 +46,7 @@ pub(crate) struct PolicyRefresh {
 }
 
 impl PolicyRefresh {
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.due
     }
 
@@ -54,44 +54,37 @@ impl PolicyRefresh {
     pub(crate) fn is_pending_for(&self, name: &TopicName) -> bool {
         self.waiting.iter().any(|scope| scope.covers(name))
     }
-}
 
-impl Broker {
-    /// Queues a policy change. If few topics are loaded, they are refreshed before this returns.
-    pub(crate) fn refresh_topics(&mut self, now: Now, scope: Scope) {
-        self.loader.handle_policy_change(now.mono, &scope, &self.core);
-        let waiting = &mut self.topics.refresh.waiting;
+    /// Queues a change; returns true if it is the only one, so that its first step can run at once.
+    pub(crate) fn push(&mut self, scope: Scope) -> bool {
         // The first change may already have passed some topics.
-        if waiting.iter().skip(1).any(|other| *other == scope || *other == Scope::Region) {
-            return;
+        if self.waiting.iter().skip(1).any(|other| *other == scope || *other == Scope::Region) {
+            return false;
         }
-        waiting.push_back(scope);
-        if waiting.len() > WAITING_MAX {
-            waiting.truncate(1);
-            waiting.push_back(Scope::Region);
-        } else if waiting.len() == 1 {
-            self.refresh_step(now);
+        self.waiting.push_back(scope);
+        if self.waiting.len() > WAITING_MAX {
+            self.waiting.truncate(1);
+            self.waiting.push_back(Scope::Region);
         }
+        self.waiting.len() == 1
     }
 
-    pub(super) fn refresh_step(&mut self, now: Now) {
-        let PolicyRefresh { waiting, after, due } = &mut self.topics.refresh;
-        let Some(scope) = waiting.front() else { return };
-        let from = after.take().map_or(Bound::Unbounded, Bound::Excluded);
+    /// Advances by one step; returns the topics to refresh now.
+    pub(crate) fn step(&mut self, now: Mono, loaded: &BTreeMap<TopicName, OwnerId>) -> Vec<OwnerId> {
         let mut slots = Vec::new();
-        for (seen, (name, slot)) in self.topics.by_name.range((from, Bound::Unbounded)).enumerate() {
+        let Some(scope) = self.waiting.front() else { return slots };
+        let from = self.after.take().map_or(Bound::Unbounded, Bound::Excluded);
+        for (seen, (name, slot)) in loaded.range((from, Bound::Unbounded)).enumerate() {
             slots.extend(scope.covers(name).then_some(*slot));
             if slots.len() == REFRESHED_MAX || seen == SCANNED_MAX {
-                *after = Some(name.clone()); // I1
+                self.after = Some(name.clone()); // I1
                 break;
             }
         }
-        if after.is_none() {
-            waiting.pop_front();
+        if self.after.is_none() {
+            self.waiting.pop_front();
         }
-        *due = (!waiting.is_empty()).then_some(now.mono);
-        for slot in slots {
-            self.router(now).with_topic(slot, |topic, env| topic.handle_policies_changed(env));
-        }
+        self.due = (!self.waiting.is_empty()).then_some(now);
+        slots
     }
 }

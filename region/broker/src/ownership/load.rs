@@ -11,14 +11,12 @@
 //!
 //! **Out of scope**  Which bundle moves where (`membership::Balancer`).
 
-use crate::broker::Broker;
 use crate::ownership::{BundleEnv, Bundles};
 use crate::topics::Topics;
 use api::admin_command::SplitStrategy;
-use base::{NamespaceName, NodeId, Now};
+use base::{NamespaceName, Now};
 use context::BrokerContext;
 use membership::{BundleId, NodeLoad, REPORTED_BUNDLES_MAX};
-use meta_api::MetaResponse;
 use std::collections::BTreeMap;
 use tenancy::{Balancing, BundleRange};
 
@@ -54,21 +52,28 @@ pub(super) struct OverloadTracker {
     over: BTreeMap<BundleId, u32>,
 }
 
-impl Broker {
-    /// Stores a node's load report, possibly this node's own.
-    pub fn set_load(&mut self, node: NodeId, load: NodeLoad) {
-        if let membership::Ownership::Shared(view) = &mut self.core.cluster {
-            view.set_load(node, load);
+/// The load of each bundle with loaded topics, at one moment.
+pub(crate) struct LoadSample(BTreeMap<BundleId, BundleLoad>);
+
+impl LoadSample {
+    pub(crate) fn take(now: Now, topics: &Topics, core: &BrokerContext) -> Self {
+        let persistent = topics.by_slot.values().map(|topic| (&topic.name, topic.traffic(now)));
+        let non_persistent = topics.non_persistent.values().map(|topic| (&topic.name, topic.traffic(now)));
+        let mut loads: BTreeMap<BundleId, BundleLoad> = BTreeMap::new();
+        for (name, (messages, bytes)) in persistent.chain(non_persistent) {
+            let Some(bundle) = core.bundle_of(name) else { continue };
+            let sum = loads.entry(bundle).or_default();
+            sum.topics += 1;
+            sum.messages += messages;
+            sum.bytes += bytes;
         }
+        Self(loads)
     }
 
-    /// Samples this node's load, and starts to split a bundle that has stayed over a limit.
-    pub fn sample_load(&mut self, now: Now) -> NodeLoad {
-        let loads = self.topics.bundle_loads(&self.core, now);
-        self.with_bundles(now, |bundles, env| bundles.split_largest(&loads, env));
-        self.settle(now);
+    /// The report for the balancer: the total and the busiest bundles.
+    pub(crate) fn into_report(self) -> NodeLoad {
         let mut bundles: Vec<(BundleId, u64)> =
-            loads.into_iter().map(|(bundle, loads)| (bundle, loads.units())).collect();
+            self.0.into_iter().map(|(bundle, load)| (bundle, load.units())).collect();
         bundles.retain(|(_, units)| *units > 0);
         bundles.sort_by(|(one, more), (other, less)| less.cmp(more).then_with(|| one.cmp(other)));
         let units = bundles.iter().map(|(_, units)| units).sum();
@@ -77,12 +82,12 @@ impl Broker {
     }
 
     /// The namespace's busiest bundle according to the owners' reports; `None` if there is no traffic.
-    pub fn hottest_bundle(&self, now: Now, namespace: &NamespaceName) -> Option<BundleRange> {
-        let own = self.topics.bundle_loads(&self.core, now).into_iter().map(|(bundle, loads)| (loads.units(), bundle));
-        let view = self.core.cluster.view();
+    pub(crate) fn hottest(self, namespace: &NamespaceName, core: &BrokerContext) -> Option<BundleRange> {
+        let own = self.0.into_iter().map(|(bundle, loads)| (loads.units(), bundle));
+        let view = core.cluster.view();
         let others = view.into_iter().flat_map(|view| view.live_nodes().filter_map(|node| view.load(node)));
         let others = others.flat_map(|load| load.bundles.iter().map(|(bundle, units)| (*units, bundle.clone())));
-        let known = self.core.directory.namespace(namespace)?;
+        let known = core.directory.namespace(namespace)?;
         let exists = |range: BundleRange| known.bundles.ranges().any(|own| own == range);
         let of_it =
             own.chain(others).filter(|(units, bundle)| *units > 0 && bundle.0 == *namespace && exists(bundle.1));
@@ -90,33 +95,9 @@ impl Broker {
     }
 }
 
-impl Topics {
-    /// The load of each bundle with loaded topics.
-    fn bundle_loads(&self, core: &BrokerContext, now: Now) -> BTreeMap<BundleId, BundleLoad> {
-        let mut loads: BTreeMap<BundleId, BundleLoad> = BTreeMap::new();
-        for topic in self.by_slot.values() {
-            let Some(bundle) = core.bundle_of(&topic.name) else { continue };
-            let sum = loads.entry(bundle).or_default();
-            let (messages, bytes) = topic.traffic(now);
-            sum.topics += 1;
-            sum.messages += messages;
-            sum.bytes += bytes;
-        }
-        for topic in self.non_persistent.values() {
-            let Some(bundle) = core.bundle_of(&topic.name) else { continue };
-            let sum = loads.entry(bundle).or_default();
-            let (messages, bytes) = topic.traffic(now);
-            sum.topics += 1;
-            sum.messages += messages;
-            sum.bytes += bytes;
-        }
-        loads
-    }
-}
-
 impl Bundles {
     /// Splits the largest bundle that has stayed over a limit.
-    fn split_largest(&mut self, loads: &BTreeMap<BundleId, BundleLoad>, env: &mut BundleEnv<'_>) {
+    pub(crate) fn split_largest(&mut self, LoadSample(loads): &LoadSample, env: &mut BundleEnv<'_>) {
         let (over, limits) = (&mut self.watch.over, &env.core.directory.defaults().balancing);
         let shared = env.core.cluster.view().is_some_and(|view| !view.is_isolated());
         if !limits.enabled || !limits.split || !shared || env.core.is_bookie_full() {
@@ -136,12 +117,5 @@ impl Bundles {
         let Some(bundle) = candidates.max_by_key(|bundle| weight(bundle)).cloned() else { return };
         over.remove(&bundle); // I1
         self.split(None, &bundle, SplitStrategy::TopicCount, true, env);
-    }
-}
-
-impl Broker {
-    /// Counts the response to a move by this node's balancer.
-    pub fn count_move(&mut self, response: &MetaResponse) {
-        self.bundles.counts.moved.count(response);
     }
 }

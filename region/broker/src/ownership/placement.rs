@@ -2,23 +2,19 @@
 //!
 //! **Out of scope**  The rules' semantics (`cluster`).
 
-use crate::broker::Broker;
 use crate::ownership::{BundleEnv, OwnershipAction};
-use base::{NamespaceName, Now};
+use base::NamespaceName;
+use context::BrokerContext;
 use membership::{Ownership, PlacementRule};
 use serde::de::DeserializeOwned;
 use tenancy::{LocalPolicies, keys};
 
-impl Broker {
-    /// Applies a changed or deleted namespace record.
-    pub(crate) fn place_namespace(&mut self, now: Now, namespace: &NamespaceName) {
-        let Ownership::Shared(view) = &mut self.core.cluster else { return };
-        let nothing = LocalPolicies::default();
-        let local = self.core.directory.namespace_record(namespace).map_or(&nothing, |record| &record.local);
-        if view.set_namespace(namespace, local) {
-            self.with_topics(now, |name| name.namespace() == namespace, |topic, env| topic.handle_bookies_changed(env));
-        }
-    }
+/// Applies a changed or deleted namespace record to the view; returns true if its topics must choose their bookies again.
+pub(crate) fn place_namespace(namespace: &NamespaceName, core: &mut BrokerContext) -> bool {
+    let Ownership::Shared(view) = &mut core.cluster else { return false };
+    let nothing = LocalPolicies::default();
+    let local = core.directory.namespace_record(namespace).map_or(&nothing, |record| &record.local);
+    view.set_namespace(namespace, local)
 }
 
 /// Applies a changed record under [`keys::PLACEMENT`]. Records of other clusters are ignored.

@@ -8,12 +8,10 @@
 //!
 //! **Tests**  `tests/schemas.rs`.
 
-use crate::broker::Broker;
 use crate::policy_sync::merge::is_topic_shared;
 use crate::schema::{SchemaRegistry, StoredSchema, encode, region_of};
 use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, RegionName, TopicName};
-use bytes::Bytes;
 use context::BrokerContext;
 use context::outbox::Outbox;
 use std::collections::VecDeque;
@@ -134,22 +132,23 @@ impl Transfer {
     }
 }
 
-impl Broker {
-    /// Handles a record from another region.
-    pub(crate) fn receive_record(&mut self, from: &RegionName, key: String, value: Option<Bytes>) {
-        if let Some(Key::Schema(topic, version)) = Key::parse(&key)
-            && let Some(is_same) =
-                self.schemas.registry.matches_version(&topic, version, value.as_deref().unwrap_or_default())
-        {
-            if !is_same && value.is_some() && is_topic_shared(&topic, from, &self.core) {
-                let text = format!(
-                    "topic {topic} has another schema {version} in region {from}, registered before the namespace was \
-                     replicated: consumers here read messages from there with the wrong one; register the schemas anew"
-                );
-                self.out.effect(BrokerEffect::Alarm { text });
-            }
-            return;
-        }
-        self.policy_sync.receive_record(from, key, value, &self.core, &mut self.out);
+/// Whether a record from another region is a schema version that exists here. Raises an alarm if the two differ.
+pub(crate) fn is_known_version(
+    from: &RegionName,
+    key: &str,
+    value: Option<&[u8]>,
+    known: &SchemaRegistry,
+    core: &BrokerContext,
+    out: &mut Outbox,
+) -> bool {
+    let Some(Key::Schema(topic, version)) = Key::parse(key) else { return false };
+    let Some(is_same) = known.matches_version(&topic, version, value.unwrap_or_default()) else { return false };
+    if !is_same && value.is_some() && is_topic_shared(&topic, from, core) {
+        let text = format!(
+            "topic {topic} has another schema {version} in region {from}, registered before the namespace was \
+             replicated: consumers here read messages from there with the wrong one; register the schemas anew"
+        );
+        out.effect(BrokerEffect::Alarm { text });
     }
+    true
 }

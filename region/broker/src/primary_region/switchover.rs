@@ -1,14 +1,16 @@
-//! Changes of the primary region: notifying topics and clients, and rolling back an unfinished switchover.
+//! Changes of the primary region: waiting for confirmation after a start, and rolling back an unfinished switchover.
 //!
 //! **Invariants**
 //! - I4  a switchover that is not completed in time is rolled back by the old primary's gateway, with a compare-and-swap on the
 //!   record.
 
-use crate::broker::Broker;
 use crate::primary_region::lookups::ParkedLookups;
+use crate::router::TopicRouter;
 use api::admin_command::PrimaryStats;
 use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, Now, RequestId, earliest};
+use context::BrokerContext;
+use context::outbox::Outbox;
 use context::owners::NO_REPLY;
 use context::primary::{CONFIRM_TIMEOUT, Routing};
 use meta_api::{Compare, MetaRequest, Write};
@@ -40,67 +42,50 @@ impl PrimaryState {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         earliest(earliest(self.parked.next_deadline(), self.confirm_by), self.switchovers.values().min().copied())
     }
-}
 
-impl Broker {
-    /// Runs once, on the first input after the initial metadata is loaded.
-    pub(crate) fn start_primary_tracking(&mut self, now: Now) {
-        if std::mem::replace(&mut self.primaries.has_started, true) {
+    /// Begins tracking on the first call, after the initial metadata is loaded; later calls do nothing.
+    pub(crate) fn start(&mut self, router: &mut TopicRouter<'_>) {
+        if std::mem::replace(&mut self.has_started, true) {
             return;
         }
-        self.load_non_persistent(now);
-        let all: Vec<NamespaceName> =
-            self.core.directory.primaries(None).map(|(namespace, _)| namespace.clone()).collect();
+        router.load_non_persistent();
+        let (now, core) = (router.now, &mut *router.core);
+        let all: Vec<NamespaceName> = core.directory.primaries(None).map(|(namespace, _)| namespace.clone()).collect();
         for namespace in all {
-            if self.is_primary_of(&namespace) && self.has_remote_regions(&namespace) {
-                self.core.unconfirmed_primaries.add(namespace.clone());
-                self.primaries.confirm_by = Some(now.mono + CONFIRM_TIMEOUT);
+            if is_primary_of(&namespace, core) && has_remote_regions(&namespace, core) {
+                core.unconfirmed_primaries.add(namespace.clone());
+                self.confirm_by = Some(now.mono + CONFIRM_TIMEOUT);
             }
-            self.track_switchover(now, &namespace);
+            self.track_switchover(now, &namespace, core);
         }
     }
 
-    /// Called when a namespace's primary record changed.
-    pub(crate) fn handle_primary_changed(&mut self, now: Now, namespace: &NamespaceName) {
-        if !self.primaries.has_started {
-            return; // Its namespace may not be known yet.
+    /// Called when a namespace's primary record changed; returns true if it must be applied to topics and lookups.
+    pub(crate) fn handle_change(&mut self, now: Now, namespace: &NamespaceName, core: &mut BrokerContext) -> bool {
+        if !self.has_started {
+            return false; // Its namespace may not be known yet.
         }
-        self.core.unconfirmed_primaries.confirm(namespace);
-        self.track_switchover(now, namespace);
-        self.apply_primary(now, namespace);
-    }
-
-    fn is_primary_of(&self, namespace: &NamespaceName) -> bool {
-        let record = self.core.primary_record(namespace);
-        record.is_some_and(|record| record.home.as_ref() == Some(&self.core.options.region_name))
+        core.unconfirmed_primaries.confirm(namespace);
+        self.track_switchover(now, namespace, core);
+        true
     }
 
     /// Records the deadline of a switchover away from this region.
-    fn track_switchover(&mut self, now: Now, namespace: &NamespaceName) {
-        self.primaries.switchovers.remove(namespace);
-        let record = self.core.primary_record(namespace).filter(|record| record.phase == PrimaryPhase::Leaving);
-        if let Some(record) = record.filter(|_| self.is_primary_of(namespace)) {
+    fn track_switchover(&mut self, now: Now, namespace: &NamespaceName, core: &BrokerContext) {
+        self.switchovers.remove(namespace);
+        let record = core.primary_record(namespace).filter(|record| record.phase == PrimaryPhase::Leaving);
+        if let Some(record) = record.filter(|_| is_primary_of(namespace, core)) {
             let left = record.until_ms.unwrap_or(0).saturating_sub(now.wall_ms);
-            self.primaries.switchovers.insert(namespace.clone(), now.mono + Duration::from_millis(left + 1));
+            self.switchovers.insert(namespace.clone(), now.mono + Duration::from_millis(left + 1));
         }
     }
 
-    fn has_remote_regions(&self, namespace: &NamespaceName) -> bool {
-        let regions = self.core.directory.namespace(namespace).map(|policies| &policies.replication_clusters);
-        regions.into_iter().flatten().any(|region| *region != self.core.options.region_name)
-    }
-
-    pub(crate) fn primary_stats(&self) -> PrimaryStats {
-        let mut stats = PrimaryStats {
-            waiting_lookups: self.primaries.parked.len() as u64,
-            redirected_total: self.primaries.redirected,
-            redirected_consumers_total: self.primaries.redirected_consumers,
-            ..PrimaryStats::default()
-        };
-        for (namespace, _) in
-            self.core.directory.primaries(None).filter(|(name, _)| self.core.primary_record(name).is_some())
-        {
-            match self.core.consumer_routing(namespace) {
+    /// The stats, without those of lookups.
+    pub(crate) fn stats(&self, core: &BrokerContext) -> PrimaryStats {
+        let mut stats =
+            PrimaryStats { redirected_consumers_total: self.redirected_consumers, ..PrimaryStats::default() };
+        for (namespace, _) in core.directory.primaries(None).filter(|(name, _)| core.primary_record(name).is_some()) {
+            match core.consumer_routing(namespace) {
                 Routing::Local | Routing::Unconfirmed => stats.here += 1,
                 Routing::Remote(_) => stats.elsewhere += 1,
                 Routing::Switchover(..) => stats.switching += 1,
@@ -109,62 +94,54 @@ impl Broker {
         stats
     }
 
-    /// Handles another region's primary record. One that is newer than ours confirms the namespace only once it is stored.
-    pub(crate) fn handle_remote_primary(&mut self, now: Now, key: &str, value: Option<&[u8]>) {
-        let Some(Key::Primary(namespace)) = Key::parse(key) else { return };
-        let ours = self.core.directory.primary(&namespace);
-        let is_newer = value.is_some_and(|value| !matches!(context::primary::merge(ours, value, &self.core), Ok(None)));
-        if !is_newer && self.core.unconfirmed_primaries.confirm(&namespace) {
-            self.apply_primary(now, &namespace);
+    /// The namespaces whose wait for confirmation has timed out; their records must be applied to topics and lookups.
+    pub(crate) fn take_timed_out(&mut self, now: Mono, core: &mut BrokerContext) -> Vec<NamespaceName> {
+        match self.confirm_by.take_if(|until| *until <= now) {
+            Some(_) => core.unconfirmed_primaries.take().into_iter().collect(),
+            None => Vec::new(),
         }
     }
 
-    /// Applies the current record to topics and parked lookups.
-    fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
-        self.with_topics(now, |name| name.namespace() == namespace, |topic, env| topic.apply_primary(env));
-        self.with_non_persistent_topics(
-            now,
-            |name| name.namespace() == namespace,
-            |topic, env| topic.apply_primary(env),
-        );
-        if matches!(self.core.consumer_routing(namespace), Routing::Local | Routing::Remote(_)) {
-            self.release_lookups(now, namespace);
-        }
-    }
-
-    pub(crate) fn on_primary_deadline(&mut self, now: Now) {
-        if self.primaries.confirm_by.is_some_and(|until| until <= now.mono) {
-            self.primaries.confirm_by = None;
-            for namespace in self.core.unconfirmed_primaries.take() {
-                self.apply_primary(now, &namespace);
+    /// Rolls back the switchovers that have passed their deadlines (I4).
+    pub(crate) fn roll_back_overdue(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) {
+        for (namespace, due) in self.switchovers.iter_mut().filter(|(_, due)| **due <= now.mono) {
+            *due = now.mono + ROLLBACK_RETRY;
+            if !core.unconfirmed_primaries.contains(namespace) {
+                roll_back(now, namespace, core, out);
             }
         }
-        let over = |due: &Mono| *due <= now.mono;
-        let due: Vec<NamespaceName> =
-            self.primaries.switchovers.iter().filter(|(_, due)| over(due)).map(|(name, _)| name.clone()).collect();
-        for namespace in due {
-            self.primaries.switchovers.insert(namespace.clone(), now.mono + ROLLBACK_RETRY);
-            if !self.core.unconfirmed_primaries.contains(&namespace) {
-                self.roll_back_switchover(now, &namespace);
-            }
-        }
-        self.expire_parked(now);
     }
+}
 
-    /// Makes this region the primary again (I4).
-    fn roll_back_switchover(&mut self, now: Now, namespace: &NamespaceName) {
-        let key = keys::primary_key(namespace);
-        let (Some(version), true) = (self.core.version_of(&key), self.core.is_gateway) else { return };
-        let own = &self.core.options.region_name;
-        let returned =
-            self.core.directory.primary(namespace).and_then(|record| record.abort_if_overdue(own, now.wall_ms));
-        let Some(Ok(value)) = returned.map(|record| serde_json::to_vec(&record)) else { return };
-        let text = format!(
-            "the switchover of namespace {namespace} was not completed in time: {own} is its primary region again"
-        );
-        self.out.effect(BrokerEffect::Alarm { text });
-        let compare = vec![Compare::Version { key: key.clone(), version }];
-        let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: value.into() }] };
-        self.out.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
-    }
+/// Handles another region's primary record; returns the namespace if this confirms it. A record that is newer than ours confirms
+/// it only once it is stored.
+pub(crate) fn confirm_by_record(key: &str, value: Option<&[u8]>, core: &mut BrokerContext) -> Option<NamespaceName> {
+    let Some(Key::Primary(namespace)) = Key::parse(key) else { return None };
+    let ours = core.directory.primary(&namespace);
+    let is_newer = value.is_some_and(|value| !matches!(context::primary::merge(ours, value, core), Ok(None)));
+    (!is_newer && core.unconfirmed_primaries.confirm(&namespace)).then_some(namespace)
+}
+
+fn is_primary_of(namespace: &NamespaceName, core: &BrokerContext) -> bool {
+    core.primary_record(namespace).is_some_and(|record| record.home.as_ref() == Some(&core.options.region_name))
+}
+
+fn has_remote_regions(namespace: &NamespaceName, core: &BrokerContext) -> bool {
+    let regions = core.directory.namespace(namespace).map(|policies| &policies.replication_clusters);
+    regions.into_iter().flatten().any(|region| *region != core.options.region_name)
+}
+
+/// Makes this region the primary again (I4).
+fn roll_back(now: Now, namespace: &NamespaceName, core: &BrokerContext, out: &mut Outbox) {
+    let key = keys::primary_key(namespace);
+    let (Some(version), true) = (core.version_of(&key), core.is_gateway) else { return };
+    let own = &core.options.region_name;
+    let returned = core.directory.primary(namespace).and_then(|record| record.abort_if_overdue(own, now.wall_ms));
+    let Some(Ok(value)) = returned.map(|record| serde_json::to_vec(&record)) else { return };
+    let text =
+        format!("the switchover of namespace {namespace} was not completed in time: {own} is its primary region again");
+    out.effect(BrokerEffect::Alarm { text });
+    let compare = vec![Compare::Version { key: key.clone(), version }];
+    let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: value.into() }] };
+    out.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
 }

@@ -5,43 +5,32 @@
 //! skipped if they were closed cleanly. A mark without a log is deleted, and its stored bytes are subtracted.
 //!
 //! **Invariants**
-//! - I1  at most [`COUNTING_MAX`] topics are counted at a time, to leave storage capacity for topics with clients.
 //! - I2  a sweep that found work is followed by another, with exponential backoff; one that found none is the last.
 
-use base::{Mono, OwnerId, TopicName, earliest};
+use base::{Mono, earliest};
 use std::time::Duration;
 
 pub const START_DELAY: Duration = Duration::from_secs(2);
 /// Maximum doublings of the delay between sweeps (I2).
 const DOUBLINGS_MAX: u32 = 8;
 
-/// The running sweep and the start of the next one.
+/// When the next sweep starts; the broker runs it.
 #[derive(Debug, Default)]
 pub struct Sweep {
     has_started: bool,
-    pub next: Option<Mono>,
+    next: Option<Mono>,
     /// Consecutive sweeps that found work.
     streak: u32,
-    /// Sequence number of the last request.
-    pub seq: u64,
-    pub pass: Option<SweepPass>,
-}
-
-#[derive(Debug, Default)]
-pub struct SweepPass {
-    pub due: Mono,
-    /// The last key that was read.
-    pub after: Option<String>,
-    pub is_scanned: bool,
-    pub has_found: bool,
-    pub to_load: Vec<TopicName>,
-    /// Topics that are being counted, each with its timeout.
-    pub counting: Vec<(OwnerId, Mono)>,
 }
 
 impl Sweep {
-    pub fn next_deadline(&self) -> Option<Mono> {
-        self.pass.as_ref().map(|pass| pass.due).or(self.next)
+    pub fn next_start(&self) -> Option<Mono> {
+        self.next
+    }
+
+    /// Records that the scheduled sweep has started.
+    pub fn begin(&mut self) {
+        self.next = None;
     }
 
     /// Called on metadata updates; the first call schedules the first sweep.
@@ -55,10 +44,10 @@ impl Sweep {
         self.next = earliest(self.next, Some(now + START_DELAY));
     }
 
-    pub fn finish(&mut self, now: Mono, pass: &SweepPass) {
-        if pass.has_found {
+    pub fn finish(&mut self, now: Mono, has_found: bool) {
+        if has_found {
             self.next = earliest(self.next, Some(now + START_DELAY * (1 << self.streak.min(DOUBLINGS_MAX)))); // I2
         }
-        self.streak = if pass.has_found { self.streak + 1 } else { 0 };
+        self.streak = if has_found { self.streak + 1 } else { 0 };
     }
 }

@@ -1,0 +1,68 @@
+//! Routing of events from other regions, and of changes of a namespace's primary region.
+
+use crate::broker::Broker;
+use crate::policy_sync;
+use crate::policy_sync::schemas::{TransferScope, is_known_version};
+use crate::primary_region::switchover::confirm_by_record;
+use crate::replication::accept::open_link;
+use crate::usage_reports::{USAGE_KEY, UsageReports};
+use api::io::RegionEvent;
+use base::{NamespaceName, NodeId, Now};
+use context::primary::Routing;
+use topic::links::RegionState;
+use wire::region::RegionFrame;
+
+impl Broker {
+    pub(super) fn handle_region(&mut self, now: Now, event: RegionEvent) {
+        match event {
+            RegionEvent::Up { region } => {
+                self.core.record_region_up(&region, now);
+                self.router(now)
+                    .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
+                policy_sync::send_all_records(&region, &self.core, &mut self.out);
+                let scope = TransferScope::Region(region);
+                self.policy_sync.transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
+            }
+            RegionEvent::Down { region, reason } => {
+                self.core.record_region_down(&region, reason, now);
+                self.topics.links.forget_region(&region);
+                self.router(now).with_persistent_topics(
+                    |_| true,
+                    |topic, env| topic.handle_region(&region, RegionState::Down, env),
+                );
+                policy_sync::send_records_of_writer(&region, &self.core, &mut self.out);
+            }
+            RegionEvent::Routed { region, via } => self.core.record_region_routed(region, via),
+            RegionEvent::Unreachable { region, reason } => self.core.record_region_unreachable(region, reason),
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, version, .. } } if key == USAGE_KEY => {
+                let mut reports = UsageReports::new(&self.core, &mut self.limits, &mut self.sessions.usage);
+                reports.handle_from_region(now, &from, NodeId(version), &value.unwrap_or_default());
+            }
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } => {
+                if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {
+                    self.apply_primary(now, &namespace);
+                }
+                if !is_known_version(&from, &key, value.as_deref(), &self.schemas.registry, &self.core, &mut self.out) {
+                    self.policy_sync.receive_record(&from, key, value, &self.core, &mut self.out);
+                }
+            }
+            RegionEvent::Frame { from, frame: RegionFrame::Open { link, topic } } => {
+                open_link(from, link, None, &topic, &mut self.router(now));
+            }
+            RegionEvent::Frame { from, frame: RegionFrame::OpenBackfill { link, topic, origin } } => {
+                open_link(from, link, Some(origin), &topic, &mut self.router(now));
+            }
+            RegionEvent::Frame { from, frame } => {
+                self.router(now).with_table(|topics, env| topics.handle_link_frame(&from, frame, env));
+            }
+        }
+    }
+
+    /// Applies a namespace's primary record to its topics and parked lookups.
+    pub(crate) fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
+        self.router(now).with_topics(|name| name.namespace() == namespace, |topic, env| topic.apply_primary(env));
+        if matches!(self.core.consumer_routing(namespace), Routing::Local | Routing::Remote(_)) {
+            self.release_lookups(now, namespace);
+        }
+    }
+}

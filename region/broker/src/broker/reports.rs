@@ -1,0 +1,52 @@
+//! The load and quota usage that the nodes of a region report to each other.
+
+use crate::broker::Broker;
+use crate::ownership::load::LoadSample;
+use crate::usage_reports::UsageReports;
+use base::{Mono, NamespaceName, NodeId, Now, earliest};
+use membership::{NodeLoad, Ownership};
+use meta_api::MetaResponse;
+use tenancy::BundleRange;
+use wire::cluster::RateUsage;
+
+impl Broker {
+    /// Stores a node's load report, possibly this node's own.
+    pub fn set_load(&mut self, node: NodeId, load: NodeLoad) {
+        if let Ownership::Shared(view) = &mut self.core.cluster {
+            view.set_load(node, load);
+        }
+    }
+
+    /// Samples this node's load, and starts to split a bundle that has stayed over a limit.
+    pub fn sample_load(&mut self, now: Now) -> NodeLoad {
+        let sample = LoadSample::take(now, &self.topics, &self.core);
+        self.router(now).with_bundles(|bundles, env| bundles.split_largest(&sample, env));
+        self.settle(now);
+        sample.into_report()
+    }
+
+    /// The namespace's busiest bundle according to the owners' reports; `None` if there is no traffic.
+    pub fn hottest_bundle(&self, now: Now, namespace: &NamespaceName) -> Option<BundleRange> {
+        LoadSample::take(now, &self.topics, &self.core).hottest(namespace, &self.core)
+    }
+
+    /// Counts the response to a move by this node's balancer.
+    pub fn count_move(&mut self, response: &MetaResponse) {
+        self.bundles.counts.moved.count(response);
+    }
+
+    /// When this node next reports its usage of shared quotas.
+    pub fn usage_report_due(&self) -> Option<Mono> {
+        earliest(self.limits.pools.next_heartbeat(), self.sessions.usage.remote.next_deadline())
+    }
+
+    /// The report for the other nodes; reports for other regions are emitted as effects.
+    pub fn take_usage_report(&mut self, now: Now) -> Vec<RateUsage> {
+        UsageReports::new(&self.core, &mut self.limits, &mut self.sessions.usage).take(now, &mut self.out)
+    }
+
+    /// Handles a report from another node of this region.
+    pub fn handle_usage_report(&mut self, now: Now, from: NodeId, quotas: &[RateUsage]) {
+        UsageReports::new(&self.core, &mut self.limits, &mut self.sessions.usage).handle_from_node(now, from, quotas);
+    }
+}
