@@ -103,7 +103,7 @@ def every_command():
 
 
 def check_no_command_is_forgotten():
-    source = (pathlib.Path(__file__).parents[3] / "region/broker/src/session/pulsar.rs").read_text()
+    source = (pathlib.Path(__file__).parents[3] / "protocols/pulsar/src/dispatch.rs").read_text()
     arms = set(re.findall(r"Command::(\w+)\(", source))
     assert arms == set(COVERED), f"without a row: {arms - set(COVERED)}; gone: {set(COVERED) - arms}"
     rows = set(NAMED) | set(UNBUILT) | set(HANDLES) | set(SILENT)

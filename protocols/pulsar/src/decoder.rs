@@ -1,7 +1,8 @@
 //! Decoding of Pulsar commands into client requests.
 //!
-//! **Out of scope**  Handling them: `produce` and `consume`, which are protocol-independent.
+//! **Out of scope**  Choosing the decoder for a command (`dispatch`).
 
+use crate::client_library;
 use api::admin_command::{Force, StartAt};
 use api::client::{Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 use api::event::{ClientEvent, ErrorCode};
@@ -9,16 +10,23 @@ use api::request::{
     AccessMode, AckRequest, AckedId, AckedIds, ClientRequest, CreateProducer, Credentials, OrderedNackRequest,
     PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
 };
+use api::request::{ConnectRequest, GetSchemaRequest, ListNamespaceRequest, SchemaSelector, WatchTopicsRequest};
+use base::Domain;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use wire::commands;
 use wire::pulsar::command_ack::AckType;
+use wire::pulsar::command_get_topics_of_namespace::Mode;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType as WireSubType};
 use wire::pulsar::{
     CommandAck, CommandConnect, CommandLookupTopic, CommandNegativeAck, CommandPartitionedTopicMetadata,
     CommandProducer, CommandRedeliverUnacknowledgedMessages, CommandSeek, CommandSend, CommandSubscribe,
     CommandUnsubscribe, KeySharedMode as WireKeySharedMode, KeyValue, MessageIdData, ProducerAccessMode,
 };
+use wire::pulsar::{CommandAuthResponse, CommandGetSchema, CommandGetTopicsOfNamespace, CommandWatchTopicList};
+
+/// Newest protocol version that this broker speaks.
+const PROTOCOL_VERSION: i32 = 21;
 
 fn map_of(pairs: Vec<KeyValue>) -> BTreeMap<String, String> {
     pairs.into_iter().map(|pair| (pair.key, pair.value)).collect()
@@ -28,7 +36,24 @@ pub fn text_of(text: Option<String>) -> Option<String> {
     text.filter(|text| !text.is_empty())
 }
 
-pub fn credentials(command: &CommandConnect) -> Credentials {
+pub(crate) fn connect(command: CommandConnect) -> ClientRequest {
+    ClientRequest::Connect(Box::new(ConnectRequest {
+        credentials: credentials(&command),
+        supports_refresh: command.feature_flags.is_some_and(|flags| flags.supports_auth_refresh()),
+        version: command.protocol_version().clamp(0, PROTOCOL_VERSION),
+        library: client_library::detect(&command.client_version),
+        client_version: command.client_version,
+        target_broker: text_of(command.proxy_to_broker_url),
+        is_proxy: command.proxy_version.is_some(),
+    }))
+}
+
+pub(crate) fn auth_response(command: CommandAuthResponse) -> ClientRequest {
+    let data = command.response.and_then(|response| response.auth_data).unwrap_or_default();
+    ClientRequest::RenewCredentials(Box::new(Credentials { data, ..Credentials::default() }))
+}
+
+fn credentials(command: &CommandConnect) -> Credentials {
     // Old clients send a number for the method.
     let method = match (&command.auth_method_name, command.auth_method) {
         (Some(name), _) => name.clone(),
@@ -206,4 +231,42 @@ pub fn seek(command: CommandSeek) -> Result<SeekRequest, ClientEvent> {
 pub fn unsubscribe(command: &CommandUnsubscribe) -> ClientRequest {
     let force = if command.force() { Force::Yes } else { Force::No };
     ClientRequest::Unsubscribe { request_id: command.request_id, consumer_id: command.consumer_id, force }
+}
+
+pub(crate) fn list_namespace(command: CommandGetTopicsOfNamespace) -> ClientRequest {
+    let domains: &[Domain] = match command.mode() {
+        Mode::NonPersistent => &[Domain::NonPersistent],
+        Mode::Persistent => &[Domain::Persistent],
+        Mode::All => &[Domain::Persistent, Domain::NonPersistent],
+    };
+    ClientRequest::ListNamespace(Box::new(ListNamespaceRequest {
+        request_id: command.request_id,
+        namespace: command.namespace,
+        domains,
+        pattern: command.topics_pattern,
+        known_hash: command.topics_hash,
+    }))
+}
+
+pub(crate) fn watch_topics(command: CommandWatchTopicList) -> ClientRequest {
+    ClientRequest::WatchTopics(Box::new(WatchTopicsRequest {
+        request_id: command.request_id,
+        watcher_id: command.watcher_id,
+        namespace: command.namespace,
+        pattern: command.topics_pattern,
+        known_hash: command.topics_hash,
+    }))
+}
+
+pub(crate) fn get_schema(command: CommandGetSchema) -> ClientRequest {
+    let version = match command.schema_version.as_deref().map(commands::schema_version) {
+        None => SchemaSelector::Latest,
+        Some(Some(version)) => SchemaSelector::Version(version),
+        Some(None) => SchemaSelector::Malformed,
+    };
+    ClientRequest::GetSchema(Box::new(GetSchemaRequest {
+        request_id: command.request_id,
+        topic: command.topic,
+        version,
+    }))
 }

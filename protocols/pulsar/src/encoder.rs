@@ -7,17 +7,25 @@
 //!
 //! **Out of scope**  Decoding client commands (`decoder`).
 
+use crate::{client_library, scalable};
 use api::admin_command::MessageIdView;
+use api::event::ConsumerReport;
+use api::event::{BrokerError, LookupResult};
 use api::event::{ClientEvent, Delivery, ErrorCode, ProducerReady, Redirected};
 use api::io::Outgoing;
+use api::protocol::{ClientLibrary, ClientProfile};
 use base::Position;
+use bytes::Bytes;
 use bytes::BytesMut;
 use wire::commands;
-use wire::commands::BrokerUrls;
+use wire::commands::Listing;
 use wire::frame::encode_message_start;
 use wire::payload::ReplicatedBody;
 use wire::pulsar::{BaseCommand, ServerError};
+use wire::pulsar::{CommandConsumerStatsResponse, FeatureFlags};
 
+/// The challenge that requests new credentials. Java compares these bytes and treats any others as a step of a longer exchange.
+const REFRESH: &[u8] = b"PulsarAuthRefresh";
 /// The first version that knows ActiveConsumerChange.
 const ACTIVE_CHANGE_VERSION: i32 = 12;
 /// The first version that knows ReachedEndOfTopic.
@@ -28,7 +36,7 @@ const FRAME_STARTS_BYTES: usize = 4096;
 const FRAME_START_BYTES_MAX: usize = 96;
 
 /// Maps an error code to Pulsar's.
-pub fn server_error(code: ErrorCode) -> ServerError {
+pub(crate) fn server_error(code: ErrorCode) -> ServerError {
     match code {
         ErrorCode::NotReady | ErrorCode::NodeUnavailable => ServerError::ServiceNotReady,
         ErrorCode::Storage => ServerError::PersistenceError,
@@ -54,12 +62,6 @@ pub fn server_error(code: ErrorCode) -> ServerError {
     }
 }
 
-/// Whether a client of this version can be redirected to these brokers. It uses the URL for its kind of connection, and some
-/// clients crash if that is missing.
-pub fn can_redirect(version: i32, tls: bool, urls: &BrokerUrls) -> bool {
-    version >= MIGRATION_VERSION && (if tls { &urls.tls } else { &urls.plain }).is_some()
-}
-
 fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) -> BaseCommand {
     let partition = u32::try_from(last.partition).ok();
     let mut id = commands::message_id_in(last.position, partition);
@@ -68,13 +70,20 @@ fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) ->
     commands::last_message_id(request_id, id, commands::message_id_in(acknowledged, partition))
 }
 
-/// Passes to `send` the commands that encode an event for this protocol version. `tls`: the connection is encrypted.
-pub fn encode(event: ClientEvent, version: i32, tls: bool, mut send: impl FnMut(&BaseCommand)) {
+/// Passes to `send` the commands that encode an event for this client.
+pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mut send: impl FnMut(&BaseCommand)) {
+    let version = client.version;
     match event {
         ClientEvent::SendError { producer_id, sequence_id, code, text } => {
             send(&commands::send_error(producer_id, sequence_id, server_error(code), &text));
         }
         ClientEvent::Success { request_id } => send(&commands::success(request_id)),
+        ClientEvent::ConsumerRejected { request_id, consumer_id, code: code @ ErrorCode::NotReady, text }
+            if client.library == ClientLibrary::Cpp =>
+        {
+            send(&commands::error(request_id, server_error(code), &text));
+            send(&commands::close_consumer(consumer_id));
+        }
         ClientEvent::Rejected { request_id, code, text }
         | ClientEvent::ConsumerRejected { request_id, code, text, .. } => {
             send(&commands::error(request_id, server_error(code), &text));
@@ -101,35 +110,111 @@ pub fn encode(event: ClientEvent, version: i32, tls: bool, mut send: impl FnMut(
             send(&last_message(request_id, last, acknowledged))
         }
         ClientEvent::ConsumerClosed { consumer_id } => send(&commands::close_consumer(consumer_id)),
-        ClientEvent::Redirect { handle, urls } if can_redirect(version, tls, &urls) => {
+        ClientEvent::Redirect { handle, mut urls } if version >= MIGRATION_VERSION && client.can_reach(&urls) => {
+            client_library::adapt_redirect(client.library, &mut urls, wall_ms);
             send(&match handle {
                 Redirected::Producer(id) => commands::producer_migrated(id, urls),
                 Redirected::Consumer(id) => commands::consumer_migrated(id, urls),
             });
         }
         ClientEvent::ActiveChanged { .. } | ClientEvent::EndOfTopic { .. } | ClientEvent::Redirect { .. } => (), // I2
-        ClientEvent::Partitions { request_id, outcome: Ok(partitions) } => {
-            send(&commands::partition_metadata(request_id, partitions));
+        ClientEvent::Pong => send(&commands::pong()),
+        ClientEvent::HandshakeAccepted { server_version, message_bytes_max, supports_ordered_nack } => {
+            send(&commands::connected(&server_version, version, message_bytes_max, features(supports_ordered_nack)));
         }
-        ClientEvent::Partitions { request_id, outcome: Err((code, text)) } => {
-            send(&commands::partition_metadata_failed(request_id, lookup_error(code), &text));
+        ClientEvent::AuthChallenge { server_version, method } => {
+            send(&commands::auth_challenge(&server_version, version, &method, Bytes::from_static(REFRESH)));
         }
-        ClientEvent::Lookup { request_id, outcome: Ok(owner) } if owner.region.is_some() => {
-            send(&commands::lookup_redirect(request_id, owner.urls));
+        ClientEvent::Partitions { request_id, outcome } => send(&match outcome {
+            Ok(partitions) => commands::partition_metadata(request_id, partitions),
+            Err((code, text)) => commands::partition_metadata_failed(request_id, lookup_error(code), &text),
+        }),
+        ClientEvent::Lookup { request_id, outcome } => send(&lookup_response(request_id, outcome)),
+        // Responses to requests that only API clients make.
+        ClientEvent::Topics(_) | ClientEvent::Connected => (),
+        // These have fast paths of their own.
+        ClientEvent::Entry(_) | ClientEvent::SendReceipt { .. } => (),
+        other => query_response(other, wall_ms).iter().for_each(send),
+    }
+}
+
+/// The command for a response about stats, topic lists, layouts or schemas.
+fn query_response(event: ClientEvent, wall_ms: u64) -> Option<BaseCommand> {
+    Some(match event {
+        ClientEvent::ConsumerStats { request_id, outcome } => match outcome {
+            Ok(report) => stats_response(request_id, *report).into(),
+            Err((code, text)) => commands::consumer_stats_failed(request_id, server_error(code), &text),
+        },
+        ClientEvent::NamespaceTopics { request_id, names, hash, is_filtered } => {
+            let listing = if is_filtered { Listing::Filtered } else { Listing::Whole };
+            match names {
+                Some(names) => commands::topics_of_namespace(request_id, names, listing, hash),
+                None => commands::topics_unchanged(request_id, listing, hash),
+            }
         }
-        ClientEvent::Lookup { request_id, outcome: Ok(owner) } if owner.keep_address => {
-            send(&commands::lookup_via_service_url(request_id, owner.urls));
+        ClientEvent::WatchStarted { request_id, watcher_id, names, hash } => {
+            commands::watch_topic_list_success(request_id, watcher_id, names, hash)
         }
-        ClientEvent::Lookup { request_id, outcome: Ok(owner) } => {
-            send(&commands::lookup_connect(request_id, owner.urls))
+        ClientEvent::WatchUpdate { watcher_id, new, deleted, hash } => {
+            commands::watch_topic_update(watcher_id, new, deleted, hash)
         }
-        ClientEvent::Lookup { request_id, outcome: Err((code, text)) } => {
-            send(&commands::lookup_failed(request_id, lookup_error(code), &text));
-        }
-        // Pulsar's clients list topics with commands of their own (`listing`).
-        ClientEvent::Topics(_) => (),
-        // Entries are encoded by `message`, receipts in batches (`outbox`), and CONNECTED carries more than the event does.
-        ClientEvent::Entry(_) | ClientEvent::SendReceipt { .. } | ClientEvent::Connected => (),
+        ClientEvent::Layout { session_id, outcome } => match outcome {
+            Ok(layout) => scalable::layout(session_id, &layout, wall_ms),
+            Err((code, text)) => scalable::layout_failed(session_id, server_error(code), text),
+        },
+        ClientEvent::Schema { request_id, outcome } => match outcome {
+            Ok((schema, version)) => commands::schema(request_id, *schema, version),
+            Err((code, text)) => commands::schema_failed(request_id, server_error(code), &text),
+        },
+        ClientEvent::SchemaRegistered { request_id, outcome } => match outcome {
+            Ok(version) => commands::schema_registered(request_id, version),
+            Err((code, text)) => commands::schema_not_registered(request_id, server_error(code), &text),
+        },
+        _ => return None,
+    })
+}
+
+/// The features that CONNECTED announces.
+fn features(supports_ordered_nack: bool) -> FeatureFlags {
+    FeatureFlags {
+        supports_topic_watchers: Some(true),
+        supports_topic_watcher_reconcile: Some(true),
+        supports_get_partitioned_metadata_without_auto_creation: Some(true),
+        supports_scalable_topics: Some(true),
+        // Omitted when false: no released client knows the field.
+        supports_key_ordered_negative_ack: supports_ordered_nack.then_some(true),
+        ..FeatureFlags::default()
+    }
+}
+
+fn lookup_response(request_id: u64, outcome: Result<LookupResult, BrokerError>) -> BaseCommand {
+    match outcome {
+        Ok(owner) if owner.region.is_some() => commands::lookup_redirect(request_id, owner.urls),
+        Ok(owner) if owner.keep_address => commands::lookup_via_service_url(request_id, owner.urls),
+        Ok(owner) => commands::lookup_connect(request_id, owner.urls),
+        Err((code, text)) => commands::lookup_failed(request_id, lookup_error(code), &text),
+    }
+}
+
+fn stats_response(request_id: u64, report: ConsumerReport) -> CommandConsumerStatsResponse {
+    let ConsumerReport { stats, sub_type, expired_rate, backlog } = report;
+    CommandConsumerStatsResponse {
+        request_id,
+        error_code: None,
+        error_message: None,
+        msg_rate_out: Some(stats.traffic.msg_rate_out),
+        msg_throughput_out: Some(stats.traffic.msg_throughput_out),
+        msg_rate_redeliver: Some(stats.traffic.msg_rate_redeliver),
+        consumer_name: Some(stats.consumer_name),
+        available_permits: Some(u64::try_from(stats.available_permits).unwrap_or(0)),
+        unacked_messages: Some(stats.unacked_messages),
+        blocked_consumer_on_unacked_msgs: Some(stats.blocked_consumer_on_unacked_msgs),
+        address: Some(stats.address),
+        connected_since: Some(stats.connected_since),
+        r#type: Some(sub_type.to_owned()),
+        msg_rate_expired: Some(expired_rate),
+        msg_backlog: Some(backlog),
+        message_ack_rate: Some(stats.traffic.message_ack_rate),
     }
 }
 
@@ -158,7 +243,7 @@ fn producer_ready(ready: &ProducerReady) -> BaseCommand {
 }
 
 /// A MESSAGE frame: its header, written to `frames`, and the payload, which is not copied.
-pub fn message(delivery: Delivery<'_>, frames: &mut BytesMut) -> Outgoing {
+pub(crate) fn message(delivery: Delivery<'_>, frames: &mut BytesMut) -> Outgoing {
     let id = commands::message_id_in(delivery.id, u32::try_from(delivery.partition).ok());
     let Delivery { consumer_id, entry, redeliveries, permits, ack_set, epoch, origin, .. } = delivery;
     let command = commands::message(consumer_id, id, redeliveries, ack_set, epoch, permits);
@@ -182,4 +267,4 @@ pub fn message(delivery: Delivery<'_>, frames: &mut BytesMut) -> Outgoing {
 }
 
 /// The first Pulsar protocol version that can redirect a producer or consumer to another region.
-pub const MIGRATION_VERSION: i32 = 20;
+pub(crate) const MIGRATION_VERSION: i32 = 20;

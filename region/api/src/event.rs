@@ -1,15 +1,17 @@
 //! Protocol-independent events that the broker sends to clients.
 //!
-//! Topics and subscriptions respond with events. The Pulsar session encodes them as frames (`session::encoder`); other protocols
+//! Topics and subscriptions respond with events. A [`crate::protocol::WireProtocol`] encodes them as frames; other protocols
 //! receive the events directly (`ClientEffect::Emit`).
 //!
 //! **Out of scope**  Client requests ([`crate::request`]), wire formats.
 
 use crate::admin_command::MessageIdView;
-use base::{Position, RegionName};
+use crate::stats::ConsumerStats;
+use base::{Position, RegionName, TopicName};
 use bytes::Bytes;
 use managed::Entry;
 pub use wire::commands::BrokerUrls;
+use wire::pulsar::Schema;
 
 /// Why a request failed. Each protocol maps these to its own error codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -157,6 +159,79 @@ pub enum ClientEvent {
         handle: Redirected,
         urls: BrokerUrls,
     },
+
+    /// The response to `Connect`.
+    HandshakeAccepted {
+        server_version: String,
+        message_bytes_max: u32,
+        supports_ordered_nack: bool,
+    },
+    /// The client's credentials have expired; it must send `RenewCredentials`.
+    AuthChallenge {
+        server_version: String,
+        method: String,
+    },
+    /// Keep-alive response.
+    Pong,
+    ConsumerStats {
+        request_id: u64,
+        outcome: Result<Box<ConsumerReport>, BrokerError>,
+    },
+    /// The response to `ListNamespace`. `names` is `None` if the client's list is current.
+    NamespaceTopics {
+        request_id: u64,
+        names: Option<Vec<String>>,
+        hash: String,
+        is_filtered: bool,
+    },
+    /// The response to `WatchTopics`. `names` is empty if the client's list is current.
+    WatchStarted {
+        request_id: u64,
+        watcher_id: u64,
+        names: Vec<String>,
+        hash: String,
+    },
+    /// Changes to a watched list. `hash` is empty if more changes follow at once.
+    WatchUpdate {
+        watcher_id: u64,
+        new: Vec<String>,
+        deleted: Vec<String>,
+        hash: String,
+    },
+    /// A watched topic's layout. An error ends the watch.
+    Layout {
+        session_id: u64,
+        outcome: Result<Box<TopicLayout>, BrokerError>,
+    },
+    /// A schema and its version.
+    Schema {
+        request_id: u64,
+        outcome: Result<(Box<Schema>, u64), BrokerError>,
+    },
+    /// The version of a registered schema.
+    SchemaRegistered {
+        request_id: u64,
+        outcome: Result<u64, BrokerError>,
+    },
+}
+
+/// How a topic is divided.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TopicLayout {
+    pub topic: TopicName,
+    /// 0 if it is not partitioned.
+    pub partitions: u32,
+}
+
+/// A consumer's stats, with those of its subscription.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ConsumerReport {
+    pub stats: ConsumerStats,
+    pub sub_type: &'static str,
+    /// Messages per second.
+    pub expired_rate: f64,
+    /// Entries.
+    pub backlog: u64,
 }
 
 /// The producer or consumer that is redirected to another region.

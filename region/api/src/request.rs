@@ -1,6 +1,6 @@
 //! Protocol-independent client requests.
 //!
-//! The Pulsar session decodes commands into these; other protocols submit them as `ClientInput::Request`. Permissions, quotas,
+//! A [`crate::protocol::WireProtocol`] decodes frames into these; other protocols submit them as `ClientInput::Request`. Permissions, quotas,
 //! limits and ownership are checked on requests, so they apply to every protocol.
 //!
 //! The client chooses the ids: `request_id` is echoed in the response; `producer_id` and `consumer_id` name its handles.
@@ -9,6 +9,7 @@
 
 use crate::admin_command::{Force, StartAt};
 use crate::client::{Durability, KeySharedSpec, SubType};
+use crate::protocol::ClientLibrary;
 use base::{Domain, NamespaceName, Position};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -62,6 +63,97 @@ pub enum ClientRequest {
         consumer_id: u64,
         force: Force,
     },
+    /// The handshake of a wire protocol, in place of `Authenticate`.
+    Connect(Box<ConnectRequest>),
+    /// Responds to an authentication challenge. Only `data` is used: the method cannot change.
+    RenewCredentials(Box<Credentials>),
+    /// Keep-alive probe.
+    Ping,
+    GetLastMessageId {
+        request_id: u64,
+        consumer_id: u64,
+    },
+    GetConsumerStats {
+        request_id: u64,
+        consumer_id: u64,
+    },
+    ListNamespace(Box<ListNamespaceRequest>),
+    WatchTopics(Box<WatchTopicsRequest>),
+    CloseWatcher {
+        request_id: u64,
+        watcher_id: u64,
+    },
+    /// Subscribes to a topic's layout: its partitions now and after every change. `create`: as in `GetPartitions`.
+    WatchLayout {
+        session_id: u64,
+        topic: String,
+        create: bool,
+    },
+    CloseLayout {
+        session_id: u64,
+    },
+    GetSchema(Box<GetSchemaRequest>),
+    RegisterSchema {
+        request_id: u64,
+        topic: String,
+        schema: Box<Schema>,
+    },
+}
+
+/// Authenticates a connection and negotiates its protocol version.
+#[derive(Clone, Debug)]
+pub struct ConnectRequest {
+    pub credentials: Credentials,
+    /// The client can be challenged for new credentials.
+    pub supports_refresh: bool,
+    /// The newest protocol version that both sides speak.
+    pub version: i32,
+    pub library: ClientLibrary,
+    pub client_version: String,
+    /// The broker that the client wants a proxy to forward this connection to.
+    pub target_broker: Option<String>,
+    /// The client says that it is a proxy.
+    pub is_proxy: bool,
+}
+
+/// Lists the topics of a namespace for a client that can filter them itself.
+#[derive(Clone, Debug)]
+pub struct ListNamespaceRequest {
+    pub request_id: u64,
+    pub namespace: String,
+    pub domains: &'static [Domain],
+    /// Ignored if the broker cannot evaluate it.
+    pub pattern: Option<String>,
+    /// The hash of the list that the client has.
+    pub known_hash: Option<String>,
+}
+
+/// Subscribes to the topics of a namespace that match a pattern.
+#[derive(Clone, Debug)]
+pub struct WatchTopicsRequest {
+    pub request_id: u64,
+    pub watcher_id: u64,
+    pub namespace: String,
+    pub pattern: String,
+    /// The hash of the list that the client has.
+    pub known_hash: Option<String>,
+}
+
+/// Reads one of a topic's schemas.
+#[derive(Clone, Debug)]
+pub struct GetSchemaRequest {
+    pub request_id: u64,
+    pub topic: String,
+    pub version: SchemaSelector,
+}
+
+/// The schema version that a client wants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SchemaSelector {
+    Latest,
+    Version(u64),
+    /// Not a version; reported only to an authorized client.
+    Malformed,
 }
 
 /// A client's credentials.

@@ -11,23 +11,25 @@
 
 use crate::broker::Broker;
 use api::io::ConnId;
+use api::protocol::Decoded;
+use api::request::ClientRequest;
 use base::{FixedMap, LedgerId, NodeId, Now, OwnerId};
 use wire::bookie::{AddOutcome, BookieResponse};
-use wire::frame::{RawFrame, decode_command, decode_send_fast};
-use wire::pulsar::base_command::Command;
+use wire::frame::RawFrame;
 
 impl Broker {
     pub(crate) fn handle_frames(&mut self, now: Now, conn: ConnId, frames: Vec<RawFrame>) {
         self.record_alive(now, conn);
         self.record_activity(now.mono, conn);
         self.settle_touched(now);
-        for RawFrame { command, payload } in frames {
-            if let Some(send) = decode_send_fast(&command) {
-                self.handle_frame(now, conn, Ok(Some(Command::Send(send))), payload);
+        let Some((protocol, _)) = self.out.wire_protocol(conn) else { return };
+        for mut frame in frames {
+            if let Some(publish) = protocol.decode_publish(&mut frame) {
+                self.handle_frame(now, conn, Decoded::Request(ClientRequest::Publish(publish)));
                 continue;
             }
             self.settle_touched(now); // I1
-            self.handle_frame(now, conn, decode_command(&command).map(|decoded| decoded.command), payload);
+            self.handle_frame(now, conn, protocol.decode(frame, now.wall_ms));
             self.settle(now);
         }
     }

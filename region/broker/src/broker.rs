@@ -23,6 +23,7 @@ use crate::topics::Topics;
 use api::admin_command::BrokerStats;
 use api::event::BrokerError;
 use api::io::{BrokerEffect, BrokerInput, ClientInput};
+use api::protocol::{ClientProfile, WireProtocol};
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
 use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
@@ -83,6 +84,13 @@ impl Broker {
         }
     }
 
+    /// Sets the protocol of the connections that arrive as [`ClientInput::Opened`]; required before the first one.
+    #[must_use]
+    pub fn with_protocol(mut self, protocol: &'static dyn WireProtocol) -> Self {
+        self.sessions.protocol = Some(protocol);
+        self
+    }
+
     pub fn core(&self) -> &BrokerContext {
         &self.core
     }
@@ -112,7 +120,10 @@ impl Broker {
         }
         match input {
             BrokerInput::Client(ClientInput::Opened { conn, info }) => {
-                let protocol = Protocol::Pulsar { version: 0, tls: info.tls };
+                let Some(wire) = self.sessions.protocol else {
+                    panic!("a connection opened before `Broker::with_protocol`")
+                };
+                let protocol = Protocol::Wire(wire, ClientProfile { tls: info.tls, ..ClientProfile::default() });
                 self.open_session(now, conn, info, protocol);
             }
             BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }) => {

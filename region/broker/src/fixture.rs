@@ -129,7 +129,7 @@ impl TestBroker {
     /// A broker without any metadata.
     pub(crate) fn without_metadata(core: impl Fn() -> BrokerContext + 'static) -> Self {
         Self {
-            broker: Broker::new(core(), Rng::new(7)),
+            broker: Broker::new(core(), Rng::new(7)).with_protocol(&pulsar_protocol::Pulsar),
             core: Box::new(core),
             now: Now { mono: Mono(1_000_000_000), wall_ms: START_MS },
             inbox: VecDeque::new(),
@@ -163,7 +163,7 @@ impl TestBroker {
 
     /// Crashes the broker and starts a new one on the same metadata and storage. Clients must reconnect.
     pub(crate) fn restart(&mut self) {
-        self.broker = Broker::new((self.core)(), Rng::new(8));
+        self.broker = Broker::new((self.core)(), Rng::new(8)).with_protocol(&pulsar_protocol::Pulsar);
         self.held_storage.clear();
         self.held_meta.clear();
         (self.hold_storage, self.hold_meta) = (false, false);

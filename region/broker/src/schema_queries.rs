@@ -7,12 +7,13 @@
 //! - I2  a query is examined only when its version arrives or it times out.
 
 use crate::broker::Broker;
+use api::event::ClientEvent;
 use api::io::ConnId;
+use api::request::GetSchemaRequest;
 use base::{Mono, Now, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::keys;
-use wire::pulsar::CommandGetSchema;
 
 const WAIT_MAX: Duration = Duration::from_secs(5);
 /// Maximum number of waiting queries per tenant; further ones are answered at once.
@@ -25,7 +26,7 @@ struct Query {
     /// The metadata key of the version.
     key: String,
     conn: ConnId,
-    command: CommandGetSchema,
+    request: GetSchemaRequest,
 }
 
 /// Waiting queries, numbered in arrival order.
@@ -44,7 +45,7 @@ impl SchemaQueries {
         now: Now,
         conn: ConnId,
         (topic, version): (TopicName, u64),
-        command: CommandGetSchema,
+        request: GetSchemaRequest,
     ) -> bool {
         let (tenant, key) = (topic.tenant().clone(), keys::schema_version_key(&topic, version));
         let count = self.by_tenant.entry(tenant.clone()).or_default();
@@ -54,7 +55,7 @@ impl SchemaQueries {
         *count += 1;
         self.last += 1;
         self.by_key.insert((key.clone(), self.last));
-        self.waiting.insert(self.last, Query { until: now.mono + WAIT_MAX, tenant, key, conn, command });
+        self.waiting.insert(self.last, Query { until: now.mono + WAIT_MAX, tenant, key, conn, request });
         true
     }
 
@@ -82,9 +83,9 @@ impl SchemaQueries {
 impl Broker {
     /// Answers the queries for the key that has `arrived` or, with `None`, those that timed out.
     pub(crate) fn finish_schema_queries(&mut self, now: Now, arrived: Option<&str>) {
-        while let Some(Query { conn, command, .. }) = self.schema_queries.take_ready(now, arrived) {
-            let outcome = self.find_schema(conn, &command);
-            self.send_schema(conn, command.request_id, outcome);
+        while let Some(Query { conn, request, .. }) = self.schema_queries.take_ready(now, arrived) {
+            let outcome = self.find_schema(conn, &request);
+            self.out.emit(conn, ClientEvent::Schema { request_id: request.request_id, outcome });
         }
     }
 }

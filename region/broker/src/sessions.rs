@@ -22,6 +22,7 @@ use crate::session::{RedirectedConsumer, Session, lookup};
 use api::client::HANDLES_MAX;
 use api::event::BrokerError;
 use api::io::ConnId;
+use api::protocol::WireProtocol;
 use base::{Mono, Now, TenantName, earliest};
 use context::{BrokerContext, BrokerOptions};
 use std::collections::BTreeMap;
@@ -35,6 +36,8 @@ const BOOT_DIGITS: usize = 6;
 /// All sessions, by connection id.
 pub(crate) struct Sessions {
     by_conn: BTreeMap<ConnId, Session>,
+    /// The protocol of connections that send frames.
+    pub(crate) protocol: Option<&'static dyn WireProtocol>,
     /// Each tenant's open producers, consumers and connections.
     pub(crate) usage: ResourceUsage,
     /// Throttled publishes.
@@ -69,6 +72,7 @@ impl Sessions {
     pub(crate) fn new(boot_id: u64) -> Self {
         Self {
             by_conn: BTreeMap::new(),
+            protocol: None,
             usage: ResourceUsage::default(),
             throttled: ThrottleQueues::default(),
             delayed_errors: DelayedErrors::default(),

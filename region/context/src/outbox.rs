@@ -14,17 +14,15 @@ use crate::scheduling::SchedulingClass;
 use crate::tenant_memory::{ConnMemory, GRAIN_BYTES, TenantMemory};
 use crate::work::WorkMeter;
 use api::client::HANDLES_MAX;
+use api::event::BrokerUrls;
 use api::event::{BrokerError, ClientEvent, Delivery, ErrorCode, OwnedDelivery, Redirected};
 use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
+use api::protocol::{ClientLibrary, ClientProfile, Receipt, WireProtocol};
 use base::{FixedMap, OwnerId, RegionName, RequestId, TopicName};
 use bytes::BytesMut;
 use effect_queue::EffectQueue;
 use meta_api::MetaRequest;
-use pulsar_protocol::client_library::ClientLibrary;
-use pulsar_protocol::encoder;
 use std::collections::BTreeMap;
-use wire::commands::BrokerUrls;
-use wire::pulsar::BaseCommand;
 
 /// Unwritten bytes of one connection at which dispatch to it pauses. Far below the limit at which the server closes a slow
 /// socket, so that responses fit beside the messages.
@@ -55,12 +53,33 @@ pub enum TopicEvent {
 }
 
 /// How events are delivered to a client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub enum Protocol {
-    /// As frames of this Pulsar protocol version, 0 before CONNECT. `tls`: the connection is encrypted.
-    Pulsar { version: i32, tls: bool },
+    /// As frames.
+    Wire(&'static dyn WireProtocol, ClientProfile),
     /// As [`ClientEvent`] values.
     Events,
+}
+
+impl Protocol {
+    /// An unencrypted connection that speaks this version of a wire protocol.
+    pub fn plaintext(wire: &'static dyn WireProtocol, version: i32) -> Self {
+        Self::Wire(wire, ClientProfile { version, ..ClientProfile::default() })
+    }
+
+    fn library(self) -> ClientLibrary {
+        match self {
+            Self::Wire(_, client) => client.library,
+            Self::Events => ClientLibrary::Other,
+        }
+    }
+}
+
+/// An event was not sent because its frame is larger than clients accept.
+#[derive(Clone, Copy, Debug)]
+pub struct TooLarge {
+    pub bytes: u64,
+    pub bytes_max: u32,
 }
 
 #[derive(Debug)]
@@ -69,7 +88,7 @@ struct Window {
     protocol: Protocol,
     memory: ConnMemory,
     bytes_max: u64,
-    library: ClientLibrary,
+
     /// Redirects of consumers that wait for their FLOW, by consumer id.
     redirects: BTreeMap<u64, BrokerUrls>,
 }
@@ -81,7 +100,7 @@ impl Window {
             protocol,
             memory: ConnMemory::default(),
             bytes_max: WINDOW_BYTES,
-            library: ClientLibrary::Other,
+
             redirects: BTreeMap::new(),
         }
     }
@@ -107,10 +126,6 @@ impl Window {
     }
 }
 
-fn encoded(command: &BaseCommand) -> Outgoing {
-    Outgoing::One(wire::frame::encode_command(command))
-}
-
 /// Effects and topic events of the current input, and the outbound window of each connection.
 #[derive(Debug, Default)]
 pub struct Outbox {
@@ -118,7 +133,7 @@ pub struct Outbox {
     topic_events: Vec<TopicEvent>,
     windows: FixedMap<ConnId, Window>,
     unsent: TenantMemory,
-    /// Buffer for the headers of MESSAGE frames.
+    /// Buffer for the headers of delivered entries.
     frames: BytesMut,
     /// Kept here because every part of the broker has the outbox at hand.
     pub work: WorkMeter,
@@ -136,15 +151,23 @@ impl Outbox {
         self.windows.entry(conn).or_insert_with(|| Window::new(protocol)).protocol = protocol;
     }
 
-    /// Records which client library is on a connection, from the version string in its CONNECT.
-    pub fn set_client_version(&mut self, conn: ConnId, client_version: &str) {
-        if let Some(window) = self.windows.get_mut(&conn) {
-            window.library = ClientLibrary::of(client_version);
+    /// Records the result of a connection's handshake.
+    pub fn set_profile(&mut self, conn: ConnId, profile: ClientProfile) {
+        if let Some(Window { protocol: Protocol::Wire(_, client), .. }) = self.windows.get_mut(&conn) {
+            *client = profile;
+        }
+    }
+
+    /// The wire protocol of a connection; `None` for an API client or a closed connection.
+    pub fn wire_protocol(&self, conn: ConnId) -> Option<(&'static dyn WireProtocol, ClientProfile)> {
+        match self.windows.get(&conn)?.protocol {
+            Protocol::Wire(wire, client) => Some((wire, client)),
+            Protocol::Events => None,
         }
     }
 
     pub fn library(&self, conn: ConnId) -> ClientLibrary {
-        self.windows.get(&conn).map_or(ClientLibrary::Other, |window| window.library)
+        self.windows.get(&conn).map_or(ClientLibrary::Other, |window| window.protocol.library())
     }
 
     /// Removes a closed connection; later sends to it are dropped.
@@ -171,37 +194,46 @@ impl Outbox {
         let Some(window) = windows.get_mut(&conn) else { return };
         match (window.protocol, event) {
             (
-                Protocol::Pulsar { .. },
+                Protocol::Wire(wire, _),
                 ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position },
             ) => {
-                let receipt = wire::commands::receipt(producer_id, sequence_id, highest_sequence_id, position);
-                window.outstanding += effects.push_receipt(conn, &receipt); // I1
+                let receipt = Receipt { producer_id, sequence_id, highest_sequence_id, position };
+                let bytes = effects.push_receipt(conn, |frames| wire.encode_receipt(receipt, frames));
+                window.outstanding += bytes; // I1
             }
-            (Protocol::Pulsar { version, tls }, mut event) => {
-                if let ClientEvent::Redirect { urls, .. } = &mut event {
-                    window.library.adapt_redirect(urls, self.wall_ms);
-                }
-                let close = match event {
-                    ClientEvent::ConsumerRejected { consumer_id, code: ErrorCode::NotReady, .. }
-                        if window.library == ClientLibrary::Cpp =>
-                    {
-                        Some(ClientEvent::ConsumerClosed { consumer_id })
-                    }
-                    _ => None,
-                };
-                for event in std::iter::once(event).chain(close) {
-                    encoder::encode(event, version, tls, |command| window.send(conn, encoded(command), effects));
-                }
+            (Protocol::Wire(wire, client), event) => {
+                wire.encode(event, client, self.wall_ms, &mut |frame| window.send(conn, Outgoing::One(frame), effects));
             }
             (Protocol::Events, event) => window.emit(conn, event, effects),
         }
+    }
+
+    /// Sends an event of unbounded size, and returns that size.
+    ///
+    /// # Errors
+    /// The client would not accept so large a frame; nothing is sent.
+    pub fn emit_if_fits(&mut self, conn: ConnId, event: ClientEvent, message_bytes_max: u32) -> Result<u64, TooLarge> {
+        let Some((wire, client)) = self.wire_protocol(conn) else {
+            let bytes = event.bytes();
+            self.emit(conn, event);
+            return Ok(bytes);
+        };
+        let mut frames = Vec::new();
+        wire.encode(event, client, self.wall_ms, &mut |frame| frames.push(frame));
+        let bytes = frames.iter().map(|frame| frame.len() as u64).sum();
+        let bytes_max = wire.frame_bytes_max(message_bytes_max);
+        if bytes > u64::from(bytes_max) {
+            return Err(TooLarge { bytes, bytes_max });
+        }
+        frames.into_iter().for_each(|frame| self.send(conn, Outgoing::One(frame)));
+        Ok(bytes)
     }
 
     /// Sends a consumer whose SUBSCRIBE has just succeeded to other brokers. For [`ClientLibrary::Go`] that waits for the consumer's
     /// FLOW, which shows that it has finished with this SUBSCRIBE.
     pub fn redirect_new_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {
         match self.windows.get_mut(&conn) {
-            Some(window) if window.library == ClientLibrary::Go && window.redirects.len() < HANDLES_MAX => {
+            Some(window) if window.protocol.library() == ClientLibrary::Go && window.redirects.len() < HANDLES_MAX => {
                 window.redirects.insert(consumer_id, urls);
             }
             _ => self.redirect_consumer(conn, consumer_id, urls),
@@ -220,10 +252,7 @@ impl Outbox {
 
     /// Whether a client can be redirected, which needs a URL for its kind of connection.
     pub fn can_redirect(&self, conn: ConnId, urls: &BrokerUrls) -> bool {
-        match self.windows.get(&conn).map(|window| window.protocol) {
-            Some(Protocol::Pulsar { version, tls }) => encoder::can_redirect(version, tls, urls),
-            Some(Protocol::Events) | None => false,
-        }
+        self.wire_protocol(conn).is_some_and(|(wire, client)| wire.supports_redirects(client) && client.can_reach(urls))
     }
 
     /// Sends an error response.
@@ -237,15 +266,10 @@ impl Outbox {
         let Self { windows, effects, frames, unsent, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
         match window.protocol {
-            Protocol::Pulsar { .. } => window.send(conn, encoder::message(delivery, frames), effects),
+            Protocol::Wire(wire, _) => window.send(conn, wire.encode_delivery(delivery, frames), effects),
             Protocol::Events => window.emit(conn, ClientEvent::Entry(Box::new(OwnedDelivery::from(delivery))), effects),
         }
         window.update_memory(unsent);
-    }
-
-    /// Sends a raw Pulsar command; only for the Pulsar session.
-    pub fn command(&mut self, conn: ConnId, command: &BaseCommand) {
-        self.send(conn, encoded(command));
     }
 
     /// Sends encoded bytes; dropped when the connection is gone.

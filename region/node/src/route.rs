@@ -220,7 +220,7 @@ impl Node {
         let region = broker.core().options.region_name.clone();
         let mut node = Self {
             id,
-            broker,
+            broker: broker.with_protocol(&pulsar_protocol::Pulsar),
             bookie,
             admin,
             controller: Controller::new(id, CONTROLLER_OWNER),

@@ -7,6 +7,7 @@ use super::route::{ByKey, Split};
 use super::shared::{ActiveRead, Shared};
 use super::{Dispatcher, Subscription};
 use api::client::{ConsumerKey, Durability, KeyOrder};
+pub use api::event::ConsumerReport;
 use api::properties::is_own_property;
 use api::stats::{
     ConsumerStats, ConsumerTraffic, CursorInternals, DrainingHash, DrainingStats, FilterStats, RetryingStats,
@@ -15,17 +16,6 @@ use api::stats::{
 use base::{Mono, Now};
 use managed::{Cursor, ManagedLedger};
 use std::collections::BTreeMap;
-
-/// A consumer's stats, with those of its subscription.
-#[derive(Clone, Debug)]
-pub struct ConsumerReport {
-    pub stats: ConsumerStats,
-    pub sub_type: &'static str,
-    /// Messages per second.
-    pub expired_rate: f64,
-    /// Entries.
-    pub backlog: u64,
-}
 
 /// Maximum draining hashes listed per consumer; the count always includes all.
 const HASHES_SHOWN_MAX: usize = 100;

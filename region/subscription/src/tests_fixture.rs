@@ -326,7 +326,7 @@ impl Fixture {
         let key = spec.key;
         let spec = ConsumerSpec { distance: super::distance(&self.topic, &spec.name), ..spec };
         if self.conns.insert(key.conn) {
-            self.out.open_window(key.conn, Protocol::Pulsar { version: 21, tls: false });
+            self.out.open_window(key.conn, Protocol::plaintext(&pulsar_protocol::Pulsar, 21));
         }
         self.act(|sub, env| sub.add_consumer(spec, env))?;
         self.act(|sub, env| sub.after_added(env));

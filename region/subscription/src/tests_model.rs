@@ -81,7 +81,7 @@ impl World {
             delayed_delivery: true,
         };
         let mut fixture = Fixture::with(options, setup.cache);
-        fixture.out.open_window(OPERATOR, Protocol::Pulsar { version: 21, tls: false });
+        fixture.out.open_window(OPERATOR, Protocol::plaintext(&pulsar_protocol::Pulsar, 21));
         Self {
             setup,
             bed: fixture,

@@ -106,7 +106,7 @@ fn a_concurrent_reset_is_rejected() {
     let mut fixture = Fixture::new();
     fixture.publish(2);
     fixture.reset(Position::EARLIEST, None, ADMIN);
-    fixture.out.open_window(ConnId(1), Protocol::Pulsar { version: 21, tls: false });
+    fixture.out.open_window(ConnId(1), Protocol::plaintext(&pulsar_protocol::Pulsar, 21));
     fixture.reset(Position::EARLIEST, None, CLIENT);
     assert!(
         sent(&fixture)[0]

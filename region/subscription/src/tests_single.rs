@@ -325,7 +325,7 @@ fn old_clients_get_no_active_consumer_change() {
     let mut fixture = Fixture::new();
     fixture.join(Fixture::spec(1, SubType::Failover)).unwrap();
     active_changes(&mut fixture);
-    fixture.out.open_window(ConnId(1), Protocol::Pulsar { version: 11, tls: false });
+    fixture.out.open_window(ConnId(1), Protocol::plaintext(&pulsar_protocol::Pulsar, 11));
     fixture.join(Fixture::spec(2, SubType::Failover)).unwrap();
     assert_eq!(active_changes(&mut fixture), vec![(2, false)]);
 }

@@ -48,7 +48,7 @@ impl TwoNodeBroker {
         };
         let core = BrokerContext::new(options, BrokerDefaults::standalone(), Authenticator::Off, Authorization::Off);
         let mut fixture = Self {
-            broker: Broker::new(core, Rng::new(1)),
+            broker: Broker::new(core, Rng::new(1)).with_protocol(&pulsar_protocol::Pulsar),
             store: MetaState::new(),
             replies: Vec::new(),
             responses: Vec::new(),

@@ -53,7 +53,7 @@ impl Region {
         let core = BrokerContext::new(options, BrokerDefaults::standalone(), Authenticator::Off, Authorization::Off);
         let mut made = Self {
             name: region(name),
-            broker: Broker::new(core, Rng::new(7)),
+            broker: Broker::new(core, Rng::new(7)).with_protocol(&pulsar_protocol::Pulsar),
             meta: MetaState::new(),
             events: VecDeque::new(),
             sent: VecDeque::new(),

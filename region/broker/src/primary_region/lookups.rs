@@ -9,13 +9,11 @@
 //! - I3  at most [`PARKED_MAX`] lookups wait, each at most [`PARKED_TIME_MAX`]; each gets exactly one response.
 
 use crate::broker::Broker;
-use crate::session::Session;
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::io::ConnId;
+use api::protocol::ClientLibrary;
 use base::{Mono, NamespaceName, Now, RegionName, TopicName};
 use context::primary::{Routing, pick_address};
-use pulsar_protocol::client_library::ClientLibrary;
-use pulsar_protocol::encoder::MIGRATION_VERSION;
 use std::collections::VecDeque;
 use std::time::Duration;
 
@@ -47,24 +45,19 @@ impl ParkedLookups {
     }
 }
 
-/// Whether this client's producers and consumers can be redirected to another region.
-fn supports_migration(session: &Session) -> bool {
-    session.protocol_version >= MIGRATION_VERSION
-}
-
 impl Broker {
     /// Responds to or parks the lookup of a topic that is not served here; false if it needs normal handling.
     pub(crate) fn redirect_lookup(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &TopicName) -> bool {
         let namespace = topic.namespace();
         match self.core.consumer_routing(namespace) {
             Routing::Local => self.respond_with_registered_url(conn, request_id, namespace),
-            Routing::Remote(home) => {
-                let stays =
-                    self.sessions.get(&conn).is_some_and(supports_migration) && !self.core.replicates_all(topic);
+            Routing::Remote(primary) => {
+                let stays = self.out.wire_protocol(conn).is_some_and(|(wire, client)| wire.supports_redirects(client))
+                    && !self.core.replicates_all(topic);
                 if stays {
                     return false;
                 }
-                let outcome = self.primary_lookup(conn, &home.clone(), namespace);
+                let outcome = self.primary_lookup(conn, &primary.clone(), namespace);
                 self.primaries.redirected += u64::from(outcome.is_ok());
                 self.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
                 true
@@ -85,10 +78,7 @@ impl Broker {
     /// A standalone server with an auto-detected hostname tells clients to reuse the address that they connected to. The Go
     /// client then picks any address of its service URL, even another region's, so it gets the registered URL instead.
     fn respond_with_registered_url(&mut self, conn: ConnId, request_id: u64, namespace: &NamespaceName) -> bool {
-        let is_go = self
-            .sessions
-            .get(&conn)
-            .is_some_and(|session| ClientLibrary::of(&session.client_version) == ClientLibrary::Go);
+        let is_go = self.out.library(conn) == ClientLibrary::Go;
         if !is_go || !self.core.keep_client_address || self.core.primary_record(namespace).is_none() {
             return false;
         }
@@ -96,31 +86,31 @@ impl Broker {
         if urls.plain.is_none() && urls.tls.is_none() {
             return false;
         }
-        let home = LookupResult { urls, ..self.core.local_lookup_result() };
-        self.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Ok(home) });
+        let primary = LookupResult { urls, ..self.core.local_lookup_result() };
+        self.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Ok(primary) });
         true
     }
 
     fn primary_lookup(
         &self,
         conn: ConnId,
-        home: &RegionName,
+        primary: &RegionName,
         namespace: &NamespaceName,
     ) -> Result<LookupResult, (ErrorCode, String)> {
-        let urls = self.core.broker_urls(home, conn);
+        let urls = self.core.broker_urls(primary, conn);
         let tls = self.sessions.get(&conn).is_some_and(|session| session.info.tls);
         // A TLS client reads only the TLS URL, and a plaintext client only the other one.
         let known = if tls { &urls.tls } else { &urls.plain };
         if known.is_none() {
-            return Err((ErrorCode::NotReady, Routing::Remote(home).reason(namespace, false)));
+            return Err((ErrorCode::NotReady, Routing::Remote(primary).reason(namespace, false)));
         }
-        let data = self.core.directory.cluster(home);
+        let data = self.core.directory.cluster(primary);
         let http_url = pick_address(data.and_then(|data| data.service_url.as_ref()), conn);
         let https_url = pick_address(data.and_then(|data| data.service_url_tls.as_ref()), conn);
         Ok(LookupResult {
             is_local: false,
             keep_address: false,
-            region: Some(Box::new(home.clone())),
+            region: Some(Box::new(primary.clone())),
             urls,
             http_url,
             https_url,

@@ -6,22 +6,16 @@ use crate::broker::Broker;
 use crate::session::Phase;
 use crate::session::identity::{ConnIdentity, audit_caller, claimed_caller};
 use crate::session::issuer_keys::PendingAuth;
+use api::event::BrokerUrls;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::{BrokerEffect, ClientEffect, ConnId};
-use api::request::Credentials;
+use api::protocol::ClientProfile;
+use api::request::{ClientRequest, ConnectRequest, Credentials};
 use auth::{AuditCaller, AuthError, RefreshSupport};
 use base::{ErrorClass, Now};
-use context::outbox::Protocol;
-use pulsar_protocol::decoder;
 use std::time::Duration;
 use tenancy::{Authorization, CallerError, Interface};
-use wire::commands;
-use wire::commands::BrokerUrls;
-use wire::pulsar::base_command::Command;
-use wire::pulsar::{CommandConnect, FeatureFlags};
 
-/// Newest protocol version that this broker speaks.
-const PROTOCOL_VERSION: i32 = 21;
 /// Interval between connection checks.
 const HOUSEKEEPING: Duration = Duration::from_secs(1);
 /// Handshake timeout; limits how long an unauthenticated client holds a socket.
@@ -40,14 +34,15 @@ enum AuthOutcome {
 }
 
 impl Broker {
-    pub(crate) fn handle_handshake(&mut self, now: Now, conn: ConnId, command: Command) {
-        match command {
-            Command::Connect(_) if self.waits_for_keys(conn) => {
+    /// Handles a frame that arrives before the handshake; `None` is a command that is no request.
+    pub(crate) fn handle_handshake(&mut self, now: Now, conn: ConnId, request: Option<ClientRequest>) {
+        match request {
+            Some(ClientRequest::Connect(_)) if self.waits_for_keys(conn) => {
                 self.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once");
             }
-            Command::Connect(connect) => self.on_connect(now, conn, connect),
-            Command::Ping(_) => self.out.command(conn, &commands::pong()),
-            Command::Pong(_) => (),
+            Some(ClientRequest::Connect(connect)) => self.on_connect(now, conn, connect),
+            Some(ClientRequest::Ping) => self.out.emit(conn, ClientEvent::Pong),
+            Some(ClientRequest::Pong) => (),
             _ => {
                 let text = "the first command of a connection must be CONNECT";
                 self.reject_connection(conn, ErrorCode::NotAllowed, text);
@@ -55,16 +50,15 @@ impl Broker {
         }
     }
 
-    /// Handles a Pulsar client's CONNECT; called again when the keys for its token arrive.
-    pub(crate) fn on_connect(&mut self, now: Now, conn: ConnId, connect: Box<CommandConnect>) {
-        let credentials = decoder::credentials(&connect);
-        let refresh = match connect.feature_flags.as_ref().is_some_and(|flags| flags.supports_auth_refresh()) {
+    /// Handles a wire protocol's handshake; called again when the keys for its token arrive.
+    pub(crate) fn on_connect(&mut self, now: Now, conn: ConnId, connect: Box<ConnectRequest>) {
+        let refresh = match connect.supports_refresh {
             true => RefreshSupport::Supported,
             false => RefreshSupport::Unsupported,
         };
-        match self.authenticate(now, conn, &credentials, refresh) {
+        match self.authenticate(now, conn, &connect.credentials, refresh) {
             AuthOutcome::Authenticated(identity) => match self.check_connect(now, &connect, &identity) {
-                Ok(()) => self.accept_pulsar(now, conn, &connect, identity),
+                Ok(()) => self.accept_connect(now, conn, &connect, identity),
                 Err((code, text)) => self.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
             },
             AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Connect(connect)),
@@ -72,7 +66,7 @@ impl Broker {
         }
     }
 
-    /// Like `on_connect`, for a non-Pulsar client.
+    /// Like `on_connect`, for an API client.
     pub(crate) fn on_authenticate(&mut self, now: Now, conn: ConnId, credentials: Box<Credentials>) {
         match self.authenticate(now, conn, &credentials, RefreshSupport::Unsupported) {
             AuthOutcome::Authenticated(identity) => match self.check_admission(now, &identity) {
@@ -136,9 +130,9 @@ impl Broker {
     }
 
     /// Also checks the other fields of CONNECT. A wrong target broker is reported first: the role may be valid there.
-    fn check_connect(&self, now: Now, connect: &CommandConnect, identity: &ConnIdentity) -> Result<(), BrokerError> {
+    fn check_connect(&self, now: Now, connect: &ConnectRequest, identity: &ConnIdentity) -> Result<(), BrokerError> {
         let core = &self.core;
-        let wanted = connect.proxy_to_broker_url.as_deref().filter(|url| !url.is_empty());
+        let wanted = connect.target_broker.as_deref();
         if let Some(wanted) = wanted.filter(|url| !is_own_address(url, &core.options.urls)) {
             let own = core.options.urls.plain.as_ref().or(core.options.urls.tls.as_ref());
             let text = format!(
@@ -151,7 +145,7 @@ impl Broker {
         self.check_admission(now, identity)?;
         let role = &identity.caller().principal.role;
         let enforced = core.authorization != Authorization::Off;
-        if connect.proxy_version.is_some() && enforced && !core.proxies.roles.contains(role) {
+        if connect.is_proxy && enforced && !core.proxies.roles.contains(role) {
             let text = format!(
                 "role '{role}' connects as a proxy (it names a proxy version), but is not one of proxyRoles: add it to \
                  proxyRoles of the server"
@@ -169,27 +163,19 @@ impl Broker {
         }
     }
 
-    fn accept_pulsar(&mut self, now: Now, conn: ConnId, connect: &CommandConnect, identity: ConnIdentity) {
+    fn accept_connect(&mut self, now: Now, conn: ConnId, connect: &ConnectRequest, identity: ConnIdentity) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         session.client_version = connect.client_version.chars().filter(|c| !c.is_control()).take(100).collect();
-        session.protocol_version = connect.protocol_version().clamp(0, PROTOCOL_VERSION);
-        session.features = connect.feature_flags.unwrap_or_default();
-        let (version, tls) = (session.protocol_version, session.info.tls);
+        let profile = ClientProfile { version: connect.version, tls: session.info.tls, library: connect.library };
         self.activate_session(now, conn, identity);
-        self.out.open_window(conn, Protocol::Pulsar { version, tls });
-        self.out.set_client_version(conn, &connect.client_version);
-        let flags = FeatureFlags {
-            supports_topic_watchers: Some(true),
-            supports_topic_watcher_reconcile: Some(true),
-            supports_get_partitioned_metadata_without_auto_creation: Some(true),
-            supports_scalable_topics: Some(true),
-            // Omitted when false: no released client knows the field.
-            supports_key_ordered_negative_ack: self.core.options.ordered_negative_ack.then_some(true),
-            ..FeatureFlags::default()
-        };
+        self.out.set_profile(conn, profile);
         let options = &self.core.options;
-        let connected = commands::connected(&options.server_version, version, options.message_bytes_max, flags);
-        self.out.command(conn, &connected);
+        let accepted = ClientEvent::HandshakeAccepted {
+            server_version: options.server_version.clone(),
+            message_bytes_max: options.message_bytes_max,
+            supports_ordered_nack: options.ordered_negative_ack,
+        };
+        self.out.emit(conn, accepted);
     }
 
     /// Checks keep-alives, handshake timeouts and credential expiry.

@@ -16,12 +16,10 @@ use crate::session::Phase;
 use api::admin_command::{AdminFailure, AdminReply, FailureKind};
 use api::event::ErrorCode;
 use api::io::{AdminId, BrokerEffect, ConnId};
-use api::request::Credentials;
+use api::request::{ConnectRequest, Credentials};
 use auth::FetchedKeys;
 use base::Now;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use wire::pulsar::{CommandAuthResponse, CommandConnect};
 
 /// A proxy's token and that of its client may come from two issuers.
 const FETCHES_MAX: u8 = 2;
@@ -29,21 +27,11 @@ const FETCHES_MAX: u8 = 2;
 const ADMINS_MAX: usize = 64;
 
 /// The command to retry when the keys arrive.
+#[derive(Debug)]
 pub(crate) enum PendingAuth {
-    Connect(Box<CommandConnect>),
+    Connect(Box<ConnectRequest>),
     Authenticate(Box<Credentials>),
-    AuthResponse(CommandAuthResponse),
-}
-
-impl fmt::Debug for PendingAuth {
-    /// Omits the credentials.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Connect(_) => "Connect",
-            Self::Authenticate(_) => "Authenticate",
-            Self::AuthResponse(_) => "AuthResponse",
-        })
-    }
+    AuthResponse(Box<Credentials>),
 }
 
 /// A command that waits for keys.

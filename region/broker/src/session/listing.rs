@@ -6,16 +6,12 @@ use super::topic_list::TopicList;
 use crate::broker::Broker;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::request::ListTopicsRequest;
+use api::request::{ListNamespaceRequest, ListTopicsRequest, WatchTopicsRequest};
 use base::{Domain, NamespaceName, Now};
 use context::work::WorkMeter;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tenancy::{Directory, Object, Operation};
-use wire::commands;
-use wire::commands::Listing;
-use wire::pulsar::command_get_topics_of_namespace::Mode;
-use wire::pulsar::{BaseCommand, CommandGetTopicsOfNamespace, CommandWatchTopicList};
 
 /// Encoding overhead of one name in a command.
 const NAME_START_BYTES: usize = 4;
@@ -34,9 +30,9 @@ pub(crate) struct ListingJob {
 
 #[derive(Debug)]
 pub(super) enum JobKind {
-    List(CommandGetTopicsOfNamespace, Option<Box<NameCollector>>),
+    List(ListNamespaceRequest, Option<Box<NameCollector>>),
     Match(ListTopicsRequest, Option<Box<NameCollector>>),
-    Watch { command: CommandWatchTopicList, is_closed: bool },
+    Watch { request: WatchTopicsRequest, is_closed: bool },
 }
 
 /// The names that a listing has found so far.
@@ -49,13 +45,8 @@ pub(super) struct NameCollector {
 }
 
 impl NameCollector {
-    fn start(namespace: &NamespaceName, command: &CommandGetTopicsOfNamespace) -> Result<Self, BrokerError> {
-        let domains: &[Domain] = match command.mode() {
-            Mode::NonPersistent => &[Domain::NonPersistent],
-            Mode::Persistent => &[Domain::Persistent],
-            Mode::All => &[Domain::Persistent, Domain::NonPersistent],
-        };
-        let pattern = match command.topics_pattern.as_deref().map(|text| (text, TopicPattern::parse(text))) {
+    fn start(namespace: &NamespaceName, request: &ListNamespaceRequest) -> Result<Self, BrokerError> {
+        let pattern = match request.pattern.as_deref().map(|text| (text, TopicPattern::parse(text))) {
             Some((_, Ok(pattern))) => Some(pattern),
             Some((text, Err(PatternError::Invalid(reason)))) => {
                 return Err((
@@ -66,7 +57,7 @@ impl NameCollector {
             // The client filters the list itself.
             Some((_, Err(PatternError::Unsupported(_)))) | None => None,
         };
-        Ok(Self::new(namespace, domains, pattern))
+        Ok(Self::new(namespace, request.domains, pattern))
     }
 
     fn new(namespace: &NamespaceName, domains: &[Domain], pattern: Option<TopicPattern>) -> Self {
@@ -138,10 +129,10 @@ impl Broker {
         }
     }
 
-    pub(crate) fn on_topics_of_namespace(&mut self, now: Now, conn: ConnId, command: CommandGetTopicsOfNamespace) {
-        let bytes = command.topics_pattern().len() + command.topics_hash().len();
-        let (request_id, namespace) = (command.request_id, parse_namespace(&command.namespace));
-        let job = namespace.map(|namespace| ListingJob { conn, namespace, kind: JobKind::List(command, None) });
+    pub(crate) fn on_topics_of_namespace(&mut self, now: Now, conn: ConnId, request: ListNamespaceRequest) {
+        let bytes = request.pattern.iter().chain(&request.known_hash).map(String::len).sum();
+        let (request_id, namespace) = (request.request_id, parse_namespace(&request.namespace));
+        let job = namespace.map(|namespace| ListingJob { conn, namespace, kind: JobKind::List(request, None) });
         if let Err(error) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
             self.out.reject(conn, request_id, error);
         }
@@ -174,13 +165,13 @@ impl Broker {
                     }
                     continue;
                 }
-                JobKind::List(command, found) => (command.request_id, self.list_topics(namespace, command, found)),
-                JobKind::Watch { command, is_closed } => {
-                    (command.request_id, self.watch_topics(*conn, namespace, command, *is_closed))
+                JobKind::List(request, found) => (request.request_id, self.list_topics(namespace, request, found)),
+                JobKind::Watch { request, is_closed } => {
+                    (request.request_id, self.watch_topics(*conn, namespace, request, *is_closed))
                 }
             };
             match outcome {
-                Ok(Some(response)) => self.out.command(*conn, &response),
+                Ok(Some(response)) => self.out.emit(*conn, response),
                 Ok(None) => self.sessions.listings.put_back(now.mono, turn),
                 Err(error) => self.out.reject(*conn, request_id, error),
             }
@@ -191,32 +182,32 @@ impl Broker {
     fn list_topics(
         &mut self,
         namespace: &NamespaceName,
-        command: &CommandGetTopicsOfNamespace,
+        request: &ListNamespaceRequest,
         found: &mut Option<Box<NameCollector>>,
-    ) -> Result<Option<BaseCommand>, BrokerError> {
+    ) -> Result<Option<ClientEvent>, BrokerError> {
         let found = match found {
             Some(found) => found,
             None => {
-                self.out.work.add(if command.topics_pattern.is_some() { PATTERN_UNITS } else { 0 });
-                found.insert(Box::new(NameCollector::start(namespace, command)?))
+                self.out.work.add(if request.pattern.is_some() { PATTERN_UNITS } else { 0 });
+                found.insert(Box::new(NameCollector::start(namespace, request)?))
             }
         };
         // A client's list may have grown through a watcher; it can be confirmed as unchanged even if it is too long to send.
         let sendable = self.core.options.message_bytes_max;
-        let bytes_max = sendable as usize * if command.topics_hash.is_some() { 2 } else { 1 };
+        let bytes_max = sendable as usize * if request.known_hash.is_some() { 2 } else { 1 };
         if !found.advance(&self.core.directory, &mut self.out.work, bytes_max) {
             return Ok(None);
         }
         self.out.work.add(found.names.len() as u64);
-        let listing = if found.pattern.is_some() { Listing::Filtered } else { Listing::Whole };
+        let (request_id, is_filtered) = (request.request_id, found.pattern.is_some());
         let list = TopicList::new(std::mem::take(&mut found.names).into_iter().collect());
         let hash = list.hash().to_owned();
-        if found.bytes <= bytes_max && command.topics_hash.as_deref() == Some(list.hash()) {
-            return Ok(Some(commands::topics_unchanged(command.request_id, listing, hash)));
+        if found.bytes <= bytes_max && request.known_hash.as_deref() == Some(list.hash()) {
+            return Ok(Some(ClientEvent::NamespaceTopics { request_id, names: None, hash, is_filtered }));
         }
         require_sendable(namespace, list.names(), sendable)?;
         let names = list.names().iter().map(ToString::to_string).collect();
-        Ok(Some(commands::topics_of_namespace(command.request_id, names, listing, hash)))
+        Ok(Some(ClientEvent::NamespaceTopics { request_id, names: Some(names), hash, is_filtered }))
     }
 }
 

@@ -6,7 +6,7 @@
 //! - I1  every request that names an object is authorized against that object before anything else happens.
 //! - I2  a session's producers and consumers are exactly those that the topics know, apart from undelivered topic events.
 //!
-//! **Out of scope**  What topics do with requests (`topic`). The Pulsar protocol is in `pulsar`, `decoder` and `encoder`.
+//! **Out of scope**  What topics do with requests (`topic`). Frames and commands (`api::protocol`).
 //!
 //! **Tests**  `tests/`: a broker with its metadata and storage, to which clients are connected.
 
@@ -22,7 +22,7 @@ pub(crate) mod lookup;
 mod name_scan;
 pub(crate) mod pattern;
 mod produce;
-mod pulsar;
+
 mod queries;
 mod renewal;
 pub(crate) mod revocation;
@@ -42,7 +42,8 @@ pub(crate) mod watchers;
 use crate::broker::Broker;
 use crate::ownership::check::OwnershipCheck;
 use api::event::{ClientEvent, ErrorCode};
-use api::io::{BrokerEffect, ClientEffect, ConnId, ConnInfo};
+use api::io::{BrokerEffect, ClientEffect, ConnId, ConnInfo, Outgoing};
+use api::protocol::Decoded;
 use api::request::ClientRequest;
 use auth::AuditCaller;
 use base::{Mono, Now, OwnerId, SubscriptionName, TenantName, TopicName};
@@ -53,7 +54,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use teardown::Orphan;
 use tenancy::Caller;
 use topic::call::ClientHandle;
-use wire::pulsar::FeatureFlags;
 
 /// The state of a connection.
 #[derive(Debug)]
@@ -93,9 +93,7 @@ pub(crate) struct RedirectedConsumer {
 pub(crate) struct Session {
     pub info: ConnInfo,
     pub phase: Phase,
-    pub protocol_version: i32,
     pub client_version: String,
-    pub features: FeatureFlags,
     pub producers: BTreeMap<u64, ProducerHandle>,
     pub consumers: BTreeMap<u64, ConsumerHandle>,
     /// Producers recently closed by the broker; their in-flight messages are dropped without an error.
@@ -135,9 +133,7 @@ impl Broker {
         let session = Session {
             info,
             phase: Phase::Handshaking { since: now.mono },
-            protocol_version: 0,
             client_version: String::new(),
-            features: FeatureFlags::default(),
             producers: BTreeMap::new(),
             consumers: BTreeMap::new(),
             closed_producers: BTreeMap::new(),
@@ -230,7 +226,30 @@ impl Broker {
         }
     }
 
-    /// Handles a request from a non-Pulsar client.
+    pub(crate) fn handle_malformed(&mut self, conn: ConnId, reason: &str) {
+        self.reject_connection(conn, ErrorCode::Failed, &format!("malformed frame: {reason}"));
+    }
+
+    /// Handles a frame of a wire protocol.
+    pub(crate) fn handle_frame(&mut self, now: Now, conn: ConnId, frame: Decoded) {
+        let Some(session) = self.sessions.get_mut(&conn) else { return };
+        session.last_received = now.mono;
+        session.pong_deadline = None;
+        match (frame, &session.phase) {
+            (Decoded::Request(request), Phase::Active(_)) => self.handle_request(now, conn, request),
+            (Decoded::Unknown(text), _) => {
+                self.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::NotAllowed, text })
+            }
+            (Decoded::Malformed(reason), _) => self.handle_malformed(conn, &reason),
+            (Decoded::Empty, _) | (_, Phase::Closing) | (Decoded::Answered(None), Phase::Active(_)) => (),
+            (Decoded::Request(request), Phase::Handshaking { .. }) => self.handle_handshake(now, conn, Some(request)),
+            (_, Phase::Handshaking { .. }) => self.handle_handshake(now, conn, None),
+            (Decoded::Answered(Some(event)), Phase::Active(_)) => self.out.emit(conn, event),
+            (Decoded::AnsweredWithFrame(frame), Phase::Active(_)) => self.out.send(conn, Outgoing::One(frame)),
+        }
+    }
+
+    /// Handles a request from an API client.
     pub(crate) fn handle_api_request(&mut self, now: Now, conn: ConnId, request: ClientRequest) {
         self.record_alive(now, conn);
         self.record_activity(now.mono, conn);
@@ -281,7 +300,31 @@ impl Broker {
                 self.unsubscribe(now, conn, request_id, consumer_id, force);
             }
             ClientRequest::Seek(request) => self.seek(now, conn, request),
+            ClientRequest::GetLastMessageId { request_id, consumer_id } => {
+                self.on_last_message_id(now, conn, request_id, consumer_id)
+            }
+            ClientRequest::GetConsumerStats { request_id, consumer_id } => {
+                self.on_consumer_stats(now, conn, request_id, consumer_id)
+            }
+            ClientRequest::ListNamespace(request) => self.on_topics_of_namespace(now, conn, *request),
+            ClientRequest::WatchTopics(request) => self.on_watch_topic_list(now, conn, *request),
+            ClientRequest::CloseWatcher { request_id, watcher_id } => {
+                self.on_watch_topic_list_close(conn, request_id, watcher_id)
+            }
+            ClientRequest::WatchLayout { session_id, topic, create } => {
+                self.on_scalable_lookup(now, conn, session_id, &topic, create)
+            }
+            ClientRequest::CloseLayout { session_id } => self.sessions.layouts.close((conn, session_id)),
+            ClientRequest::GetSchema(request) => self.on_get_schema(now, conn, *request),
+            ClientRequest::RegisterSchema { request_id, topic, schema } => {
+                self.on_get_or_create_schema(now, conn, request_id, &topic, *schema)
+            }
+            ClientRequest::RenewCredentials(credentials) => self.on_auth_response(now, conn, credentials),
+            ClientRequest::Ping => self.out.emit(conn, ClientEvent::Pong),
             ClientRequest::Pong => (),
+            ClientRequest::Connect(_) => {
+                self.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once")
+            }
             ClientRequest::Authenticate(_) => {
                 self.reject_connection(conn, ErrorCode::NotAllowed, "a connection may authenticate only once")
             }

@@ -8,31 +8,25 @@ use crate::session::connect::auth_error_code;
 use crate::session::identity::{ConnIdentity, audit_caller};
 use crate::session::issuer_keys::PendingAuth;
 use crate::session::{Phase, Session};
-use api::event::ErrorCode;
+use api::event::{ClientEvent, ErrorCode};
 use api::io::ConnId;
+use api::request::Credentials;
 use auth::{AuthError, SessionCheck};
 use base::Now;
-use bytes::Bytes;
 use tenancy::Interface;
-use wire::commands;
-use wire::pulsar::CommandAuthResponse;
-
-/// The challenge that requests new credentials. Java compares these bytes and treats any others as a step of a longer exchange.
-const REFRESH: &[u8] = b"PulsarAuthRefresh";
 
 impl Broker {
     /// The periodic check of a connection's credentials.
     pub(crate) fn check_credentials(&mut self, now: Now, conn: ConnId) {
-        let Some(Session { phase: Phase::Active(identity), protocol_version, .. }) = self.sessions.get_mut(&conn)
-        else {
+        let Some(Session { phase: Phase::Active(identity), .. }) = self.sessions.get_mut(&conn) else {
             return;
         };
         match identity.expiring_session().check(now.wall_ms) {
             SessionCheck::StillValid => self.schedule_recheck(now, conn),
             SessionCheck::SendChallenge => {
-                let method = identity.expiring_session().principal().method.as_str();
-                let (server, data) = (&self.core.options.server_version, Bytes::from_static(REFRESH));
-                self.out.command(conn, &commands::auth_challenge(server, *protocol_version, method, data));
+                let method = identity.expiring_session().principal().method.as_str().to_owned();
+                let server_version = self.core.options.server_version.clone();
+                self.out.emit(conn, ClientEvent::AuthChallenge { server_version, method });
             }
             SessionCheck::Disconnect => {
                 let text = match **identity {
@@ -52,11 +46,10 @@ impl Broker {
     }
 
     /// Handles a challenge response; called again when the keys for its token arrive.
-    pub(crate) fn on_auth_response(&mut self, now: Now, conn: ConnId, response: CommandAuthResponse) {
+    pub(crate) fn on_auth_response(&mut self, now: Now, conn: ConnId, response: Box<Credentials>) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         let Phase::Active(identity) = &mut session.phase else { return };
-        let data = response.response.as_ref().and_then(|answer| answer.auth_data.clone()).unwrap_or_default();
-        let renewed = identity.renew(&self.core.authenticator, &data, &session.info, now.wall_ms);
+        let renewed = identity.renew(&self.core.authenticator, &response.data, &session.info, now.wall_ms);
         let outcome = match renewed {
             Err(AuthError::KeysNeeded { issuer }) => {
                 return self.fetch_keys(conn, issuer, PendingAuth::AuthResponse(response));

@@ -4,16 +4,14 @@ use crate::broker::Broker;
 use crate::registrar::{Registered, SchemaSubmission, SchemaWait};
 use crate::schema::{NO_STRUCTURE, is_registrable};
 use api::admin_command::{AdminReply, FailureKind, SchemaVerdict};
-use api::event::{BrokerError, ErrorCode};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
+use api::request::{GetSchemaRequest, SchemaSelector};
 use base::{Now, TopicName};
-use bytes::Bytes;
-use pulsar_protocol::encoder::server_error;
 use tenancy::{Object, Operation};
 use topic::admin;
 use topic::call::{ClientHandle, TopicCall, failure_kind};
-use wire::commands;
-use wire::pulsar::{CommandGetOrCreateSchema, CommandGetSchema, Schema};
+use wire::pulsar::Schema;
 
 /// No more definitions are copied for a connection with this many unread bytes. The server closes it at half as many.
 const UNREAD_BYTES_MAX: u64 = 32 << 20;
@@ -74,11 +72,9 @@ impl Broker {
                 self.fill_slot(owner, &topic);
             }
             (SchemaWait::Call { call, .. }, Err((code, text))) => call.reject(code, &text, &mut self.out),
-            (SchemaWait::Respond { conn, request_id }, Ok(version)) => {
-                self.out.command(conn, &commands::schema_registered(request_id, version.unwrap_or(NO_STRUCTURE)));
-            }
-            (SchemaWait::Respond { conn, request_id }, Err(error)) => {
-                self.reject_schema(conn, request_id, &error);
+            (SchemaWait::Respond { conn, request_id }, version) => {
+                let outcome = version.map(|version| version.unwrap_or(NO_STRUCTURE));
+                self.out.emit(conn, ClientEvent::SchemaRegistered { request_id, outcome });
             }
         }
     }
@@ -97,10 +93,6 @@ impl Broker {
              SchemaValidationEnforced is enabled: give the producer of {topic} its schema"
         );
         Err((ErrorCode::IncompatibleSchema, text))
-    }
-
-    fn reject_schema(&mut self, conn: ConnId, request_id: u64, (code, text): &BrokerError) {
-        self.out.command(conn, &commands::schema_not_registered(request_id, server_error(*code), text));
     }
 
     /// Sets the topic slot of a producer or consumer that waited for its schema.
@@ -123,53 +115,51 @@ impl Broker {
         }
     }
 
-    pub(crate) fn on_get_schema(&mut self, now: Now, conn: ConnId, command: CommandGetSchema) {
-        let outcome = self.find_schema(conn, &command);
+    pub(crate) fn on_get_schema(&mut self, now: Now, conn: ConnId, request: GetSchemaRequest) {
+        let outcome = self.find_schema(conn, &request);
         // Another region's schema may arrive after the message that uses it.
-        let topic = || TopicName::parse(&command.topic).ok().filter(|topic| self.core.is_replicated(topic));
-        let version = command.schema_version.as_ref().and_then(|bytes| version_of(bytes).ok());
+        let topic = || TopicName::parse(&request.topic).ok().filter(|topic| self.core.is_replicated(topic));
+        let version = if let SchemaSelector::Version(version) = request.version { Some(version) } else { None };
         let awaited = if matches!(outcome, Err((ErrorCode::TopicNotFound, _))) { topic().zip(version) } else { None };
-        let request_id = command.request_id;
-        if !awaited.is_some_and(|awaited| self.schema_queries.hold(now, conn, awaited, command)) {
-            self.send_schema(conn, request_id, outcome);
+        let request_id = request.request_id;
+        if !awaited.is_some_and(|awaited| self.schema_queries.hold(now, conn, awaited, request)) {
+            self.out.emit(conn, ClientEvent::Schema { request_id, outcome });
         }
-    }
-
-    pub(crate) fn send_schema(&mut self, conn: ConnId, request_id: u64, outcome: Result<(Schema, u64), BrokerError>) {
-        let reply = match outcome {
-            Ok((schema, version)) => commands::schema(request_id, schema, version),
-            Err((code, text)) => commands::schema_failed(request_id, server_error(code), &text),
-        };
-        self.out.command(conn, &reply);
     }
 
     pub(crate) fn find_schema(
         &mut self,
         conn: ConnId,
-        command: &CommandGetSchema,
-    ) -> Result<(Schema, u64), BrokerError> {
-        let topic = self.authorize_topic(conn, &command.topic, Operation::GetSchema)?;
+        request: &GetSchemaRequest,
+    ) -> Result<(Box<Schema>, u64), BrokerError> {
+        let topic = self.authorize_topic(conn, &request.topic, Operation::GetSchema)?;
         if self.out.outstanding(conn) > UNREAD_BYTES_MAX {
             return Err((ErrorCode::NotReady, "this connection is not reading its responses".to_owned()));
         }
-        let found = match &command.schema_version {
-            None => self.schemas.registry.latest(&topic),
-            Some(bytes) => {
-                let wanted = version_of(bytes)?;
-                if wanted == NO_STRUCTURE {
-                    return Ok((Schema { name: topic.to_string(), ..Schema::default() }, wanted));
-                }
-                self.schemas.registry.get(&topic, wanted)
+        let found = match request.version {
+            SchemaSelector::Latest => self.schemas.registry.latest(&topic),
+            SchemaSelector::Version(NO_STRUCTURE) => {
+                return Ok((Box::new(Schema { name: topic.to_string(), ..Schema::default() }), NO_STRUCTURE));
+            }
+            SchemaSelector::Version(version) => self.schemas.registry.get(&topic, version),
+            SchemaSelector::Malformed => {
+                return Err((ErrorCode::IncompatibleSchema, "Empty schema version".to_owned()));
             }
         };
-        found.map(|stored| (stored.schema.clone(), stored.version)).ok_or_else(|| {
+        found.map(|stored| (Box::new(stored.schema.clone()), stored.version)).ok_or_else(|| {
             (ErrorCode::TopicNotFound, format!("Topic not found or no-schema: {topic} has no such schema"))
         })
     }
 
-    pub(crate) fn on_get_or_create_schema(&mut self, now: Now, conn: ConnId, command: CommandGetOrCreateSchema) {
-        let request_id = command.request_id;
-        let topic = self.authorize_topic(conn, &command.topic, Operation::Produce).and_then(|topic| {
+    pub(crate) fn on_get_or_create_schema(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        request_id: u64,
+        topic: &str,
+        schema: Schema,
+    ) {
+        let topic = self.authorize_topic(conn, topic, Operation::Produce).and_then(|topic| {
             let directory = &self.core.directory;
             let exists = directory.has_topic(&topic) || directory.partitions(&topic).is_some();
             if exists || self.topics.by_name.contains_key(&topic) {
@@ -178,12 +168,8 @@ impl Broker {
             Err((ErrorCode::TopicNotFound, format!("Topic not found {topic}")))
         });
         match topic {
-            Ok(topic) => self.with_schema(now, conn, &topic, command.schema, SchemaWait::Respond { conn, request_id }),
-            Err(error) => self.reject_schema(conn, request_id, &error),
+            Ok(topic) => self.with_schema(now, conn, &topic, schema, SchemaWait::Respond { conn, request_id }),
+            Err(error) => self.out.emit(conn, ClientEvent::SchemaRegistered { request_id, outcome: Err(error) }),
         }
     }
-}
-
-fn version_of(bytes: &Bytes) -> Result<u64, BrokerError> {
-    commands::schema_version(bytes).ok_or_else(|| (ErrorCode::IncompatibleSchema, "Empty schema version".to_owned()))
 }

@@ -11,24 +11,23 @@ use super::pattern::{PatternError, TopicPattern};
 use crate::broker::Broker;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
+use api::request::WatchTopicsRequest;
 use base::{NamespaceName, Now};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tenancy::{Object, Operation};
-use wire::commands;
-use wire::pulsar::{BaseCommand, CommandWatchTopicList, CommandWatchTopicListClose};
 
 /// Names per update; even with the longest names an update fits in the largest message.
 const UPDATE_NAMES_MAX: usize = 4_000;
 
 impl Broker {
-    pub(crate) fn on_watch_topic_list(&mut self, now: Now, conn: ConnId, command: CommandWatchTopicList) {
-        let bytes = command.topics_pattern.len() + command.topics_hash().len();
-        let (request_id, namespace) = (command.request_id, parse_namespace(&command.namespace));
+    pub(crate) fn on_watch_topic_list(&mut self, now: Now, conn: ConnId, request: WatchTopicsRequest) {
+        let bytes = request.pattern.len() + request.known_hash.as_ref().map_or(0, String::len);
+        let (request_id, namespace) = (request.request_id, parse_namespace(&request.namespace));
         let job = namespace.map(|namespace| ListingJob {
             conn,
             namespace,
-            kind: JobKind::Watch { command, is_closed: false },
+            kind: JobKind::Watch { request, is_closed: false },
         });
         if let Err(error) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
             self.out.reject(conn, request_id, error);
@@ -40,15 +39,15 @@ impl Broker {
         &mut self,
         conn: ConnId,
         namespace: &NamespaceName,
-        command: &CommandWatchTopicList,
+        request: &WatchTopicsRequest,
         is_closed: bool,
-    ) -> Result<Option<BaseCommand>, BrokerError> {
+    ) -> Result<Option<ClientEvent>, BrokerError> {
         let outcome = if is_closed || !self.out.is_open(conn) {
-            Err((ErrorCode::NotAllowed, format!("watcher {} was closed before it was ready", command.watcher_id)))
+            Err((ErrorCode::NotAllowed, format!("watcher {} was closed before it was ready", request.watcher_id)))
         } else {
-            let (key, text) = ((conn, command.watcher_id), command.topics_pattern.as_str());
+            let (key, text) = ((conn, request.watcher_id), request.pattern.as_str());
             match self.sessions.watchers.prepare(key, (namespace, text), &self.core.directory, &mut self.out.work) {
-                Ok(true) => self.start_watching(conn, namespace, command).map(Some),
+                Ok(true) => self.start_watching(conn, namespace, request).map(Some),
                 Ok(false) => Ok(None),
                 Err(limit) => Err((ErrorCode::NotAllowed, limit)),
             }
@@ -60,10 +59,10 @@ impl Broker {
         &mut self,
         conn: ConnId,
         namespace: &NamespaceName,
-        command: &CommandWatchTopicList,
-    ) -> Result<BaseCommand, BrokerError> {
+        request: &WatchTopicsRequest,
+    ) -> Result<ClientEvent, BrokerError> {
         self.out.work.add(PATTERN_UNITS);
-        let text = command.topics_pattern.as_str();
+        let text = request.pattern.as_str();
         let pattern = TopicPattern::parse(text).map_err(|error| match error {
             PatternError::Invalid(reason) => {
                 (ErrorCode::InvalidName, format!("'{text}' is not a regular expression: {reason}"))
@@ -73,28 +72,28 @@ impl Broker {
                 (ErrorCode::NotAllowed, format!("the pattern '{text}' cannot be watched: {reason}; {remedy}"))
             }
         })?;
-        let (key, directory) = ((conn, command.watcher_id), &self.core.directory);
+        let (key, directory) = ((conn, request.watcher_id), &self.core.directory);
         let list = self.sessions.watchers.watch(key, namespace, (text, pattern), directory);
         let list = list.map_err(|limit| (ErrorCode::NotAllowed, limit))?;
         self.out.work.add(list.names().len() as u64);
-        let is_known = command.topics_hash.as_deref() == Some(list.hash());
+        let is_known = request.known_hash.as_deref() == Some(list.hash());
         let names = if is_known { &[] } else { list.names() };
         if let Err(broker_error) = require_sendable(namespace, names, self.core.options.message_bytes_max) {
             self.sessions.watchers.close(key);
             return Err(broker_error);
         }
         let (names, hash) = (names.iter().map(ToString::to_string).collect(), list.hash().to_owned());
-        Ok(commands::watch_topic_list_success(command.request_id, command.watcher_id, names, hash))
+        Ok(ClientEvent::WatchStarted { request_id: request.request_id, watcher_id: request.watcher_id, names, hash })
     }
 
-    pub(crate) fn on_watch_topic_list_close(&mut self, conn: ConnId, command: &CommandWatchTopicListClose) {
+    pub(crate) fn on_watch_topic_list_close(&mut self, conn: ConnId, request_id: u64, watcher_id: u64) {
         for job in self.sessions.listings.jobs_mut().filter(|job| job.conn == conn) {
-            if let JobKind::Watch { command: waiting, is_closed } = &mut job.kind {
-                *is_closed |= waiting.watcher_id == command.watcher_id;
+            if let JobKind::Watch { request: waiting, is_closed } = &mut job.kind {
+                *is_closed |= waiting.watcher_id == watcher_id;
             }
         }
-        self.sessions.watchers.close((conn, command.watcher_id));
-        self.out.emit(conn, ClientEvent::Success { request_id: command.request_id });
+        self.sessions.watchers.close((conn, watcher_id));
+        self.out.emit(conn, ClientEvent::Success { request_id });
     }
 
     /// Sends updates to watchers when a round is due.
@@ -129,7 +128,7 @@ impl Broker {
             let (new, deleted) = (names(true).collect(), names(false).collect());
             // Clients compare the hash with what they know after each update, unless it is empty.
             let hash = if parts.peek().is_none() { hash.as_str() } else { "" };
-            self.out.command(conn, &commands::watch_topic_update(watcher_id, new, deleted, hash.to_owned()));
+            self.out.emit(conn, ClientEvent::WatchUpdate { watcher_id, new, deleted, hash: hash.to_owned() });
         }
     }
 }

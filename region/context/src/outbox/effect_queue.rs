@@ -5,7 +5,6 @@
 
 use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use bytes::{Bytes, BytesMut};
-use wire::pulsar::CommandSendReceipt;
 
 /// Pending effects, followed by the receipts being coalesced.
 #[derive(Debug, Default)]
@@ -23,13 +22,13 @@ impl EffectQueue {
     }
 
     /// Returns the encoded size in bytes.
-    pub(super) fn push_receipt(&mut self, conn: ConnId, receipt: &CommandSendReceipt) -> u64 {
+    pub(super) fn push_receipt(&mut self, conn: ConnId, encode: impl FnOnce(&mut BytesMut)) -> u64 {
         if self.conn != Some(conn) {
             self.flush_receipts();
             self.conn = Some(conn);
         }
         let before = self.receipts.len();
-        wire::frame::encode_receipt(receipt, &mut self.receipts);
+        encode(&mut self.receipts);
         (self.receipts.len() - before) as u64
     }
 
@@ -50,16 +49,16 @@ impl EffectQueue {
 mod tests {
     use super::*;
     use wire::commands::{receipt, send_receipt};
-    use wire::frame::encode_command;
+    use wire::frame::{encode_command, encode_receipt};
 
     #[test]
     fn consecutive_receipts_are_coalesced() {
         let mut queue = EffectQueue::default();
         for (conn, number) in [(1, 0), (1, 1), (2, 2)] {
-            queue.push_receipt(ConnId(conn), &receipt(7, number, None, None));
+            queue.push_receipt(ConnId(conn), |frames| encode_receipt(&receipt(7, number, None, None), frames));
         }
         queue.push(BrokerEffect::Client(ClientEffect::PauseReads { conn: ConnId(2) }));
-        let counted = queue.push_receipt(ConnId(2), &receipt(7, 3, None, None));
+        let counted = queue.push_receipt(ConnId(2), |frames| encode_receipt(&receipt(7, 3, None, None), frames));
         let sent = queue.drain().map(|effect| match effect {
             BrokerEffect::Client(ClientEffect::Send { conn, bytes: Outgoing::One(bytes) }) => Some((conn.0, bytes)),
             _ => None,

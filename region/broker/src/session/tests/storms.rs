@@ -174,7 +174,7 @@ fn unsent_bytes_of_a_stuck_consumer_are_reported_for_its_tenant() {
 fn only_a_tenant_with_stuck_consumers_gets_narrow_windows() {
     let (mut out, piece) = (Outbox::new(), bytes::Bytes::from(vec![0; GRAIN_BYTES as usize]));
     let mut fill = |conn, class| {
-        out.open_window(ConnId(conn), Protocol::Pulsar { version: 21, tls: false });
+        out.open_window(ConnId(conn), Protocol::plaintext(&pulsar_protocol::Pulsar, 21));
         out.set_class(ConnId(conn), SchedulingClass(class));
         while out.writable(ConnId(conn)) {
             out.send(ConnId(conn), Outgoing::One(piece.clone()));
