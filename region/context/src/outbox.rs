@@ -15,7 +15,7 @@ use crate::tenant_memory::{ConnMemory, GRAIN_BYTES, TenantMemory};
 use crate::work::WorkMeter;
 use api::client::HANDLES_MAX;
 use api::event::BrokerUrls;
-use api::event::{BrokerError, ClientEvent, Delivery, ErrorCode, OwnedDelivery, Redirected};
+use api::event::{BrokerError, ClientEvent, Delivery, OwnedDelivery, Redirected};
 use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use api::protocol::{ClientLibrary, ClientProfile, Receipt, WireProtocol};
 use base::{FixedMap, OwnerId, RegionName, RequestId, TopicName};
