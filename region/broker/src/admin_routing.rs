@@ -44,10 +44,13 @@ impl Broker {
                 self.with_bundles(now, |bundles, env| bundles.stop(bundles_per_s, env));
                 admin::reply(&mut self.out, id, AdminReply::Done);
             }
-            AdminCommand::FetchKeys { issuer } => self.fetch_keys_for_admin(id, issuer),
+            AdminCommand::FetchKeys { issuer } => {
+                self.with_clients(now, |clients, env| clients.auth.fetch_keys_for_admin(id, issuer, env))
+            }
             AdminCommand::RegisterSchema { topic, schema, is_dry_run } => {
                 let then = SchemaWait::Admin { id, is_dry_run };
-                self.register_schema(now, SchemaSubmission { topic, schema: *schema, permission: Ok(()), then });
+                let submission = SchemaSubmission { topic, schema: *schema, permission: Ok(()), then };
+                self.with_clients(now, |_, env| env.register_schema(submission));
             }
             AdminCommand::LoadedTopics { after } => {
                 let (topics, env) = self.topics_at(now);

@@ -1,16 +1,19 @@
 //! Authorization of client requests, for all protocols.
 
-use crate::broker::Broker;
+use crate::session::env::SessionEnv;
+use crate::sessions::Session;
 use api::event::{BrokerError, ErrorCode};
 use api::io::{BrokerEffect, ConnId};
 use auth::{AuditCaller, AuditEvent};
+use base::TenantName;
 use base::{SubscriptionName, TopicName};
+use context::scheduling::SchedulingClass;
 use tenancy::{Denied, Object, Operation};
 
 /// The audit log's code for a missing permission; Pulsar's name for it.
 const DENIED: &str = "AuthorizationError";
 
-impl Broker {
+impl SessionEnv<'_> {
     /// Checks a permission without writing an audit event.
     ///
     /// # Errors
@@ -21,12 +24,13 @@ impl Broker {
         operation: Operation,
         object: Object<'_>,
     ) -> Result<(), Denied> {
-        self.sessions.check_permission(conn, &self.core, operation, object)
+        let caller = self.sessions.get(&conn).and_then(Session::caller);
+        tenancy::authorize(&self.router.core.directory, caller, &self.router.core.authorization, operation, object)
     }
 
     /// False where authorization is off.
     pub(crate) fn is_super_user(&self, conn: ConnId) -> bool {
-        self.core.authorization.is_super_user(self.sessions.get(&conn).and_then(|session| session.caller()))
+        self.router.core.authorization.is_super_user(self.sessions.get(&conn).and_then(|session| session.caller()))
     }
 
     /// # Errors
@@ -48,7 +52,7 @@ impl Broker {
         if let Some(session) = self.sessions.get(&conn) {
             let (caller, target) = (session.audit_caller(), (format!("{operation:?}"), denied.object()));
             let event = AuditEvent::denied(&session.info.peer, caller, target, DENIED, &denied.to_string());
-            self.out.effect(BrokerEffect::Audit(Box::new(event)));
+            self.router.out.effect(BrokerEffect::Audit(Box::new(event)));
         }
     }
 
@@ -56,7 +60,17 @@ impl Broker {
     pub(crate) fn audit_auth_failure(&mut self, conn: ConnId, caller: AuditCaller, reason: &str) {
         if let Some(session) = self.sessions.get(&conn) {
             let event = AuditEvent::login_failed(&session.info.peer, caller, reason);
-            self.out.effect(BrokerEffect::Audit(Box::new(event)));
+            self.router.out.effect(BrokerEffect::Audit(Box::new(event)));
+        }
+    }
+
+    /// Assigns a connection to the tenant of a topic that it was authorized for.
+    fn set_class(&mut self, conn: ConnId, tenant: &TenantName) {
+        let class = self.router.limits.classes.register(tenant, &self.router.core.directory);
+        let Some(session) = self.sessions.get_mut(&conn) else { return };
+        if class != SchedulingClass::UNASSIGNED && std::mem::replace(&mut session.class, class) != class {
+            self.router.out.set_class(conn, class);
+            self.router.ingress.set_class(conn, class);
         }
     }
 
@@ -77,7 +91,7 @@ impl Broker {
         Ok(name)
     }
 
-    /// Like [`Broker::authorize_topic`], for a subscription. A bad subscription name has code 16, as in Pulsar.
+    /// Like [`Self::authorize_topic`], for a subscription. A bad subscription name has code 16, as in Pulsar.
     ///
     /// # Errors
     /// The same, and `ProducerBusy` (sic) for a bad subscription name.

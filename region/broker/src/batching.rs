@@ -1,4 +1,4 @@
-//! Batched handling of publishes and of add responses: topics settle once per batch.
+//! When topics settle between client requests, resumed publishes and add responses: once per batch where possible.
 //!
 //! Settling costs more than a small message: deadlines, caches, and a pass over every subscription and link. After a batch, each
 //! subscription is woken once and finds many entries.
@@ -10,26 +10,81 @@
 //! **Tests**  `session/tests/batching.rs`; the simulator generates both kinds of batch.
 
 use crate::broker::Broker;
+use crate::session::clients::Clients;
+use api::client::ProducerKey;
+use api::io::ClientInput;
 use api::io::ConnId;
+use api::protocol::ClientProfile;
 use api::protocol::Decoded;
 use api::request::ClientRequest;
 use base::{FixedMap, LedgerId, NodeId, Now, OwnerId};
+use context::outbox::Protocol;
 use wire::bookie::{AddOutcome, BookieResponse};
 use wire::frame::RawFrame;
 
 impl Broker {
-    pub(crate) fn handle_frames(&mut self, now: Now, conn: ConnId, frames: Vec<RawFrame>) {
-        self.record_alive(now, conn);
-        self.record_activity(now.mono, conn);
+    pub(crate) fn handle_client(&mut self, now: Now, input: ClientInput) {
+        match input {
+            ClientInput::Opened { conn, info } => {
+                let Some(wire) = self.sessions.protocol else {
+                    panic!("a connection opened before `Broker::with_protocol`")
+                };
+                let protocol = Protocol::Wire(wire, ClientProfile { tls: info.tls, ..ClientProfile::default() });
+                self.with_clients(now, |_, env| Clients::open(conn, info, protocol, env));
+            }
+            ClientInput::ApiClientOpened { conn, info } => {
+                self.with_clients(now, |_, env| Clients::open(conn, info, Protocol::Events, env))
+            }
+            ClientInput::Request { conn, request } => {
+                self.with_clients(now, |clients, env| clients.handle_api_request(conn, request, env))
+            }
+            ClientInput::Frames { conn, frames } => self.handle_frames(now, conn, frames),
+            ClientInput::Malformed { conn, reason } => {
+                self.with_clients(now, |_, env| env.reject_malformed(conn, &reason))
+            }
+            ClientInput::Closed { conn } => self.with_clients(now, |clients, env| clients.close(conn, env)),
+            ClientInput::Written { conn, bytes } => {
+                if self.out.handle_written(conn, bytes) {
+                    self.with_clients(now, |clients, env| clients.wake(conn, env));
+                }
+            }
+        }
+    }
+
+    fn handle_frames(&mut self, now: Now, conn: ConnId, frames: Vec<RawFrame>) {
+        self.with_clients(now, |clients, env| clients.record_activity(conn, env));
         self.settle_touched(now);
         let Some((protocol, _)) = self.out.wire_protocol(conn) else { return };
         for mut frame in frames {
             if let Some(publish) = protocol.decode_publish(&mut frame) {
-                self.handle_frame(now, conn, Decoded::Request(ClientRequest::Publish(publish)));
+                let frame = Decoded::Request(ClientRequest::Publish(publish));
+                self.with_clients(now, |clients, env| clients.handle_frame(conn, frame, env));
                 continue;
             }
             self.settle_touched(now); // I1
-            self.handle_frame(now, conn, protocol.decode(frame, now.wall_ms));
+            self.with_clients(now, |clients, env| clients.handle_frame(conn, protocol.decode(frame, now.wall_ms), env));
+            self.settle(now);
+        }
+    }
+
+    /// Resumes the throttle queues whose tenants have a free share again; all topics are settled before and after.
+    pub(crate) fn resume_waiting_producers(&mut self, now: Now) {
+        while let Some((tenant, key)) = self.limits.shares.begin_turn(now.mono) {
+            self.drain_throttle_queue(now, key);
+            self.limits.shares.end_turn(&tenant);
+            self.settle(now);
+        }
+    }
+
+    /// Handles a producer's queued requests until one must wait again.
+    pub(crate) fn drain_throttle_queue(&mut self, now: Now, key: ProducerKey) {
+        let Some(mut queue) = self.clients.handles.producers.throttled.take(key) else { return };
+        while let Some((request, rest)) =
+            self.with_clients(now, |clients, env| clients.handles.producers.drain_queue(key, queue, env))
+        {
+            queue = rest;
+            self.settle(now); // I1
+            self.with_clients(now, |clients, env| clients.handle_request(key.conn, request, env));
             self.settle(now);
         }
     }

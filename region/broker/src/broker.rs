@@ -13,24 +13,24 @@ use crate::health::Health;
 use crate::maintenance::loader::BackgroundLoader;
 use crate::ownership::BundleEnv;
 use crate::ownership::Bundles;
-use crate::ownership::check::HeldRequest;
 use crate::policy_sync::PolicySync;
 use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
 use crate::router::{TopicRouter, router};
 use crate::schema::SchemaRegistry;
-use crate::schema_queries::SchemaQueries;
+use crate::session::clients::Clients;
+use crate::session::env::SessionEnv;
 use crate::sessions::Sessions;
 use crate::topics::Topics;
 use api::admin_command::BrokerStats;
 use api::event::BrokerError;
-use api::io::{BrokerEffect, BrokerInput, ClientInput};
-use api::protocol::{ClientProfile, WireProtocol};
+use api::io::{BrokerEffect, BrokerInput};
+use api::protocol::WireProtocol;
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
 use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
-use context::outbox::{Outbox, Protocol, TopicEvent};
+use context::outbox::{Outbox, TopicEvent};
 use context::owners::{ACCOUNTS, BUNDLES, NO_REPLY, OWNERSHIP_CHECKS, PARTITIONS, RECORDS, SCHEMAS};
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
@@ -43,6 +43,7 @@ use topic::{Topic, TopicEnv};
 pub struct Broker {
     pub(crate) core: BrokerContext,
     pub(crate) sessions: Sessions,
+    pub(crate) clients: Clients,
     pub(crate) topics: Topics,
     pub(crate) out: Outbox,
     pub(crate) ingress: Ingress,
@@ -56,7 +57,6 @@ pub struct Broker {
     pub(crate) policy_sync: PolicySync,
     pub(crate) primaries: PrimaryState,
     pub(crate) rounds: BackgroundLoader,
-    pub(crate) schema_queries: SchemaQueries,
 }
 
 impl Broker {
@@ -65,7 +65,8 @@ impl Broker {
         let (region, pending) = (options.region, options.pending_bytes_max);
         Self {
             core,
-            sessions: Sessions::new(rng.fork("boot").next_u64() >> 32),
+            sessions: Sessions::default(),
+            clients: Clients::new(rng.fork("boot").next_u64() >> 32),
             out: Outbox::new(),
             ingress: Ingress::new(pending),
             limits: Limits::new(),
@@ -78,7 +79,7 @@ impl Broker {
             policy_sync: PolicySync::default(),
             primaries: PrimaryState::default(),
             rounds: BackgroundLoader::default(),
-            schema_queries: SchemaQueries::default(),
+
             topics: Topics::new(region, rng),
         }
     }
@@ -118,32 +119,16 @@ impl Broker {
             self.start_primary_tracking(now);
         }
         match input {
-            BrokerInput::Client(ClientInput::Opened { conn, info }) => {
-                let Some(wire) = self.sessions.protocol else {
-                    panic!("a connection opened before `Broker::with_protocol`")
-                };
-                let protocol = Protocol::Wire(wire, ClientProfile { tls: info.tls, ..ClientProfile::default() });
-                self.open_session(now, conn, info, protocol);
-            }
-            BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }) => {
-                self.open_session(now, conn, info, Protocol::Events)
-            }
-            BrokerInput::Client(ClientInput::Request { conn, request }) => self.handle_api_request(now, conn, request),
-            BrokerInput::Client(ClientInput::Frames { conn, frames }) => self.handle_frames(now, conn, frames),
-            BrokerInput::Client(ClientInput::Malformed { conn, reason }) => self.handle_malformed(conn, &reason),
-            BrokerInput::Client(ClientInput::Closed { conn }) => self.close_session(now, conn),
-            BrokerInput::Client(ClientInput::Written { conn, bytes }) => {
-                if self.out.handle_written(conn, bytes) {
-                    self.wake_connection(now, conn);
-                }
-            }
+            BrokerInput::Client(input) => self.handle_client(now, input),
             BrokerInput::Bookie { from, response } => self.handle_bookie_response(now, from, response),
             BrokerInput::Bookies(responses) => self.handle_bookie_responses(now, responses),
             BrokerInput::Meta { id, response } => self.handle_meta(now, id, response),
             BrokerInput::MetaEvents(events) => self.handle_meta_events(now, events),
             BrokerInput::Region(event) => self.handle_region(now, event),
             BrokerInput::Admin { id, command } => self.handle_admin(now, id, command),
-            BrokerInput::Keys { issuer, fetched } => self.handle_keys(now, &issuer, fetched),
+            BrokerInput::Keys { issuer, fetched } => {
+                self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
+            }
         }
         self.settle(now);
         self.resume_waiting_producers(now);
@@ -175,10 +160,8 @@ impl Broker {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        let clients = earliest(self.sessions.next_deadline(), self.sessions.throttled.next_deadline());
+        let clients = earliest(self.sessions.next_deadline(), self.clients.next_deadline());
         let clients = earliest(clients, self.limits.shares.next_deadline());
-        let clients = earliest(clients, self.sessions.delayed_errors.next_deadline());
-        let clients = earliest(clients, self.schema_queries.next_deadline());
         let clients = earliest(clients, self.schemas.next_deadline());
         let clients = earliest(clients, self.policy_sync.transfers.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
@@ -190,27 +173,23 @@ impl Broker {
     pub fn on_deadline(&mut self, now: Now) {
         self.limits.set_now(now.mono);
         self.out.work.begin_step();
-        self.continue_teardown(now);
+        self.with_clients(now, |clients, env| clients.handles.continue_teardown(env));
         self.out.work.begin_step(); // Each kind of job has its own budget, so that none starves another.
-        self.on_throttle_deadline(now);
-        self.send_delayed_errors(now);
+        for key in self.clients.handles.producers.throttled.due(now.mono) {
+            self.drain_throttle_queue(now, key);
+        }
+        self.limits.shares.on_deadline(now.mono);
+        self.sessions.delayed_errors.send_due(now.mono, &mut self.out);
         if self.sessions.are_due(now) {
-            self.check_sessions(now);
-            self.warn_of_quotas(now);
+            self.with_clients(now, Clients::check_sessions);
+            crate::quotas::warn(now, &self.core, &mut self.limits, &mut self.sessions.usage, &mut self.out);
             let (topics, mut env) = self.topics_at(now);
             topics.fail_overdue(&mut env);
         }
-        self.on_schemas_deadline(now);
-        self.run_rechecks(now);
-        self.close_unresponsive(now);
-        self.out.work.begin_step();
-        self.notify_watchers(now);
+        self.with_clients(now, Clients::run_due_checks);
         self.out.work.begin_step();
         self.policy_sync.transfers.advance(now.mono, &self.schemas.registry, &self.core, &mut self.out);
-        self.out.work.begin_step();
-        self.send_due_layouts(now);
-        self.out.work.begin_step();
-        self.continue_listings(now);
+        self.with_clients(now, Clients::continue_queries);
         self.with_bundles(now, Bundles::on_deadline);
         self.with_health(now, Health::on_deadline);
         self.on_primary_deadline(now);
@@ -248,6 +227,15 @@ impl Broker {
         act: impl FnMut(&mut Topic, &mut TopicEnv<'_>),
     ) {
         self.router(now).with_persistent_topics(matches, act);
+    }
+
+    /// Runs `act` on the components that serve clients.
+    pub(crate) fn with_clients<R>(&mut self, now: Now, act: impl FnOnce(&mut Clients, &mut SessionEnv<'_>) -> R) -> R {
+        let mut env =
+            SessionEnv { now, sessions: &mut self.sessions, schemas: &mut self.schemas, router: router!(self, now) };
+        let done = act(&mut self.clients, &mut env);
+        self.clients.release_closing(&mut self.sessions);
+        done
     }
 
     pub(crate) fn router(&mut self, now: Now) -> TopicRouter<'_> {
@@ -288,14 +276,20 @@ impl Broker {
         match event {
             TopicEvent::TopicChanged { .. } => (),
             TopicEvent::ProducerGone { conn, producer_id } => {
-                self.sessions.forget_producer(conn, producer_id, self.core.options.keep_alive);
+                self.with_clients(now, |clients, env| clients.handles.producers.forget(conn, producer_id, env));
             }
-            TopicEvent::ConsumerGone { conn, consumer_id } => self.sessions.forget_consumer(conn, consumer_id),
+            TopicEvent::ConsumerGone { conn, consumer_id } => {
+                self.with_clients(now, |clients, env| clients.handles.consumers.forget(conn, consumer_id, env))
+            }
             TopicEvent::ConsumerRedirected { conn, consumer_id } => {
                 self.primaries.redirected_consumers += 1;
-                self.sessions.record_redirected(conn, consumer_id, self.core.options.keep_alive);
+                self.with_clients(now, |clients, env| {
+                    clients.handles.consumers.record_redirected(conn, consumer_id, env)
+                });
             }
-            TopicEvent::CheckLiveness { conn, slot } => self.check_liveness(now, conn, slot),
+            TopicEvent::CheckLiveness { conn, slot } => {
+                self.with_clients(now, |clients, env| clients.check_liveness(conn, slot, env))
+            }
             TopicEvent::LinkStarted { slot, number } => self.topics.links.add_sender(slot, number),
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
@@ -307,22 +301,19 @@ impl Broker {
 
     fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
         match id.owner {
-            PARTITIONS => self.handle_partitions_stored(now, id, &response),
+            PARTITIONS => self.with_clients(now, |clients, env| clients.handle_partitions_stored(id, &response, env)),
             SCHEMAS => {
                 let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
-                self.resume_after_schema(now, registered);
+                self.with_clients(now, |clients, env| clients.resume_after_schema(registered, env));
             }
             RECORDS => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
             BUNDLES => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
             OWNERSHIP_CHECKS => {
                 let checked = self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env));
-                match checked
-                    .filter(|checked| self.sessions.has(&checked.conn))
-                    .map(|it| (it.conn, it.command, it.check))
-                {
-                    Some((conn, HeldRequest::Produce(request), check)) => self.produce(now, conn, *request, check),
-                    Some((conn, HeldRequest::Subscribe(request), check)) => self.subscribe(now, conn, *request, check),
-                    None => (),
+                if let Some(held) = checked {
+                    self.with_clients(now, |clients, env| {
+                        clients.handles.create(held.conn, held.command, held.check, env)
+                    });
                 }
             }
             ACCOUNTS => self.handle_usage_meta(now, id.seq, response),

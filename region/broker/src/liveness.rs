@@ -12,12 +12,13 @@
 //!
 //! **Out of scope**  The waiting client (`topic::takeover`), pings of idle connections (`session::connect`).
 
-use crate::broker::Broker;
-use crate::session::Phase;
+use crate::session::env::SessionEnv;
+use crate::session::handles::Handles;
+use crate::sessions::Phase;
 use api::event::ClientEvent;
 use api::io::ConnId;
 use base::timers::Timers;
-use base::{Mono, Now, OwnerId};
+use base::{Mono, OwnerId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -46,66 +47,67 @@ impl Liveness {
     }
 }
 
-impl Broker {
+impl Liveness {
     /// Starts a check because a new client of the topic conflicts with this connection.
-    pub(crate) fn check_liveness(&mut self, now: Now, conn: ConnId, slot: OwnerId) {
-        if self.has_ended(conn) {
-            self.release_handles(now, conn);
-            self.with_topic(slot, now, |topic, env| topic.handle_conn_ended(conn, env)); // I3
-            self.with_non_persistent(slot, now, |topic, env| topic.handle_conn_ended(conn, env));
+    pub(crate) fn check_liveness(
+        &mut self,
+        conn: ConnId,
+        slot: OwnerId,
+        handles: &mut Handles,
+        env: &mut SessionEnv<'_>,
+    ) {
+        if Self::has_ended(conn, env) {
+            Self::release_handles(conn, handles, env);
+            env.router.with_topic(slot, |topic, env| topic.handle_conn_ended(conn, env)); // I3
             return;
         }
-        let Liveness { waiters, deadlines } = &mut self.sessions.liveness;
+        let Self { waiters, deadlines } = self;
         let waiters = waiters.entry(conn).or_insert_with(|| {
-            self.out.emit(conn, ClientEvent::Ping);
-            deadlines.set(conn, Some(now.mono + LIVENESS_TIMEOUT));
+            env.router.out.emit(conn, ClientEvent::Ping);
+            deadlines.set(conn, Some(env.now.mono + LIVENESS_TIMEOUT));
             BTreeSet::new()
         });
         waiters.insert(slot);
     }
 
     /// Records input from the connection.
-    pub(crate) fn record_alive(&mut self, now: Now, conn: ConnId) {
-        let Some(waiters) = self.sessions.liveness.take(conn) else { return };
+    pub(crate) fn record_alive(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let Some(waiters) = self.take(conn) else { return };
         for slot in waiters {
-            self.with_topic(slot, now, |topic, env| topic.handle_conn_alive(conn, env));
-            self.with_non_persistent(slot, now, |topic, env| topic.handle_conn_alive(conn, env));
+            env.router.with_topic(slot, |topic, env| topic.handle_conn_alive(conn, env));
         }
     }
 
     /// Notifies the waiting topics that the connection has closed and left them (I3).
-    pub(crate) fn record_ended(&mut self, now: Now, conn: ConnId) {
-        let Some(waiters) = self.sessions.liveness.take(conn) else { return };
+    pub(crate) fn record_ended(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let Some(waiters) = self.take(conn) else { return };
         for slot in waiters {
-            self.with_topic(slot, now, |topic, env| topic.handle_conn_ended(conn, env));
-            self.with_non_persistent(slot, now, |topic, env| topic.handle_conn_ended(conn, env));
+            env.router.with_topic(slot, |topic, env| topic.handle_conn_ended(conn, env));
         }
     }
 
-    fn has_ended(&self, conn: ConnId) -> bool {
-        self.sessions.get(&conn).is_none_or(|session| matches!(session.phase, Phase::Closing))
+    fn has_ended(conn: ConnId, env: &SessionEnv<'_>) -> bool {
+        env.sessions.get(&conn).is_none_or(|session| matches!(session.phase, Phase::Closing))
     }
 
     /// Closes the connections whose check timed out (I1).
-    pub(crate) fn close_unresponsive(&mut self, now: Now) {
-        for conn in self.sessions.liveness.deadlines.due(now.mono).collect::<Vec<_>>() {
-            if !self.has_ended(conn) && (self.ingress.is_paused(conn) || !self.out.writable(conn)) {
-                self.record_alive(now, conn); // I2
+    pub(crate) fn close_unresponsive(&mut self, handles: &mut Handles, env: &mut SessionEnv<'_>) {
+        for conn in self.deadlines.due(env.now.mono).collect::<Vec<_>>() {
+            if !Self::has_ended(conn, env) && (env.router.ingress.is_paused(conn) || !env.router.out.writable(conn)) {
+                self.record_alive(conn, env); // I2
                 continue;
             }
-            self.end_connection(conn, "no answer to a ping while another client waits to replace it");
-            self.release_handles(now, conn);
-            self.record_ended(now, conn);
+            env.end_connection(conn, "no answer to a ping while another client waits to replace it");
+            Self::release_handles(conn, handles, env);
+            self.record_ended(conn, env);
         }
     }
 
     /// Removes a closed connection's producers and consumers from their topics, and cancels those still waiting for metadata.
-    fn release_handles(&mut self, now: Now, conn: ConnId) {
-        self.cancel_pending(|handle| handle.conn() == conn);
-        if let Some(session) = self.sessions.get_mut(&conn) {
-            let (producers, consumers) =
-                (std::mem::take(&mut session.producers), std::mem::take(&mut session.consumers));
-            self.close_handles(now, conn, producers, consumers);
+    fn release_handles(conn: ConnId, handles: &mut Handles, env: &mut SessionEnv<'_>) {
+        env.cancel_pending(|handle| handle.conn() == conn);
+        if env.sessions.has(&conn) {
+            handles.close_all_of(conn, env);
         }
     }
 }

@@ -5,10 +5,13 @@
 //!
 //! **Tests**  `session/tests/quotas.rs`.
 
-use crate::broker::Broker;
+use crate::resource_usage::ResourceUsage;
 use api::io::BrokerEffect;
 use base::{Now, TenantName};
+use context::BrokerContext;
+use context::limits::Limits;
 use context::limits::throttle_history::{EVENT_ENDS_AFTER, LimitScope, ThrottleEvent, ThrottleReason};
+use context::outbox::Outbox;
 use serde::Serialize;
 use std::collections::btree_map::Entry;
 use std::time::Duration;
@@ -69,49 +72,40 @@ impl Quota {
     }
 }
 
-impl Broker {
-    /// `None` for a tenant that does not exist.
-    pub fn throttling(&self, now: Now, tenant: &TenantName) -> Option<Throttling> {
-        let info = self.core.directory.tenant(tenant)?;
-        let class = self.limits.classes.of_tenant(tenant);
-        Some(Throttling {
-            unstored_bytes: class.map_or(0, |class| self.ingress.pending_of(class)),
-            cached_bytes: class.map_or(0, |class| self.topics.cache_bytes_of(class)),
-            unsent_bytes: class.map_or(0, |class| self.out.unsent_of(class)),
-            suspended: info.is_suspended(),
-            held_bytes: self.sessions.throttled.bytes_of(tenant),
-            quotas: self.quotas(tenant, info),
-            throttles: self
-                .limits
-                .throttles
-                .of(tenant)
-                .iter()
-                .filter_map(|event| self.throttle(now, event, info))
-                .collect(), // I1
-        })
-    }
+/// What a tenant's quotas and throttles are read from.
+#[derive(Clone, Copy)]
+pub(crate) struct QuotaView<'a> {
+    pub core: &'a BrokerContext,
+    pub limits: &'a Limits,
+    pub usage: &'a ResourceUsage,
+}
 
-    /// Warns about tenants with clients here that are near a quota.
-    pub(crate) fn warn_of_quotas(&mut self, now: Now) {
-        self.limits.throttles.expire(now.mono);
-        self.sessions.usage.warned.retain(|_, until| now.mono < *until);
-        let known =
-            self.sessions.usage.tenants().filter_map(|tenant| Some((tenant, self.core.directory.tenant(tenant)?)));
-        let all =
-            known.flat_map(|(tenant, info)| self.quotas(tenant, info).into_iter().map(move |quota| (tenant, quota)));
-        let near: Vec<_> = all.filter(|(_, quota)| quota.near).map(|(tenant, quota)| (tenant.clone(), quota)).collect();
-        for (tenant, Quota { limit, unit, value, used, .. }) in near {
-            if let Entry::Vacant(warned) = self.sessions.usage.warned.entry((tenant.clone(), limit, unit)) {
-                warned.insert(now.mono + WARN_EVERY);
-                let text = format!(
-                    "tenant {tenant} uses {used} of its {value} {unit} ({limit}): see `meridian explain throttle {tenant}`"
-                );
-                self.out.effect(BrokerEffect::Alarm { text });
-            }
+/// Warns about tenants with clients here that are near a quota.
+pub(crate) fn warn(now: Now, core: &BrokerContext, limits: &mut Limits, usage: &mut ResourceUsage, out: &mut Outbox) {
+    limits.throttles.expire(now.mono);
+    usage.warned.retain(|_, until| now.mono < *until);
+    let view = QuotaView { core, limits, usage };
+    let known = usage.tenants().filter_map(|tenant| Some((tenant, core.directory.tenant(tenant)?)));
+    let all = known.flat_map(|(tenant, info)| view.quotas(tenant, info).into_iter().map(move |quota| (tenant, quota)));
+    let near: Vec<_> = all.filter(|(_, quota)| quota.near).map(|(tenant, quota)| (tenant.clone(), quota)).collect();
+    for (tenant, Quota { limit, unit, value, used, .. }) in near {
+        if let Entry::Vacant(warned) = usage.warned.entry((tenant.clone(), limit, unit)) {
+            warned.insert(now.mono + WARN_EVERY);
+            let text = format!(
+                "tenant {tenant} uses {used} of its {value} {unit} ({limit}): see `meridian explain throttle {tenant}`"
+            );
+            out.effect(BrokerEffect::Alarm { text });
         }
     }
+}
 
-    fn quotas(&self, tenant: &TenantName, info: &TenantInfo) -> Vec<Quota> {
+impl QuotaView<'_> {
+    /// The limits that recently delayed or rejected the tenant's clients (I1).
+    pub(crate) fn throttles(&self, now: Now, tenant: &TenantName, info: &TenantInfo) -> Vec<ThrottleInfo> {
+        self.limits.throttles.of(tenant).iter().filter_map(|event| self.throttle(now, event, info)).collect()
+    }
+
+    pub(crate) fn quotas(&self, tenant: &TenantName, info: &TenantInfo) -> Vec<Quota> {
         let mut quotas = Vec::new();
         let rates = [
             ("publishRate", info.publish_rate.map(PublishRate::rate)),
@@ -130,7 +124,7 @@ impl Broker {
             let used = match what {
                 Resource::Topics => self.core.directory.topic_count_of_tenant(tenant) as u64,
                 Resource::Producers | Resource::Consumers | Resource::Connections => {
-                    self.sessions.usage.used_by_all(tenant, what).into()
+                    self.usage.used_by_all(tenant, what).into()
                 }
             };
             quotas.push(Quota::new(what.setting(), what.as_str(), value.into(), used));

@@ -1,6 +1,5 @@
 //! Each tenant's open producers, consumers and connections on this broker.
 
-use crate::session::ConsumerHandle;
 use api::event::{BrokerError, ErrorCode};
 use base::TenantName;
 use context::remote_counts::RemoteCounts;
@@ -81,10 +80,8 @@ impl ResourceUsage {
         self.release(tenant, Resource::Producers);
     }
 
-    pub(crate) fn release_consumer(&mut self, consumer: &ConsumerHandle) {
-        if !consumer.is_backup {
-            self.release(consumer.topic.tenant(), Resource::Consumers);
-        }
+    pub(crate) fn release_consumer(&mut self, tenant: &TenantName) {
+        self.release(tenant, Resource::Consumers);
     }
 
     pub(crate) fn release_connection(&mut self, tenant: &TenantName) {

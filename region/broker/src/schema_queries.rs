@@ -1,4 +1,4 @@
-//! GetSchema requests that wait for a schema in transit from another region.
+//! Requests for a schema, which may wait for one in transit from another region.
 //!
 //! A message may arrive before its schema, so a request for an unknown version waits briefly for it.
 //!
@@ -6,18 +6,26 @@
 //! - I1  each query is answered once, after [`WAIT_MAX`] at the latest.
 //! - I2  a query is examined only when its version arrives or it times out.
 
-use crate::broker::Broker;
+use crate::schema::NO_STRUCTURE;
+use crate::session::env::SessionEnv;
 use api::event::ClientEvent;
+use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use api::request::GetSchemaRequest;
+use api::request::SchemaSelector;
 use base::{Mono, Now, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tenancy::Operation;
 use tenancy::keys;
+use wire::pulsar::Schema;
 
 const WAIT_MAX: Duration = Duration::from_secs(5);
 /// Maximum number of waiting queries per tenant; further ones are answered at once.
 const WAITING_MAX: usize = 10_000;
+
+/// No more definitions are copied for a connection with this many unread bytes. The server closes it at half as many.
+const UNREAD_BYTES_MAX: u64 = 32 << 20;
 
 #[derive(Debug)]
 struct Query {
@@ -40,13 +48,7 @@ pub(crate) struct SchemaQueries {
 
 impl SchemaQueries {
     /// Holds a query for a version of a topic; returns false if too many are waiting.
-    pub(crate) fn hold(
-        &mut self,
-        now: Now,
-        conn: ConnId,
-        (topic, version): (TopicName, u64),
-        request: GetSchemaRequest,
-    ) -> bool {
+    fn hold(&mut self, now: Now, conn: ConnId, (topic, version): (TopicName, u64), request: GetSchemaRequest) -> bool {
         let (tenant, key) = (topic.tenant().clone(), keys::schema_version_key(&topic, version));
         let count = self.by_tenant.entry(tenant.clone()).or_default();
         if *count >= WAITING_MAX {
@@ -80,12 +82,48 @@ impl SchemaQueries {
     }
 }
 
-impl Broker {
+impl SchemaQueries {
+    pub(crate) fn on_get_schema(&mut self, conn: ConnId, request: GetSchemaRequest, env: &mut SessionEnv<'_>) {
+        let outcome = Self::find_schema(conn, &request, env);
+        // Another region's schema may arrive after the message that uses it.
+        let topic = || TopicName::parse(&request.topic).ok().filter(|topic| env.router.core.is_replicated(topic));
+        let version = if let SchemaSelector::Version(version) = request.version { Some(version) } else { None };
+        let awaited = if matches!(outcome, Err((ErrorCode::TopicNotFound, _))) { topic().zip(version) } else { None };
+        let request_id = request.request_id;
+        if !awaited.is_some_and(|awaited| self.hold(env.now, conn, awaited, request)) {
+            env.router.out.emit(conn, ClientEvent::Schema { request_id, outcome });
+        }
+    }
+
+    fn find_schema(
+        conn: ConnId,
+        request: &GetSchemaRequest,
+        env: &mut SessionEnv<'_>,
+    ) -> Result<(Box<Schema>, u64), BrokerError> {
+        let topic = env.authorize_topic(conn, &request.topic, Operation::GetSchema)?;
+        if env.router.out.outstanding(conn) > UNREAD_BYTES_MAX {
+            return Err((ErrorCode::NotReady, "this connection is not reading its responses".to_owned()));
+        }
+        let found = match request.version {
+            SchemaSelector::Latest => env.schemas.registry.latest(&topic),
+            SchemaSelector::Version(NO_STRUCTURE) => {
+                return Ok((Box::new(Schema { name: topic.to_string(), ..Schema::default() }), NO_STRUCTURE));
+            }
+            SchemaSelector::Version(version) => env.schemas.registry.get(&topic, version),
+            SchemaSelector::Malformed => {
+                return Err((ErrorCode::IncompatibleSchema, "Empty schema version".to_owned()));
+            }
+        };
+        found.map(|stored| (Box::new(stored.schema.clone()), stored.version)).ok_or_else(|| {
+            (ErrorCode::TopicNotFound, format!("Topic not found or no-schema: {topic} has no such schema"))
+        })
+    }
+
     /// Answers the queries for the key that has `arrived` or, with `None`, those that timed out.
-    pub(crate) fn finish_schema_queries(&mut self, now: Now, arrived: Option<&str>) {
-        while let Some(Query { conn, request, .. }) = self.schema_queries.take_ready(now, arrived) {
-            let outcome = self.find_schema(conn, &request);
-            self.out.emit(conn, ClientEvent::Schema { request_id: request.request_id, outcome });
+    pub(crate) fn finish_schema_queries(&mut self, arrived: Option<&str>, env: &mut SessionEnv<'_>) {
+        while let Some(Query { conn, request, .. }) = self.take_ready(env.now, arrived) {
+            let outcome = Self::find_schema(conn, &request, env);
+            env.router.out.emit(conn, ClientEvent::Schema { request_id: request.request_id, outcome });
         }
     }
 }

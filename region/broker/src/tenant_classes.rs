@@ -1,7 +1,9 @@
-//! The scheduling class and share of a broker's connections, topics and requests.
+//! What the node reads from the broker about tenants: scheduling classes, shares and throttles.
 
 use crate::broker::Broker;
+use crate::quotas::{QuotaView, Throttling};
 use api::io::ConnId;
+use base::Now;
 use base::{Mono, OwnerId, TenantName, TopicName};
 use context::owners::TOPIC_RECORD_BIT;
 use context::scheduling::{SchedulingClass, Share};
@@ -9,11 +11,11 @@ use context::scheduling::{SchedulingClass, Share};
 impl Broker {
     /// Whether several tenants are active on this node, so that fair scheduling applies.
     pub fn is_shared(&self, now: Mono) -> bool {
-        now < self.limits.classes.shared_until && self.core.directory.defaults().shared_window_bytes > 0
+        self.limits.classes.is_shared(now, &self.core.directory)
     }
 
     pub fn share_of_connection(&self, conn: ConnId) -> Share {
-        self.limits.classes.share(self.sessions.get(&conn).map_or(SchedulingClass::UNASSIGNED, |session| session.class))
+        self.limits.classes.share(self.sessions.class_of(conn))
     }
 
     /// The tenant of a scheduling class. Scans all tenants.
@@ -33,19 +35,19 @@ impl Broker {
         (class != SchedulingClass::UNASSIGNED && self.is_shared(now)).then(|| self.limits.classes.share(class))
     }
 
-    /// Assigns a connection to the tenant of a topic that it was authorized for.
-    pub(crate) fn set_class(&mut self, conn: ConnId, tenant: &TenantName) {
-        let class = self.limits.classes.register(tenant, &self.core.directory);
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
-        if class != SchedulingClass::UNASSIGNED && std::mem::replace(&mut session.class, class) != class {
-            self.out.set_class(conn, class);
-            self.ingress.set_class(conn, class);
-        }
-    }
-
-    pub(crate) fn record_activity(&mut self, now: Mono, conn: ConnId) {
-        if let Some(session) = self.sessions.get(&conn) {
-            self.limits.classes.record_activity(now, session.class);
-        }
+    /// `None` for a tenant that does not exist.
+    pub fn throttling(&self, now: Now, tenant: &TenantName) -> Option<Throttling> {
+        let info = self.core.directory.tenant(tenant)?;
+        let class = self.limits.classes.of_tenant(tenant);
+        let view = QuotaView { core: &self.core, limits: &self.limits, usage: &self.sessions.usage };
+        Some(Throttling {
+            unstored_bytes: class.map_or(0, |class| self.ingress.pending_of(class)),
+            cached_bytes: class.map_or(0, |class| self.topics.cache_bytes_of(class)),
+            unsent_bytes: class.map_or(0, |class| self.out.unsent_of(class)),
+            suspended: info.is_suspended(),
+            held_bytes: self.clients.handles.producers.throttled.bytes_of(tenant),
+            quotas: view.quotas(tenant, info),
+            throttles: view.throttles(now, tenant, info),
+        })
     }
 }

@@ -3,7 +3,7 @@
 use crate::broker::Broker;
 use crate::maintenance::refresh::Scope;
 use crate::policy_sync;
-use crate::session::revocation::RevocationScope;
+use crate::session::revocation::{Permissions, RevocationScope};
 use base::{NamespaceName, Now, RegionName, TopicName};
 use meta_api::MetaEvent;
 use std::collections::BTreeSet;
@@ -41,9 +41,9 @@ impl Broker {
                 continue;
             }
             let clusters = self.clusters_at(&event.key);
-            let (gone, permissions) = (event.value.is_none(), self.permissions_at(&event.key));
+            let (gone, permissions) = (event.value.is_none(), Permissions::at(&event.key, &self.core, &self.sessions));
             let change = self.core.directory.apply(&event.key, event.value.as_deref());
-            self.record_revocation(&event.key, &permissions, &mut revoked);
+            revoked.record(&event.key, &permissions, &self.core, &self.sessions);
             self.core.record_version(&event.key, (!gone).then_some(event.revision));
             self.policy_sync.handle_change(&event.key, &self.core, &mut self.out);
             if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
@@ -57,12 +57,12 @@ impl Broker {
                 DirectoryChange::Tenant(tenant) => {
                     self.limits.classes.update(&tenant, &self.core.directory);
                     self.sessions.usage.remote.track(&tenant, &self.core.directory);
-                    self.sessions.watchers.record_permission_change(now, &tenant);
+                    self.clients.listings.watchers.record_permission_change(now, &tenant);
                     self.apply_storage_quota(now, &tenant);
                     self.refresh_topics(now, Scope::Tenant(tenant));
                 }
                 DirectoryChange::Namespace(namespace) => {
-                    self.sessions.watchers.record_permission_change(now, namespace.tenant());
+                    self.clients.listings.watchers.record_permission_change(now, namespace.tenant());
                     self.place_namespace(now, &namespace);
                     self.handle_namespace_changed(now, &namespace, gone);
                     if clusters != self.clusters_at(&event.key) {
@@ -77,8 +77,8 @@ impl Broker {
                 DirectoryChange::Damaged { key, reason } => self.report_damaged(&key, &reason),
                 DirectoryChange::Partitioned(topic) => {
                     self.topics.creating.end(&topic);
-                    self.sessions.watchers.record_partitioned(now, &topic);
-                    self.sessions.layouts.record_partitioned(now.mono, &topic, self.core.directory.partitions(&topic));
+                    self.clients.listings.watchers.record_partitioned(now, &topic);
+                    self.clients.layouts.record_partitioned(now.mono, &topic, self.core.directory.partitions(&topic));
                 }
                 DirectoryChange::Topic(topic) => self.handle_topic_changed(now, &topic, gone),
                 DirectoryChange::Primary(namespace) => self.handle_primary_changed(now, &namespace),
@@ -92,8 +92,7 @@ impl Broker {
             self.with_bundles(now, |bundles, env| bundles.load_after_split(&namespace, env));
         }
         self.with_bundles(now, |bundles, env| bundles.end_batch(&namespaces, env));
-        self.recheck_affected(now, &revoked);
-        self.notify_watchers(now);
+        self.with_clients(now, |clients, env| clients.handle_metadata_applied(&revoked, env));
     }
 
     /// Handles a record that is kept outside the directory; returns false for all others.
@@ -113,7 +112,7 @@ impl Broker {
     }
 
     fn handle_topic_changed(&mut self, now: Now, topic: &TopicName, gone: bool) {
-        self.sessions.watchers.record_topic(now, topic);
+        self.clients.listings.watchers.record_topic(now, topic);
         if gone {
             self.deleting_namespaces.record_progress(now.mono, topic.namespace());
             self.handle_topic_gone(now, topic);
@@ -148,7 +147,7 @@ impl Broker {
             self.apply_storage_quota(now, &tenant);
         }
         policy_sync::schemas::send_registered(&event.key, &self.schemas.registry, &self.core, &mut self.out);
-        self.finish_schema_queries(now, Some(&event.key));
+        self.with_clients(now, |clients, env| clients.schema_queries.finish_schema_queries(Some(&event.key), env));
     }
 
     /// Sends a namespace's schemas after its replication list changed.

@@ -61,6 +61,11 @@ pub struct SchedulingClasses {
 }
 
 impl SchedulingClasses {
+    /// Whether several tenants are active on this node, so that fair scheduling applies.
+    pub fn is_shared(&self, now: Mono, directory: &Directory) -> bool {
+        now < self.shared_until && directory.defaults().shared_window_bytes > 0
+    }
+
     pub fn register(&mut self, tenant: &TenantName, directory: &Directory) -> SchedulingClass {
         if !self.by_name.contains_key(tenant) && directory.tenant(tenant).is_some() {
             self.last_id += 1;

@@ -8,11 +8,12 @@
 //! **Invariants**
 //! - I3  at most [`PARKED_MAX`] lookups wait, each at most [`PARKED_TIME_MAX`]; each gets exactly one response.
 
-use crate::broker::Broker;
+use crate::session::env::SessionEnv;
+use crate::session::lookup::Lookups;
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::io::ConnId;
 use api::protocol::ClientLibrary;
-use base::{Mono, NamespaceName, Now, RegionName, TopicName};
+use base::{Mono, NamespaceName, RegionName, TopicName};
 use context::primary::{Routing, pick_address};
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -45,31 +46,38 @@ impl ParkedLookups {
     }
 }
 
-impl Broker {
+impl Lookups {
     /// Responds to or parks the lookup of a topic that is not served here; false if it needs normal handling.
-    pub(crate) fn redirect_lookup(&mut self, now: Now, conn: ConnId, request_id: u64, topic: &TopicName) -> bool {
+    pub(crate) fn redirect_lookup(
+        &mut self,
+        conn: ConnId,
+        request_id: u64,
+        topic: &TopicName,
+        env: &mut SessionEnv<'_>,
+    ) -> bool {
         let namespace = topic.namespace();
-        match self.core.consumer_routing(namespace) {
-            Routing::Local => self.respond_with_registered_url(conn, request_id, namespace),
+        match env.router.core.consumer_routing(namespace) {
+            Routing::Local => Self::respond_with_registered_url(conn, request_id, namespace, env),
             Routing::Remote(primary) => {
-                let stays = self.out.wire_protocol(conn).is_some_and(|(wire, client)| wire.supports_redirects(client))
-                    && !self.core.replicates_all(topic);
+                let stays =
+                    env.router.out.wire_protocol(conn).is_some_and(|(wire, client)| wire.supports_redirects(client))
+                        && !env.router.core.replicates_all(topic);
                 if stays {
                     return false;
                 }
-                let outcome = self.primary_lookup(conn, &primary.clone(), namespace);
-                self.primaries.redirected += u64::from(outcome.is_ok());
-                self.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
+                let outcome = Self::primary_lookup(conn, &primary.clone(), namespace, env);
+                self.redirected += u64::from(outcome.is_ok());
+                env.router.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
                 true
             }
-            Routing::Switchover(..) | Routing::Unconfirmed if self.primaries.parked.len() < PARKED_MAX => {
-                let until = now.mono + PARKED_TIME_MAX; // I3
-                self.primaries.parked.0.push_back(ParkedLookup { conn, request_id, topic: topic.clone(), until });
+            Routing::Switchover(..) | Routing::Unconfirmed if self.parked.len() < PARKED_MAX => {
+                let until = env.now.mono + PARKED_TIME_MAX; // I3
+                self.parked.0.push_back(ParkedLookup { conn, request_id, topic: topic.clone(), until });
                 true
             }
             routing => {
                 let outcome = Err((ErrorCode::NotReady, routing.reason(namespace, true)));
-                self.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
+                env.router.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
                 true
             }
         }
@@ -77,34 +85,39 @@ impl Broker {
 
     /// A standalone server with an auto-detected hostname tells clients to reuse the address that they connected to. The Go
     /// client then picks any address of its service URL, even another region's, so it gets the registered URL instead.
-    fn respond_with_registered_url(&mut self, conn: ConnId, request_id: u64, namespace: &NamespaceName) -> bool {
-        let is_go = self.out.library(conn) == ClientLibrary::Go;
-        if !is_go || !self.core.keep_client_address || self.core.primary_record(namespace).is_none() {
+    fn respond_with_registered_url(
+        conn: ConnId,
+        request_id: u64,
+        namespace: &NamespaceName,
+        env: &mut SessionEnv<'_>,
+    ) -> bool {
+        let is_go = env.router.out.library(conn) == ClientLibrary::Go;
+        if !is_go || !env.router.core.keep_client_address || env.router.core.primary_record(namespace).is_none() {
             return false;
         }
-        let urls = self.core.broker_urls(&self.core.options.region_name, conn);
+        let urls = env.router.core.broker_urls(&env.router.core.options.region_name, conn);
         if urls.plain.is_none() && urls.tls.is_none() {
             return false;
         }
-        let primary = LookupResult { urls, ..self.core.local_lookup_result() };
-        self.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Ok(primary) });
+        let primary = LookupResult { urls, ..env.router.core.local_lookup_result() };
+        env.router.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Ok(primary) });
         true
     }
 
     fn primary_lookup(
-        &self,
         conn: ConnId,
         primary: &RegionName,
         namespace: &NamespaceName,
+        env: &SessionEnv<'_>,
     ) -> Result<LookupResult, (ErrorCode, String)> {
-        let urls = self.core.broker_urls(primary, conn);
-        let tls = self.sessions.get(&conn).is_some_and(|session| session.info.tls);
+        let urls = env.router.core.broker_urls(primary, conn);
+        let tls = env.sessions.get(&conn).is_some_and(|session| session.info.tls);
         // A TLS client reads only the TLS URL, and a plaintext client only the other one.
         let known = if tls { &urls.tls } else { &urls.plain };
         if known.is_none() {
             return Err((ErrorCode::NotReady, Routing::Remote(primary).reason(namespace, false)));
         }
-        let data = self.core.directory.cluster(primary);
+        let data = env.router.core.directory.cluster(primary);
         let http_url = pick_address(data.and_then(|data| data.service_url.as_ref()), conn);
         let https_url = pick_address(data.and_then(|data| data.service_url_tls.as_ref()), conn);
         Ok(LookupResult {
@@ -118,29 +131,29 @@ impl Broker {
     }
 
     /// Responds to the parked lookups of a namespace whose primary is known again.
-    pub(crate) fn release_lookups(&mut self, now: Now, namespace: &NamespaceName) {
-        let parked = std::mem::take(&mut self.primaries.parked.0);
+    pub(crate) fn release_lookups(&mut self, namespace: &NamespaceName, env: &mut SessionEnv<'_>) {
+        let parked = std::mem::take(&mut self.parked.0);
         let (released, rest) = parked.into_iter().partition(|parked| parked.topic.namespace() == namespace);
-        self.primaries.parked.0 = rest;
-        self.retry_lookups(now, released);
+        self.parked.0 = rest;
+        self.retry_lookups(released, env);
     }
 
-    fn retry_lookups(&mut self, now: Now, released: VecDeque<ParkedLookup>) {
+    fn retry_lookups(&mut self, released: VecDeque<ParkedLookup>, env: &mut SessionEnv<'_>) {
         for ParkedLookup { conn, request_id, topic, .. } in released {
-            if self.sessions.has(&conn) {
-                self.handle_lookup(now, conn, request_id, &topic.to_string());
+            if env.sessions.has(&conn) {
+                self.handle_lookup(conn, request_id, &topic.to_string(), env);
             }
         }
     }
 
     /// Rejects the lookups that have been parked for too long.
-    pub(crate) fn expire_parked(&mut self, now: Now) {
-        while self.primaries.parked.next_deadline().is_some_and(|due| due <= now.mono) {
-            let Some(ParkedLookup { conn, request_id, topic, .. }) = self.primaries.parked.0.pop_front() else {
+    pub(crate) fn expire_parked(&mut self, env: &mut SessionEnv<'_>) {
+        while self.parked.next_deadline().is_some_and(|due| due <= env.now.mono) {
+            let Some(ParkedLookup { conn, request_id, topic, .. }) = self.parked.0.pop_front() else {
                 return;
             };
-            let reason = self.core.consumer_routing(topic.namespace()).reason(topic.namespace(), true);
-            self.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Err((ErrorCode::NotReady, reason)) });
+            let reason = env.router.core.consumer_routing(topic.namespace()).reason(topic.namespace(), true);
+            env.router.out.emit(conn, ClientEvent::Lookup { request_id, outcome: Err((ErrorCode::NotReady, reason)) });
         }
     }
 }

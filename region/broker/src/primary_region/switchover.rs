@@ -5,7 +5,6 @@
 //!   record.
 
 use crate::broker::Broker;
-use crate::primary_region::lookups::ParkedLookups;
 use api::admin_command::PrimaryStats;
 use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, Now, RequestId, earliest};
@@ -23,9 +22,6 @@ const ROLLBACK_RETRY: Duration = Duration::from_secs(1);
 /// A broker's in-memory state about primary regions.
 #[derive(Debug, Default)]
 pub(crate) struct PrimaryState {
-    pub(crate) parked: ParkedLookups,
-    /// Lookups redirected to another region.
-    pub(crate) redirected: u64,
     /// Consumers redirected to another region.
     pub(crate) redirected_consumers: u64,
     /// False while the broker is still loading the initial metadata.
@@ -38,7 +34,7 @@ pub(crate) struct PrimaryState {
 
 impl PrimaryState {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(earliest(self.parked.next_deadline(), self.confirm_by), self.switchovers.values().min().copied())
+        earliest(self.confirm_by, self.switchovers.values().min().copied())
     }
 }
 
@@ -92,8 +88,8 @@ impl Broker {
 
     pub(crate) fn primary_stats(&self) -> PrimaryStats {
         let mut stats = PrimaryStats {
-            waiting_lookups: self.primaries.parked.len() as u64,
-            redirected_total: self.primaries.redirected,
+            waiting_lookups: self.clients.lookups.parked.len() as u64,
+            redirected_total: self.clients.lookups.redirected,
             redirected_consumers_total: self.primaries.redirected_consumers,
             ..PrimaryStats::default()
         };
@@ -128,7 +124,7 @@ impl Broker {
             |topic, env| topic.apply_primary(env),
         );
         if matches!(self.core.consumer_routing(namespace), Routing::Local | Routing::Remote(_)) {
-            self.release_lookups(now, namespace);
+            self.with_clients(now, |clients, env| clients.lookups.release_lookups(namespace, env));
         }
     }
 
@@ -148,7 +144,7 @@ impl Broker {
                 self.roll_back_switchover(now, &namespace);
             }
         }
-        self.expire_parked(now);
+        self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
     }
 
     /// Makes this region the primary again (I4).

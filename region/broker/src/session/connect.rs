@@ -2,17 +2,18 @@
 //!
 //! **States**  CONNECT → (fetch the issuer's keys →) CONNECTED, or an error that names the rule, followed by a close.
 
-use crate::broker::Broker;
-use crate::session::Phase;
+use crate::session::env::SessionEnv;
 use crate::session::identity::{ConnIdentity, audit_caller, claimed_caller};
-use crate::session::issuer_keys::PendingAuth;
+use crate::session::issuer_keys::{KeyWaiters, PendingAuth};
+use crate::session::revocation::RecheckQueue;
+use crate::sessions::Phase;
 use api::event::BrokerUrls;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::{BrokerEffect, ClientEffect, ConnId};
 use api::protocol::ClientProfile;
 use api::request::{ClientRequest, ConnectRequest, Credentials};
 use auth::{AuditCaller, AuthError, RefreshSupport};
-use base::{ErrorClass, Now};
+use base::ErrorClass;
 use std::time::Duration;
 use tenancy::{Authorization, CallerError, Interface};
 
@@ -20,6 +21,13 @@ use tenancy::{Authorization, CallerError, Interface};
 const HOUSEKEEPING: Duration = Duration::from_secs(1);
 /// Handshake timeout; limits how long an unauthenticated client holds a socket.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
+
+/// Authenticates connections, and closes those whose credentials expire or whose client is silent.
+#[derive(Debug, Default)]
+pub(crate) struct Authentication {
+    /// Credentials waiting for their issuers' keys.
+    pub(super) key_waiters: KeyWaiters,
+}
 
 /// The outcome of verifying credentials.
 #[expect(clippy::large_enum_variant, reason = "a return value that is never stored")]
@@ -33,71 +41,72 @@ enum AuthOutcome {
     Rejected,
 }
 
-impl Broker {
+impl Authentication {
     /// Handles a frame that arrives before the handshake; `None` is a command that is no request.
-    pub(crate) fn handle_handshake(&mut self, now: Now, conn: ConnId, request: Option<ClientRequest>) {
+    pub(crate) fn handle_handshake(&mut self, conn: ConnId, request: Option<ClientRequest>, env: &mut SessionEnv<'_>) {
         match request {
-            Some(ClientRequest::Connect(_)) if self.waits_for_keys(conn) => {
-                self.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once");
+            Some(ClientRequest::Connect(_)) if Self::waits_for_keys(conn, env) => {
+                env.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once");
             }
-            Some(ClientRequest::Connect(connect)) => self.on_connect(now, conn, connect),
-            Some(ClientRequest::Ping) => self.out.emit(conn, ClientEvent::Pong),
+            Some(ClientRequest::Connect(connect)) => self.on_connect(conn, connect, env),
+            Some(ClientRequest::Ping) => env.router.out.emit(conn, ClientEvent::Pong),
             Some(ClientRequest::Pong) => (),
             _ => {
                 let text = "the first command of a connection must be CONNECT";
-                self.reject_connection(conn, ErrorCode::NotAllowed, text);
+                env.reject_connection(conn, ErrorCode::NotAllowed, text);
             }
         }
     }
 
     /// Handles a wire protocol's handshake; called again when the keys for its token arrive.
-    pub(crate) fn on_connect(&mut self, now: Now, conn: ConnId, connect: Box<ConnectRequest>) {
+    pub(crate) fn on_connect(&mut self, conn: ConnId, connect: Box<ConnectRequest>, env: &mut SessionEnv<'_>) {
         let refresh = match connect.supports_refresh {
             true => RefreshSupport::Supported,
             false => RefreshSupport::Unsupported,
         };
-        match self.authenticate(now, conn, &connect.credentials, refresh) {
-            AuthOutcome::Authenticated(identity) => match self.check_connect(now, &connect, &identity) {
-                Ok(()) => self.accept_connect(now, conn, &connect, identity),
-                Err((code, text)) => self.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
+        match Self::authenticate(conn, &connect.credentials, refresh, env) {
+            AuthOutcome::Authenticated(identity) => match Self::check_connect(&connect, &identity, env) {
+                Ok(()) => Self::accept_connect(conn, &connect, identity, env),
+                Err((code, text)) => Self::reject_auth(conn, audit_caller(Some(identity.caller())), code, &text, env),
             },
-            AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Connect(connect)),
+            AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Connect(connect), env),
             AuthOutcome::Rejected => (),
         }
     }
 
     /// Like `on_connect`, for an API client.
-    pub(crate) fn on_authenticate(&mut self, now: Now, conn: ConnId, credentials: Box<Credentials>) {
-        match self.authenticate(now, conn, &credentials, RefreshSupport::Unsupported) {
-            AuthOutcome::Authenticated(identity) => match self.check_admission(now, &identity) {
+    pub(crate) fn on_authenticate(&mut self, conn: ConnId, credentials: Box<Credentials>, env: &mut SessionEnv<'_>) {
+        match Self::authenticate(conn, &credentials, RefreshSupport::Unsupported, env) {
+            AuthOutcome::Authenticated(identity) => match Self::check_admission(&identity, env) {
                 Ok(()) => {
-                    self.activate_session(now, conn, identity);
-                    self.out.emit(conn, ClientEvent::Connected);
+                    Self::activate_session(conn, identity, env);
+                    env.router.out.emit(conn, ClientEvent::Connected);
                 }
-                Err((code, text)) => self.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
+                Err((code, text)) => Self::reject_auth(conn, audit_caller(Some(identity.caller())), code, &text, env),
             },
-            AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials)),
+            AuthOutcome::KeysWanted { issuer } => {
+                self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials), env)
+            }
             AuthOutcome::Rejected => (),
         }
     }
 
     fn authenticate(
-        &mut self,
-        now: Now,
         conn: ConnId,
         credentials: &Credentials,
         refresh: RefreshSupport,
+        env: &mut SessionEnv<'_>,
     ) -> AuthOutcome {
-        let Some(session) = self.sessions.get(&conn) else { return AuthOutcome::Rejected };
+        let Some(session) = env.sessions.get(&conn) else { return AuthOutcome::Rejected };
         let certificate = session.info.tls_common_name.as_deref();
-        let core = &self.core;
+        let core = &*env.router.core;
         let identity = ConnIdentity::authenticate(
             &core.authenticator,
             credentials,
             refresh,
             &session.info,
             &core.proxies,
-            now.wall_ms,
+            env.now.wall_ms,
         );
         match identity {
             Ok(identity) => AuthOutcome::Authenticated(identity),
@@ -105,20 +114,20 @@ impl Broker {
             Err(error) => {
                 let (caller, text) =
                     (claimed_caller(credentials, certificate), auth_error_message(&error, credentials, certificate));
-                self.reject_auth(conn, caller, auth_error_code(&error), &text);
+                Self::reject_auth(conn, caller, auth_error_code(&error), &text, env);
                 AuthOutcome::Rejected
             }
         }
     }
 
-    fn reject_auth(&mut self, conn: ConnId, caller: AuditCaller, code: ErrorCode, text: &str) {
-        self.audit_auth_failure(conn, caller, text);
-        self.reject_connection(conn, code, text);
+    fn reject_auth(conn: ConnId, caller: AuditCaller, code: ErrorCode, text: &str, env: &mut SessionEnv<'_>) {
+        env.audit_auth_failure(conn, caller, text);
+        env.reject_connection(conn, code, text);
     }
 
     /// Checks whether an authenticated client may connect.
-    fn check_admission(&self, now: Now, identity: &ConnIdentity) -> Result<(), BrokerError> {
-        self.core.admit(identity.caller(), Interface::Binary, now.wall_ms).map_err(|error| {
+    fn check_admission(identity: &ConnIdentity, env: &SessionEnv<'_>) -> Result<(), BrokerError> {
+        env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms).map_err(|error| {
             let code = match error {
                 CallerError::Revoked(_) => ErrorCode::Unauthenticated,
                 CallerError::NoOriginalPrincipal { .. }
@@ -130,8 +139,12 @@ impl Broker {
     }
 
     /// Also checks the other fields of CONNECT. A wrong target broker is reported first: the role may be valid there.
-    fn check_connect(&self, now: Now, connect: &ConnectRequest, identity: &ConnIdentity) -> Result<(), BrokerError> {
-        let core = &self.core;
+    fn check_connect(
+        connect: &ConnectRequest,
+        identity: &ConnIdentity,
+        env: &SessionEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        let core = &*env.router.core;
         let wanted = connect.target_broker.as_deref();
         if let Some(wanted) = wanted.filter(|url| !is_own_address(url, &core.options.urls)) {
             let own = core.options.urls.plain.as_ref().or(core.options.urls.tls.as_ref());
@@ -142,7 +155,7 @@ impl Broker {
             );
             return Err((ErrorCode::NotAllowed, text));
         }
-        self.check_admission(now, identity)?;
+        Self::check_admission(identity, env)?;
         let role = &identity.caller().principal.role;
         let enforced = core.authorization != Authorization::Off;
         if connect.is_proxy && enforced && !core.proxies.roles.contains(role) {
@@ -155,46 +168,45 @@ impl Broker {
         Ok(())
     }
 
-    fn activate_session(&mut self, now: Now, conn: ConnId, identity: ConnIdentity) {
-        if let Some(session) = self.sessions.get_mut(&conn) {
+    fn activate_session(conn: ConnId, identity: ConnIdentity, env: &mut SessionEnv<'_>) {
+        if let Some(session) = env.sessions.get_mut(&conn) {
             session.phase = Phase::Active(Box::new(identity));
-            session.next_auth_check = now.mono + self.core.options.auth_check;
-            self.out.effect(BrokerEffect::Client(ClientEffect::Authenticated { conn }));
+            session.next_auth_check = env.now.mono + env.router.core.options.auth_check;
+            env.router.out.effect(BrokerEffect::Client(ClientEffect::Authenticated { conn }));
         }
     }
 
-    fn accept_connect(&mut self, now: Now, conn: ConnId, connect: &ConnectRequest, identity: ConnIdentity) {
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
+    fn accept_connect(conn: ConnId, connect: &ConnectRequest, identity: ConnIdentity, env: &mut SessionEnv<'_>) {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
         session.client_version = connect.client_version.chars().filter(|c| !c.is_control()).take(100).collect();
         let profile = ClientProfile { version: connect.version, tls: session.info.tls, library: connect.library };
-        self.activate_session(now, conn, identity);
-        self.out.set_profile(conn, profile);
-        let options = &self.core.options;
+        Self::activate_session(conn, identity, env);
+        env.router.out.set_profile(conn, profile);
+        let options = &env.router.core.options;
         let accepted = ClientEvent::HandshakeAccepted {
             server_version: options.server_version.clone(),
             message_bytes_max: options.message_bytes_max,
             supports_ordered_nack: options.ordered_negative_ack,
         };
-        self.out.emit(conn, accepted);
+        env.router.out.emit(conn, accepted);
     }
 
     /// Checks keep-alives, handshake timeouts and credential expiry.
-    pub(crate) fn check_sessions(&mut self, now: Now) {
-        self.sessions.housekeeping = now.mono + HOUSEKEEPING;
-        let conns: Vec<ConnId> = self.sessions.iter().map(|(conn, _)| *conn).collect();
+    pub(crate) fn check_sessions(rechecks: &mut RecheckQueue, env: &mut SessionEnv<'_>) {
+        env.sessions.housekeeping = env.now.mono + HOUSEKEEPING;
+        let conns: Vec<ConnId> = env.sessions.iter().map(|(conn, _)| *conn).collect();
         for conn in conns {
-            self.check_session(now, conn);
+            Self::check_session(conn, rechecks, env);
         }
     }
 
-    fn check_session(&mut self, now: Now, conn: ConnId) {
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
-        session.closed_producers.retain(|_, until| *until > now.mono);
-        session.redirected.retain(|_, consumer| consumer.until > now.mono);
+    fn check_session(conn: ConnId, rechecks: &mut RecheckQueue, env: &mut SessionEnv<'_>) {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
+
         match &session.phase {
             Phase::Closing => (),
             Phase::Handshaking { since } => {
-                if now.mono.since(*since) > HANDSHAKE_MAX {
+                if env.now.mono.since(*since) > HANDSHAKE_MAX {
                     let (code, text) = match &session.pending_auth {
                         None => {
                             let text = format!("no CONNECT within {} s", HANDSHAKE_MAX.as_secs());
@@ -202,35 +214,35 @@ impl Broker {
                         }
                         Some(waiting) => (ErrorCode::NotReady, waiting.timeout_message()),
                     };
-                    self.reject_connection(conn, code, &text);
+                    env.reject_connection(conn, code, &text);
                 }
             }
             Phase::Active(_) => {
-                if session.next_auth_check <= now.mono {
-                    session.next_auth_check = now.mono + self.core.options.auth_check;
-                    self.check_credentials(now, conn);
+                if session.next_auth_check <= env.now.mono {
+                    session.next_auth_check = env.now.mono + env.router.core.options.auth_check;
+                    Self::check_credentials(conn, rechecks, env);
                 }
-                self.check_keep_alive(now, conn);
+                Self::check_keep_alive(conn, env);
             }
         }
     }
 
-    fn check_keep_alive(&mut self, now: Now, conn: ConnId) {
-        let keep_alive = self.core.options.keep_alive;
-        let session = self.sessions.get_mut(&conn).filter(|session| matches!(session.phase, Phase::Active(_)));
+    fn check_keep_alive(conn: ConnId, env: &mut SessionEnv<'_>) {
+        let keep_alive = env.router.core.options.keep_alive;
+        let session = env.sessions.get_mut(&conn).filter(|session| matches!(session.phase, Phase::Active(_)));
         let Some(session) = session else { return };
         match session.pong_deadline {
-            Some(deadline) if deadline <= now.mono && self.ingress.is_paused(conn) => {
+            Some(deadline) if deadline <= env.now.mono && env.router.ingress.is_paused(conn) => {
                 // The pong may be waiting in the paused socket.
-                session.pong_deadline = Some(now.mono + keep_alive);
+                session.pong_deadline = Some(env.now.mono + keep_alive);
             }
-            Some(deadline) if deadline <= now.mono => {
-                self.end_connection(conn, "no answer to a ping");
+            Some(deadline) if deadline <= env.now.mono => {
+                env.end_connection(conn, "no answer to a ping");
             }
             Some(_) => (),
-            None if now.mono.since(session.last_received) >= keep_alive => {
-                session.pong_deadline = Some(now.mono + keep_alive);
-                self.out.emit(conn, ClientEvent::Ping);
+            None if env.now.mono.since(session.last_received) >= keep_alive => {
+                session.pong_deadline = Some(env.now.mono + keep_alive);
+                env.router.out.emit(conn, ClientEvent::Ping);
             }
             None => (),
         }

@@ -1,12 +1,13 @@
 //! A session's consumers: subscribe, flow, acknowledgements, seek and close.
 
-use crate::broker::Broker;
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::registrar::SchemaWait;
-use crate::session::ConsumerHandle;
+use crate::resource_usage::ResourceUsage;
+use crate::session::env::SessionEnv;
 use crate::session::error_pacing::is_final;
-use crate::session::produce::{check_handles, check_metadata};
+use crate::session::handles::{check_handles, check_metadata};
 use api::admin_command::Force;
+use api::client::HANDLES_MAX;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
@@ -15,87 +16,206 @@ use api::request::{
     AckRequest, AckSubscriptionRequest, BACKUP_READER, OrderedNackRequest, RedeliverRequest, SeekRequest,
     SubscribeRequest,
 };
-use base::{Now, SubscriptionName, TopicName};
+use base::{Mono, OwnerId};
+use base::{SubscriptionName, TopicName};
 use managed::AckSet;
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use subscription::{check_rule, distance};
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
+use topic::TopicEnv;
+use topic::any::AnyTopic;
 use topic::call::{ClientHandle, TopicCall};
 use topic::subscribe::SubscribeSpec;
-use topic::{Topic, TopicEnv};
 use wire::pulsar::schema;
 
-impl Broker {
-    pub(crate) fn subscribe(&mut self, now: Now, conn: ConnId, request: SubscribeRequest, check: OwnershipCheck) {
+/// A consumer of the connection.
+#[derive(Debug)]
+pub(crate) struct ConsumerHandle {
+    pub slot: OwnerId,
+    pub topic: TopicName,
+    pub subscription: SubscriptionName,
+    /// It reads for a super user's backup, and does not count for the tenant.
+    pub is_backup: bool,
+}
+
+impl ConsumerHandle {
+    /// Stops counting the consumer for its tenant.
+    pub(super) fn release(&self, usage: &mut ResourceUsage) {
+        if !self.is_backup {
+            usage.release_consumer(self.topic.tenant());
+        }
+    }
+}
+
+/// A consumer that was redirected to another region.
+#[derive(Debug)]
+struct RedirectedConsumer {
+    slot: OwnerId,
+    subscription: SubscriptionName,
+    until: Mono,
+}
+
+/// The consumers of one connection, by id.
+#[derive(Debug, Default)]
+struct ConnConsumers {
+    open: BTreeMap<u64, ConsumerHandle>,
+    /// Recently redirected to another region; they may still acknowledge what they received.
+    redirected: BTreeMap<u64, RedirectedConsumer>,
+}
+
+/// The consumers of all connections.
+#[derive(Debug, Default)]
+pub(crate) struct Consumers {
+    by_conn: BTreeMap<ConnId, ConnConsumers>,
+}
+
+impl Consumers {
+    pub(super) fn get(&self, conn: ConnId, consumer_id: u64) -> Option<&ConsumerHandle> {
+        self.by_conn.get(&conn)?.open.get(&consumer_id)
+    }
+
+    pub(super) fn of(&self, conn: ConnId) -> impl Iterator<Item = (&u64, &ConsumerHandle)> {
+        self.by_conn.get(&conn).into_iter().flat_map(|own| &own.open)
+    }
+
+    pub(super) fn count(&self, conn: ConnId) -> usize {
+        self.by_conn.get(&conn).map_or(0, |own| own.open.len())
+    }
+
+    pub(super) fn set_slot(&mut self, key: ConsumerKey, slot: OwnerId) {
+        if let Some(handle) = self.by_conn.get_mut(&key.conn).and_then(|own| own.open.get_mut(&key.consumer_id)) {
+            handle.slot = slot;
+        }
+    }
+
+    /// Forgets a connection, and returns the consumers that must still leave their topics.
+    pub(super) fn take_all_of(&mut self, conn: ConnId) -> BTreeMap<u64, ConsumerHandle> {
+        self.by_conn.remove(&conn).unwrap_or_default().open
+    }
+
+    /// Removes a consumer that has left its topic.
+    pub(crate) fn forget(&mut self, conn: ConnId, consumer_id: u64, env: &mut SessionEnv<'_>) {
+        if let Some(handle) = self.by_conn.get_mut(&conn).and_then(|own| own.open.remove(&consumer_id)) {
+            handle.release(&mut env.sessions.usage);
+        }
+    }
+
+    /// Removes a consumer redirected to another region; it may still acknowledge here for one keep-alive interval.
+    pub(crate) fn record_redirected(&mut self, conn: ConnId, consumer_id: u64, env: &mut SessionEnv<'_>) {
+        let (Some(session), Some(own)) = (env.sessions.get(&conn), self.by_conn.get_mut(&conn)) else { return };
+        let until = session.last_received + env.router.core.options.keep_alive;
+        if let Some(handle) = own.open.remove(&consumer_id) {
+            handle.release(&mut env.sessions.usage);
+            if own.redirected.len() < HANDLES_MAX {
+                own.redirected.insert(
+                    consumer_id,
+                    RedirectedConsumer { slot: handle.slot, subscription: handle.subscription, until },
+                );
+            }
+        }
+    }
+
+    pub(super) fn expire_redirected(&mut self, at: Mono) {
+        self.by_conn.values_mut().for_each(|own| own.redirected.retain(|_, consumer| consumer.until > at));
+    }
+
+    /// Resumes dispatch to a connection that became writable.
+    pub(crate) fn wake(&self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let slots: BTreeSet<OwnerId> = self.of(conn).map(|(_, handle)| handle.slot).collect();
+        for slot in slots {
+            env.router.with_persistent(slot, |topic, env| {
+                if topic.is_ready() {
+                    topic.wake_all(env);
+                }
+            });
+        }
+    }
+
+    /// `open`: the number of producers and consumers that the connection has.
+    pub(crate) fn subscribe(
+        &mut self,
+        conn: ConnId,
+        request: SubscribeRequest,
+        check: OwnershipCheck,
+        open: usize,
+        env: &mut SessionEnv<'_>,
+    ) {
         let (request_id, consumer_id) = (request.request_id, request.consumer_id);
-        self.out.take_redirect(conn, consumer_id);
-        let Err((code, text)) = self.begin_subscribe(now, conn, request, check) else { return };
-        if self.sessions.get(&conn).is_some_and(|session| session.consumers.contains_key(&consumer_id)) {
-            return self.out.reject(conn, request_id, (code, text)); // The existing consumer is unaffected.
+        env.router.out.take_redirect(conn, consumer_id);
+        let Err((code, text)) = self.begin_subscribe(conn, request, check, open, env) else { return };
+        if self.get(conn, consumer_id).is_some() {
+            return env.router.out.reject(conn, request_id, (code, text)); // The existing consumer is unaffected.
         }
         let error = ClientEvent::ConsumerRejected { request_id, consumer_id, code, text };
-        if is_final(code) { self.reject_paced(now, conn, error) } else { self.out.emit(conn, error) }
+        if is_final(code) { env.reject_paced(conn, error) } else { env.router.out.emit(conn, error) }
     }
 
     fn begin_subscribe(
         &mut self,
-        now: Now,
         conn: ConnId,
         mut request: SubscribeRequest,
         check: OwnershipCheck,
+        open: usize,
+        env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
-        let backup = self.backup_reader(conn, &request);
+        let backup = Self::backup_reader(conn, &request, env);
         let is_backup = backup.is_some();
         let (name, subscription) = match backup {
             Some(names) => names,
-            None => self.authorize_subscription(conn, &request.topic, &request.subscription, Operation::Consume)?,
+            None => env.authorize_subscription(conn, &request.topic, &request.subscription, Operation::Consume)?,
         };
-        if self.bundles.needs_check(&self.core, &name, check) {
+        if env.router.bundles.needs_check(env.router.core, &name, check) {
             let held = HeldRequest::Subscribe(Box::new(request));
-            self.with_bundles(now, |bundles, env| bundles.begin_check(conn, &name, held, env));
+            env.router.with_bundles(|bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());
         }
-        let Some(session) = self.sessions.get(&conn) else { return Ok(()) };
-        if let Some(handle) = session.consumers.get(&request.consumer_id) {
+
+        if let Some(handle) = self.get(conn, request.consumer_id) {
             let same = handle.topic == name && handle.subscription == subscription;
-            return self.repeat_consumer(now, conn, &request, same);
+            return self.repeat_consumer(conn, &request, same, env);
         }
-        check_handles(self.handles(conn))?;
-        if !is_backup && let Err((code, text)) = self.take_connection(now, conn, &name) {
+        check_handles(open)?;
+        if !is_backup && let Err((code, text)) = env.take_connection(conn, &name) {
             let (request_id, consumer_id) = (request.request_id, request.consumer_id);
-            self.reject_paced(now, conn, ClientEvent::ConsumerRejected { request_id, consumer_id, code, text });
+            env.reject_paced(conn, ClientEvent::ConsumerRejected { request_id, consumer_id, code, text });
             return Ok(());
         }
         if request.read_compacted {
             check_compacted(&name, request.sub_type)?;
         }
-        let create = self.creation_rule(&name, request.create_topic, check)?;
+        let create = env.creation_rule(&name, request.create_topic, check)?;
         let schema = request.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
-        let spec = self.subscribe_spec(conn, request, &name, subscription, is_backup)?;
+        let spec = Self::subscribe_spec(conn, request, &name, subscription, is_backup, env)?;
         if !is_backup {
-            if let Some(policies) = self.core.directory.effective(&name) {
+            if let Some(policies) = env.router.core.directory.effective(&name) {
                 Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
-                self.limits.subscribes.try_take(now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
+                env.router.limits.subscribes.try_take(env.now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
             }
-            self.sessions.admit(conn, &self.core.directory, name.tenant(), Resource::Consumers)?;
+            env.sessions.admit(conn, &env.router.core.directory, name.tenant(), Resource::Consumers)?;
         }
         let (key, subscription) = (spec.consumer.key, spec.name.clone());
         let call = TopicCall::Subscribe(Box::new(spec));
         match schema {
-            Some(schema) => self.with_schema(now, conn, &name, schema, SchemaWait::Call { create, call }),
-            None => self.call(now, &name, create, call),
+            Some(schema) => env.with_schema(conn, &name, schema, SchemaWait::Call { create, call }),
+            None => env.router.call(&name, create, call),
         }
-        self.register_consumer(key, name, subscription, is_backup);
+        self.register_consumer(key, name, subscription, is_backup, env);
         Ok(())
     }
 
     /// The topic and subscription of a request that is exempt from the tenant's limits and suspension. Without authorization, every
     /// client is an operator.
-    fn backup_reader(&self, conn: ConnId, request: &SubscribeRequest) -> Option<(TopicName, SubscriptionName)> {
+    fn backup_reader(
+        conn: ConnId,
+        request: &SubscribeRequest,
+        env: &SessionEnv<'_>,
+    ) -> Option<(TopicName, SubscriptionName)> {
         let is_reader = request.durability == Durability::NonDurable && request.sub_type == SubType::Exclusive;
         if !is_reader || !request.metadata.contains_key(BACKUP_READER) {
             return None;
         }
-        if self.core.authorization != Authorization::Off && !self.is_super_user(conn) {
+        if env.router.core.authorization != Authorization::Off && !env.is_super_user(conn) {
             return None;
         }
         let topic = TopicName::parse(&request.topic).ok().filter(TopicName::is_persistent)?;
@@ -105,18 +225,18 @@ impl Broker {
     /// A repeated SUBSCRIBE succeeds, as in Pulsar. Clients empty their receive queue before they send it, so everything that the
     /// consumer has not acknowledged is redelivered.
     fn repeat_consumer(
-        &mut self,
-        now: Now,
+        &self,
         conn: ConnId,
         request: &SubscribeRequest,
         same: bool,
+        env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
         let joined =
-            self.with_consumer(now, conn, request.consumer_id, |topic, name, key, _| topic.has_consumer(name, key));
-        let joined = joined.or_else(|| self.has_non_persistent_consumer(now, conn, request.consumer_id));
+            self.with_consumer(conn, request.consumer_id, env, |topic, name, key, _| topic.has_consumer(name, key));
         if same && joined == Some(true) {
-            self.out.emit(conn, ClientEvent::Success { request_id: request.request_id });
-            self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
+            env.router.out.emit(conn, ClientEvent::Success { request_id: request.request_id });
+            self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
+                let topic = topic.persistent()?;
                 let id = topic.subs.by_name.get(name).copied()?;
                 topic.with_sub(id, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
             });
@@ -141,14 +261,14 @@ impl Broker {
     }
 
     fn subscribe_spec(
-        &self,
         conn: ConnId,
         request: SubscribeRequest,
         topic: &TopicName,
         name: SubscriptionName,
         is_backup: bool,
+        env: &SessionEnv<'_>,
     ) -> Result<SubscribeSpec, BrokerError> {
-        let Some(session) = self.sessions.get(&conn) else {
+        let Some(session) = env.sessions.get(&conn) else {
             return Err((ErrorCode::NotReady, "the connection is gone".to_owned()));
         };
         check_metadata(&request.metadata)?;
@@ -183,48 +303,47 @@ impl Broker {
         topic: TopicName,
         subscription: SubscriptionName,
         is_backup: bool,
+        env: &SessionEnv<'_>,
     ) {
-        let slot = self.topics.by_name.get(&topic).copied().unwrap_or(context::owners::NO_REPLY);
-        if let Some(session) = self.sessions.get_mut(&key.conn) {
-            session.redirected.remove(&key.consumer_id);
-            session.consumers.insert(key.consumer_id, ConsumerHandle { slot, topic, subscription, is_backup });
-        }
+        let slot = env.router.topics.by_name.get(&topic).copied().unwrap_or(context::owners::NO_REPLY);
+        let own = self.by_conn.entry(key.conn).or_default();
+        own.redirected.remove(&key.consumer_id);
+        own.open.insert(key.consumer_id, ConsumerHandle { slot, topic, subscription, is_backup });
     }
 
     /// Runs `act` on the topic of a consumer; `None` when the connection has no such consumer.
     pub(crate) fn with_consumer<R>(
-        &mut self,
-        now: Now,
+        &self,
         conn: ConnId,
         consumer_id: u64,
-        act: impl FnOnce(&mut Topic, &SubscriptionName, ConsumerKey, &mut TopicEnv<'_>) -> R,
+        env: &mut SessionEnv<'_>,
+        act: impl FnOnce(&mut AnyTopic<'_>, &SubscriptionName, ConsumerKey, &mut TopicEnv<'_>) -> R,
     ) -> Option<R> {
-        let handle = self.sessions.get(&conn)?.consumers.get(&consumer_id)?;
-        let (slot, name) = (handle.slot, handle.subscription.clone());
+        let handle = self.get(conn, consumer_id)?;
         let key = ConsumerKey { conn, consumer_id };
-        self.with_topic(slot, now, |topic, env| act(topic, &name, key, env))
+        env.router.with_topic(handle.slot, |topic, env| act(topic, &handle.subscription, key, env))
     }
 
-    pub(crate) fn flow(&mut self, now: Now, conn: ConnId, consumer_id: u64, messages: u32) {
-        if let Some(urls) = self.out.take_redirect(conn, consumer_id) {
-            return self.out.redirect_consumer(conn, consumer_id, urls);
+    pub(crate) fn flow(&self, conn: ConnId, consumer_id: u64, messages: u32, env: &mut SessionEnv<'_>) {
+        if let Some(urls) = env.router.out.take_redirect(conn, consumer_id) {
+            return env.router.out.redirect_consumer(conn, consumer_id, urls);
         }
         let outcome = self
-            .with_consumer(now, conn, consumer_id, |topic, name, key, env| topic.handle_flow(name, key, messages, env));
+            .with_consumer(conn, consumer_id, env, |topic, name, key, env| topic.handle_flow(name, key, messages, env));
         if let Some(Err(error)) = outcome {
-            self.reject_connection(conn, ErrorCode::NotAllowed, &error.to_string());
+            env.reject_connection(conn, ErrorCode::NotAllowed, &error.to_string());
         }
     }
 
-    pub(crate) fn ack(&mut self, now: Now, conn: ConnId, request: AckRequest) {
-        let Some(session) = self.sessions.get(&conn) else { return };
-        let gone = session.redirected.get(&request.consumer_id).map(|sent| (sent.slot, sent.subscription.clone()));
-        match gone {
-            Some((slot, name)) => {
-                self.with_topic(slot, now, |topic, env| topic.handle_late_ack(&name, conn, request, env));
+    pub(crate) fn ack(&self, conn: ConnId, request: AckRequest, env: &mut SessionEnv<'_>) {
+        match self.by_conn.get(&conn).and_then(|own| own.redirected.get(&request.consumer_id)) {
+            Some(gone) => {
+                env.router.with_persistent(gone.slot, |topic, env| {
+                    topic.handle_late_ack(&gone.subscription, conn, request, env)
+                });
             }
             None => {
-                self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
+                self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
                     topic.handle_ack(name, key, request, env);
                 });
             }
@@ -232,81 +351,109 @@ impl Broker {
     }
 
     /// Acknowledges messages without a consumer.
-    pub(crate) fn ack_subscription(&mut self, now: Now, conn: ConnId, request: AckSubscriptionRequest) {
+    pub(crate) fn ack_subscription(conn: ConnId, request: AckSubscriptionRequest, env: &mut SessionEnv<'_>) {
         let AckSubscriptionRequest { request_id, topic, subscription, ids } = request;
-        let permitted = self.authorize_subscription(conn, &topic, &subscription, Operation::Consume);
+        let permitted = env.authorize_subscription(conn, &topic, &subscription, Operation::Consume);
         let created = permitted.and_then(|(name, subscription)| {
-            Ok((self.creation_rule(&name, false, OwnershipCheck::NotDone)?, name, subscription))
+            Ok((env.creation_rule(&name, false, OwnershipCheck::NotDone)?, name, subscription))
         });
         match created {
             Ok((create, name, subscription)) => {
-                self.call(now, &name, create, TopicCall::AckFor { conn, request_id, subscription, ids });
+                env.router.call(&name, create, TopicCall::AckFor { conn, request_id, subscription, ids });
             }
-            Err(error) => self.out.reject(conn, request_id, error),
+            Err(error) => env.router.out.reject(conn, request_id, error),
         }
     }
 
-    pub(crate) fn redeliver(&mut self, now: Now, conn: ConnId, request: RedeliverRequest) {
-        self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
+    pub(crate) fn redeliver(&self, conn: ConnId, request: RedeliverRequest, env: &mut SessionEnv<'_>) {
+        self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
             topic.handle_redeliver(name, key, request, env);
         });
     }
 
     /// If ordered negative acks are off, only `returned` is applied, because the client has dropped those entries.
-    pub(crate) fn ordered_nack(&mut self, now: Now, conn: ConnId, mut request: OrderedNackRequest) {
-        if !self.core.options.ordered_negative_ack {
+    pub(crate) fn ordered_nack(&self, conn: ConnId, mut request: OrderedNackRequest, env: &mut SessionEnv<'_>) {
+        if !env.router.core.options.ordered_negative_ack {
             request.failed.clear();
         }
-        self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
-            topic.handle_failed(name, key, &request, env);
+        self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
+            if let Some(topic) = topic.persistent() {
+                topic.handle_failed(name, key, &request, env);
+            }
         });
     }
 
-    pub(crate) fn close_consumer(&mut self, now: Now, conn: ConnId, request_id: u64, consumer_id: u64) {
-        self.with_consumer(now, conn, consumer_id, |topic, name, key, env| topic.close_consumer(name, key, env));
-        self.end_consumer(conn, request_id, consumer_id);
-    }
-
-    /// Finishes closing a consumer that has left its topic or never joined it.
-    pub(crate) fn end_consumer(&mut self, conn: ConnId, request_id: u64, consumer_id: u64) {
+    pub(crate) fn close(&mut self, conn: ConnId, request_id: u64, consumer_id: u64, env: &mut SessionEnv<'_>) {
+        self.with_consumer(conn, consumer_id, env, |topic, name, key, env| topic.close_consumer(name, key, env));
         let key = ConsumerKey { conn, consumer_id };
-        self.cancel_pending(|handle| handle == ClientHandle::Consumer(key));
-        self.sessions.forget_consumer(conn, consumer_id);
-        self.out.take_redirect(conn, consumer_id);
-        self.out.emit(conn, ClientEvent::Success { request_id });
+        env.cancel_pending(|handle| handle == ClientHandle::Consumer(key));
+        self.forget(conn, consumer_id, env);
+        env.router.out.take_redirect(conn, consumer_id);
+        env.router.out.emit(conn, ClientEvent::Success { request_id });
     }
 
-    pub(crate) fn unsubscribe(&mut self, now: Now, conn: ConnId, request_id: u64, consumer_id: u64, force: Force) {
-        if let Err(error) = self.authorize_consumer(conn, consumer_id, Operation::Unsubscribe) {
-            return self.out.reject(conn, request_id, error);
+    pub(crate) fn unsubscribe(
+        &self,
+        conn: ConnId,
+        request_id: u64,
+        consumer_id: u64,
+        force: Force,
+        env: &mut SessionEnv<'_>,
+    ) {
+        if let Err(error) = self.authorize_consumer(conn, consumer_id, Operation::Unsubscribe, env) {
+            return env.router.out.reject(conn, request_id, error);
         }
-        self.with_consumer(now, conn, consumer_id, |topic, name, key, env| {
+        self.with_consumer(conn, consumer_id, env, |topic, name, key, env| {
             topic.unsubscribe(name, key, request_id, force, env);
         });
     }
 
+    pub(crate) fn on_last_message_id(&self, conn: ConnId, request_id: u64, consumer_id: u64, env: &mut SessionEnv<'_>) {
+        if let Some(ConsumerHandle { topic, .. }) = self.get(conn, consumer_id).filter(|own| !own.topic.is_persistent())
+        {
+            let text = format!("topic {topic} is non-persistent: it keeps no messages, so it has no last message id");
+            return env.router.out.reject(conn, request_id, (ErrorCode::NotAllowed, text));
+        }
+        let handled = self.with_consumer(conn, consumer_id, env, |topic, name, key, env| {
+            topic.persistent().map(|topic| topic.handle_last_message(key, request_id, name, env))
+        });
+        if handled.flatten().is_none() {
+            let text = format!("Consumer not found: id {consumer_id}");
+            env.router.out.reject(conn, request_id, (ErrorCode::Invalid, text));
+        }
+    }
+
+    pub(crate) fn on_consumer_stats(&self, conn: ConnId, request_id: u64, consumer_id: u64, env: &mut SessionEnv<'_>) {
+        let report = self
+            .with_consumer(conn, consumer_id, env, |topic, name, key, env| topic.consumer_stats(name, key, env.now));
+        let outcome = report.flatten().map(Box::new);
+        let outcome =
+            outcome.ok_or_else(|| (ErrorCode::ConsumerNotFound, format!("Consumer not found: id {consumer_id}")));
+        env.router.out.emit(conn, ClientEvent::ConsumerStats { request_id, outcome });
+    }
+
     /// Authorizes an operation that changes a consumer's subscription.
-    pub(crate) fn authorize_consumer(
-        &mut self,
+    fn authorize_consumer(
+        &self,
         conn: ConnId,
         consumer_id: u64,
         operation: Operation,
+        env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
-        let handle = self.sessions.get(&conn).and_then(|session| session.consumers.get(&consumer_id));
-        let Some(handle) = handle else {
+        let Some(handle) = self.get(conn, consumer_id) else {
             return Err((ErrorCode::Invalid, format!("Consumer not found: id {consumer_id}")));
         };
-        let (topic, subscription) = (handle.topic.clone(), handle.subscription.clone());
-        self.authorize(conn, operation, Object::Subscription(&topic, &subscription))
+
+        env.authorize(conn, operation, Object::Subscription(&handle.topic, &handle.subscription))
     }
 
-    pub(crate) fn seek(&mut self, now: Now, conn: ConnId, request: SeekRequest) {
+    pub(crate) fn seek(&self, conn: ConnId, request: SeekRequest, env: &mut SessionEnv<'_>) {
         let SeekRequest { request_id, consumer_id, to, ack_set } = request;
-        if let Err(error) = self.authorize_consumer(conn, consumer_id, Operation::Seek) {
-            return self.out.reject(conn, request_id, error);
+        if let Err(error) = self.authorize_consumer(conn, consumer_id, Operation::Seek, env) {
+            return env.router.out.reject(conn, request_id, error);
         }
         let partial = (!ack_set.is_empty()).then(|| AckSet::from_wire(&ack_set));
-        self.with_consumer(now, conn, consumer_id, |topic, name, key, env| {
+        self.with_consumer(conn, consumer_id, env, |topic, name, key, env| {
             topic.seek(name, key, request_id, (to, partial), env);
         });
     }

@@ -8,10 +8,11 @@
 //!
 //! **Tests**  `tests/storms.rs`.
 
-use crate::broker::Broker;
+use crate::session::env::SessionEnv;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use base::{Mono, Now, TopicName};
+use base::{Mono, TopicName};
+use context::outbox::Outbox;
 use context::scheduling::SchedulingClass;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -33,6 +34,13 @@ impl DelayedErrors {
         self.waiting.first_key_value().map(|((at, _), _)| *at)
     }
 
+    pub(crate) fn send_due(&mut self, now: Mono, out: &mut Outbox) {
+        while let Some(first) = self.waiting.first_entry().filter(|first| first.key().0 <= now) {
+            let (conn, event) = first.remove();
+            out.emit(conn, event);
+        }
+    }
+
     /// The delay of this class's next error.
     fn take_wait(&mut self, now: Mono, class: SchedulingClass) -> Duration {
         if !self.drained_at.contains_key(&class) {
@@ -49,36 +57,30 @@ pub(crate) fn is_final(code: ErrorCode) -> bool {
     matches!(code, ErrorCode::NotAllowed | ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy)
 }
 
-impl Broker {
+impl SessionEnv<'_> {
     /// Sends a limit error, delayed if the tenant is getting too many.
-    pub(crate) fn reject_paced(&mut self, now: Now, conn: ConnId, event: ClientEvent) {
-        let (class, is_shared) = (self.share_of_connection(conn).class, self.is_shared(now.mono));
+    pub(crate) fn reject_paced(&mut self, conn: ConnId, event: ClientEvent) {
+        let (class, is_shared) = (
+            self.router.limits.classes.share(self.sessions.class_of(conn)).class,
+            self.router.limits.classes.is_shared(self.now.mono, &self.router.core.directory),
+        );
         let errors = &mut self.sessions.delayed_errors;
-        let wait = if is_shared { errors.take_wait(now.mono, class) } else { Duration::ZERO };
+        let wait = if is_shared { errors.take_wait(self.now.mono, class) } else { Duration::ZERO };
         if wait.is_zero() || errors.waiting.len() >= WAITING_MAX {
-            return self.out.emit(conn, event);
+            return self.router.out.emit(conn, event);
         }
         errors.count += 1;
-        errors.waiting.insert((now.mono + wait, errors.count), (conn, event));
-    }
-
-    pub(crate) fn send_delayed_errors(&mut self, now: Now) {
-        while let Some(first) =
-            self.sessions.delayed_errors.waiting.first_entry().filter(|first| first.key().0 <= now.mono)
-        {
-            let (conn, event) = first.remove();
-            self.out.emit(conn, event);
-        }
+        errors.waiting.insert((self.now.mono + wait, errors.count), (conn, event));
     }
 
     /// Counts a connection that begins to produce or consume for a tenant.
     ///
     /// # Errors
     /// The tenant's rate of new connections is used up.
-    pub(crate) fn take_connection(&mut self, now: Now, conn: ConnId, name: &TopicName) -> Result<(), BrokerError> {
+    pub(crate) fn take_connection(&mut self, conn: ConnId, name: &TopicName) -> Result<(), BrokerError> {
         if self.sessions.get(&conn).is_none_or(|session| session.tenants.contains(name.tenant())) {
             return Ok(());
         }
-        self.limits.take_connection(now, name, &self.core.directory)
+        self.router.limits.take_connection(self.now, name, &self.router.core.directory)
     }
 }

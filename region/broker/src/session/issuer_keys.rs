@@ -11,14 +11,15 @@
 //!
 //! **Out of scope**  Fetching (`server`), rate limits on fetches (`auth`).
 
-use crate::broker::Broker;
-use crate::session::Phase;
+use crate::session::connect::Authentication;
+use crate::session::env::SessionEnv;
+use crate::session::revocation::RecheckQueue;
+use crate::sessions::Phase;
 use api::admin_command::{AdminFailure, AdminReply, FailureKind};
 use api::event::ErrorCode;
 use api::io::{AdminId, BrokerEffect, ConnId};
 use api::request::{ConnectRequest, Credentials};
 use auth::FetchedKeys;
-use base::Now;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A proxy's token and that of its client may come from two issuers.
@@ -62,67 +63,75 @@ struct Waiters {
     admins: Vec<AdminId>,
 }
 
-impl Broker {
-    pub(crate) fn waits_for_keys(&self, conn: ConnId) -> bool {
-        self.sessions.get(&conn).is_some_and(|session| session.pending_auth.is_some())
+impl Authentication {
+    pub(crate) fn waits_for_keys(conn: ConnId, env: &SessionEnv<'_>) -> bool {
+        env.sessions.get(&conn).is_some_and(|session| session.pending_auth.is_some())
     }
 
     /// Holds a command until the issuer's keys arrive.
-    pub(crate) fn fetch_keys(&mut self, conn: ConnId, issuer: String, command: PendingAuth) {
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
+    pub(crate) fn fetch_keys(&mut self, conn: ConnId, issuer: String, command: PendingAuth, env: &mut SessionEnv<'_>) {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
         let fetches = session.pending_auth.take().map_or(0, |waiting| waiting.fetches);
         if fetches >= FETCHES_MAX {
             let text =
                 format!("the issuer {issuer} has no key for this token, or does not answer: ask for a new token");
-            return self.reject_connection(conn, ErrorCode::Unauthenticated, &text); // I3
+            return env.reject_connection(conn, ErrorCode::Unauthenticated, &text); // I3
         }
         session.pending_auth = Some(KeyWait { command: Some(command), issuer: issuer.clone(), fetches: fetches + 1 }); // I1
-        self.waiters_of(issuer).conns.insert(conn);
+        self.waiters_of(issuer, env).conns.insert(conn);
     }
 
     /// Fetches the issuer's keys for an admin request.
-    pub(crate) fn fetch_keys_for_admin(&mut self, id: AdminId, issuer: String) {
-        let waiting: usize = self.sessions.key_waiters.by_issuer.values().map(|waiters| waiters.admins.len()).sum();
+    pub(crate) fn fetch_keys_for_admin(&mut self, id: AdminId, issuer: String, env: &mut SessionEnv<'_>) {
+        let waiting: usize = self.key_waiters.by_issuer.values().map(|waiters| waiters.admins.len()).sum();
         if waiting >= ADMINS_MAX {
             let reason = format!("{ADMINS_MAX} requests wait for keys of issuers already: try again in a moment");
             let reply = AdminReply::Failed(AdminFailure::new(FailureKind::Unavailable, reason));
-            return self.out.effect(BrokerEffect::Admin { id, reply }); // I4
+            return env.router.out.effect(BrokerEffect::Admin { id, reply }); // I4
         }
-        self.waiters_of(issuer).admins.push(id);
+        self.waiters_of(issuer, env).admins.push(id);
     }
 
-    fn waiters_of(&mut self, issuer: String) -> &mut Waiters {
-        if !self.sessions.key_waiters.by_issuer.contains_key(&issuer) {
-            self.out.effect(BrokerEffect::FetchKeys { issuer: issuer.clone() }); // I2
+    fn waiters_of(&mut self, issuer: String, env: &mut SessionEnv<'_>) -> &mut Waiters {
+        if !self.key_waiters.by_issuer.contains_key(&issuer) {
+            env.router.out.effect(BrokerEffect::FetchKeys { issuer: issuer.clone() }); // I2
         }
-        self.sessions.key_waiters.by_issuer.entry(issuer).or_default()
+        self.key_waiters.by_issuer.entry(issuer).or_default()
     }
 
     /// Handles the result of a fetch, successful or not, and retries the waiters.
-    pub(crate) fn handle_keys(&mut self, now: Now, issuer: &str, fetched: FetchedKeys) {
-        self.core.authenticator.set_keys(issuer, fetched, now.wall_ms);
-        let Waiters { conns, admins } = self.sessions.key_waiters.by_issuer.remove(issuer).unwrap_or_default();
+    pub(crate) fn handle_keys(
+        &mut self,
+        issuer: &str,
+        fetched: FetchedKeys,
+        rechecks: &mut RecheckQueue,
+        env: &mut SessionEnv<'_>,
+    ) {
+        env.router.core.authenticator.set_keys(issuer, fetched, env.now.wall_ms);
+        let Waiters { conns, admins } = self.key_waiters.by_issuer.remove(issuer).unwrap_or_default();
         for conn in conns {
-            self.retry_auth(now, conn);
+            self.retry_auth(conn, rechecks, env);
         }
         for id in admins {
-            self.out.effect(BrokerEffect::Admin { id, reply: AdminReply::Done });
+            env.router.out.effect(BrokerEffect::Admin { id, reply: AdminReply::Done });
         }
     }
 
-    fn retry_auth(&mut self, now: Now, conn: ConnId) {
-        let Some(session) = self.sessions.get_mut(&conn) else { return };
+    fn retry_auth(&mut self, conn: ConnId, rechecks: &mut RecheckQueue, env: &mut SessionEnv<'_>) {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
         let command = session.pending_auth.as_mut().and_then(|waiting| waiting.command.take());
         match (command, &session.phase) {
-            (Some(PendingAuth::Connect(connect)), Phase::Handshaking { .. }) => self.on_connect(now, conn, connect),
+            (Some(PendingAuth::Connect(connect)), Phase::Handshaking { .. }) => self.on_connect(conn, connect, env),
             (Some(PendingAuth::Authenticate(credentials)), Phase::Handshaking { .. }) => {
-                self.on_authenticate(now, conn, credentials)
+                self.on_authenticate(conn, credentials, env)
             }
-            (Some(PendingAuth::AuthResponse(response)), Phase::Active(_)) => self.on_auth_response(now, conn, response),
+            (Some(PendingAuth::AuthResponse(response)), Phase::Active(_)) => {
+                self.on_auth_response(conn, response, rechecks, env)
+            }
             _ => (),
         }
         let settled = |waiting: &mut KeyWait| waiting.command.is_none();
-        if let Some(session) = self.sessions.get_mut(&conn) {
+        if let Some(session) = env.sessions.get_mut(&conn) {
             session.pending_auth.take_if(settled);
         }
     }

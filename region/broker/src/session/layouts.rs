@@ -28,7 +28,7 @@ const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
 
 /// A connection and the session id that the client chose.
-pub(super) type SessionKey = (ConnId, u64);
+pub(crate) type SessionKey = (ConnId, u64);
 
 /// The state of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

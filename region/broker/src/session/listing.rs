@@ -1,13 +1,16 @@
 //! Listing the topics of a namespace, spread over as many steps as needed (`listing_queue`).
 
+use super::listing_queue::ListingQueue;
 use super::name_scan::NameScan;
 use super::pattern::{PatternError, TopicPattern};
 use super::topic_list::TopicList;
-use crate::broker::Broker;
+use super::watchers::Watchers;
+use crate::session::env::SessionEnv;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::{ListNamespaceRequest, ListTopicsRequest, WatchTopicsRequest};
-use base::{Domain, NamespaceName, Now};
+use base::{Domain, NamespaceName};
+use base::{Mono, earliest};
 use context::work::WorkMeter;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -120,85 +123,105 @@ fn match_topics(
     Ok(Some(found.names.iter().map(ToString::to_string).collect()))
 }
 
-impl Broker {
-    pub(crate) fn list_matching_topics(&mut self, now: Now, conn: ConnId, request: ListTopicsRequest) {
+/// Topic listings and watchers.
+#[derive(Debug, Default)]
+pub(crate) struct Listings {
+    /// Requests that wait for the topics of a namespace.
+    pub(super) queue: ListingQueue<ListingJob>,
+    pub(crate) watchers: Watchers,
+}
+
+impl Listings {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.queue.next_deadline(), self.watchers.next_deadline())
+    }
+
+    pub(crate) fn list_matching_topics(&mut self, conn: ConnId, request: ListTopicsRequest, env: &mut SessionEnv<'_>) {
         let bytes = request.pattern.len();
         let job = ListingJob { conn, namespace: request.namespace.clone(), kind: JobKind::Match(request, None) };
-        if let Err(error) = self.queue_listing(now, job, bytes) {
-            self.out.emit(conn, ClientEvent::Topics(Err(error)));
+        if let Err(error) = self.queue_listing(job, bytes, env) {
+            env.router.out.emit(conn, ClientEvent::Topics(Err(error)));
         }
     }
 
-    pub(crate) fn on_topics_of_namespace(&mut self, now: Now, conn: ConnId, request: ListNamespaceRequest) {
+    pub(crate) fn list_namespace(&mut self, conn: ConnId, request: ListNamespaceRequest, env: &mut SessionEnv<'_>) {
         let bytes = request.pattern.iter().chain(&request.known_hash).map(String::len).sum();
         let (request_id, namespace) = (request.request_id, parse_namespace(&request.namespace));
         let job = namespace.map(|namespace| ListingJob { conn, namespace, kind: JobKind::List(request, None) });
-        if let Err(error) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
-            self.out.reject(conn, request_id, error);
+        if let Err(error) = job.and_then(|job| self.queue_listing(job, bytes, env)) {
+            env.router.out.reject(conn, request_id, error);
         }
     }
 
     /// Checks the permission and queues a job whose texts have `bytes`. A small one is finished at once.
-    pub(super) fn queue_listing(&mut self, now: Now, job: ListingJob, bytes: usize) -> Result<(), BrokerError> {
-        self.authorize(job.conn, Operation::ListTopics, Object::Namespace(&job.namespace))?;
+    pub(super) fn queue_listing(
+        &mut self,
+        job: ListingJob,
+        bytes: usize,
+        env: &mut SessionEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        env.authorize(job.conn, Operation::ListTopics, Object::Namespace(&job.namespace))?;
         let namespace = job.namespace.clone();
-        let class = self.limits.classes.register(namespace.tenant(), &self.core.directory);
-        if !self.sessions.listings.push(now.mono, class, job, bytes) {
+        let class = env.router.limits.classes.register(namespace.tenant(), &env.router.core.directory);
+        if !self.queue.push(env.now.mono, class, job, bytes) {
             let text = format!("too many topic listings of tenant {} are waiting; try again later", namespace.tenant());
             return Err((ErrorCode::TooMany, text));
         }
-        self.continue_listings(now);
+        self.continue_listings(env);
         Ok(())
     }
 
-    pub(crate) fn continue_listings(&mut self, now: Now) {
-        while !self.out.work.is_spent()
-            && let Some(mut turn) = self.sessions.listings.pop()
+    pub(crate) fn continue_listings(&mut self, env: &mut SessionEnv<'_>) {
+        while !env.router.out.work.is_spent()
+            && let Some(mut turn) = self.queue.pop()
         {
             let ListingJob { conn, namespace, kind } = &mut turn.job;
             let (request_id, outcome) = match kind {
-                JobKind::List(..) | JobKind::Match(..) if !self.out.is_open(*conn) => continue,
+                JobKind::List(..) | JobKind::Match(..) if !env.router.out.is_open(*conn) => continue,
                 JobKind::Match(request, found) => {
-                    match match_topics(request, found, &self.core.directory, &mut self.out.work).transpose() {
-                        Some(outcome) => self.out.emit(*conn, ClientEvent::Topics(outcome)),
-                        None => self.sessions.listings.put_back(now.mono, turn),
+                    match match_topics(request, found, &env.router.core.directory, &mut env.router.out.work).transpose()
+                    {
+                        Some(outcome) => env.router.out.emit(*conn, ClientEvent::Topics(outcome)),
+                        None => self.queue.put_back(env.now.mono, turn),
                     }
                     continue;
                 }
-                JobKind::List(request, found) => (request.request_id, self.list_topics(namespace, request, found)),
+                JobKind::List(request, found) => {
+                    (request.request_id, Self::list_topics(namespace, request, found, env))
+                }
                 JobKind::Watch { request, is_closed } => {
-                    (request.request_id, self.watch_topics(*conn, namespace, request, *is_closed))
+                    (request.request_id, self.watch_topics(*conn, namespace, request, *is_closed, env))
                 }
             };
             match outcome {
-                Ok(Some(response)) => self.out.emit(*conn, response),
-                Ok(None) => self.sessions.listings.put_back(now.mono, turn),
-                Err(error) => self.out.reject(*conn, request_id, error),
+                Ok(Some(response)) => env.router.out.emit(*conn, response),
+                Ok(None) => self.queue.put_back(env.now.mono, turn),
+                Err(error) => env.router.out.reject(*conn, request_id, error),
             }
         }
     }
 
     /// `None`: continues in a later step.
     fn list_topics(
-        &mut self,
         namespace: &NamespaceName,
         request: &ListNamespaceRequest,
         found: &mut Option<Box<NameCollector>>,
+        env: &mut SessionEnv<'_>,
     ) -> Result<Option<ClientEvent>, BrokerError> {
         let found = match found {
             Some(found) => found,
             None => {
-                self.out.work.add(if request.pattern.is_some() { PATTERN_UNITS } else { 0 });
+                env.router.out.work.add(if request.pattern.is_some() { PATTERN_UNITS } else { 0 });
                 found.insert(Box::new(NameCollector::start(namespace, request)?))
             }
         };
         // A client's list may have grown through a watcher; it can be confirmed as unchanged even if it is too long to send.
-        let sendable = self.core.options.message_bytes_max;
+        let sendable = env.router.core.options.message_bytes_max;
         let bytes_max = sendable as usize * if request.known_hash.is_some() { 2 } else { 1 };
-        if !found.advance(&self.core.directory, &mut self.out.work, bytes_max) {
+        if !found.advance(&env.router.core.directory, &mut env.router.out.work, bytes_max) {
             return Ok(None);
         }
-        self.out.work.add(found.names.len() as u64);
+        env.router.out.work.add(found.names.len() as u64);
         let (request_id, is_filtered) = (request.request_id, found.pattern.is_some());
         let list = TopicList::new(std::mem::take(&mut found.names).into_iter().collect());
         let hash = list.hash().to_owned();

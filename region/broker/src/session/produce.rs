@@ -1,121 +1,185 @@
 //! A session's producers: create, publish and close.
+//!
+//! **Invariants**
+//! - I1  generated producer names are unique: they contain the region, the node, its boot id and a counter.
 
-use crate::broker::Broker;
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::registrar::SchemaWait;
-use crate::session::ProducerHandle;
+use crate::session::env::SessionEnv;
 use crate::session::error_pacing::is_final;
-use api::client::{HANDLES_MAX, ProducerKey};
+use crate::session::handles::{check_handles, check_metadata};
+use crate::session::throttle_queue::ThrottleQueues;
+use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::{CreateProducer, PublishRequest};
-use base::{Now, OwnerId, TopicName};
+use base::Mono;
+use base::{OwnerId, TopicName};
+use context::BrokerOptions;
 use context::limits::{Charge, Throttle};
 use std::collections::BTreeMap;
 use tenancy::{Object, Operation, Resource};
 use topic::call::{ClientHandle, TopicCall};
 use topic::producers::ProducerSpec;
 
-/// Bytes of a producer's or consumer's own metadata.
-const METADATA_BYTES_MAX: usize = 16 * 1024;
 /// Bytes of a producer's name.
 const NAME_BYTES_MAX: usize = 256;
 
-/// # Errors
-/// The metadata of a producer or consumer is too large.
-pub(crate) fn check_metadata(metadata: &BTreeMap<String, String>) -> Result<(), BrokerError> {
-    let bytes: usize = metadata.iter().map(|(key, value)| key.len() + value.len()).sum();
-    if bytes > METADATA_BYTES_MAX {
-        let text = format!("the metadata has {bytes} bytes, the limit is {METADATA_BYTES_MAX}");
-        return Err((ErrorCode::Invalid, text));
-    }
-    Ok(())
+/// The digits of generated names, and how many of them 32 bits need.
+const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+const BOOT_DIGITS: usize = 6;
+
+/// A producer of the connection.
+#[derive(Debug)]
+pub(crate) struct ProducerHandle {
+    pub slot: OwnerId,
+    pub topic: TopicName,
 }
 
-/// # Errors
-/// The connection has as many producers and consumers as it may.
-pub(crate) fn check_handles(count: usize) -> Result<(), BrokerError> {
-    if count >= HANDLES_MAX {
-        let text = format!("a connection may have {HANDLES_MAX} producers and consumers; open another one");
-        return Err((ErrorCode::NotAllowed, text));
-    }
-    Ok(())
+/// The producers of one connection, by id.
+#[derive(Debug, Default)]
+struct ConnProducers {
+    open: BTreeMap<u64, ProducerHandle>,
+    /// Recently closed by the broker; until this time, their in-flight messages are dropped without an error.
+    closed: BTreeMap<u64, Mono>,
 }
 
-impl Broker {
-    pub(crate) fn produce(&mut self, now: Now, conn: ConnId, request: CreateProducer, check: OwnershipCheck) {
+/// The producers of all connections.
+#[derive(Debug)]
+pub(crate) struct Producers {
+    by_conn: BTreeMap<ConnId, ConnProducers>,
+    /// Throttled publishes.
+    pub(crate) throttled: ThrottleQueues,
+    /// Distinguishes this start's producer names from those of earlier starts.
+    boot_id: u64,
+    names_given: u64,
+}
+
+impl Producers {
+    /// `boot_id` is a number that no other start of this node has.
+    pub(crate) fn new(boot_id: u64) -> Self {
+        Self { by_conn: BTreeMap::new(), throttled: ThrottleQueues::default(), boot_id, names_given: 0 }
+    }
+
+    pub(super) fn get(&self, key: ProducerKey) -> Option<&ProducerHandle> {
+        self.by_conn.get(&key.conn)?.open.get(&key.producer_id)
+    }
+
+    pub(super) fn of(&self, conn: ConnId) -> impl Iterator<Item = (&u64, &ProducerHandle)> {
+        self.by_conn.get(&conn).into_iter().flat_map(|own| &own.open)
+    }
+
+    pub(super) fn count(&self, conn: ConnId) -> usize {
+        self.by_conn.get(&conn).map_or(0, |own| own.open.len())
+    }
+
+    pub(super) fn set_slot(&mut self, key: ProducerKey, slot: OwnerId) {
+        if let Some(handle) = self.by_conn.get_mut(&key.conn).and_then(|own| own.open.get_mut(&key.producer_id)) {
+            handle.slot = slot;
+        }
+    }
+
+    /// Forgets a connection, and returns the producers that must still leave their topics.
+    pub(super) fn take_all_of(&mut self, conn: ConnId) -> BTreeMap<u64, ProducerHandle> {
+        self.by_conn.remove(&conn).unwrap_or_default().open
+    }
+
+    /// Removes a producer that its topic closed; its in-flight messages are dropped for one keep-alive interval.
+    pub(crate) fn forget(&mut self, conn: ConnId, producer_id: u64, env: &mut SessionEnv<'_>) {
+        let (Some(session), Some(own)) = (env.sessions.get(&conn), self.by_conn.get_mut(&conn)) else { return };
+        if let Some(handle) = own.open.remove(&producer_id) {
+            own.closed.insert(producer_id, session.last_received + env.router.core.options.keep_alive);
+            env.sessions.usage.release_producer(handle.topic.tenant());
+        }
+    }
+
+    pub(super) fn expire_closed(&mut self, at: Mono) {
+        self.by_conn.values_mut().for_each(|own| own.closed.retain(|_, until| *until > at));
+    }
+
+    /// Generates a producer name (I1). It is short because it is in every message and counts towards the maximum size.
+    fn name_producer(&mut self, options: &BrokerOptions) -> String {
+        self.names_given += 1;
+        let (boot, count) = (base62(self.boot_id, BOOT_DIGITS), base62(self.names_given, 1));
+        format!("{}-{}-{boot}{count}", options.region_name, options.node)
+    }
+
+    /// `open`: the number of producers and consumers that the connection has.
+    pub(crate) fn produce(
+        &mut self,
+        conn: ConnId,
+        request: CreateProducer,
+        check: OwnershipCheck,
+        open: usize,
+        env: &mut SessionEnv<'_>,
+    ) {
         let request_id = request.request_id;
-        match self.begin_producer(now, conn, request, check) {
+        match self.begin_producer(conn, request, check, open, env) {
             Ok(()) => (),
             Err((code, text)) if is_final(code) => {
-                self.reject_paced(now, conn, ClientEvent::Rejected { request_id, code, text })
+                env.reject_paced(conn, ClientEvent::Rejected { request_id, code, text })
             }
-            Err(error) => self.out.reject(conn, request_id, error),
+            Err(error) => env.router.out.reject(conn, request_id, error),
         }
     }
 
     fn begin_producer(
         &mut self,
-        now: Now,
         conn: ConnId,
         mut request: CreateProducer,
         check: OwnershipCheck,
+        open: usize,
+        env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
-        let name = self.authorize_topic(conn, &request.topic, Operation::Produce)?;
-        if self.bundles.needs_check(&self.core, &name, check) {
+        let name = env.authorize_topic(conn, &request.topic, Operation::Produce)?;
+        if env.router.bundles.needs_check(env.router.core, &name, check) {
             let held = HeldRequest::Produce(Box::new(request));
-            self.with_bundles(now, |bundles, env| bundles.begin_check(conn, &name, held, env));
+            env.router.with_bundles(|bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());
         }
         if let Some(subscription) = &request.initial_subscription {
             let (_, subscription) =
-                self.authorize_subscription(conn, &request.topic, subscription, Operation::Consume)?;
-            self.authorize(conn, Operation::CreateSubscription, Object::Subscription(&name, &subscription))?;
+                env.authorize_subscription(conn, &request.topic, subscription, Operation::Consume)?;
+            env.authorize(conn, Operation::CreateSubscription, Object::Subscription(&name, &subscription))?;
         }
-        let Some(session) = self.sessions.get(&conn) else { return Ok(()) };
-        if let Some(slot) = session.producers.get(&request.producer_id).map(|handle| handle.slot) {
-            return self.repeat_producer(now, conn, slot, &name, &request);
+
+        if let Some(slot) = self.get(ProducerKey { conn, producer_id: request.producer_id }).map(|handle| handle.slot) {
+            return Self::repeat_producer(conn, slot, &name, &request, env);
         }
-        check_handles(self.handles(conn))?;
-        if let Err((code, text)) = self.take_connection(now, conn, &name) {
-            self.reject_paced(now, conn, ClientEvent::Rejected { request_id: request.request_id, code, text });
+        check_handles(open)?;
+        if let Err((code, text)) = env.take_connection(conn, &name) {
+            env.reject_paced(conn, ClientEvent::Rejected { request_id: request.request_id, code, text });
             return Ok(());
         }
-        let create = self.creation_rule(&name, true, check)?;
+        let create = env.creation_rule(&name, true, check)?;
         let schema = request.schema.take();
-        self.require_schema(&name, schema.as_ref())?;
-        let spec = self.producer_spec(conn, request)?;
-        self.sessions.admit(conn, &self.core.directory, name.tenant(), Resource::Producers)?;
+        env.require_schema(&name, schema.as_ref())?;
+        let spec = self.producer_spec(conn, request, env)?;
+        env.sessions.admit(conn, &env.router.core.directory, name.tenant(), Resource::Producers)?;
         let key = spec.key;
         let call = TopicCall::Produce(Box::new(spec));
         match schema {
             Some(schema) => {
                 // Counted but not yet handed over: the slot is filled in when the schema is known.
-                self.with_schema(now, conn, &name, schema, SchemaWait::Call { create, call });
+                env.with_schema(conn, &name, schema, SchemaWait::Call { create, call });
             }
-            None => self.call(now, &name, create, call),
+            None => env.router.call(&name, create, call),
         }
-        self.register_producer(key, &name);
+        self.register_producer(key, &name, env);
         Ok(())
     }
 
     /// A repeated request for the same producer gets the same response, as in Pulsar.
     fn repeat_producer(
-        &mut self,
-        now: Now,
         conn: ConnId,
         slot: OwnerId,
         name: &TopicName,
         request: &CreateProducer,
+        env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
         let key = ProducerKey { conn, producer_id: request.producer_id };
-        let repeated = self
-            .with_topic(slot, now, |topic, env| topic.repeat_producer(key, name, request.request_id, env))
-            .or_else(|| {
-                self.with_non_persistent(slot, now, |topic, env| {
-                    topic.repeat_producer(key, name, request.request_id, env)
-                })
-            });
+        let repeated =
+            env.router.with_topic(slot, |topic, env| topic.repeat_producer(key, name, request.request_id, env));
         match repeated {
             Some(true) => Ok(()),
             Some(false) | None => {
@@ -125,13 +189,18 @@ impl Broker {
         }
     }
 
-    fn producer_spec(&mut self, conn: ConnId, request: CreateProducer) -> Result<ProducerSpec, BrokerError> {
+    fn producer_spec(
+        &mut self,
+        conn: ConnId,
+        request: CreateProducer,
+        env: &SessionEnv<'_>,
+    ) -> Result<ProducerSpec, BrokerError> {
         check_metadata(&request.metadata)?;
         if request.name.as_ref().is_some_and(|name| name.len() > NAME_BYTES_MAX) {
             return Err((ErrorCode::NotAllowed, format!("a producer name has at most {NAME_BYTES_MAX} bytes")));
         }
-        let name = request.name.unwrap_or_else(|| self.sessions.name_producer(&self.core.options));
-        let Some(session) = self.sessions.get(&conn) else {
+        let name = request.name.unwrap_or_else(|| self.name_producer(&env.router.core.options));
+        let Some(session) = env.sessions.get(&conn) else {
             return Err((ErrorCode::NotReady, "the connection is gone".to_owned()));
         };
         Ok(ProducerSpec {
@@ -151,52 +220,77 @@ impl Broker {
         })
     }
 
-    fn register_producer(&mut self, key: ProducerKey, name: &TopicName) {
-        let slot = self.topics.by_name.get(name).copied().unwrap_or(context::owners::NO_REPLY);
-        if let Some(session) = self.sessions.get_mut(&key.conn) {
-            session.closed_producers.remove(&key.producer_id);
-            session.producers.insert(key.producer_id, ProducerHandle { slot, topic: name.clone() });
-        }
+    fn register_producer(&mut self, key: ProducerKey, name: &TopicName, env: &SessionEnv<'_>) {
+        let slot = env.router.topics.by_name.get(name).copied().unwrap_or(context::owners::NO_REPLY);
+        let own = self.by_conn.entry(key.conn).or_default();
+        own.closed.remove(&key.producer_id);
+        own.open.insert(key.producer_id, ProducerHandle { slot, topic: name.clone() });
     }
 
     /// # Errors
     /// What the message has to wait for.
-    pub(crate) fn publish(
-        &mut self,
-        now: Now,
+    pub(super) fn publish(
+        &self,
         conn: ConnId,
         request: &PublishRequest,
         charge: Charge,
+        env: &mut SessionEnv<'_>,
     ) -> Result<(), Throttle> {
-        let Some(session) = self.sessions.get(&conn) else { return Ok(()) };
-        let Some(handle) = session.producers.get(&request.producer_id) else {
-            if !session.closed_producers.contains_key(&request.producer_id) {
-                let text = format!("producer {} had already been closed", request.producer_id);
-                self.reject_connection(conn, ErrorCode::Failed, &text);
+        let key = ProducerKey { conn, producer_id: request.producer_id };
+        let Some(handle) = self.get(key) else {
+            if !self.by_conn.get(&conn).is_some_and(|own| own.closed.contains_key(&key.producer_id)) {
+                let text = format!("producer {} had already been closed", key.producer_id);
+                env.reject_connection(conn, ErrorCode::Failed, &text);
             }
             return Ok(());
         };
-        let (slot, key) = (handle.slot, ProducerKey { conn, producer_id: request.producer_id });
-        let wait = if handle.topic.is_persistent() {
-            self.with_topic(slot, now, |topic, env| topic.handle_publish(key, request, charge, env))
-        } else {
-            self.with_non_persistent(slot, now, |topic, env| topic.handle_publish(key, request, charge, env))
-        };
-        wait.unwrap_or(Ok(()))
+        env.router
+            .with_topic(handle.slot, |topic, env| topic.handle_publish(key, request, charge, env))
+            .unwrap_or(Ok(()))
     }
 
-    pub(crate) fn close_producer(&mut self, now: Now, conn: ConnId, request_id: u64, producer_id: u64) {
+    pub(crate) fn close(&mut self, conn: ConnId, request_id: u64, producer_id: u64, env: &mut SessionEnv<'_>) {
         let key = ProducerKey { conn, producer_id };
-        let handle = self.sessions.get_mut(&conn).and_then(|session| session.producers.remove(&producer_id));
-        self.cancel_pending(|handle| handle == ClientHandle::Producer(key));
+        let handle = self.by_conn.get_mut(&conn).and_then(|own| own.open.remove(&producer_id));
+        env.cancel_pending(|handle| handle == ClientHandle::Producer(key));
         let Some(handle) = handle else {
-            return self.out.emit(conn, ClientEvent::Success { request_id });
+            return env.router.out.emit(conn, ClientEvent::Success { request_id });
         };
-        self.sessions.usage.release_producer(handle.topic.tenant());
-        self.with_non_persistent(handle.slot, now, |topic, env| topic.remove_producer(key, env));
-        let answered = self.with_topic(handle.slot, now, |topic, env| topic.close_producer(key, request_id, env));
+        env.sessions.usage.release_producer(handle.topic.tenant());
+        let answered = env.router.with_topic(handle.slot, |topic, env| topic.close_producer(key, request_id, env));
         if answered.is_none() {
-            self.out.emit(conn, ClientEvent::Success { request_id });
+            env.router.out.emit(conn, ClientEvent::Success { request_id });
         }
+    }
+}
+
+/// A number in base 62, padded to `width` digits.
+fn base62(mut number: u64, width: usize) -> String {
+    let mut digits = Vec::with_capacity(width);
+    while number > 0 || digits.len() < width {
+        digits.push(char::from(DIGITS[usize::try_from(number % 62).unwrap_or(0)]));
+        number /= 62;
+    }
+    digits.into_iter().rev().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::{RegionId, RegionName};
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn names_of_producers_are_short_and_never_given_twice() {
+        let options = BrokerOptions::standard(RegionName::parse("standalone").unwrap(), RegionId(1));
+        let starts = [0, 1, 62, u64::from(u32::MAX)];
+        let names = starts.into_iter().flat_map(|boot| {
+            let mut producers = Producers::new(boot);
+            (0..3_000).map(|_| producers.name_producer(&options)).collect::<Vec<_>>()
+        });
+        let names: BTreeSet<String> = names.collect();
+        assert_eq!(names.len(), 12_000, "Producers I1");
+        // The C++ client's tests leave 32 bytes of the largest message for its metadata.
+        assert!(names.iter().all(|name| name.len() <= 21), "{names:?}");
     }
 }

@@ -10,14 +10,17 @@
 //!
 //! **Out of scope**  Role permissions and the revocation list (`tenancy`), closing (`topic::revoke`).
 
-use crate::broker::Broker;
-use crate::session::Phase;
+use crate::session::env::SessionEnv;
+use crate::session::handles::Handles;
 use crate::session::identity::audit_caller;
+use crate::sessions::Phase;
+use crate::sessions::Sessions;
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::ErrorCode;
 use api::io::ConnId;
 use auth::Grants;
 use base::{Mono, Now, OwnerId, SubscriptionName, TenantName};
+use context::BrokerContext;
 use context::owners::NO_REPLY;
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -45,7 +48,8 @@ pub(crate) struct RecheckQueue {
 }
 
 impl RecheckQueue {
-    fn add(&mut self, now: Now, conns: impl IntoIterator<Item = ConnId>) {
+    /// Queues connections for the next batch.
+    pub(crate) fn add(&mut self, now: Now, conns: impl IntoIterator<Item = ConnId>) {
         self.waiting.extend(conns);
         if self.waiting.is_empty() {
             return;
@@ -82,6 +86,43 @@ pub(crate) struct Permissions {
     grants: Option<(Grants, SubscriptionAuthMode)>,
 }
 
+impl Permissions {
+    /// The permissions that this key's record grants now; empty if no client can lose them.
+    pub(crate) fn at(key: &str, core: &BrokerContext, sessions: &Sessions) -> Self {
+        let has_grants = key.starts_with(keys::NAMESPACES) && core.authorization != Authorization::Off;
+        if !(has_grants || key.starts_with(keys::TENANTS)) || sessions.is_empty() {
+            return Self::default();
+        }
+        let directory = &core.directory;
+        let (admins, grants) = match Key::parse(key) {
+            Some(Key::Tenant(tenant)) => {
+                (directory.tenant(&tenant).map(|info| (info.admin_roles.clone(), info.is_suspended())), None)
+            }
+            Some(Key::Namespace(namespace)) => {
+                let policies = directory.namespace(&namespace);
+                (None, policies.map(|policies| (policies.grants.clone(), policies.subscription_auth_mode)))
+            }
+            _ => (None, None),
+        };
+        Self { admins, grants }
+    }
+}
+
+impl RevocationScope {
+    /// Records what a change revoked, given the permissions before it.
+    pub(crate) fn record(&mut self, key: &str, before: &Permissions, core: &BrokerContext, sessions: &Sessions) {
+        self.tokens |= key.starts_with(keys::REVOKED_TOKENS);
+        if *before == Permissions::default() || *before == Permissions::at(key, core, sessions) {
+            return;
+        }
+        match Key::parse(key) {
+            Some(Key::Tenant(tenant)) => self.tenants.extend([tenant]),
+            Some(Key::Namespace(namespace)) => self.tenants.extend([namespace.tenant().clone()]),
+            _ => (),
+        }
+    }
+}
+
 /// A producer or consumer whose role has lost the permission for it.
 struct DeniedHandle {
     slot: OwnerId,
@@ -103,136 +144,93 @@ enum Recheck {
     Again,
 }
 
-impl Broker {
-    /// The permissions that this key's record grants now; empty if no client can lose them.
-    pub(crate) fn permissions_at(&self, key: &str) -> Permissions {
-        let has_grants = key.starts_with(keys::NAMESPACES) && self.core.authorization != Authorization::Off;
-        if !(has_grants || key.starts_with(keys::TENANTS)) || self.sessions.is_empty() {
-            return Permissions::default();
-        }
-        let directory = &self.core.directory;
-        let (admins, grants) = match Key::parse(key) {
-            Some(Key::Tenant(tenant)) => {
-                (directory.tenant(&tenant).map(|info| (info.admin_roles.clone(), info.is_suspended())), None)
-            }
-            Some(Key::Namespace(namespace)) => {
-                let policies = directory.namespace(&namespace);
-                (None, policies.map(|policies| (policies.grants.clone(), policies.subscription_auth_mode)))
-            }
-            _ => (None, None),
-        };
-        Permissions { admins, grants }
-    }
-
-    /// Records what a change revoked, given the permissions before it.
-    pub(crate) fn record_revocation(&self, key: &str, before: &Permissions, scope: &mut RevocationScope) {
-        scope.tokens |= key.starts_with(keys::REVOKED_TOKENS);
-        if *before == Permissions::default() || *before == self.permissions_at(key) {
-            return;
-        }
-        match Key::parse(key) {
-            Some(Key::Tenant(tenant)) => scope.tenants.extend([tenant]),
-            Some(Key::Namespace(namespace)) => scope.tenants.extend([namespace.tenant().clone()]),
-            _ => (),
-        }
-    }
-
+impl RecheckQueue {
     /// Queues the connections that the changes may affect.
-    pub(crate) fn recheck_affected(&mut self, now: Now, scope: &RevocationScope) {
+    pub(crate) fn recheck_affected(&mut self, scope: &RevocationScope, handles: &Handles, env: &mut SessionEnv<'_>) {
         if !scope.tokens && scope.tenants.is_empty() {
             return;
         }
-        let revocations = self.core.directory.revocations();
-        let touched = self.sessions.iter().filter(|(_, session)| {
+        let revocations = env.router.core.directory.revocations();
+        let touched = env.sessions.iter().filter(|(_, session)| {
             let Phase::Active(identity) = &session.phase else { return false };
             let caller = identity.caller();
             let mut principals = std::iter::once(caller.principal).chain(caller.original);
-            scope.tokens && principals.any(|principal| revocations.check(principal, now.wall_ms).is_err())
+            scope.tokens && principals.any(|principal| revocations.check(principal, env.now.wall_ms).is_err())
                 || scope.tenants.iter().any(|tenant| session.tenants.contains(tenant))
         });
         let touched: Vec<ConnId> = touched.map(|(conn, _)| *conn).collect();
-        self.sessions.rechecks.add(now, touched);
-        self.run_rechecks(now);
-    }
-
-    /// Queues one connection for the next batch.
-    pub(crate) fn schedule_recheck(&mut self, now: Now, conn: ConnId) {
-        self.sessions.rechecks.add(now, [conn]);
+        self.add(env.now, touched);
+        self.run_rechecks(handles, env);
     }
 
     /// Runs the next batch if it is due.
-    pub(crate) fn run_rechecks(&mut self, now: Now) {
-        if self.sessions.rechecks.due.is_none_or(|due| due > now.mono) {
+    pub(crate) fn run_rechecks(&mut self, handles: &Handles, env: &mut SessionEnv<'_>) {
+        if self.due.is_none_or(|due| due > env.now.mono) {
             return;
         }
         let mut again = Vec::new();
-        for _ in 0..self.sessions.rechecks.batch {
-            let Some(conn) = self.sessions.rechecks.take_next() else { break };
-            if self.recheck(now, conn) == Recheck::Again {
+        for _ in 0..self.batch {
+            let Some(conn) = self.take_next() else { break };
+            if Self::recheck(conn, handles, env) == Recheck::Again {
                 again.push(conn);
             }
         }
-        self.sessions.rechecks.waiting.extend(again);
-        if self.sessions.rechecks.waiting.is_empty() {
-            self.sessions.rechecks = RecheckQueue::default();
+        self.waiting.extend(again);
+        if self.waiting.is_empty() {
+            *self = Self::default();
         } else {
-            self.sessions.rechecks.due = Some(now.mono + STEP); // I2
+            self.due = Some(env.now.mono + STEP); // I2
         }
     }
 
-    fn recheck(&mut self, now: Now, conn: ConnId) -> Recheck {
-        let Some(session) = self.sessions.get(&conn) else { return Recheck::Done };
+    fn recheck(conn: ConnId, handles: &Handles, env: &mut SessionEnv<'_>) -> Recheck {
+        let Some(session) = env.sessions.get(&conn) else { return Recheck::Done };
         let Phase::Active(identity) = &session.phase else { return Recheck::Done };
-        if let Err(error) = self.core.admit(identity.caller(), Interface::Binary, now.wall_ms) {
+        if let Err(error) = env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms) {
             let (caller, text) = (audit_caller(Some(identity.caller())), error.to_string());
-            self.audit_auth_failure(conn, caller, &text);
-            self.reject_connection(conn, ErrorCode::Unauthenticated, &text);
+            env.audit_auth_failure(conn, caller, &text);
+            env.reject_connection(conn, ErrorCode::Unauthenticated, &text);
             return Recheck::Done;
         }
         let mut result = Recheck::Done;
-        for (count, lost) in self.denied_handles(conn).into_iter().enumerate() {
+        for (count, lost) in Self::denied_handles(conn, handles, env).into_iter().enumerate() {
             let reason = (count < REASONS_MAX).then(|| lost.denied.to_string());
-            if !self.expel(now, &lost, reason.as_deref()) {
+            if !Self::expel(&lost, reason.as_deref(), env) {
                 result = Recheck::Again;
             } else if reason.is_some() {
-                self.audit_denied(conn, lost.operation, &lost.denied);
+                env.audit_denied(conn, lost.operation, &lost.denied);
             }
         }
         result
     }
 
-    fn denied_handles(&self, conn: ConnId) -> Vec<DeniedHandle> {
-        let Some(session) = self.sessions.get(&conn) else { return Vec::new() };
-        let producers = session.producers.iter().filter_map(|(producer_id, own)| {
+    fn denied_handles(conn: ConnId, handles: &Handles, env: &SessionEnv<'_>) -> Vec<DeniedHandle> {
+        let producers = handles.producers.of(conn).filter_map(|(producer_id, own)| {
             let operation = Operation::Produce;
-            let denied = self.check_permission(conn, operation, Object::Topic(&own.topic)).err()?;
+            let denied = env.check_permission(conn, operation, Object::Topic(&own.topic)).err()?;
             let handle = HandleKey::Producer(ProducerKey { conn, producer_id: *producer_id });
             Some(DeniedHandle { slot: own.slot, handle, operation, denied })
         });
-        let consumers = session.consumers.iter().filter(|(_, own)| !own.is_backup).filter_map(|(consumer_id, own)| {
-            let operation = Operation::Consume;
-            let denied =
-                self.check_permission(conn, operation, Object::Subscription(&own.topic, &own.subscription)).err()?;
-            let handle = HandleKey::Consumer(ConsumerKey { conn, consumer_id: *consumer_id }, own.subscription.clone());
-            Some(DeniedHandle { slot: own.slot, handle, operation, denied })
-        });
+        let consumers =
+            handles.consumers.of(conn).filter(|(_, own)| !own.is_backup).filter_map(|(consumer_id, own)| {
+                let operation = Operation::Consume;
+                let denied =
+                    env.check_permission(conn, operation, Object::Subscription(&own.topic, &own.subscription)).err()?;
+                let handle =
+                    HandleKey::Consumer(ConsumerKey { conn, consumer_id: *consumer_id }, own.subscription.clone());
+                Some(DeniedHandle { slot: own.slot, handle, operation, denied })
+            });
         producers.chain(consumers).collect()
     }
 
     /// Closes the producer or consumer; returns false if that is not possible yet.
-    fn expel(&mut self, now: Now, lost: &DeniedHandle, reason: Option<&str>) -> bool {
+    fn expel(lost: &DeniedHandle, reason: Option<&str>, env: &mut SessionEnv<'_>) -> bool {
         if lost.slot == NO_REPLY {
             return false; // Its schema is being registered.
         }
-        let expelled = self.with_topic(lost.slot, now, |topic, env| match &lost.handle {
+        let expelled = env.router.with_topic(lost.slot, |topic, env| match &lost.handle {
             HandleKey::Producer(key) => topic.revoke_producer(*key, reason, env),
             HandleKey::Consumer(key, name) => topic.revoke_consumer(name, *key, reason, env),
-        });
-        let expelled = expelled.or_else(|| {
-            self.with_non_persistent(lost.slot, now, |topic, env| match &lost.handle {
-                HandleKey::Producer(key) => topic.revoke_producer(*key, reason, env),
-                HandleKey::Consumer(key, name) => topic.revoke_consumer(name, *key, reason, env),
-            })
         });
         expelled.unwrap_or(true)
     }

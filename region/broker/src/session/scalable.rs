@@ -12,12 +12,12 @@
 //!
 //! **Tests**  `tests/scalable.rs`.
 
-use super::layouts::{LayoutStage, SessionKey};
-use super::lookup::{Partitions, Requester};
-use crate::broker::Broker;
+use super::layouts::{LayoutSessions, LayoutStage, SessionKey};
+use super::lookup::{CreatedForLayout, Lookups, Partitions, Requester};
+use crate::session::env::SessionEnv;
 use api::event::{BrokerError, ClientEvent, ErrorCode, TopicLayout};
 use api::io::ConnId;
-use base::{Now, TopicName};
+use base::TopicName;
 use context::outbox::TooLarge;
 use tenancy::{Object, Operation};
 
@@ -25,78 +25,87 @@ use tenancy::{Object, Operation};
 const SESSION_UNITS: u64 = 4;
 const BYTES_PER_UNIT: u64 = 64;
 
-impl Broker {
-    pub(super) fn on_scalable_lookup(&mut self, now: Now, conn: ConnId, session_id: u64, topic: &str, create: bool) {
+impl LayoutSessions {
+    pub(super) fn watch_layout(
+        &mut self,
+        conn: ConnId,
+        session_id: u64,
+        topic: &str,
+        create: bool,
+        lookups: &mut Lookups,
+        env: &mut SessionEnv<'_>,
+    ) {
         let key = (conn, session_id);
-        let opened = self.authorize_topic(conn, topic, Operation::Lookup).and_then(|topic| {
+        let opened = env.authorize_topic(conn, topic, Operation::Lookup).and_then(|topic| {
             require_whole_persistent_topic(&topic)?;
-            self.sessions.layouts.open(key, topic, create)
+            self.open(key, topic, create)
         });
         match opened {
-            Ok(()) => self.serve_layout(now, key),
-            Err(error) => self.fail_layout(key, error),
+            Ok(()) => self.serve_layout(key, lookups, env),
+            Err(error) => self.fail_layout(key, error, env),
         }
     }
 
     pub(super) fn on_layout_topic_created(
         &mut self,
-        now: Now,
-        key: SessionKey,
-        topic: &TopicName,
-        outcome: Result<u32, BrokerError>,
+        CreatedForLayout { key, topic, outcome }: CreatedForLayout,
+        lookups: &mut Lookups,
+        env: &mut SessionEnv<'_>,
     ) {
         // The client may have closed the session, or reused its id.
-        if self.sessions.layouts.get(key) != Some((topic.clone(), LayoutStage::Creating)) {
+        if self.get(key) != Some((topic, LayoutStage::Creating)) {
             return;
         }
         match outcome {
             Ok(partitions) => {
-                self.sessions.layouts.set_stage(key, LayoutStage::Created { partitions });
-                self.serve_layout(now, key);
+                self.set_stage(key, LayoutStage::Created { partitions });
+                self.serve_layout(key, lookups, env);
             }
-            Err(error) => self.fail_layout(key, error),
+            Err(error) => self.fail_layout(key, error, env),
         }
     }
 
-    pub(crate) fn send_due_layouts(&mut self, now: Now) {
-        while !self.out.work.is_spent()
-            && let Some(key) = self.sessions.layouts.pop_due(now.mono)
+    pub(crate) fn send_due_layouts(&mut self, lookups: &mut Lookups, env: &mut SessionEnv<'_>) {
+        while !env.router.out.work.is_spent()
+            && let Some(key) = self.pop_due(env.now.mono)
         {
-            self.serve_layout(now, key);
+            self.serve_layout(key, lookups, env);
         }
     }
 
-    pub(super) fn send_blocked_layouts(&mut self, now: Now, conn: ConnId) {
-        while self.out.writable(conn)
-            && let Some(key) = self.sessions.layouts.pop_blocked(conn)
+    pub(super) fn send_blocked_layouts(&mut self, conn: ConnId, lookups: &mut Lookups, env: &mut SessionEnv<'_>) {
+        while env.router.out.writable(conn)
+            && let Some(key) = self.pop_blocked(conn)
         {
-            self.serve_layout(now, key);
+            self.serve_layout(key, lookups, env);
         }
     }
 
     /// Sends the session's layout if the client lacks it, or arranges to do so later.
-    fn serve_layout(&mut self, now: Now, key: SessionKey) {
-        let Some((topic, stage)) = self.sessions.layouts.get(key) else { return };
-        if self.out.work.is_spent() {
-            return self.sessions.layouts.set_due(key, Some(now.mono));
+    fn serve_layout(&mut self, key: SessionKey, lookups: &mut Lookups, env: &mut SessionEnv<'_>) {
+        let Some((topic, stage)) = self.get(key) else { return };
+        if env.router.out.work.is_spent() {
+            return self.set_due(key, Some(env.now.mono));
         }
-        self.out.work.add(SESSION_UNITS);
-        if !self.out.writable(key.0) {
-            return self.sessions.layouts.block(key); // I1
+        env.router.out.work.add(SESSION_UNITS);
+        if !env.router.out.writable(key.0) {
+            return self.block(key); // I1
         }
-        let current = self.core.directory.partitions(&topic);
+        let current = env.router.core.directory.partitions(&topic);
         let outcome = match stage {
-            LayoutStage::Requested { create_if_missing } => self.resolve_layout(now, key, &topic, create_if_missing),
+            LayoutStage::Requested { create_if_missing } => {
+                self.resolve_layout(key, &topic, create_if_missing, lookups, env)
+            }
             LayoutStage::Creating => Ok(()),
-            LayoutStage::Created { partitions } => self.send_layout(key, &topic, current.unwrap_or(partitions)),
+            LayoutStage::Created { partitions } => self.send_layout(key, &topic, current.unwrap_or(partitions), env),
             LayoutStage::Sent { partitions } => match current {
-                Some(current) if current != partitions => self.send_layout(key, &topic, current),
+                Some(current) if current != partitions => self.send_layout(key, &topic, current, env),
                 // The clients of a deleted topic learn that from its partitions.
                 Some(_) | None => Ok(()),
             },
         };
         if let Err(error) = outcome {
-            self.fail_layout(key, error);
+            self.fail_layout(key, error, env);
         }
     }
 
@@ -104,24 +113,24 @@ impl Broker {
     /// the only segment, and then use all partitions through that one.
     fn resolve_layout(
         &mut self,
-        now: Now,
         key: SessionKey,
         topic: &TopicName,
         create: bool,
+        lookups: &mut Lookups,
+        env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
         let (conn, session_id) = key;
-        self.authorize(conn, Operation::Lookup, Object::Topic(topic))?;
-        if self.take_lookup(now, conn, &Ok(topic.clone())).is_err() {
-            self.sessions.layouts.retry_later(now.mono, key); // I2
+        env.authorize(conn, Operation::Lookup, Object::Topic(topic))?;
+        if env.take_lookup(conn, &Ok(topic.clone())).is_err() {
+            self.retry_later(env.now.mono, key); // I2
             return Ok(());
         }
-        self.require_namespace(topic)?;
-        match self.partitions_of(topic, create) {
-            Ok(Partitions::Known(partitions)) => self.send_layout(key, topic, partitions),
+        env.require_namespace(topic)?;
+        match Lookups::partitions_of(topic, create, env) {
+            Ok(Partitions::Known(partitions)) => self.send_layout(key, topic, partitions, env),
             Ok(Partitions::ToCreate(_, partitions)) => {
-                self.sessions.layouts.set_stage(key, LayoutStage::Creating);
-                self.create_partitioned(now, conn, Requester::ScalableLookup { session_id }, topic, partitions);
-                Ok(())
+                self.set_stage(key, LayoutStage::Creating);
+                lookups.create_partitioned(conn, Requester::ScalableLookup { session_id }, topic, partitions, env)
             }
             Err((ErrorCode::TopicNotFound, _)) => {
                 Err((ErrorCode::TopicNotFound, format!("topic {topic} does not exist; create it first")))
@@ -130,17 +139,23 @@ impl Broker {
         }
     }
 
-    fn send_layout(&mut self, key: SessionKey, topic: &TopicName, partitions: u32) -> Result<(), BrokerError> {
+    fn send_layout(
+        &mut self,
+        key: SessionKey,
+        topic: &TopicName,
+        partitions: u32,
+        env: &mut SessionEnv<'_>,
+    ) -> Result<(), BrokerError> {
         let (conn, session_id) = key;
-        self.authorize(conn, Operation::Lookup, Object::Topic(topic))?; // I1
+        env.authorize(conn, Operation::Lookup, Object::Topic(topic))?; // I1
         let outcome = Ok(Box::new(TopicLayout { topic: topic.clone(), partitions }));
-        let sent = self.out.emit_if_fits(
+        let sent = env.router.out.emit_if_fits(
             conn,
             ClientEvent::Layout { session_id, outcome },
-            self.core.options.message_bytes_max,
+            env.router.core.options.message_bytes_max,
         );
         let (Ok(bytes) | Err(TooLarge { bytes, .. })) = sent;
-        self.out.work.add(bytes / BYTES_PER_UNIT);
+        env.router.out.work.add(bytes / BYTES_PER_UNIT);
         if let Err(TooLarge { bytes_max, .. }) = sent {
             let text = format!(
                 "the layout of the {partitions} partitions of {topic} has {bytes} bytes, and clients read at most {bytes_max}; \
@@ -148,15 +163,15 @@ impl Broker {
             );
             return Err((ErrorCode::NotAllowed, text));
         }
-        self.sessions.layouts.set_stage(key, LayoutStage::Sent { partitions });
+        self.set_stage(key, LayoutStage::Sent { partitions });
 
         Ok(())
     }
 
     /// An error ends the session on both sides.
-    fn fail_layout(&mut self, key: SessionKey, error: BrokerError) {
-        self.sessions.layouts.close(key);
-        self.out.emit(key.0, ClientEvent::Layout { session_id: key.1, outcome: Err(error) });
+    fn fail_layout(&mut self, key: SessionKey, error: BrokerError, env: &mut SessionEnv<'_>) {
+        self.close(key);
+        env.router.out.emit(key.0, ClientEvent::Layout { session_id: key.1, outcome: Err(error) });
     }
 }
 

@@ -1,46 +1,37 @@
-//! Registering and reading schemas.
+//! Registering the schemas of producers and consumers.
 
-use crate::broker::Broker;
 use crate::registrar::{Registered, SchemaSubmission, SchemaWait};
 use crate::schema::{NO_STRUCTURE, is_registrable};
+use crate::session::env::SessionEnv;
 use api::admin_command::{AdminReply, FailureKind, SchemaVerdict};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::request::{GetSchemaRequest, SchemaSelector};
-use base::{Now, TopicName};
+use base::OwnerId;
+use base::TopicName;
 use tenancy::{Object, Operation};
 use topic::admin;
 use topic::call::{ClientHandle, TopicCall, failure_kind};
 use wire::pulsar::Schema;
 
-/// No more definitions are copied for a connection with this many unread bytes. The server closes it at half as many.
-const UNREAD_BYTES_MAX: u64 = 32 << 20;
-
-impl Broker {
+impl SessionEnv<'_> {
     /// Registers a schema unless it is known, then continues with `then`.
-    pub(crate) fn with_schema(&mut self, now: Now, conn: ConnId, topic: &TopicName, schema: Schema, then: SchemaWait) {
+    pub(crate) fn with_schema(&mut self, conn: ConnId, topic: &TopicName, schema: Schema, then: SchemaWait) {
         // Producers are already authorized to register; a consumer without the permission reads with the existing schema.
-        let permission = self.sessions.check_permission(conn, &self.core, Operation::PutSchema, Object::Topic(topic));
+        let permission = self.check_permission(conn, Operation::PutSchema, Object::Topic(topic));
         let permission = permission.map_err(|denied| (ErrorCode::Unauthorized, denied.to_string()));
-        self.register_schema(now, SchemaSubmission { topic: topic.clone(), schema, permission, then });
+        self.register_schema(SchemaSubmission { topic: topic.clone(), schema, permission, then });
     }
 
-    pub(crate) fn register_schema(&mut self, now: Now, new: SchemaSubmission) {
-        let registered = self.schemas.register(now, new, &self.core, &mut self.out);
-        self.resume_after_schema(now, registered);
+    pub(crate) fn register_schema(&mut self, new: SchemaSubmission) {
+        let registered = self.schemas.register(self.now, new, self.router.core, self.router.out);
+        // A producer or consumer that did not have to wait gets its slot when it is registered.
+        self.resume_after_schema(registered);
     }
 
-    /// Continues the checks that did not fit into one step, and answers overdue queries.
-    pub(crate) fn on_schemas_deadline(&mut self, now: Now) {
-        for registered in self.schemas.on_deadline(now, &self.core, &mut self.out) {
-            self.resume_after_schema(now, Some(registered));
-        }
-        self.finish_schema_queries(now, None);
-    }
-
-    /// Continues the request that waited for a schema, if its registration has finished.
-    pub(crate) fn resume_after_schema(&mut self, now: Now, registered: Option<Registered>) {
-        let Some(Registered { topic, then, outcome, warning }) = registered else { return };
+    /// Continues the request that waited for a schema, if its registration has finished. Returns the producer or consumer
+    /// that has now reached its topic, with the topic's slot.
+    pub(crate) fn resume_after_schema(&mut self, registered: Option<Registered>) -> Option<(ClientHandle, OwnerId)> {
+        let Registered { topic, then, outcome, warning } = registered?;
         let version = outcome.clone().and_then(|verdict| match verdict {
             SchemaVerdict::Registered(version) => Ok(Some(version)),
             SchemaVerdict::Compatible => Ok(None),
@@ -52,31 +43,32 @@ impl Broker {
         match (then, version) {
             (SchemaWait::Cancelled, _) => (),
             (SchemaWait::Admin { id, .. }, _) => match outcome {
-                Ok(verdict) => admin::reply(&mut self.out, id, AdminReply::Schema { verdict, warning }),
+                Ok(verdict) => admin::reply(self.router.out, id, AdminReply::Schema { verdict, warning }),
                 Err((ErrorCode::IncompatibleSchema, text)) => admin::reply(
-                    &mut self.out,
+                    self.router.out,
                     id,
                     AdminReply::Schema { verdict: SchemaVerdict::Invalid(text), warning },
                 ),
                 Err((ErrorCode::BacklogQuotaExceeded, text)) => {
-                    admin::fail(&mut self.out, id, FailureKind::TooMany, text)
+                    admin::fail(self.router.out, id, FailureKind::TooMany, text)
                 }
-                Err((code, text)) => admin::fail(&mut self.out, id, failure_kind(code), text),
+                Err((code, text)) => admin::fail(self.router.out, id, failure_kind(code), text),
             },
             (SchemaWait::Call { create, mut call }, Ok(version)) => {
                 if let TopicCall::Produce(spec) = &mut call {
                     spec.schema_version = version;
                 }
                 let owner = call.handle();
-                self.call(now, &topic, create, call);
-                self.fill_slot(owner, &topic);
+                self.router.call(&topic, create, call);
+                return owner.zip(self.router.topics.slot_of(&topic));
             }
-            (SchemaWait::Call { call, .. }, Err((code, text))) => call.reject(code, &text, &mut self.out),
+            (SchemaWait::Call { call, .. }, Err((code, text))) => call.reject(code, &text, self.router.out),
             (SchemaWait::Respond { conn, request_id }, version) => {
                 let outcome = version.map(|version| version.unwrap_or(NO_STRUCTURE));
-                self.out.emit(conn, ClientEvent::SchemaRegistered { request_id, outcome });
+                self.router.out.emit(conn, ClientEvent::SchemaRegistered { request_id, outcome });
             }
         }
+        None
     }
 
     /// With schema validation enforced, rejects a producer without a schema on a topic that has one.
@@ -85,7 +77,7 @@ impl Broker {
         if submitted.is_some_and(is_registrable) || !has_structure {
             return Ok(());
         }
-        if !self.core.directory.effective(topic).is_some_and(|policies| policies.schema_validation_enforced) {
+        if !self.router.core.directory.effective(topic).is_some_and(|policies| policies.schema_validation_enforced) {
             return Ok(());
         }
         let text = format!(
@@ -95,81 +87,18 @@ impl Broker {
         Err((ErrorCode::IncompatibleSchema, text))
     }
 
-    /// Sets the topic slot of a producer or consumer that waited for its schema.
-    fn fill_slot(&mut self, owner: Option<ClientHandle>, topic: &TopicName) {
-        let Some(slot) = self.topics.by_name.get(topic).copied() else { return };
-        match owner {
-            Some(ClientHandle::Producer(key)) => {
-                let session = self.sessions.get_mut(&key.conn);
-                if let Some(handle) = session.and_then(|session| session.producers.get_mut(&key.producer_id)) {
-                    handle.slot = slot;
-                }
-            }
-            Some(ClientHandle::Consumer(key)) => {
-                let session = self.sessions.get_mut(&key.conn);
-                if let Some(handle) = session.and_then(|session| session.consumers.get_mut(&key.consumer_id)) {
-                    handle.slot = slot;
-                }
-            }
-            None => (),
-        }
-    }
-
-    pub(crate) fn on_get_schema(&mut self, now: Now, conn: ConnId, request: GetSchemaRequest) {
-        let outcome = self.find_schema(conn, &request);
-        // Another region's schema may arrive after the message that uses it.
-        let topic = || TopicName::parse(&request.topic).ok().filter(|topic| self.core.is_replicated(topic));
-        let version = if let SchemaSelector::Version(version) = request.version { Some(version) } else { None };
-        let awaited = if matches!(outcome, Err((ErrorCode::TopicNotFound, _))) { topic().zip(version) } else { None };
-        let request_id = request.request_id;
-        if !awaited.is_some_and(|awaited| self.schema_queries.hold(now, conn, awaited, request)) {
-            self.out.emit(conn, ClientEvent::Schema { request_id, outcome });
-        }
-    }
-
-    pub(crate) fn find_schema(
-        &mut self,
-        conn: ConnId,
-        request: &GetSchemaRequest,
-    ) -> Result<(Box<Schema>, u64), BrokerError> {
-        let topic = self.authorize_topic(conn, &request.topic, Operation::GetSchema)?;
-        if self.out.outstanding(conn) > UNREAD_BYTES_MAX {
-            return Err((ErrorCode::NotReady, "this connection is not reading its responses".to_owned()));
-        }
-        let found = match request.version {
-            SchemaSelector::Latest => self.schemas.registry.latest(&topic),
-            SchemaSelector::Version(NO_STRUCTURE) => {
-                return Ok((Box::new(Schema { name: topic.to_string(), ..Schema::default() }), NO_STRUCTURE));
-            }
-            SchemaSelector::Version(version) => self.schemas.registry.get(&topic, version),
-            SchemaSelector::Malformed => {
-                return Err((ErrorCode::IncompatibleSchema, "Empty schema version".to_owned()));
-            }
-        };
-        found.map(|stored| (Box::new(stored.schema.clone()), stored.version)).ok_or_else(|| {
-            (ErrorCode::TopicNotFound, format!("Topic not found or no-schema: {topic} has no such schema"))
-        })
-    }
-
-    pub(crate) fn on_get_or_create_schema(
-        &mut self,
-        now: Now,
-        conn: ConnId,
-        request_id: u64,
-        topic: &str,
-        schema: Schema,
-    ) {
+    pub(crate) fn on_register_schema(&mut self, conn: ConnId, request_id: u64, topic: &str, schema: Schema) {
         let topic = self.authorize_topic(conn, topic, Operation::Produce).and_then(|topic| {
-            let directory = &self.core.directory;
+            let directory = &self.router.core.directory;
             let exists = directory.has_topic(&topic) || directory.partitions(&topic).is_some();
-            if exists || self.topics.by_name.contains_key(&topic) {
+            if exists || self.router.topics.by_name.contains_key(&topic) {
                 return Ok(topic);
             }
             Err((ErrorCode::TopicNotFound, format!("Topic not found {topic}")))
         });
         match topic {
-            Ok(topic) => self.with_schema(now, conn, &topic, schema, SchemaWait::Respond { conn, request_id }),
-            Err(error) => self.out.emit(conn, ClientEvent::SchemaRegistered { request_id, outcome: Err(error) }),
+            Ok(topic) => self.with_schema(conn, &topic, schema, SchemaWait::Respond { conn, request_id }),
+            Err(error) => self.router.out.emit(conn, ClientEvent::SchemaRegistered { request_id, outcome: Err(error) }),
         }
     }
 }

@@ -5,7 +5,8 @@
 //!
 //! **Tests**  `topic/tests/scale.rs`.
 
-use super::{ConsumerHandle, ProducerHandle};
+use super::consume::ConsumerHandle;
+use super::produce::ProducerHandle;
 use api::client::{ConsumerKey, ProducerKey};
 use api::io::ConnId;
 use base::{Mono, OwnerId, SubscriptionName};

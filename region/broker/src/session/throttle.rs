@@ -8,84 +8,73 @@
 //!
 //! **Tests**  `tests/throttled.rs`, `tests/shares.rs`.
 
-use crate::broker::Broker;
-use crate::session::Phase;
+use crate::session::env::SessionEnv;
+use crate::session::produce::Producers;
 use crate::session::throttle_queue::ThrottledPublishQueue;
 use api::client::ProducerKey;
 use api::io::ConnId;
 use api::request::{ClientRequest, PublishRequest};
-use base::Now;
 use context::limits::Charge;
 
-impl Broker {
+impl Producers {
     /// Queues a request if its producer is throttled (I1); otherwise returns it.
-    pub(crate) fn queue_if_throttled(&mut self, conn: ConnId, request: ClientRequest) -> Option<ClientRequest> {
+    pub(crate) fn queue_if_throttled(
+        &mut self,
+        conn: ConnId,
+        request: ClientRequest,
+        env: &mut SessionEnv<'_>,
+    ) -> Option<ClientRequest> {
         let producer_id = match &request {
-            _ if self.sessions.throttled.is_empty() => return Some(request),
+            _ if self.throttled.is_empty() => return Some(request),
             ClientRequest::Publish(request) => request.producer_id,
             ClientRequest::CreateProducer(request) => request.producer_id,
             ClientRequest::CloseProducer { producer_id, .. } => *producer_id,
             _ => return Some(request),
         };
-        let passing = self.sessions.throttled.push(ProducerKey { conn, producer_id }, request);
+        let passing = self.throttled.push(ProducerKey { conn, producer_id }, request);
         if passing.is_none() {
-            self.update_read_pause(conn);
+            self.update_read_pause(conn, env);
         }
         passing
     }
 
     /// Publishes for a producer with no queue, or starts a queue if the message must wait.
-    pub(crate) fn publish_or_queue(&mut self, now: Now, conn: ConnId, request: PublishRequest) {
-        let Err(wait) = self.publish(now, conn, &request, Charge::Due) else { return };
+    pub(crate) fn publish_or_queue(&mut self, conn: ConnId, request: PublishRequest, env: &mut SessionEnv<'_>) {
+        let Err(wait) = self.publish(conn, &request, Charge::Due, env) else { return };
         let key = ProducerKey { conn, producer_id: request.producer_id };
-        let handle = self.sessions.get(&conn).and_then(|session| session.producers.get(&key.producer_id));
+        let handle = self.get(key);
         let Some(queue) = handle.map(|handle| ThrottledPublishQueue::new(handle.topic.tenant().clone())) else {
             return;
         };
-        self.sessions.throttled.park(now.mono, key, queue, ClientRequest::Publish(request), wait);
-        self.update_read_pause(conn);
+        self.throttled.park(env.now.mono, key, queue, ClientRequest::Publish(request), wait);
+        self.update_read_pause(conn, env);
     }
 
-    /// Resumes the queues that are due.
-    pub(crate) fn on_throttle_deadline(&mut self, now: Now) {
-        for key in self.sessions.throttled.due(now.mono) {
-            self.drain_queue(now, key);
-        }
-        self.limits.shares.on_deadline(now.mono);
-    }
-
-    /// Resumes the queues whose tenants have a free share again; all topics are settled before and after.
-    pub(crate) fn resume_waiting_producers(&mut self, now: Now) {
-        while let Some((tenant, key)) = self.limits.shares.begin_turn(now.mono) {
-            self.drain_queue(now, key);
-            self.limits.shares.end_turn(&tenant);
-            self.settle(now);
-        }
-    }
-
-    /// Handles a queue's requests until one must wait again (I1).
-    fn drain_queue(&mut self, now: Now, key: ProducerKey) {
-        let Some(mut queue) = self.sessions.throttled.take(key) else { return };
-        while self.sessions.get(&key.conn).is_some_and(|session| matches!(session.phase, Phase::Active(_))) {
+    /// Publishes from a queue that was taken out, until a message must wait again (I1). Stops at any other request, and returns
+    /// it with the rest of the queue; the caller handles it and calls this again.
+    pub(crate) fn drain_queue(
+        &mut self,
+        key: ProducerKey,
+        mut queue: ThrottledPublishQueue,
+        env: &mut SessionEnv<'_>,
+    ) -> Option<(ClientRequest, ThrottledPublishQueue)> {
+        while env.sessions.is_active(key.conn) {
             match queue.pop() {
                 Some((ClientRequest::Publish(request), charge)) => {
-                    if let Err(wait) = self.publish(now, key.conn, &request, charge) {
-                        self.sessions.throttled.park(now.mono, key, queue, ClientRequest::Publish(request), wait);
+                    if let Err(wait) = self.publish(key.conn, &request, charge, env) {
+                        self.throttled.park(env.now.mono, key, queue, ClientRequest::Publish(request), wait);
                         break;
                     }
                 }
-                Some((request, _)) => {
-                    self.settle(now); // `batching` I1
-                    self.handle_request(now, key.conn, request);
-                    self.settle(now);
-                }
+                Some((request, _)) => return Some((request, queue)),
                 None => break,
             }
         }
-        self.update_read_pause(key.conn);
+        self.update_read_pause(key.conn, env);
+        None
     }
 
-    fn update_read_pause(&mut self, conn: ConnId) {
-        self.ingress.set_full(conn, self.sessions.throttled.pauses(conn), &mut self.out);
+    fn update_read_pause(&self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        env.router.ingress.set_full(conn, self.throttled.pauses(conn), env.router.out);
     }
 }

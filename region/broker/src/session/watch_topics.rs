@@ -6,13 +6,13 @@
 //!
 //! **Out of scope**  Watcher state (`watchers`), listing without watching (`listing`).
 
-use super::listing::{JobKind, ListingJob, PATTERN_UNITS, parse_namespace, require_sendable};
+use super::listing::{JobKind, ListingJob, Listings, PATTERN_UNITS, parse_namespace, require_sendable};
 use super::pattern::{PatternError, TopicPattern};
-use crate::broker::Broker;
+use crate::session::env::SessionEnv;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::WatchTopicsRequest;
-use base::{NamespaceName, Now};
+use base::NamespaceName;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tenancy::{Object, Operation};
@@ -20,8 +20,8 @@ use tenancy::{Object, Operation};
 /// Names per update; even with the longest names an update fits in the largest message.
 const UPDATE_NAMES_MAX: usize = 4_000;
 
-impl Broker {
-    pub(crate) fn on_watch_topic_list(&mut self, now: Now, conn: ConnId, request: WatchTopicsRequest) {
+impl Listings {
+    pub(crate) fn add_watcher(&mut self, conn: ConnId, request: WatchTopicsRequest, env: &mut SessionEnv<'_>) {
         let bytes = request.pattern.len() + request.known_hash.as_ref().map_or(0, String::len);
         let (request_id, namespace) = (request.request_id, parse_namespace(&request.namespace));
         let job = namespace.map(|namespace| ListingJob {
@@ -29,8 +29,8 @@ impl Broker {
             namespace,
             kind: JobKind::Watch { request, is_closed: false },
         });
-        if let Err(error) = job.and_then(|job| self.queue_listing(now, job, bytes)) {
-            self.out.reject(conn, request_id, error);
+        if let Err(error) = job.and_then(|job| self.queue_listing(job, bytes, env)) {
+            env.router.out.reject(conn, request_id, error);
         }
     }
 
@@ -41,18 +41,19 @@ impl Broker {
         namespace: &NamespaceName,
         request: &WatchTopicsRequest,
         is_closed: bool,
+        env: &mut SessionEnv<'_>,
     ) -> Result<Option<ClientEvent>, BrokerError> {
-        let outcome = if is_closed || !self.out.is_open(conn) {
+        let outcome = if is_closed || !env.router.out.is_open(conn) {
             Err((ErrorCode::NotAllowed, format!("watcher {} was closed before it was ready", request.watcher_id)))
         } else {
             let (key, text) = ((conn, request.watcher_id), request.pattern.as_str());
-            match self.sessions.watchers.prepare(key, (namespace, text), &self.core.directory, &mut self.out.work) {
-                Ok(true) => self.start_watching(conn, namespace, request).map(Some),
+            match self.watchers.prepare(key, (namespace, text), &env.router.core.directory, &mut env.router.out.work) {
+                Ok(true) => self.start_watching(conn, namespace, request, env).map(Some),
                 Ok(false) => Ok(None),
                 Err(limit) => Err((ErrorCode::NotAllowed, limit)),
             }
         };
-        outcome.inspect_err(|_| self.sessions.watchers.forget_if_unwatched(namespace))
+        outcome.inspect_err(|_| self.watchers.forget_if_unwatched(namespace))
     }
 
     fn start_watching(
@@ -60,8 +61,9 @@ impl Broker {
         conn: ConnId,
         namespace: &NamespaceName,
         request: &WatchTopicsRequest,
+        env: &mut SessionEnv<'_>,
     ) -> Result<ClientEvent, BrokerError> {
-        self.out.work.add(PATTERN_UNITS);
+        env.router.out.work.add(PATTERN_UNITS);
         let text = request.pattern.as_str();
         let pattern = TopicPattern::parse(text).map_err(|error| match error {
             PatternError::Invalid(reason) => {
@@ -72,42 +74,43 @@ impl Broker {
                 (ErrorCode::NotAllowed, format!("the pattern '{text}' cannot be watched: {reason}; {remedy}"))
             }
         })?;
-        let (key, directory) = ((conn, request.watcher_id), &self.core.directory);
-        let list = self.sessions.watchers.watch(key, namespace, (text, pattern), directory);
+        let (key, directory) = ((conn, request.watcher_id), &env.router.core.directory);
+        let list = self.watchers.watch(key, namespace, (text, pattern), directory);
         let list = list.map_err(|limit| (ErrorCode::NotAllowed, limit))?;
-        self.out.work.add(list.names().len() as u64);
+        env.router.out.work.add(list.names().len() as u64);
         let is_known = request.known_hash.as_deref() == Some(list.hash());
         let names = if is_known { &[] } else { list.names() };
-        if let Err(broker_error) = require_sendable(namespace, names, self.core.options.message_bytes_max) {
-            self.sessions.watchers.close(key);
+        if let Err(broker_error) = require_sendable(namespace, names, env.router.core.options.message_bytes_max) {
+            self.watchers.close(key);
             return Err(broker_error);
         }
         let (names, hash) = (names.iter().map(ToString::to_string).collect(), list.hash().to_owned());
         Ok(ClientEvent::WatchStarted { request_id: request.request_id, watcher_id: request.watcher_id, names, hash })
     }
 
-    pub(crate) fn on_watch_topic_list_close(&mut self, conn: ConnId, request_id: u64, watcher_id: u64) {
-        for job in self.sessions.listings.jobs_mut().filter(|job| job.conn == conn) {
+    pub(crate) fn close_watcher(&mut self, conn: ConnId, request_id: u64, watcher_id: u64, env: &mut SessionEnv<'_>) {
+        for job in self.queue.jobs_mut().filter(|job| job.conn == conn) {
             if let JobKind::Watch { request: waiting, is_closed } = &mut job.kind {
                 *is_closed |= waiting.watcher_id == watcher_id;
             }
         }
-        self.sessions.watchers.close((conn, watcher_id));
-        self.out.emit(conn, ClientEvent::Success { request_id });
+        self.watchers.close((conn, watcher_id));
+        env.router.out.emit(conn, ClientEvent::Success { request_id });
     }
 
     /// Sends updates to watchers when a round is due.
-    pub(crate) fn notify_watchers(&mut self, now: Now) {
+    pub(crate) fn notify_watchers(&mut self, env: &mut SessionEnv<'_>) {
         let mut explained = BTreeSet::new();
-        for (key, namespace) in self.sessions.watchers.begin_round(now, &self.core.directory, &mut self.out.work) {
+        for (key, namespace) in self.watchers.begin_round(env.now, &env.router.core.directory, &mut env.router.out.work)
+        {
             let operation = Operation::ListTopics;
-            match self.check_permission(key.0, operation, Object::Namespace(&namespace)) {
-                Ok(()) if self.out.writable(key.0) => self.notify_watcher(key.0, key.1),
+            match env.check_permission(key.0, operation, Object::Namespace(&namespace)) {
+                Ok(()) if env.router.out.writable(key.0) => self.notify_watcher(key.0, key.1, env),
                 Ok(()) => (), // It catches up when its connection becomes writable.
                 Err(denied) => {
-                    if self.sessions.watchers.deny(key) && explained.insert((key.0, namespace)) {
-                        self.audit_denied(key.0, operation, &denied);
-                        self.out.emit(
+                    if self.watchers.deny(key) && explained.insert((key.0, namespace)) {
+                        env.audit_denied(key.0, operation, &denied);
+                        env.router.out.emit(
                             key.0,
                             ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: denied.to_string() },
                         );
@@ -117,8 +120,8 @@ impl Broker {
         }
     }
 
-    fn notify_watcher(&mut self, conn: ConnId, watcher_id: u64) {
-        let Some((diff, hash)) = self.sessions.watchers.catch_up((conn, watcher_id)) else { return };
+    fn notify_watcher(&mut self, conn: ConnId, watcher_id: u64, env: &mut SessionEnv<'_>) {
+        let Some((diff, hash)) = self.watchers.catch_up((conn, watcher_id)) else { return };
         let deleted = diff.deleted.iter().map(|name| (false, name));
         let all: Vec<(bool, &Arc<str>)> = deleted.chain(diff.new.iter().map(|name| (true, name))).collect();
         let mut parts = all.chunks(UPDATE_NAMES_MAX).peekable();
@@ -128,7 +131,7 @@ impl Broker {
             let (new, deleted) = (names(true).collect(), names(false).collect());
             // Clients compare the hash with what they know after each update, unless it is empty.
             let hash = if parts.peek().is_none() { hash.as_str() } else { "" };
-            self.out.emit(conn, ClientEvent::WatchUpdate { watcher_id, new, deleted, hash: hash.to_owned() });
+            env.router.out.emit(conn, ClientEvent::WatchUpdate { watcher_id, new, deleted, hash: hash.to_owned() });
         }
     }
 }

@@ -65,7 +65,8 @@ fn a_limit_below_the_usage_applies_at_once_deletes_nothing_and_survives_a_restar
 #[test]
 fn near_the_limit_the_operator_is_warned() {
     let mut broker = fixture(Some(1_600));
-    broker.broker.warn_of_quotas(broker.now);
+    let inner = &mut broker.broker;
+    crate::quotas::warn(broker.now, &inner.core, &mut inner.limits, &mut inner.sessions.usage, &mut inner.out);
     broker.publish(1, 10, "x");
     assert!(broker.lines(1)[0].starts_with("receipt"));
     assert!(

@@ -101,7 +101,7 @@ fn unsupported_names_are_refused_with_a_remedy() {
     ] {
         fixture.send_command(1, lookup(7, topic));
         assert_eq!(fixture.error_line(1, &[remedy]), format!("layout 7 {error}"));
-        assert!(fixture.broker.sessions.layouts.is_empty());
+        assert!(fixture.broker.clients.layouts.is_empty());
     }
     // The client sends an ordinary lookup first.
     fixture.send_command(1, CommandLookupTopic { topic: "topic://acme/orders/t".to_owned(), ..Default::default() });
@@ -141,7 +141,7 @@ fn an_existing_topic_keeps_its_single_segment_and_a_failed_creation_ends_the_ses
     fixture.meta_unavailable = true;
     fixture.send_command(1, lookup(7, "persistent://acme/orders/new"));
     assert_eq!(fixture.error_line(1, &["could not be created"]), "layout 7 ServiceNotReady");
-    assert!(fixture.broker.sessions.layouts.is_empty());
+    assert!(fixture.broker.clients.layouts.is_empty());
     fixture.send_command(1, lookup(8, TOPIC));
     assert_eq!(fixture.lines(1), ["layout 8 of 1"]);
 }
@@ -172,7 +172,7 @@ fn added_partitions_are_pushed_to_open_sessions_after_the_delay() {
     assert!(fixture.lines(1).is_empty(), "a deleted topic has no layout");
     set_partitions(&mut fixture, TOPIC, 6);
     fixture.close(1);
-    assert!(fixture.broker.sessions.layouts.is_empty(), "LayoutSessions I1");
+    assert!(fixture.broker.clients.layouts.is_empty(), "LayoutSessions I1");
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn a_role_that_lost_its_permission_gets_no_new_layout() {
     set_partitions(&mut fixture, TOPIC, 3);
     fixture.advance(UPDATE_DELAY);
     assert_eq!(fixture.error_line(conn, &["app", "may not"]), "layout 7 AuthorizationError");
-    assert!(fixture.broker.sessions.layouts.is_empty());
+    assert!(fixture.broker.clients.layouts.is_empty());
 }
 
 #[test]

@@ -80,7 +80,7 @@ fn sockets_are_not_read_while_their_connection_or_their_tenant_has_too_much_held
         }
         assert!(fixture.paused.contains(&conn) && !fixture.paused.contains(&3), "ThrottleQueues I3");
     }
-    assert!(fixture.broker.sessions.throttled.bytes_of(&acme()) > TENANT_BYTES_MAX);
+    assert!(fixture.broker.clients.handles.producers.throttled.bytes_of(&acme()) > TENANT_BYTES_MAX);
     fixture.publish(3, 0, "x");
     assert!(fixture.paused.contains(&3));
     fixture.close(2);
@@ -88,7 +88,8 @@ fn sockets_are_not_read_while_their_connection_or_their_tenant_has_too_much_held
     assert_eq!((fixture.paused.contains(&1), fixture.paused.contains(&3)), (false, false));
     assert_eq!(fixture.lines(1).len() as u64, 1 + (CONN_BYTES_MAX >> 20));
     assert!(
-        fixture.broker.sessions.throttled.is_empty() && fixture.broker.sessions.throttled.bytes_of(&acme()) == 0,
+        fixture.broker.clients.handles.producers.throttled.is_empty()
+            && fixture.broker.clients.handles.producers.throttled.bytes_of(&acme()) == 0,
         "ThrottleQueues I2"
     );
 }

@@ -1,0 +1,288 @@
+//! [`Clients`]: opens and closes sessions, and passes each request to the component that serves it.
+//!
+//! **Invariants**
+//! - I1  a connection that is closing has no watchers and no layout sessions once the current input has been handled.
+
+use crate::liveness::Liveness;
+use crate::ownership::check::{HeldRequest, OwnershipCheck};
+use crate::registrar::Registered;
+use crate::schema_queries::SchemaQueries;
+use crate::session::connect::Authentication;
+use crate::session::consume::Consumers;
+use crate::session::env::SessionEnv;
+use crate::session::handles::Handles;
+use crate::session::layouts::LayoutSessions;
+use crate::session::listing::Listings;
+use crate::session::lookup::Lookups;
+use crate::session::revocation::{RecheckQueue, RevocationScope};
+use crate::sessions::{Phase, Session, Sessions};
+use api::event::{ClientEvent, ErrorCode};
+use api::io::{ConnId, ConnInfo, Outgoing};
+use api::protocol::Decoded;
+use api::request::ClientRequest;
+use auth::FetchedKeys;
+use base::{Mono, OwnerId, RequestId, earliest};
+use context::outbox::Protocol;
+use meta_api::MetaResponse;
+
+/// The components that serve clients.
+pub(crate) struct Clients {
+    pub(crate) auth: Authentication,
+    rechecks: RecheckQueue,
+    pub(crate) handles: Handles,
+    liveness: Liveness,
+    pub(crate) lookups: Lookups,
+    pub(crate) layouts: LayoutSessions,
+    pub(crate) listings: Listings,
+    pub(crate) schema_queries: SchemaQueries,
+}
+
+impl Clients {
+    /// `boot_id` is a number that no other start of this node has.
+    pub(crate) fn new(boot_id: u64) -> Self {
+        Self {
+            auth: Authentication::default(),
+            rechecks: RecheckQueue::default(),
+            handles: Handles::new(boot_id),
+            liveness: Liveness::default(),
+            lookups: Lookups::new(),
+            layouts: LayoutSessions::default(),
+            listings: Listings::default(),
+            schema_queries: SchemaQueries::default(),
+        }
+    }
+
+    // ---- connections ----
+
+    pub(crate) fn open(conn: ConnId, info: ConnInfo, protocol: Protocol, env: &mut SessionEnv<'_>) {
+        env.router.out.open_window(conn, protocol);
+        env.router.ingress.open(conn);
+        let options = &env.router.core.options;
+        let (max, over) = (options.connections_max, env.sessions.len() as u64 >= options.connections_max);
+        env.sessions.insert(env.now, conn, Session::new(env.now, info, options));
+        if over {
+            let text =
+                format!("this broker has reached its limit of {max} connections; close some or connect to another");
+            env.reject_connection(conn, ErrorCode::TooMany, &text);
+        }
+    }
+
+    pub(crate) fn close(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        self.handles.producers.throttled.close(conn);
+        let Some(session) = env.sessions.remove(&conn) else { return };
+        env.router.out.drop_window(conn);
+        env.router.ingress.close(conn, env.router.out);
+        self.handles.close_all_of(conn, env);
+        self.close_watches(conn);
+        self.liveness.record_ended(conn, env);
+        for tenant in session.tenants {
+            env.sessions.usage.release_connection(&tenant);
+        }
+    }
+
+    /// Follows up on the connections that a component has ended (I1).
+    #[inline]
+    pub(crate) fn release_closing(&mut self, sessions: &mut Sessions) {
+        while let Some(conn) = sessions.closing.pop() {
+            self.close_watches(conn);
+        }
+    }
+
+    fn close_watches(&mut self, conn: ConnId) {
+        self.listings.watchers.close_all_of(conn);
+        self.layouts.close_all_of(conn);
+    }
+
+    /// Resumes sending to a connection that became writable.
+    pub(crate) fn wake(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        self.layouts.send_blocked_layouts(conn, &mut self.lookups, env); // First, because dispatch may fill the window again.
+        if env.sessions.has(&conn) {
+            self.handles.consumers.wake(conn, env);
+            self.listings.watchers.record_writable(env.now, conn);
+            self.listings.notify_watchers(env);
+        }
+    }
+
+    // ---- requests ----
+
+    /// Called once for the frames or the request of one input.
+    pub(crate) fn record_activity(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        self.liveness.record_alive(conn, env);
+        if let Some(session) = env.sessions.get(&conn) {
+            env.router.limits.classes.record_activity(env.now.mono, session.class);
+        }
+    }
+
+    /// Handles a frame of a wire protocol.
+    pub(crate) fn handle_frame(&mut self, conn: ConnId, frame: Decoded, env: &mut SessionEnv<'_>) {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
+        session.record_input(env.now.mono);
+        match (frame, &session.phase) {
+            (Decoded::Request(request), Phase::Active(_)) => self.handle_request(conn, request, env),
+            (Decoded::Unknown(text), _) => {
+                env.router.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::NotAllowed, text })
+            }
+            (Decoded::Malformed(reason), _) => env.reject_malformed(conn, &reason),
+            (Decoded::Empty, _) | (_, Phase::Closing) | (Decoded::Answered(None), Phase::Active(_)) => (),
+            (Decoded::Request(request), Phase::Handshaking { .. }) => {
+                self.auth.handle_handshake(conn, Some(request), env)
+            }
+            (_, Phase::Handshaking { .. }) => self.auth.handle_handshake(conn, None, env),
+            (Decoded::Answered(Some(event)), Phase::Active(_)) => env.router.out.emit(conn, event),
+            (Decoded::AnsweredWithFrame(frame), Phase::Active(_)) => env.router.out.send(conn, Outgoing::One(frame)),
+        }
+    }
+
+    /// Handles a request from an API client.
+    pub(crate) fn handle_api_request(&mut self, conn: ConnId, request: ClientRequest, env: &mut SessionEnv<'_>) {
+        self.record_activity(conn, env);
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
+        session.record_input(env.now.mono);
+        match (&session.phase, request) {
+            (Phase::Closing, _) | (_, ClientRequest::Pong) => (),
+            (Phase::Handshaking { .. }, ClientRequest::Authenticate(credentials)) => {
+                self.auth.on_authenticate(conn, credentials, env)
+            }
+            (Phase::Handshaking { .. }, _) => {
+                let text = "a client must authenticate before any other request";
+                env.reject_connection(conn, ErrorCode::NotAllowed, text);
+            }
+            (Phase::Active(_), request) => self.handle_request(conn, request, env),
+        }
+    }
+
+    /// Dispatches a request from any authenticated client.
+    pub(crate) fn handle_request(&mut self, conn: ConnId, request: ClientRequest, env: &mut SessionEnv<'_>) {
+        use ClientRequest as Request;
+        let Self { auth, rechecks, handles, lookups, layouts, listings, schema_queries, .. } = self;
+        let Handles { producers, consumers, .. } = handles;
+        let Some(request) = producers.queue_if_throttled(conn, request, env) else { return };
+        let check = OwnershipCheck::NotDone;
+        match request {
+            Request::CreateProducer(request) => handles.create(conn, HeldRequest::Produce(request), check, env),
+            Request::Publish(request) => producers.publish_or_queue(conn, request, env),
+            Request::CloseProducer { request_id, producer_id } => producers.close(conn, request_id, producer_id, env),
+
+            Request::Subscribe(request) => handles.create(conn, HeldRequest::Subscribe(request), check, env),
+            Request::Flow { consumer_id, messages } => consumers.flow(conn, consumer_id, messages, env),
+            Request::Ack(request) => consumers.ack(conn, request, env),
+            Request::AckSubscription(request) => Consumers::ack_subscription(conn, *request, env),
+            Request::Redeliver(request) => consumers.redeliver(conn, request, env),
+            Request::OrderedNack(request) => consumers.ordered_nack(conn, request, env),
+            Request::Seek(request) => consumers.seek(conn, request, env),
+            Request::GetLastMessageId { request_id, consumer_id } => {
+                consumers.on_last_message_id(conn, request_id, consumer_id, env)
+            }
+            Request::GetConsumerStats { request_id, consumer_id } => {
+                consumers.on_consumer_stats(conn, request_id, consumer_id, env)
+            }
+            Request::CloseConsumer { request_id, consumer_id } => consumers.close(conn, request_id, consumer_id, env),
+            Request::Unsubscribe { request_id, consumer_id, force } => {
+                consumers.unsubscribe(conn, request_id, consumer_id, force, env)
+            }
+
+            Request::Lookup { request_id, topic } => lookups.handle_lookup(conn, request_id, &topic, env),
+            Request::GetPartitions { request_id, topic, create } => {
+                lookups.handle_get_partitions(conn, request_id, &topic, create, env)
+            }
+            Request::WatchLayout { session_id, topic, create } => {
+                layouts.watch_layout(conn, session_id, &topic, create, lookups, env)
+            }
+            Request::CloseLayout { session_id } => layouts.close((conn, session_id)),
+
+            Request::ListTopics(request) => listings.list_matching_topics(conn, *request, env),
+            Request::ListNamespace(request) => listings.list_namespace(conn, *request, env),
+            Request::WatchTopics(request) => listings.add_watcher(conn, *request, env),
+            Request::CloseWatcher { request_id, watcher_id } => {
+                listings.close_watcher(conn, request_id, watcher_id, env)
+            }
+
+            Request::GetSchema(request) => schema_queries.on_get_schema(conn, *request, env),
+            Request::RegisterSchema { request_id, topic, schema } => {
+                env.on_register_schema(conn, request_id, &topic, *schema)
+            }
+
+            Request::RenewCredentials(credentials) => auth.on_auth_response(conn, credentials, rechecks, env),
+            Request::Ping => env.router.out.emit(conn, ClientEvent::Pong),
+            Request::Pong => (),
+            Request::Connect(_) => {
+                env.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once")
+            }
+            Request::Authenticate(_) => {
+                env.reject_connection(conn, ErrorCode::NotAllowed, "a connection may authenticate only once")
+            }
+        }
+    }
+
+    // ---- results from other components ----
+
+    pub(crate) fn handle_keys(&mut self, issuer: &str, fetched: FetchedKeys, env: &mut SessionEnv<'_>) {
+        self.auth.handle_keys(issuer, fetched, &mut self.rechecks, env);
+    }
+
+    pub(crate) fn handle_partitions_stored(
+        &mut self,
+        id: RequestId,
+        response: &MetaResponse,
+        env: &mut SessionEnv<'_>,
+    ) {
+        if let Some(created) = self.lookups.handle_partitions_stored(id, response, env) {
+            self.layouts.on_layout_topic_created(created, &mut self.lookups, env);
+        }
+    }
+
+    /// Continues the request that waited for a schema, if its registration has finished.
+    pub(crate) fn resume_after_schema(&mut self, registered: Option<Registered>, env: &mut SessionEnv<'_>) {
+        if let Some((handle, slot)) = env.resume_after_schema(registered) {
+            self.handles.set_slot(handle, slot);
+        }
+    }
+
+    /// A new client of the topic in `slot` conflicts with this connection.
+    pub(crate) fn check_liveness(&mut self, conn: ConnId, slot: OwnerId, env: &mut SessionEnv<'_>) {
+        self.liveness.check_liveness(conn, slot, &mut self.handles, env);
+    }
+
+    /// Called after a batch of metadata changes.
+    pub(crate) fn handle_metadata_applied(&mut self, revoked: &RevocationScope, env: &mut SessionEnv<'_>) {
+        self.rechecks.recheck_affected(revoked, &self.handles, env);
+        self.release_closing(env.sessions);
+        self.listings.notify_watchers(env);
+    }
+
+    // ---- timers ----
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let checks = earliest(self.rechecks.next_deadline(), self.liveness.next_deadline());
+        let lookups = earliest(self.lookups.parked.next_deadline(), self.layouts.next_deadline());
+        let queries = earliest(self.listings.next_deadline(), self.schema_queries.next_deadline());
+        earliest(earliest(checks, self.handles.next_deadline()), earliest(lookups, queries))
+    }
+
+    /// The periodic check of all connections.
+    pub(crate) fn check_sessions(&mut self, env: &mut SessionEnv<'_>) {
+        self.handles.expire(env.now.mono);
+        Authentication::check_sessions(&mut self.rechecks, env);
+    }
+
+    /// Continues schema checks, answers overdue schema requests, runs due permission and liveness checks, and updates watchers.
+    pub(crate) fn run_due_checks(&mut self, env: &mut SessionEnv<'_>) {
+        for registered in env.schemas.on_deadline(env.now, env.router.core, env.router.out) {
+            self.resume_after_schema(Some(registered), env);
+        }
+        self.schema_queries.finish_schema_queries(None, env);
+        self.rechecks.run_rechecks(&self.handles, env);
+        self.liveness.close_unresponsive(&mut self.handles, env);
+        self.release_closing(env.sessions);
+        env.router.out.work.begin_step();
+        self.listings.notify_watchers(env);
+    }
+
+    /// Continues layouts and listings, each with a work budget of its own.
+    pub(crate) fn continue_queries(&mut self, env: &mut SessionEnv<'_>) {
+        env.router.out.work.begin_step();
+        self.layouts.send_due_layouts(&mut self.lookups, env);
+        env.router.out.work.begin_step();
+        self.listings.continue_listings(env);
+    }
+}

@@ -1,0 +1,120 @@
+//! [`SessionEnv`]: the lower components that every part of a session uses, and the checks that several requests share.
+
+use crate::ownership::check::OwnershipCheck;
+use crate::registrar::Registrar;
+use crate::router::TopicRouter;
+use crate::sessions::{Phase, Sessions};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::io::{BrokerEffect, ClientEffect, ConnId};
+use base::{Now, TopicName};
+use std::collections::BTreeMap;
+use topic::call::ClientHandle;
+use topic::open::CreateTopic;
+
+/// The environment of the session components while they handle one input.
+pub(crate) struct SessionEnv<'a> {
+    pub now: Now,
+    pub sessions: &'a mut Sessions,
+    pub schemas: &'a mut Registrar,
+    pub router: TopicRouter<'a>,
+}
+
+impl SessionEnv<'_> {
+    /// Cancels producers and consumers that closed before they reached their topics.
+    pub(crate) fn cancel_pending(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
+        self.schemas.cancel_pending(&has_ended);
+        self.router.bundles.drop_held(has_ended);
+    }
+
+    pub(crate) fn reject_malformed(&mut self, conn: ConnId, reason: &str) {
+        self.reject_connection(conn, ErrorCode::Failed, &format!("malformed frame: {reason}"));
+    }
+
+    /// Sends an unsolicited error and closes the connection.
+    pub(crate) fn reject_connection(&mut self, conn: ConnId, code: ErrorCode, text: &str) {
+        self.router.out.emit(conn, ClientEvent::ConnectionError { code, text: text.to_owned() });
+        self.end_connection(conn, text);
+    }
+
+    pub(crate) fn end_connection(&mut self, conn: ConnId, reason: &str) {
+        if let Some(session) = self.sessions.get_mut(&conn) {
+            if matches!(session.phase, Phase::Closing) {
+                return;
+            }
+            session.phase = Phase::Closing;
+            self.sessions.closing.push(conn);
+            self.router.out.effect(BrokerEffect::Client(ClientEffect::Close { conn, reason: reason.to_owned() }));
+        }
+    }
+
+    /// Neither a denied request nor a super user's counts against the tenant's rate.
+    pub(crate) fn take_lookup(
+        &mut self,
+        conn: ConnId,
+        name: &Result<TopicName, BrokerError>,
+    ) -> Result<(), BrokerError> {
+        let name = name.as_ref().ok().filter(|_| !self.is_super_user(conn));
+        name.map_or(Ok(()), |name| self.router.limits.take_lookup(self.now, name, &self.router.core.directory))
+    }
+
+    pub(crate) fn require_namespace(&self, name: &TopicName) -> Result<(), BrokerError> {
+        if self.router.core.directory.namespace(name.namespace()).is_some() {
+            return Ok(());
+        }
+        Err((ErrorCode::TopicNotFound, format!("namespace {} does not exist; create it first", name.namespace())))
+    }
+
+    /// Whether a topic may be opened, and what to do when it does not exist.
+    ///
+    /// # Errors
+    /// `TopicNotFound`, or the limit that a new topic would exceed.
+    pub(crate) fn creation_rule(
+        &self,
+        name: &TopicName,
+        may_create: bool,
+        check: OwnershipCheck,
+    ) -> Result<CreateTopic, BrokerError> {
+        self.require_namespace(name)?;
+        self.router.bundles.require_owned(self.router.core, name)?;
+        let directory = &self.router.core.directory;
+        let exists = directory.has_topic(name) || self.router.topics.by_name.contains_key(name);
+        if exists && name.is_persistent() {
+            return Ok(CreateTopic::Never);
+        }
+        let fresh = CreateTopic::IfAbsent { properties: BTreeMap::new() };
+        if self.router.core.is_existing_partition(name) {
+            return Ok(fresh);
+        }
+        let policies = directory.effective_of_namespace(name.namespace());
+        let allowed = may_create && policies.as_ref().is_some_and(|p| p.auto_topic_creation.allow_auto_topic_creation);
+        if exists {
+            // An idle non-persistent topic may be closing right now.
+            return Ok(if allowed { fresh } else { CreateTopic::Never });
+        }
+        if directory.partitions(name).is_some_and(|count| count > 0) {
+            let text = format!("topic {name} is partitioned; use its partitions");
+            return Err((ErrorCode::NotAllowed, text));
+        }
+        if !allowed {
+            return Err((ErrorCode::TopicNotFound, format!("Topic {name} does not exist; create it first")));
+        }
+        if self.router.core.is_surplus_partition(name) {
+            return Err(self.surplus_partition_error(name, check));
+        }
+        self.router.check_topic_limits(name, 1)?;
+        Ok(fresh)
+    }
+
+    /// The error for a partition index beyond the count; retriable if the partition may have just been added.
+    fn surplus_partition_error(&self, name: &TopicName, check: OwnershipCheck) -> BrokerError {
+        let topic = name.partitioned();
+        let count = self.router.core.directory.partitions(&topic).unwrap_or(0);
+        let text = format!("topic {topic} has {count} partitions, from 0, and {name} is none of them");
+        match check {
+            OwnershipCheck::Done => (ErrorCode::NotAllowed, format!("{text}: raise their number first")),
+            OwnershipCheck::NotDone | OwnershipCheck::Failed => {
+                (ErrorCode::NotReady, format!("{text} as far as this node knows: try again"))
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! The producers and consumers of all connections, and what the two have in common.
+
+use crate::ownership::check::{HeldRequest, OwnershipCheck};
+use crate::session::consume::Consumers;
+use crate::session::env::SessionEnv;
+use crate::session::produce::Producers;
+use crate::session::teardown::{Orphan, Teardown};
+use api::client::HANDLES_MAX;
+use api::event::{BrokerError, ErrorCode};
+use api::io::ConnId;
+use base::{Mono, OwnerId, earliest};
+use context::work::HANDLE_UNITS;
+use std::collections::BTreeMap;
+use topic::call::ClientHandle;
+
+/// Bytes of a producer's or consumer's own metadata.
+const METADATA_BYTES_MAX: usize = 16 * 1024;
+
+/// # Errors
+/// The metadata of a producer or consumer is too large.
+pub(crate) fn check_metadata(metadata: &BTreeMap<String, String>) -> Result<(), BrokerError> {
+    let bytes: usize = metadata.iter().map(|(key, value)| key.len() + value.len()).sum();
+    if bytes > METADATA_BYTES_MAX {
+        let text = format!("the metadata has {bytes} bytes, the limit is {METADATA_BYTES_MAX}");
+        return Err((ErrorCode::Invalid, text));
+    }
+    Ok(())
+}
+
+/// # Errors
+/// The connection has as many producers and consumers as it may.
+pub(crate) fn check_handles(count: usize) -> Result<(), BrokerError> {
+    if count >= HANDLES_MAX {
+        let text = format!("a connection may have {HANDLES_MAX} producers and consumers; open another one");
+        return Err((ErrorCode::NotAllowed, text));
+    }
+    Ok(())
+}
+
+/// All producers and consumers, from their creation until they have left their topics.
+#[derive(Debug)]
+pub(crate) struct Handles {
+    pub(crate) producers: Producers,
+    pub(crate) consumers: Consumers,
+    teardown: Teardown,
+}
+
+impl Handles {
+    pub(crate) fn new(boot_id: u64) -> Self {
+        Self { producers: Producers::new(boot_id), consumers: Consumers::default(), teardown: Teardown::default() }
+    }
+
+    /// Creates a producer or consumer, or holds the request again for an ownership check.
+    pub(crate) fn create(
+        &mut self,
+        conn: ConnId,
+        request: HeldRequest,
+        check: OwnershipCheck,
+        env: &mut SessionEnv<'_>,
+    ) {
+        if !env.sessions.has(&conn) {
+            return;
+        }
+        let open = self.producers.count(conn) + self.consumers.count(conn);
+        match request {
+            HeldRequest::Produce(request) => self.producers.produce(conn, *request, check, open, env),
+            HeldRequest::Subscribe(request) => self.consumers.subscribe(conn, *request, check, open, env),
+        }
+    }
+
+    /// Sets the topic slot of a producer or consumer that waited for its schema.
+    pub(crate) fn set_slot(&mut self, handle: ClientHandle, slot: OwnerId) {
+        match handle {
+            ClientHandle::Producer(key) => self.producers.set_slot(key, slot),
+            ClientHandle::Consumer(key) => self.consumers.set_slot(key, slot),
+        }
+    }
+
+    /// Removes a connection's producers and consumers from their topics, over several steps if they are many.
+    pub(crate) fn close_all_of(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let (producers, consumers) = (self.producers.take_all_of(conn), self.consumers.take_all_of(conn));
+        producers.values().for_each(|handle| env.sessions.usage.release_producer(handle.topic.tenant()));
+        consumers.values().for_each(|handle| handle.release(&mut env.sessions.usage));
+        self.teardown.push(env.now.mono, conn, producers, consumers);
+        self.continue_teardown(env);
+    }
+
+    pub(crate) fn continue_teardown(&mut self, env: &mut SessionEnv<'_>) {
+        while !env.router.out.work.is_spent()
+            && let Some(orphan) = self.teardown.pop()
+        {
+            env.router.out.work.add(HANDLE_UNITS);
+            match orphan {
+                Orphan::Producer(slot, key) => {
+                    env.router.with_topic(slot, |topic, env| topic.remove_producer(key, env))
+                }
+                Orphan::Consumer(slot, name, key) => {
+                    env.router.with_topic(slot, |topic, env| topic.close_consumer(&name, key, env))
+                }
+            };
+        }
+    }
+
+    /// Forgets closed producers and redirected consumers whose grace period is over.
+    pub(crate) fn expire(&mut self, now: Mono) {
+        self.producers.expire_closed(now);
+        self.consumers.expire_redirected(now);
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.teardown.next_deadline(), self.producers.throttled.next_deadline())
+    }
+}
