@@ -11,8 +11,7 @@
 use crate::deleting_namespaces::DeletingNamespaces;
 use crate::health::Health;
 use crate::maintenance::loader::BackgroundLoader;
-use crate::ownership::BundleEnv;
-use crate::ownership::Bundles;
+use crate::ownership::{BundleEnv, Bundles};
 use crate::policy_sync::PolicySync;
 use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
@@ -20,7 +19,7 @@ use crate::router::{TopicRouter, router};
 use crate::schema::SchemaRegistry;
 use crate::session::clients::Clients;
 use crate::session::env::SessionEnv;
-use crate::sessions::Sessions;
+use crate::session::table::Sessions;
 use crate::topics::Topics;
 use api::admin_command::BrokerStats;
 use api::event::BrokerError;

@@ -1,6 +1,6 @@
 //! Properties of selectors and topic patterns that hold for any input. The fuzz targets and the seeded property tests both call these.
 
-use crate::session::pattern::TopicPattern;
+use crate::session::listing::pattern::TopicPattern;
 use subscription::fuzz::two_parts;
 
 /// The first line is a topic pattern. The rest is a topic name without its domain.

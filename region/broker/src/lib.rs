@@ -1,4 +1,4 @@
-//! The Pulsar broker as one pure state machine: sessions, topics, producers, subscriptions and dispatch.
+//! The broker as one pure state machine: sessions, topics, producers, subscriptions and dispatch.
 //!
 //! [`io::BrokerInput`] in, [`io::BrokerEffect`] out. Storage is accessed through each topic's managed ledger. Metadata is read
 //! from a local view (`tenancy::Directory`) and written with compare-and-put transactions.
@@ -8,7 +8,7 @@
 //! | component | state |
 //! |---|---|
 //! | `BrokerContext` | shared read-only state: settings, the view of the metadata and of the region's nodes |
-//! | `Sessions`, `session` | connections, their producers and consumers, their permissions |
+//! | `Sessions`, `Clients` (`session`) | connections, their producers and consumers, lookups and listings |
 //! | `Topics`, `topic`, `non_persistent`, `subscription` | loaded topics, from open to close |
 //! | `Bundles` (`ownership`) | the bundles this node owns, and lookups waiting for an owner |
 //! | `Health` | the log that health checks write and read |
@@ -25,7 +25,6 @@
 //! **Out of scope**  Sockets, files, addresses, tasks; HTTP (`admin`); the view of nodes and owners (`cluster`).
 
 mod admin_routing;
-mod authorization;
 mod batching;
 mod broker;
 mod cache_usage;
@@ -38,7 +37,6 @@ mod geo;
 mod health;
 mod key_maintenance;
 mod ledger_ids;
-mod liveness;
 mod maintenance;
 mod namespace_counters;
 mod non_persistent_routing;
@@ -53,9 +51,7 @@ mod resource_usage;
 mod retired;
 mod router;
 pub mod schema;
-mod schema_queries;
 mod session;
-mod sessions;
 mod stats_paging;
 mod tenant_classes;
 mod topic_limits;

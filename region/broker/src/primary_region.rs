@@ -1,4 +1,3 @@
-//! Lookups and switchovers for namespaces that have a primary region (`context::primary`).
+//! Switchovers of namespaces that have a primary region (`context::primary`).
 
-pub(crate) mod lookups;
 pub(crate) mod switchover;

@@ -3,7 +3,7 @@
 use crate::broker::Broker;
 use crate::maintenance::refresh::Scope;
 use crate::policy_sync;
-use crate::session::revocation::{Permissions, RevocationScope};
+use crate::session::handles::revocation::{Permissions, RevocationScope};
 use base::{NamespaceName, Now, RegionName, TopicName};
 use meta_api::MetaEvent;
 use std::collections::BTreeSet;

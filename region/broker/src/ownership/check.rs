@@ -1,7 +1,7 @@
 //! Ownership checks: re-reading the metadata before rejecting a client that may have a newer view than this node.
 //!
 //! A lookup returns a new owner as soon as its record is committed, so the client may arrive before the change does. The same
-//! holds for new partitions. A rejection would cost the client a backoff and another lookup (`session::encoder`), or be final. So
+//! holds for new partitions. A rejection would cost the client a backoff and another lookup (`pulsar_protocol::encoder`), or be final. So
 //! the request is held while the records are read from the metadata store, and is then decided once.
 //!
 //! **States**  held: read the partition count, if relevant → read the owner record and this node's liveness record → decided.

@@ -4,7 +4,7 @@
 //! connect. Version numbers encode the registering region (`schema::SchemaRegistry`), so a number names the same schema in every
 //! region.
 //!
-//! **Out of scope**  Clients that request a version still in transit (`schema_queries`).
+//! **Out of scope**  Clients that request a version still in transit (`session::schema::queries`).
 //!
 //! **Tests**  `tests/schemas.rs`.
 

@@ -3,19 +3,19 @@
 //! **Invariants**
 //! - I1  a connection that is closing has no watchers and no layout sessions once the current input has been handled.
 
-use crate::liveness::Liveness;
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::registrar::Registered;
-use crate::schema_queries::SchemaQueries;
-use crate::session::connect::Authentication;
-use crate::session::consume::Consumers;
+use crate::session::authentication::Authentication;
 use crate::session::env::SessionEnv;
 use crate::session::handles::Handles;
-use crate::session::layouts::LayoutSessions;
+use crate::session::handles::consume::Consumers;
+use crate::session::handles::liveness::Liveness;
+use crate::session::handles::revocation::{RecheckQueue, RevocationScope};
 use crate::session::listing::Listings;
 use crate::session::lookup::Lookups;
-use crate::session::revocation::{RecheckQueue, RevocationScope};
-use crate::sessions::{Phase, Session, Sessions};
+use crate::session::lookup::layouts::LayoutSessions;
+use crate::session::schema::queries::SchemaQueries;
+use crate::session::table::{Phase, Session, Sessions};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::{ConnId, ConnInfo, Outgoing};
 use api::protocol::Decoded;

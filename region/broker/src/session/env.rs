@@ -3,7 +3,7 @@
 use crate::ownership::check::OwnershipCheck;
 use crate::registrar::Registrar;
 use crate::router::TopicRouter;
-use crate::sessions::{Phase, Sessions};
+use crate::session::table::{Phase, Sessions};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::{BrokerEffect, ClientEffect, ConnId};
 use base::{Now, TopicName};

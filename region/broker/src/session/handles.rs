@@ -1,10 +1,18 @@
 //! The producers and consumers of all connections, and what the two have in common.
 
+pub(crate) mod consume;
+pub(crate) mod liveness;
+mod produce;
+pub(crate) mod revocation;
+mod teardown;
+mod throttle;
+pub(crate) mod throttle_queue;
+
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
-use crate::session::consume::Consumers;
 use crate::session::env::SessionEnv;
-use crate::session::produce::Producers;
-use crate::session::teardown::{Orphan, Teardown};
+use crate::session::handles::consume::Consumers;
+use crate::session::handles::produce::Producers;
+use crate::session::handles::teardown::{Orphan, Teardown};
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;

@@ -1,16 +1,22 @@
-//! Listing the topics of a namespace, spread over as many steps as needed (`listing_queue`).
+//! Listing the topics of a namespace, spread over as many steps as needed (`queue`).
 
-use super::listing_queue::ListingQueue;
-use super::name_scan::NameScan;
-use super::pattern::{PatternError, TopicPattern};
-use super::topic_list::TopicList;
-use super::watchers::Watchers;
+mod name_scan;
+pub(crate) mod pattern;
+mod queue;
+mod topic_list;
+mod watch_topics;
+mod watchers;
+
 use crate::session::env::SessionEnv;
+use crate::session::listing::name_scan::NameScan;
+use crate::session::listing::pattern::{PatternError, TopicPattern};
+use crate::session::listing::queue::ListingQueue;
+use crate::session::listing::topic_list::TopicList;
+use crate::session::listing::watchers::Watchers;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::{ListNamespaceRequest, ListTopicsRequest, WatchTopicsRequest};
-use base::{Domain, NamespaceName};
-use base::{Mono, earliest};
+use base::{Domain, Mono, NamespaceName, earliest};
 use context::work::WorkMeter;
 use std::collections::BTreeSet;
 use std::sync::Arc;

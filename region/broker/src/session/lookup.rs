@@ -1,9 +1,13 @@
 //! Lookup and partition metadata, with automatic creation.
 
+pub(crate) mod layouts;
+mod primary_region;
+mod scalable;
+
 use crate::pending_meta::PendingMeta;
-use crate::primary_region::lookups::ParkedLookups;
 use crate::session::env::SessionEnv;
-use crate::session::layouts::SessionKey;
+use crate::session::lookup::layouts::SessionKey;
+use crate::session::lookup::primary_region::ParkedLookups;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use base::{RequestId, TopicName};

@@ -1,4 +1,17 @@
-//! A client session, for any protocol: its identity, its producers and consumers, and request dispatch.
+//! Client sessions, for any protocol.
+//!
+//! `Clients` passes each request to one of these components. They reach the session table, the schema registrar and the topics
+//! through a borrowed `SessionEnv`, which also authorizes requests and paces errors.
+//!
+//! | component | state |
+//! |---|---|
+//! | `Sessions` (`table`) | each connection's phase and identity |
+//! | `Authentication` | credentials that wait for their issuer's keys |
+//! | `Producers`, `Consumers` (`handles`) | each connection's producers and consumers, throttled publishes |
+//! | `Liveness`, `RecheckQueue` (`handles`) | connections that are being probed, or checked for lost permissions |
+//! | `Lookups`, `LayoutSessions` (`lookup`) | lookups that wait for a creation or a switchover, watched layouts |
+//! | `Listings` | running listings, topic list watchers |
+//! | `SchemaQueries` (`schema`) | requests that wait for a schema from another region |
 //!
 //! **States**  Handshaking → Active → Closing.  Before the handshake a client can only authenticate.
 //!
@@ -10,33 +23,17 @@
 //!
 //! **Tests**  `tests/`: a broker with its metadata and storage, to which clients are connected.
 
+mod authentication;
+mod authorization;
 pub(crate) mod clients;
-mod connect;
-mod consume;
 pub(crate) mod env;
-pub(crate) mod error_pacing;
+mod error_pacing;
 pub(crate) mod handles;
-pub(crate) mod identity;
-pub(crate) mod issuer_keys;
-pub(crate) mod layouts;
 pub(crate) mod listing;
-pub(crate) mod listing_queue;
 pub(crate) mod lookup;
-mod name_scan;
-pub(crate) mod pattern;
-mod produce;
-
-mod renewal;
-pub(crate) mod revocation;
-mod scalable;
 pub(crate) mod schema;
-pub(crate) mod teardown;
+pub(crate) mod table;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
 mod tests_matrix;
-mod throttle;
-pub(crate) mod throttle_queue;
-mod topic_list;
-mod watch_topics;
-pub(crate) mod watchers;

@@ -1,5 +1,7 @@
 //! Registering the schemas of producers and consumers.
 
+pub(crate) mod queries;
+
 use crate::registrar::{Registered, SchemaSubmission, SchemaWait};
 use crate::schema::{NO_STRUCTURE, is_registrable};
 use crate::session::env::SessionEnv;

@@ -2,7 +2,7 @@
 
 use super::shares::{OTHER, acme, two_tenants};
 use crate::fixture::{TOPIC, TestBroker, options};
-use crate::session::layouts::{LayoutSessions, TENANT_SESSIONS_MAX, UPDATE_DELAY};
+use crate::session::lookup::layouts::{LayoutSessions, TENANT_SESSIONS_MAX, UPDATE_DELAY};
 use api::client::HANDLES_MAX;
 use api::io::{BrokerInput, ClientInput, ConnId};
 use base::TopicName;

@@ -3,7 +3,7 @@
 use super::shares::acme;
 use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};
-use crate::session::throttle_queue::{CONN_BYTES_MAX, TENANT_BYTES_MAX};
+use crate::session::handles::throttle_queue::{CONN_BYTES_MAX, TENANT_BYTES_MAX};
 use api::admin_command::TopicOp;
 use std::time::Duration;
 use tenancy::{Policies, PublishRate};

@@ -3,13 +3,12 @@
 //! Credentials are checked every `authenticationRefreshCheckSeconds` after authentication. Once they expire, a client that
 //! supports refresh is challenged once; if it has not responded by the next check, the connection is closed, as in Pulsar.
 
-use crate::session::connect::Authentication;
-use crate::session::connect::auth_error_code;
+use crate::session::authentication::identity::{ConnIdentity, audit_caller};
+use crate::session::authentication::issuer_keys::PendingAuth;
+use crate::session::authentication::{Authentication, auth_error_code};
 use crate::session::env::SessionEnv;
-use crate::session::identity::{ConnIdentity, audit_caller};
-use crate::session::issuer_keys::PendingAuth;
-use crate::session::revocation::RecheckQueue;
-use crate::sessions::{Phase, Session};
+use crate::session::handles::revocation::RecheckQueue;
+use crate::session::table::{Phase, Session};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::Credentials;

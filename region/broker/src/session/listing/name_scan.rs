@@ -2,7 +2,7 @@
 //!
 //! The directory may change between batches. A topic that exists throughout is found, a partition possibly twice.
 //!
-//! **Tests**  `tests/listing.rs`.
+//! **Tests**  `session/tests/listing.rs`.
 
 use base::{Domain, NamespaceName, TopicName};
 use std::ops::Range;

@@ -6,9 +6,9 @@
 //! **Invariants**
 //! - I1  `by_topic`, `scheduled`, `blocked` and `budget` hold nothing of a closed session, and no map holds an empty collection.
 //!
-//! **Out of scope**  Authorization, layouts and commands (`scalable`).
+//! **Out of scope**  Authorization and responses (`scalable`).
 //!
-//! **Tests**  `tests/scalable.rs`.
+//! **Tests**  `session/tests/scalable.rs`.
 
 use api::budget::TenantBudget;
 use api::client::HANDLES_MAX;
@@ -19,10 +19,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Sessions that one tenant alone may have on a node.
-pub(super) const TENANT_SESSIONS_MAX: u64 = 50_000;
+pub(crate) const TENANT_SESSIONS_MAX: u64 = 50_000;
 /// The admin API copies subscriptions to added partitions after it has stored their number. A consumer that subscribed before
 /// that would start at the latest position, and skip what producers had already sent there.
-pub(super) const UPDATE_DELAY: Duration = Duration::from_secs(5);
+pub(crate) const UPDATE_DELAY: Duration = Duration::from_secs(5);
 /// First and longest wait of a lookup that exceeds its tenant's rate.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
@@ -82,7 +82,7 @@ impl LayoutSessions {
     ///
     /// # Errors
     /// The connection or the tenant has too many sessions.
-    pub(super) fn open(
+    pub(crate) fn open(
         &mut self,
         key: SessionKey,
         topic: TopicName,
@@ -107,7 +107,7 @@ impl LayoutSessions {
         Ok(())
     }
 
-    pub(super) fn close(&mut self, key: SessionKey) {
+    pub(crate) fn close(&mut self, key: SessionKey) {
         self.set_due(key, None);
         let Some(sessions) = self.by_conn.get_mut(&key.0) else { return };
         let Some(session) = sessions.remove(&key.1) else { return };
@@ -119,7 +119,7 @@ impl LayoutSessions {
         self.budget.release(session.topic.tenant(), 1);
     }
 
-    pub(super) fn close_all_of(&mut self, conn: ConnId) {
+    pub(crate) fn close_all_of(&mut self, conn: ConnId) {
         while let Some(id) = self.by_conn.get(&conn).and_then(|sessions| sessions.keys().next()) {
             self.close((conn, *id));
         }
@@ -199,7 +199,7 @@ impl LayoutSessions {
 
     /// I1, for tests that have closed every session.
     #[cfg(test)]
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.by_conn.is_empty() && self.by_topic.is_empty() && self.scheduled.is_empty() && self.blocked.is_empty()
     }
 }

@@ -10,11 +10,10 @@
 //!
 //! **Out of scope**  Role permissions and the revocation list (`tenancy`), closing (`topic::revoke`).
 
+use crate::session::authentication::identity::audit_caller;
 use crate::session::env::SessionEnv;
 use crate::session::handles::Handles;
-use crate::session::identity::audit_caller;
-use crate::sessions::Phase;
-use crate::sessions::Sessions;
+use crate::session::table::{Phase, Sessions};
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::ErrorCode;
 use api::io::ConnId;

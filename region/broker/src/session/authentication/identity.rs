@@ -7,7 +7,7 @@
 //! - I1  a proxy's credentials are not checked for expiry while its client's are: the proxy serves many clients, and only the
 //!   client can answer a challenge.
 //!
-//! **Out of scope**  Commands and responses (`connect`), whether the two roles may be combined (`tenancy::admit`).
+//! **Out of scope**  Requests and responses (`authentication`), whether the two roles may be combined (`tenancy::admit`).
 
 use api::io::ConnInfo;
 use api::request::Credentials;

@@ -8,7 +8,7 @@
 //! - I1  nothing is kept for namespaces and patterns without a watcher.
 //! - I2  lists change, and watchers are notified, at most once per [`ROUND_INTERVAL`].
 //!
-//! **Out of scope**  Authorization and frames (`watch_topics`).
+//! **Out of scope**  Authorization and responses (`watch_topics`).
 
 use super::name_scan::NameScan;
 use super::pattern::TopicPattern;

@@ -10,11 +10,11 @@
 //!
 //! **Out of scope**  The table of sessions (`layouts`), the rules of automatic creation (`lookup`).
 //!
-//! **Tests**  `tests/scalable.rs`.
+//! **Tests**  `session/tests/scalable.rs`.
 
 use super::layouts::{LayoutSessions, LayoutStage, SessionKey};
-use super::lookup::{CreatedForLayout, Lookups, Partitions, Requester};
 use crate::session::env::SessionEnv;
+use crate::session::lookup::{CreatedForLayout, Lookups, Partitions, Requester};
 use api::event::{BrokerError, ClientEvent, ErrorCode, TopicLayout};
 use api::io::ConnId;
 use base::TopicName;
@@ -26,7 +26,7 @@ const SESSION_UNITS: u64 = 4;
 const BYTES_PER_UNIT: u64 = 64;
 
 impl LayoutSessions {
-    pub(super) fn watch_layout(
+    pub(crate) fn watch_layout(
         &mut self,
         conn: ConnId,
         session_id: u64,
@@ -46,7 +46,7 @@ impl LayoutSessions {
         }
     }
 
-    pub(super) fn on_layout_topic_created(
+    pub(crate) fn on_layout_topic_created(
         &mut self,
         CreatedForLayout { key, topic, outcome }: CreatedForLayout,
         lookups: &mut Lookups,
@@ -73,7 +73,7 @@ impl LayoutSessions {
         }
     }
 
-    pub(super) fn send_blocked_layouts(&mut self, conn: ConnId, lookups: &mut Lookups, env: &mut SessionEnv<'_>) {
+    pub(crate) fn send_blocked_layouts(&mut self, conn: ConnId, lookups: &mut Lookups, env: &mut SessionEnv<'_>) {
         while env.router.out.writable(conn)
             && let Some(key) = self.pop_blocked(conn)
         {

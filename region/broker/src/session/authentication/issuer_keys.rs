@@ -11,10 +11,10 @@
 //!
 //! **Out of scope**  Fetching (`server`), rate limits on fetches (`auth`).
 
-use crate::session::connect::Authentication;
+use crate::session::authentication::Authentication;
 use crate::session::env::SessionEnv;
-use crate::session::revocation::RecheckQueue;
-use crate::sessions::Phase;
+use crate::session::handles::revocation::RecheckQueue;
+use crate::session::table::Phase;
 use api::admin_command::{AdminFailure, AdminReply, FailureKind};
 use api::event::ErrorCode;
 use api::io::{AdminId, BrokerEffect, ConnId};

@@ -1,12 +1,11 @@
 //! Authorization of client requests, for all protocols.
 
 use crate::session::env::SessionEnv;
-use crate::sessions::Session;
+use crate::session::table::Session;
 use api::event::{BrokerError, ErrorCode};
 use api::io::{BrokerEffect, ConnId};
 use auth::{AuditCaller, AuditEvent};
-use base::TenantName;
-use base::{SubscriptionName, TopicName};
+use base::{SubscriptionName, TenantName, TopicName};
 use context::scheduling::SchedulingClass;
 use tenancy::{Denied, Object, Operation};
 

@@ -6,11 +6,11 @@
 //! **Invariants**
 //! - I1  requests for one producer id are handled in arrival order: its messages, its close, and a new producer with that id.
 //!
-//! **Tests**  `tests/throttled.rs`, `tests/shares.rs`.
+//! **Tests**  `session/tests/throttled.rs`, `session/tests/shares.rs`.
 
 use crate::session::env::SessionEnv;
-use crate::session::produce::Producers;
-use crate::session::throttle_queue::ThrottledPublishQueue;
+use crate::session::handles::produce::Producers;
+use crate::session::handles::throttle_queue::ThrottledPublishQueue;
 use api::client::ProducerKey;
 use api::io::ConnId;
 use api::request::{ClientRequest, PublishRequest};

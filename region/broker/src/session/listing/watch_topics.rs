@@ -6,9 +6,9 @@
 //!
 //! **Out of scope**  Watcher state (`watchers`), listing without watching (`listing`).
 
-use super::listing::{JobKind, ListingJob, Listings, PATTERN_UNITS, parse_namespace, require_sendable};
 use super::pattern::{PatternError, TopicPattern};
 use crate::session::env::SessionEnv;
+use crate::session::listing::{JobKind, ListingJob, Listings, PATTERN_UNITS, parse_namespace, require_sendable};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::WatchTopicsRequest;

@@ -3,9 +3,9 @@
 //! **Out of scope**  A connection's producers and consumers (`handles`), its in-flight bytes (`outbox`, `ingress`).
 
 use crate::resource_usage::ResourceUsage;
+use crate::session::authentication::identity::{ConnIdentity, audit_caller};
+use crate::session::authentication::issuer_keys::KeyWait;
 use crate::session::error_pacing::DelayedErrors;
-use crate::session::identity::{ConnIdentity, audit_caller};
-use crate::session::issuer_keys::KeyWait;
 use api::event::BrokerError;
 use api::io::{ConnId, ConnInfo};
 use api::protocol::WireProtocol;

@@ -10,11 +10,11 @@
 //!   counts as alive. If it is dead, the keep-alive closes it.
 //! - I3  a topic that requested a check is notified of the close, even if the connection had no handles left there.
 //!
-//! **Out of scope**  The waiting client (`topic::takeover`), pings of idle connections (`session::connect`).
+//! **Out of scope**  The waiting client (`topic::takeover`), pings of idle connections (`session::authentication`).
 
 use crate::session::env::SessionEnv;
 use crate::session::handles::Handles;
-use crate::sessions::Phase;
+use crate::session::table::Phase;
 use api::event::ClientEvent;
 use api::io::ConnId;
 use base::timers::Timers;

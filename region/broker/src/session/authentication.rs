@@ -2,13 +2,16 @@
 //!
 //! **States**  CONNECT → (fetch the issuer's keys →) CONNECTED, or an error that names the rule, followed by a close.
 
+pub(crate) mod identity;
+pub(crate) mod issuer_keys;
+mod renewal;
+
+use crate::session::authentication::identity::{ConnIdentity, audit_caller, claimed_caller};
+use crate::session::authentication::issuer_keys::{KeyWaiters, PendingAuth};
 use crate::session::env::SessionEnv;
-use crate::session::identity::{ConnIdentity, audit_caller, claimed_caller};
-use crate::session::issuer_keys::{KeyWaiters, PendingAuth};
-use crate::session::revocation::RecheckQueue;
-use crate::sessions::Phase;
-use api::event::BrokerUrls;
-use api::event::{BrokerError, ClientEvent, ErrorCode};
+use crate::session::handles::revocation::RecheckQueue;
+use crate::session::table::Phase;
+use api::event::{BrokerError, BrokerUrls, ClientEvent, ErrorCode};
 use api::io::{BrokerEffect, ClientEffect, ConnId};
 use api::protocol::ClientProfile;
 use api::request::{ClientRequest, ConnectRequest, Credentials};
