@@ -30,7 +30,7 @@ use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
 use context::outbox::{Outbox, TopicEvent};
-use context::owners::{ACCOUNTS, BUNDLES, NO_REPLY, OWNERSHIP_CHECKS, PARTITIONS, RECORDS, SCHEMAS};
+use context::owners::Component;
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
 use topic::call::TopicCall;
@@ -55,7 +55,7 @@ pub struct Broker {
     pub(crate) health: Health,
     pub(crate) policy_sync: PolicySync,
     pub(crate) primaries: PrimaryState,
-    pub(crate) rounds: BackgroundLoader,
+    pub(crate) loader: BackgroundLoader,
 }
 
 impl Broker {
@@ -77,7 +77,7 @@ impl Broker {
             health: Health::new(),
             policy_sync: PolicySync::default(),
             primaries: PrimaryState::default(),
-            rounds: BackgroundLoader::default(),
+            loader: BackgroundLoader::default(),
 
             topics: Topics::new(region, rng),
         }
@@ -299,15 +299,17 @@ impl Broker {
     }
 
     fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
-        match id.owner {
-            PARTITIONS => self.with_clients(now, |clients, env| clients.handle_partitions_stored(id, &response, env)),
-            SCHEMAS => {
+        match Component::of(id.owner) {
+            Some(Component::Partitions) => {
+                self.with_clients(now, |clients, env| clients.handle_partitions_stored(id, &response, env))
+            }
+            Some(Component::Schemas) => {
                 let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
                 self.with_clients(now, |clients, env| clients.resume_after_schema(registered, env));
             }
-            RECORDS => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
-            BUNDLES => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
-            OWNERSHIP_CHECKS => {
+            Some(Component::PolicySync) => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
+            Some(Component::Bundles) => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
+            Some(Component::OwnershipChecks) => {
                 let checked = self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env));
                 if let Some(held) = checked {
                     self.with_clients(now, |clients, env| {
@@ -315,9 +317,9 @@ impl Broker {
                     });
                 }
             }
-            ACCOUNTS => self.handle_usage_meta(now, id.seq, response),
-            NO_REPLY => (),
-            owner if self.health.owns(owner) => {
+            Some(Component::Accounting) => self.handle_usage_meta(now, id.seq, response),
+            Some(Component::NoReply) => (),
+            _ if self.health.owns(id.owner) => {
                 self.with_health(now, |health, env| health.handle_meta(id, response, env))
             }
             _ => {

@@ -11,7 +11,7 @@ use crate::session::lookup::primary_region::ParkedLookups;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use base::{RequestId, TopicName};
-use context::owners::PARTITIONS;
+use context::owners::Component;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use tenancy::{Operation, PartitionedRecord, keys};
@@ -60,7 +60,11 @@ pub(crate) struct Lookups {
 
 impl Lookups {
     pub(crate) fn new() -> Self {
-        Self { creations: PendingMeta::new(PARTITIONS, CREATIONS_MAX), parked: ParkedLookups::default(), redirected: 0 }
+        Self {
+            creations: PendingMeta::new(Component::Partitions.id(), CREATIONS_MAX),
+            parked: ParkedLookups::default(),
+            redirected: 0,
+        }
     }
 
     pub(crate) fn handle_lookup(&mut self, conn: ConnId, request_id: u64, topic: &str, env: &mut SessionEnv<'_>) {
