@@ -100,7 +100,19 @@ impl Relay {
             | ClientRequest::Lookup { .. }
             | ClientRequest::ListTopics(_)
             | ClientRequest::Seek(_)
-            | ClientRequest::OrderedNack(_) => (),
+            | ClientRequest::OrderedNack(_)
+            | ClientRequest::GetLastMessageId { .. }
+            | ClientRequest::GetConsumerStats { .. }
+            | ClientRequest::Connect(_)
+            | ClientRequest::RenewCredentials(_)
+            | ClientRequest::Ping
+            | ClientRequest::ListNamespace(_)
+            | ClientRequest::WatchTopics(_)
+            | ClientRequest::CloseWatcher { .. }
+            | ClientRequest::WatchLayout { .. }
+            | ClientRequest::CloseLayout { .. }
+            | ClientRequest::GetSchema(_)
+            | ClientRequest::RegisterSchema { .. } => (),
         }
     }
 

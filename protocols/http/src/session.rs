@@ -80,6 +80,8 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         ClientRequest::Subscribe(request) => Some(request.consumer_id),
         ClientRequest::Flow { consumer_id, .. }
         | ClientRequest::CloseConsumer { consumer_id, .. }
+        | ClientRequest::GetLastMessageId { consumer_id, .. }
+        | ClientRequest::GetConsumerStats { consumer_id, .. }
         | ClientRequest::Unsubscribe { consumer_id, .. } => Some(*consumer_id),
         ClientRequest::Ack(request) => Some(request.consumer_id),
         ClientRequest::AckSubscription(request) => Some(request.request_id),
@@ -90,7 +92,17 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::Pong
         | ClientRequest::GetPartitions { .. }
         | ClientRequest::Lookup { .. }
-        | ClientRequest::ListTopics(_) => None,
+        | ClientRequest::ListTopics(_)
+        | ClientRequest::Connect(_)
+        | ClientRequest::RenewCredentials(_)
+        | ClientRequest::Ping
+        | ClientRequest::ListNamespace(_)
+        | ClientRequest::WatchTopics(_)
+        | ClientRequest::CloseWatcher { .. }
+        | ClientRequest::WatchLayout { .. }
+        | ClientRequest::CloseLayout { .. }
+        | ClientRequest::GetSchema(_)
+        | ClientRequest::RegisterSchema { .. } => None,
     }
 }
 

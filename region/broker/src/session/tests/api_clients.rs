@@ -225,3 +225,13 @@ fn topics_are_listed_by_a_pattern_that_the_broker_can_evaluate() {
     assert_eq!(list("acme/orders", "(?!x).*"), Err(ErrorCode::NotAllowed));
     assert_eq!(list("acme/missing", ".*"), Err(ErrorCode::TopicNotFound));
 }
+
+#[test]
+fn an_api_client_gets_layouts_and_pongs_as_events() {
+    let mut fixture = opened(1);
+    produce(&mut fixture, 1);
+    let watch = ClientRequest::WatchLayout { session_id: 3, topic: TOPIC.to_owned(), create: false };
+    let layout = api::event::TopicLayout { topic: base::TopicName::parse(TOPIC).unwrap(), partitions: 0 };
+    assert_eq!(request(&mut fixture, 1, watch), [ClientEvent::Layout { session_id: 3, outcome: Ok(Box::new(layout)) }]);
+    assert_eq!(request(&mut fixture, 1, ClientRequest::Ping), [ClientEvent::Pong]);
+}

@@ -266,3 +266,14 @@ fn sessions_are_limited_per_connection_and_per_tenant() {
     sessions.close_all_of(ConnId(0));
     assert_eq!(sessions.open((ConnId(9), 1), TopicName::parse(TOPIC).unwrap(), true), Ok(()));
 }
+
+#[test]
+fn a_connection_that_the_broker_ends_loses_its_sessions_before_the_socket_closes() {
+    let mut fixture = setup(|_| ());
+    set_partitions(&mut fixture, TOPIC, 2);
+    fixture.send_command(1, lookup(7, TOPIC));
+    assert!(!fixture.broker.clients.layouts.is_empty());
+    let malformed = ClientInput::Malformed { conn: ConnId(1), reason: "too long".to_owned() };
+    fixture.broker.handle(fixture.now, BrokerInput::Client(malformed));
+    assert!(fixture.broker.sessions.has(&ConnId(1)) && fixture.broker.clients.layouts.is_empty(), "Clients I1");
+}
