@@ -249,10 +249,6 @@ impl Broker {
         self.router(now).with_bundles(act)
     }
 
-    pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), BrokerError> {
-        self.topics.creating.check_limits(&self.core.directory, name, more)
-    }
-
     /// Settles every touched topic and delivers topic events until none are left (I1).
     pub(crate) fn settle(&mut self, now: Now) {
         loop {
