@@ -22,7 +22,6 @@ use crate::session::env::SessionEnv;
 use crate::session::table::Sessions;
 use crate::topics::Topics;
 use api::admin_command::BrokerStats;
-use api::event::BrokerError;
 use api::io::{BrokerEffect, BrokerInput};
 use api::protocol::WireProtocol;
 use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
