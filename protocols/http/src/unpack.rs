@@ -6,11 +6,11 @@
 //! **Out of scope**  Flow control ([`crate::consume`]).
 
 use crate::id::{BatchIndex, MessageId};
-use api::compression::decompress;
 use api::event::OwnedDelivery;
 use api::request::AckedId;
 use base::Position;
 use bytes::Bytes;
+use entry::compression::decompress;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use wire::payload::{BATCH_MESSAGES_MAX, BatchView, PayloadView};

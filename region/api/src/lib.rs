@@ -3,7 +3,6 @@
 pub mod admin_command;
 pub mod budget;
 pub mod client;
-pub mod compression;
 pub mod event;
 pub mod insight;
 pub mod io;

@@ -3,9 +3,9 @@
 //! **Out of scope**  Decoding payloads by schema (the console's pages).
 
 use api::admin_command::LocatedEntry;
-use api::compression::decompress;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use entry::compression::decompress;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use wire::payload::{BATCH_MESSAGES_MAX, BatchView, PayloadView};

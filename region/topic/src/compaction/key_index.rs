@@ -8,9 +8,9 @@
 //! - I1  a value is returned before its tombstone, so a crash between two cursor writes never resurrects a deleted value.
 //! - I2  keys take at most [`KEYS_BYTES_MAX`].
 
-use api::compression::decompress_within;
 use base::{FixedMap, FixedSet, Position};
 use bytes::Bytes;
+use entry::compression::decompress_within;
 use managed::AckSet;
 use std::collections::BTreeMap;
 use wire::payload::{BatchView, PayloadView};

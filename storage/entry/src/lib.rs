@@ -1,0 +1,3 @@
+//! Entry formats.
+
+pub mod compression;
