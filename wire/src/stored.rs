@@ -17,9 +17,42 @@ use base::{EntryId, ErrorClass, LedgerId, Position, RegionId};
 use bytes::{Buf, BufMut, BytesMut};
 
 /// Which protocol's bytes the body holds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum EntryFormat {
+    #[default]
     Pulsar,
+    /// Records of key and value (`entry::plain`).
+    Plain,
+    /// A format of a later version. Its entries are kept, counted and backed up.
+    Unknown(u8),
+}
+
+impl EntryFormat {
+    /// Its number in heads and frames; numbers are never reused.
+    pub const fn number(self) -> u8 {
+        match self {
+            Self::Pulsar => 1,
+            Self::Plain => 2,
+            Self::Unknown(number) => number,
+        }
+    }
+
+    pub fn from_number(number: u8) -> Self {
+        match number {
+            1 => Self::Pulsar,
+            2 => Self::Plain,
+            other => Self::Unknown(other),
+        }
+    }
+
+    /// The format that an encoded head names. An entry of a non-persistent topic has no head and is in Pulsar's format.
+    #[inline]
+    pub fn of_head(head: &[u8]) -> Self {
+        match head {
+            [VERSION | VERSION_DEDUP_KEY, number, ..] => Self::from_number(*number),
+            _ => Self::Pulsar,
+        }
+    }
 }
 
 /// The region where a replicated entry was first published, and its position there.
@@ -56,8 +89,6 @@ pub struct DedupKey<'a> {
 const VERSION: u8 = 1;
 /// The version of a head with a [`DedupKey`].
 const VERSION_DEDUP_KEY: u8 = 2;
-/// Number of [`EntryFormat::Pulsar`].
-const FORMAT_PULSAR: u8 = 1;
 /// Number that stands for "published in this region".
 const NO_ORIGIN: u8 = 0;
 
@@ -68,8 +99,6 @@ pub enum StoredError {
     Truncated,
     #[error("stored head version {0} is unknown to this build")]
     UnknownVersion(u8),
-    #[error("stored entry format {0} is unknown to this build")]
-    UnknownFormat(u8),
     #[error("{0} bytes follow the stored head")]
     TrailingBytes(usize),
     #[error("the stored head has a producer name that is not UTF-8")]
@@ -80,11 +109,9 @@ impl StoredError {
     /// The topic's own data cannot be read.
     pub fn class(&self) -> ErrorClass {
         match self {
-            Self::Truncated
-            | Self::UnknownVersion(_)
-            | Self::UnknownFormat(_)
-            | Self::TrailingBytes(_)
-            | Self::InvalidProducerName => ErrorClass::Fatal,
+            Self::Truncated | Self::UnknownVersion(_) | Self::TrailingBytes(_) | Self::InvalidProducerName => {
+                ErrorClass::Fatal
+            }
         }
     }
 }
@@ -110,9 +137,7 @@ impl StoredHead {
 
     fn write(&self, version: u8, out: &mut BytesMut) {
         out.put_u8(version);
-        match self.format {
-            EntryFormat::Pulsar => out.put_u8(FORMAT_PULSAR),
-        }
+        out.put_u8(self.format.number());
         out.put_u64(self.broker_timestamp_ms);
         out.put_u64(self.index);
         out.put_u32(self.messages);
@@ -157,10 +182,7 @@ impl StoredHead {
     /// Reads what follows the version.
     fn read(bytes: &mut &[u8]) -> Result<Self, StoredError> {
         let truncated = |_| StoredError::Truncated;
-        let format = match bytes.try_get_u8().map_err(truncated)? {
-            FORMAT_PULSAR => EntryFormat::Pulsar,
-            other => return Err(StoredError::UnknownFormat(other)),
-        };
+        let format = EntryFormat::from_number(bytes.try_get_u8().map_err(truncated)?);
         let broker_timestamp_ms = bytes.try_get_u64().map_err(truncated)?;
         let index = bytes.try_get_u64().map_err(truncated)?;
         let messages = bytes.try_get_u32().map_err(truncated)?;

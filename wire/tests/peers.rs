@@ -52,7 +52,8 @@ fn stored_heads_have_fixed_bytes() {
         out.extend_from_slice(b"x");
         assert_eq!(StoredHead::decode(&out), Err(StoredError::TrailingBytes(1)));
         out[1] = 9;
-        assert_eq!(StoredHead::decode(&out), Err(StoredError::UnknownFormat(9)));
+        let unknown = StoredHead { format: EntryFormat::Unknown(9), ..head };
+        assert_eq!(StoredHead::decode(&out[..bytes.len()]), Ok(unknown));
         out[0] = 3;
         assert_eq!(StoredHead::decode(&out), Err(StoredError::UnknownVersion(3)));
     }

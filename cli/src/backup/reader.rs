@@ -10,7 +10,7 @@ use super::segment::EntrySummary;
 use crate::client::{ClientError, Connection, Incoming};
 use crate::clock;
 use crate::exit::Failure;
-use api::request::BACKUP_READER;
+use api::request::{BACKUP_READER, STORED_FORMAT};
 use base::{Position, TopicName};
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -128,9 +128,9 @@ impl<'a> Reader<'a> {
 
 async fn subscribe(region: &Region, topic: &TopicName, from: Position) -> Result<Connection, Failure> {
     let mut connection = region.connect(topic).await?;
-    let exemption = KeyValue { key: BACKUP_READER.to_owned(), value: "true".to_owned() };
+    let keys = [STORED_FORMAT].into_iter().chain((!region.apply_tenant_limits).then_some(BACKUP_READER));
     let command = CommandSubscribe {
-        metadata: if region.apply_tenant_limits { Vec::new() } else { vec![exemption] },
+        metadata: keys.map(|key| KeyValue { key: key.to_owned(), value: "true".to_owned() }).collect(),
         topic: topic.to_string(),
         subscription: format!("meridian-backup-{}-{}", std::process::id(), clock::wall_us()),
         durable: Some(false),

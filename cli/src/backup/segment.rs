@@ -1,4 +1,5 @@
-//! Segment files: [`MAGIC`], then each entry as its length and the bytes that a consumer receives.
+//! Segment files: [`MAGIC`], then each entry as its length and the bytes that a consumer receives. An entry of another format
+//! than Pulsar's is kept as it is stored, behind a tag (`entry::tagged`).
 
 use super::manifest::Segment;
 use super::names::BackupId;
@@ -33,7 +34,11 @@ pub(super) struct SegmentBuilder {
 
 impl EntrySummary {
     /// An unparsable entry counts as one message without a time, and is still copied.
-    pub(super) fn of(body: &[u8]) -> Self {
+    pub(super) fn of(body: &Bytes) -> Self {
+        if let Some((_, messages)) = entry::tagged::read_tag(body) {
+            let publish_ms = entry::tagged::view(body).map_or(0, |view| view.publish_time_ms);
+            return Self { publish_ms, in_batch: messages.cast_signed(), ..Self::default() };
+        }
         let mut rest = body.strip_prefix(&[0x0e, 0x01]).and_then(|rest| rest.get(4..)).unwrap_or(body);
         let metadata = rest.try_get_u32().ok().and_then(|size| rest.get(..size as usize));
         metadata.and_then(|metadata| Self::decode(metadata).ok()).unwrap_or_default()
@@ -133,6 +138,14 @@ mod tests {
 
     fn at(ledger: u64, entry: i64) -> Position {
         Position::new(LedgerId(ledger), entry)
+    }
+
+    #[test]
+    fn a_tagged_entry_has_its_count_and_time() {
+        let header = entry::plain::Header { producer: "p", sequence_id: 0, publish_time_ms: 20 };
+        let body = entry::plain::encode(header, &[entry::plain::Record::default(); 3]);
+        let summary = EntrySummary::of(&entry::tagged::tag(entry::EntryFormat::Plain, 3, &body));
+        assert_eq!((summary.messages(), summary.publish_ms, summary.schema_version()), (3, 20, None));
     }
 
     #[test]

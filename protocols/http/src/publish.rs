@@ -241,6 +241,7 @@ impl<T> Publisher<T> {
             producer_id,
             sequence_id,
             highest_sequence_id: None,
+            format: entry::EntryFormat::Pulsar,
             body,
         })));
     }

@@ -50,9 +50,9 @@ impl Relay {
             ClientRequest::Authenticate(credentials) => emit(connect(*credentials).into()),
             ClientRequest::Pong => emit(commands::pong()),
             request if !self.is_connected => self.queued.push(request),
-            ClientRequest::Publish(PublishRequest { producer_id, sequence_id, highest_sequence_id, body }) => {
+            ClientRequest::Publish(PublishRequest { producer_id, sequence_id, highest_sequence_id, format, body }) => {
                 let send = CommandSend { producer_id, sequence_id, highest_sequence_id, ..CommandSend::default() };
-                encode_send(&send, &body, out);
+                encode_send(&send, &entry::tagged::tag(format, 1, &body), out);
             }
             ClientRequest::CreateProducer(request) => emit(produce(*request).into()),
             ClientRequest::Subscribe(request) => emit(subscribe(*request).into()),

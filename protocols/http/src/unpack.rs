@@ -82,7 +82,7 @@ pub(crate) fn message_count(delivered: &OwnedDelivery) -> u32 {
     if !delivered.ack_set.is_empty() {
         return delivered.ack_set.iter().map(|word| word.count_ones()).sum::<u32>().max(1);
     }
-    let hints = wire::payload::PayloadHints::scan(&delivered.body);
+    let hints = entry::tagged::view(&delivered.body);
     hints.map_or(1, |hints| hints.num_messages.max(1))
 }
 

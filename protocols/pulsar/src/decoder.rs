@@ -85,11 +85,13 @@ pub fn produce(command: CommandProducer) -> CreateProducer {
 }
 
 pub fn publish(command: &CommandSend, payload: Option<Bytes>) -> PublishRequest {
+    let (format, body) = entry::tagged::untag(payload.unwrap_or_default());
     PublishRequest {
         producer_id: command.producer_id,
         sequence_id: command.sequence_id,
         highest_sequence_id: command.highest_sequence_id,
-        body: payload.unwrap_or_default(),
+        format,
+        body,
     }
 }
 

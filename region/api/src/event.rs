@@ -221,7 +221,7 @@ pub struct OwnedDelivery {
     pub redeliveries: u32,
     pub ack_set: Vec<i64>,
     pub origin: Option<RegionName>,
-    /// Metadata and payload, in Pulsar's format (`wire::payload`).
+    /// Metadata and payload, in Pulsar's format (`wire::payload`) unless the consumer asked for the stored format.
     pub body: Bytes,
 }
 

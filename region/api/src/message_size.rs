@@ -5,7 +5,8 @@
 
 use crate::event::{BrokerError, ErrorCode};
 use bytes::Bytes;
-use wire::payload::{BatchView, PayloadHints, PayloadView};
+use entry::{EntryFormat, EntryView, plain};
+use wire::payload::{BatchView, PayloadError, PayloadView};
 
 /// The authentication tag that end-to-end encryption (AES-GCM) appends to the content.
 const ENCRYPTION_TAG_BYTES: usize = 16;
@@ -13,12 +14,16 @@ const ENCRYPTION_TAG_BYTES: usize = 16;
 const BATCHED_METADATA_BYTES: usize = 256;
 
 /// Refuses an entry with a message whose content exceeds `limit`.
-pub fn check(body: &Bytes, hints: &PayloadHints, limit: u32) -> Result<(), BrokerError> {
+pub fn check(body: &Bytes, hints: &EntryView, limit: u32) -> Result<(), BrokerError> {
     if body.len() <= limit as usize {
         return Ok(());
     }
-    let payload = PayloadView::parse(body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?.payload;
-    let largest = largest_content(payload, hints);
+    let largest = match hints.format {
+        EntryFormat::Pulsar => PayloadView::parse(body).map(|view| largest_content(view.payload, hints)),
+        EntryFormat::Plain => largest_value(body),
+        EntryFormat::Unknown(_) => Ok(body.len()),
+    };
+    let largest = largest.map_err(|error| (ErrorCode::Invalid, error.to_string()))?;
     if largest <= limit as usize {
         return Ok(());
     }
@@ -29,13 +34,19 @@ pub fn check(body: &Bytes, hints: &PayloadHints, limit: u32) -> Result<(), Broke
     Err((ErrorCode::NotAllowed, text))
 }
 
-fn largest_content(payload: Bytes, hints: &PayloadHints) -> usize {
+fn largest_value(body: &[u8]) -> Result<usize, PayloadError> {
+    let mut largest = 0;
+    plain::Batch::parse(body)?.for_each(|record| largest = largest.max(record.value.map_or(0, <[u8]>::len)))?;
+    Ok(largest)
+}
+
+fn largest_content(payload: Bytes, hints: &EntryView) -> usize {
     let tag = if hints.has_encryption_keys { ENCRYPTION_TAG_BYTES } else { 0 };
     let bytes = payload.len().saturating_sub(tag);
     if !hints.is_batch {
         return bytes;
     }
-    if hints.has_encryption_keys || hints.compression != 0 {
+    if hints.has_encryption_keys || hints.is_compressed {
         return (bytes / hints.num_messages.max(1) as usize).saturating_sub(BATCHED_METADATA_BYTES);
     }
     let sizes =
@@ -51,7 +62,7 @@ mod tests {
 
     fn passes(metadata: &MessageMetadata, payload: &[u8]) -> bool {
         let body = build_body(metadata, payload);
-        check(&body, &PayloadHints::scan(&body).unwrap(), 1_000).is_ok()
+        check(&body, &EntryView::scan(EntryFormat::Pulsar, &body).unwrap(), 1_000).is_ok()
     }
 
     fn batch(sizes: &[usize]) -> (MessageMetadata, Bytes) {
@@ -73,6 +84,15 @@ mod tests {
         for (sizes, fits) in [(&[1_000; 5][..], true), (&[1_001, 0, 0, 0, 0], false), (&[10_000], false)] {
             let (metadata, payload) = batch(sizes);
             assert_eq!(passes(&metadata, &payload), fits, "{sizes:?}");
+        }
+    }
+
+    #[test]
+    fn each_value_of_a_plain_batch_counts_by_itself() {
+        for (size, fits) in [(1_000, true), (1_001, false)] {
+            let header = plain::Header { producer: "p", sequence_id: 0, publish_time_ms: 0 };
+            let body = plain::encode(header, &[plain::Record { key: None, value: Some(&vec![7; size]) }; 3]);
+            assert_eq!(check(&body, &EntryView::scan(EntryFormat::Plain, &body).unwrap(), 1_000).is_ok(), fits);
         }
     }
 

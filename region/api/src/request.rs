@@ -11,6 +11,7 @@ use crate::admin_command::{Force, StartAt};
 use crate::client::{Durability, KeySharedSpec, SubType};
 use base::{Domain, NamespaceName, Position};
 use bytes::Bytes;
+use entry::EntryFormat;
 use std::collections::BTreeMap;
 use std::fmt;
 use wire::pulsar::Schema;
@@ -132,13 +133,18 @@ pub struct PublishRequest {
     pub sequence_id: u64,
     /// Set for a batch.
     pub highest_sequence_id: Option<u64>,
-    /// Metadata and payload, in Pulsar's format (`wire::payload::build_body`).
+    /// A format other than Pulsar's needs a persistent topic, and a data format that has it.
+    pub format: EntryFormat,
+    /// The messages, encoded in `format`.
     pub body: Bytes,
 }
 
 /// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which nodes use between each
 /// other, has no field for this.
 pub const ONLY_EXISTING: &str = "meridian.only-existing";
+
+/// Consumer metadata key: deliver entries of other formats than Pulsar's as they are stored (`entry::tagged`), not converted.
+pub const STORED_FORMAT: &str = "meridian.stored-format";
 
 /// In the metadata of a non-durable Exclusive consumer: it reads for a backup. If its role is a super user, it is exempt from the
 /// tenant's limits and not billed; for any other role the key has no effect.

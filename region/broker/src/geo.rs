@@ -70,11 +70,11 @@ impl Topics {
                     reject_unknown_link(from, link, env.out);
                 }
             }
-            RegionFrame::AckSyncReply { link, payload } => {
+            RegionFrame::AckSyncReply { link, ref payload } if link::announced_formats(&frame).is_none() => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
-                    self.with(slot, env, |topic, env| match ReplicaState::decode(&payload) {
+                    self.with(slot, env, |topic, env| match ReplicaState::decode(payload) {
                         Some(state) => replicas::handle_state(topic, from, link, state),
-                        None => topic.handle_sync_reply(from, link, &payload, env),
+                        None => topic.handle_sync_reply(from, link, payload, env),
                     });
                 }
             }
@@ -88,6 +88,7 @@ impl Topics {
             | RegionFrame::Ack { link, .. }
             | RegionFrame::Dequeued { link, .. }
             | RegionFrame::Rewind { link, .. }
+            | RegionFrame::AckSyncReply { link, .. }
             | RegionFrame::Close { link, .. } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| {

@@ -6,6 +6,7 @@ use crate::primary::UnconfirmedPrimaries;
 use crate::routes::RegionRoute;
 use auth::Authenticator;
 use base::{FixedSet, Mono, NodeId, RegionId, RegionName, TopicName};
+use entry::{EntryFormat, FormatSet};
 use ledger::Zones;
 use membership::{Ownership, View};
 use std::cell::Cell;
@@ -57,6 +58,8 @@ pub struct BrokerOptions {
     pub metrics: api::stats::MetricsOptions,
     /// Whether traced messages produce spans.
     pub traces: bool,
+    /// The newest data format that this node may write; it decides the entry formats.
+    pub data_format: u32,
     /// `None` outside simulations.
     pub sim_overrides: Option<SimOverrides>,
 }
@@ -86,6 +89,7 @@ impl BrokerOptions {
             load_backlogs: true,
             metrics: api::stats::MetricsOptions::default(),
             traces: false,
+            data_format: entry::DATA_FORMAT_DEFAULT,
             sim_overrides: None,
         }
     }
@@ -241,6 +245,27 @@ impl BrokerContext {
     /// [`CallerError`] with the broken rule and the remedy.
     pub fn admit(&self, caller: Caller<'_>, listener: Interface, wall_ms: u64) -> Result<(), CallerError> {
         tenancy::admit(&self.directory, &self.authorization, &self.proxies, caller, listener, wall_ms)
+    }
+
+    /// The entry formats that this region may store: those of the lowest data format among its nodes, because any of them may
+    /// own a topic next.
+    pub fn entry_formats(&self) -> FormatSet {
+        let nodes = self.cluster.view().into_iter().flat_map(View::nodes);
+        let versions = nodes.map(|(_, record, _)| record.data_format.unwrap_or(entry::DATA_FORMAT_DEFAULT));
+        FormatSet::of_data_format(versions.fold(self.options.data_format, u32::min))
+    }
+
+    /// # Errors
+    /// The reason why this region may not store an entry of this format.
+    #[inline]
+    pub fn check_format(&self, format: EntryFormat) -> Result<(), String> {
+        if format == EntryFormat::Pulsar || self.entry_formats().contains(format) {
+            return Ok(());
+        }
+        let number = format.number();
+        Err(format!(
+            "entry format {number} is not enabled in this region: upgrade every node and raise its data_format"
+        ))
     }
 
     /// Whether entries of clients are refused for lack of space.

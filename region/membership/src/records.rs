@@ -41,6 +41,9 @@ pub struct NodeRecord {
     /// Binary version at the last start. A node of the first version drops the field, so it is never stale.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
+    /// The node's data format, if its operator has raised it. Older versions drop the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_format: Option<u32>,
 }
 
 impl NodeRecord {

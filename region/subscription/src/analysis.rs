@@ -2,8 +2,8 @@
 
 use super::filter::Filter;
 use api::log_command::{BacklogAnalysis, EntryCounts};
+use entry::EntryView;
 use managed::{Cursor, Entry};
-use wire::payload::PayloadHints;
 
 /// Counts `entries` until the filter's work budget is spent; `next` is the position to resume from.
 pub fn analyze(cursor: &Cursor, entries: &[Entry]) -> BacklogAnalysis {
@@ -19,7 +19,7 @@ pub fn analyze(cursor: &Cursor, entries: &[Entry]) -> BacklogAnalysis {
         }
         analysis.first.get_or_insert(entry.position);
         analysis.last = Some(entry.position);
-        let hints = PayloadHints::scan(&entry.data.body).ok();
+        let hints = EntryView::of(&entry.data).ok();
         if hints.as_ref().is_some_and(|hints| hints.marker_type.is_some()) {
             analysis.markers += 1;
             continue;

@@ -14,7 +14,8 @@ use super::replay::Replay;
 use super::route::Source;
 use api::client::ConsumerKey;
 use base::Position;
-use wire::payload::{PayloadHints, murmur3_32};
+use entry::EntryView;
+use wire::payload::murmur3_32;
 
 #[cfg(test)]
 mod tests;
@@ -31,7 +32,7 @@ pub(crate) struct Chunks {
 }
 
 /// The slot of an entry.
-pub(super) fn slot_of(hints: &PayloadHints) -> u16 {
+pub(super) fn slot_of(hints: &EntryView) -> u16 {
     let Some(chunk) = &hints.chunk else { return UNCHUNKED };
     // 1 to 65,535.
     u16::try_from(murmur3_32(&chunk.uuid) % u32::from(u16::MAX)).unwrap_or(0) + 1

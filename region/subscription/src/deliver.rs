@@ -15,11 +15,15 @@ use super::filter::Filter;
 use super::meters::{Sent, SubscriptionMeters};
 use super::pending::RedeliveryCounts;
 use crate::env::{Env, SubId};
+use api::client::ConsumerSpec;
 use api::client::{ConsumerKey, SubType};
 use api::event::Delivery;
+use api::request::STORED_FORMAT;
+use base::EntryData;
 use base::lazy_box::LazyBox;
 use base::{Now, Position, RegionName};
 use cursors::IdMapping;
+use entry::EntryFormat;
 use managed::{AckSet, Cursor, CursorId, Entry};
 use wire::stored::StoredHead;
 
@@ -182,9 +186,10 @@ impl DispatchCtx<'_> {
             env.outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
         }
         crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
+        let converted = converted_for(&consumer.spec, entry);
         let delivery = Delivery {
             consumer_id: key.consumer_id,
-            entry,
+            entry: converted.as_ref().unwrap_or(entry),
             id: self.ids.id_of(entry.position),
             partition: env.partition,
             redeliveries,
@@ -195,6 +200,19 @@ impl DispatchCtx<'_> {
         };
         env.out.deliver(key.conn, delivery);
     }
+}
+
+/// An entry of another format than Pulsar's as the consumer gets it: converted, or tagged if it reads the stored format.
+fn converted_for(consumer: &ConsumerSpec, entry: &Entry) -> Option<Entry> {
+    let body = match EntryFormat::of_head(&entry.data.head) {
+        EntryFormat::Pulsar => return None,
+        format if consumer.metadata.contains_key(STORED_FORMAT) => {
+            entry::tagged::tag(format, messages_of(entry), &entry.data.body)
+        }
+        _ => entry::to_pulsar(&entry.data).into_owned(),
+    };
+    // The copy is not stored, so it needs neither a head nor a checksum.
+    Some(Entry { position: entry.position, data: EntryData::with_checksum(Default::default(), body, 0) })
 }
 
 /// The number of messages in `left` that exist in a batch of `messages`.

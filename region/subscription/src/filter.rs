@@ -19,9 +19,10 @@ use crate::env::Env;
 use api::client::{ConsumerSpec, KeySharedMode, SubType};
 use bytes::Bytes;
 use context::work::WorkMeter;
+use entry::EntryView;
 use managed::Entry;
 use std::collections::BTreeMap;
-use wire::payload::{BatchLabels, Labels, PayloadHints, key_hash, sticky_key_slot};
+use wire::payload::{BatchLabels, Labels, key_hash, sticky_key_slot};
 
 /// The filters that namespaces and topics may name in their `entryFilters`.
 pub const FILTERS: [&str; 1] = ["jms"];
@@ -133,7 +134,7 @@ impl Filter {
     pub(super) fn is_out_of_range(&mut self, entry: &Entry) -> bool {
         let Some(slots) = self.slots.as_deref() else { return false };
         self.work += MESSAGE_WORK;
-        let hints = PayloadHints::scan(&entry.data.body).ok().filter(|hints| hints.marker_type.is_none());
+        let hints = EntryView::of(&entry.data).ok().filter(is_filtered);
         hints.is_some_and(|hints| slots.owner(sticky_key_slot(key_hash(&hints))).is_none())
     }
 
@@ -142,16 +143,15 @@ impl Filter {
         if self.rule.is_none() {
             return true;
         }
-        let body = &entry.data.body;
         // An entry that cannot be parsed is left to the client.
-        let Some(hints) = PayloadHints::scan(body).ok().filter(|hints| hints.marker_type.is_none()) else {
+        let Some(hints) = EntryView::of(&entry.data).ok().filter(is_filtered) else {
             return true;
         };
         self.work += MESSAGE_WORK;
-        self.passes(body, &hints)
+        self.passes(&entry::to_pulsar(&entry.data), &hints)
     }
 
-    fn passes(&mut self, body: &Bytes, hints: &PayloadHints) -> bool {
+    fn passes(&mut self, body: &Bytes, hints: &EntryView) -> bool {
         let Some(rule) = self.rule.as_ref().and_then(|own| own.rule.as_ref()) else { return true };
         let Ok(labels) = Labels::of_entry(body) else { return true };
         let limit = self.work + ENTRY_WORK_MAX;
@@ -164,7 +164,7 @@ impl Filter {
         if !hints.is_batch {
             return passes(&labels, None);
         }
-        if hints.compression != 0 || hints.has_encryption_keys {
+        if hints.is_compressed || hints.has_encryption_keys {
             return true;
         }
         let Ok(mut batch) = BatchLabels::new(body) else { return true };
@@ -189,6 +189,11 @@ impl Filter {
     pub(super) fn take_dropped(&mut self) -> bool {
         std::mem::take(&mut self.has_dropped)
     }
+}
+
+/// Markers and entries of unknown formats pass every filter.
+fn is_filtered(view: &EntryView) -> bool {
+    view.marker_type.is_none() && !view.is_opaque()
 }
 
 impl Subscription {

@@ -26,15 +26,16 @@ use api::usage::Amount;
 use base::{Now, Position, RegionName, SubscriptionName};
 use context::limits::DispatchLimit;
 use context::outbox::{Outbox, TopicEvent};
+use entry::EntryView;
 use managed::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::payload::{PayloadHints, key_hash, sticky_key_slot};
+use wire::payload::{key_hash, sticky_key_slot};
 
 /// A message or batch to deliver.
 #[derive(Debug)]
 pub struct NonPersistentMessage<'a> {
     pub entry: &'a Entry,
-    pub hints: &'a PayloadHints,
+    pub hints: &'a EntryView,
     /// The region where it was published, if that is another one.
     pub origin: Option<&'a RegionName>,
     /// −1 if the topic is not a partition.
@@ -268,12 +269,12 @@ impl NonPersistentSubscription {
     }
 
     /// Whether a message would be dropped only because a connection is full.
-    pub fn is_backpressured(&mut self, hints: &PayloadHints, out: &Outbox) -> bool {
+    pub fn is_backpressured(&mut self, hints: &EntryView, out: &Outbox) -> bool {
         self.find(hints, out) == Err(DropReason::ConnectionFull)
     }
 
     /// I1, I2.
-    fn choose(&mut self, hints: &PayloadHints, out: &Outbox) -> Result<ConsumerKey, DropReason> {
+    fn choose(&mut self, hints: &EntryView, out: &Outbox) -> Result<ConsumerKey, DropReason> {
         let found = self.find(hints, out)?;
         let Self { consumers, routing: Routing::RoundRobin(roster), .. } = self else { return Ok(found) };
         let chosen = roster.pick(|key| readiness(consumers, out, key));
@@ -282,7 +283,7 @@ impl NonPersistentSubscription {
     }
 
     /// A consumer that can take the message; for Shared, any ready one.
-    fn find(&mut self, hints: &PayloadHints, out: &Outbox) -> Result<ConsumerKey, DropReason> {
+    fn find(&mut self, hints: &EntryView, out: &Outbox) -> Result<ConsumerKey, DropReason> {
         let readiness = |key| readiness(&self.consumers, out, key);
         let owner = match &mut self.routing {
             Routing::RoundRobin(roster) => {

@@ -14,11 +14,11 @@
 use api::client::SubType;
 use api::usage::{Amount, Meter, Usage};
 use base::{Effects, Now, Position, RegionName, untouched};
+use entry::EntryView;
 use link::{Forward, LinkEntry};
 use managed::{AckSet, Cursor, CursorId, CursorKind, Entry, ManagedEffect, ManagedLedger};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
 const OWED_MAX: usize = 4_000;
@@ -309,7 +309,7 @@ impl OutflowTotals {
 }
 
 pub fn forward_to(entry: &Entry, region: &RegionName) -> Forward {
-    let Ok(hints) = PayloadHints::scan(&entry.data.body) else { return Forward::Yes };
+    let Ok(hints) = EntryView::of(&entry.data) else { return Forward::Yes };
     let listed =
         hints.replicate_to.is_empty() || hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
     if listed { Forward::Yes } else { Forward::Skip }

@@ -19,8 +19,9 @@ use super::retrying::Retrying;
 use super::round_robin::{Readiness, RoundRobin};
 use api::client::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, SubType};
 use base::Position;
+use entry::EntryView;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::payload::{PayloadHints, key_hash, sticky_key_slot};
+use wire::payload::{key_hash, sticky_key_slot};
 
 /// The rule by which consumers are chosen.
 #[derive(Debug)]
@@ -118,7 +119,7 @@ impl Route {
     }
 
     /// The slot that keeps related entries together: by key, or by chunked message.
-    pub(super) fn slot_of(&self, hints: &PayloadHints) -> u16 {
+    pub(super) fn slot_of(&self, hints: &EntryView) -> u16 {
         match self {
             Self::RoundRobin(..) => chunks::slot_of(hints),
             Self::ByKey(_) => sticky_key_slot(key_hash(hints)),

@@ -30,9 +30,9 @@ use super::route::{Route, Source};
 use crate::env::Env;
 use api::client::{ConsumerKey, ConsumerSpec};
 use base::{Mono, Position, earliest};
+use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
 use std::time::Duration;
-use wire::payload::PayloadHints;
 
 /// Key_Shared entries that may wait for their consumers before reading ahead stops.
 pub(super) const LOOK_AHEAD_MAX: usize = 20_000;
@@ -356,7 +356,7 @@ impl Shared {
             return Offer::Hold;
         }
         let Some(unacked) = members.unacked(env, entry) else { return Offer::Done };
-        let hints = PayloadHints::scan(&entry.data.body).unwrap_or_default();
+        let hints = EntryView::of(&entry.data).unwrap_or_default();
         let slot = self.route.slot_of(&hints);
         let due_ms = hints.deliver_at_ms.filter(|_| members.options.delayed_delivery);
         let due_ms = due_ms.and_then(|at| u64::try_from(at).ok()).unwrap_or(0);

@@ -5,16 +5,16 @@ use api::client::ConsumerSpec;
 use api::io::BrokerEffect;
 use api::spans::w3c::TraceContext;
 use api::spans::{Span, SpanKind, Spans, mixed, stored_id, truncated, w3c};
+use entry::EntryView;
 use managed::{AckSet, Entry};
 use std::time::Duration;
-use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
 /// Emits the spans of a delivery. `ack_set`: the messages of the batch that are sent; empty for all.
 pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, ack_set: &[i64], redeliveries: u32) {
     let Some((topic, subscription)) = &env.traced else { return }; // I1
     let (body, position) = (&entry.data.body, entry.position);
-    let (Ok(hints), Ok(head)) = (PayloadHints::scan(body), StoredHead::decode(&entry.data.head)) else { return };
+    let (Ok(hints), Ok(head)) = (EntryView::of(&entry.data), StoredHead::decode(&entry.data.head)) else { return };
     let sent = (!ack_set.is_empty()).then(|| AckSet::from_wire(ack_set));
     let is_sent =
         |context: &TraceContext| sent.as_ref().zip(context.index).is_none_or(|(sent, index)| sent.is_unacked(index));

@@ -403,7 +403,8 @@ fn respond_entry(id: AdminId, entry: Option<Entry>, out: &mut Outbox) {
     let Some(entry) = entry else { return fail(out, id, FailureKind::NotFound, "Message not found") };
     match StoredHead::decode(&entry.data.head) {
         Ok(head) => {
-            let found = LocatedEntry { position: entry.position, head, body: entry.data.body };
+            let found =
+                LocatedEntry { position: entry.position, head, body: entry::to_pulsar(&entry.data).into_owned() };
             reply(out, id, AdminReply::Entry(Box::new(found)));
         }
         Err(error) => fail(out, id, FailureKind::Internal, format!("entry {}: {error}", entry.position)),

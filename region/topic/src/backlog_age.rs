@@ -14,10 +14,10 @@ use api::client::Durability;
 use api::io::AdminId;
 use api::stats::{BacklogAgeScope, TopicStats};
 use base::{Mono, Position, SubscriptionName, untouched};
+use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
-use wire::payload::PayloadHints;
 
 const AGE_TIMEOUT: Duration = Duration::from_millis(500);
 const PER_SUBSCRIPTION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -211,7 +211,7 @@ impl Topic {
 fn times_of(entries: &[Entry]) -> Option<EntryTimes> {
     let entry = entries.first()?;
     let taken_ms = broker_ms(entry)?;
-    let published_ms = PayloadHints::scan(&entry.data.body).map_or(taken_ms, |hints| hints.publish_time_ms);
+    let published_ms = EntryView::of(&entry.data).map_or(taken_ms, |hints| hints.publish_time_ms);
     // Tools parse it as a signed number, and a producer may send any value.
     Some(EntryTimes { broker_ms: taken_ms, published_ms: published_ms.min(i64::MAX.unsigned_abs()) })
 }

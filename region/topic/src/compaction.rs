@@ -278,7 +278,9 @@ impl Topic {
             }
             if outcome.is_ok() && hidden.is_some_and(|hidden| !hidden.is_acked(entry.position)) {
                 let remaining = hidden.and_then(|hidden| hidden.batch_ack(entry.position));
-                outcome = run.index.add_entry(entry.position, &entry.data.body, remaining);
+                // An empty body counts as opaque, so an entry that cannot be converted stays visible.
+                let body = entry::try_to_pulsar(&entry.data).unwrap_or_default();
+                outcome = run.index.add_entry(entry.position, &body, remaining);
             }
         }
         run.step = Step::Pause(env.now.mono);

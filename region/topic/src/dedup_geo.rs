@@ -12,7 +12,7 @@ use crate::publish::OwnedSequence;
 use crate::{Topic, TopicEnv};
 use api::client::ProducerKey;
 use api::io::BrokerEffect;
-use wire::payload::PayloadHints;
+use entry::EntryView;
 
 /// Whether a producer may have started in a region that lacked this entry.
 pub fn was_delayed(links: &Links, arrival: Arrival) -> bool {
@@ -27,7 +27,7 @@ pub fn was_delayed(links: &Links, arrival: Arrival) -> bool {
 
 impl Topic {
     /// Tracks a replicated entry for deduplication; returns its sequence if it counts here.
-    pub(super) fn track_replicated(&mut self, hints: &PayloadHints, body: &[u8]) -> Option<OwnedSequence> {
+    pub(super) fn track_replicated(&mut self, hints: &EntryView, body: &bytes::Bytes) -> Option<OwnedSequence> {
         if !self.settings.policies.deduplication_enabled {
             return None;
         }

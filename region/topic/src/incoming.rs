@@ -43,6 +43,7 @@ impl Topic {
         let incarnation = self.record.value.incarnation;
         let options = ReceiverOptions::standard();
         let receiver = LinkReceiver::open(number, region, incarnation, options, &self.log.origins, &mut fx);
+        receiver.announce_formats(env.core.entry_formats(), &mut fx);
         #[cfg(feature = "seeded-bugs")]
         let receiver = with_bug(receiver, env.core);
         self.links.incoming.insert(key, receiver);
@@ -74,7 +75,7 @@ impl Topic {
             let action = receiver.handle_entry(env.now, &self.log.origins, previous, position, &data, &mut fx);
             if action == EntryAction::Store {
                 let origin = Origin { region: receiver.region(), position };
-                if self.publish_replicated(origin, data.body.clone(), env) {
+                if self.publish_replicated(origin, &data, env) {
                     receiver.handle_added(&mut self.log.origins, position, &data);
                     let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
                     self.meters.link(from).received.record(env.now.mono, messages, data.body.len() as u64);

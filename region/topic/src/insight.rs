@@ -11,11 +11,11 @@ use api::insight::{MessageTrace, PublishInfo, ReplicationStatus};
 use api::io::AdminId;
 use base::{Position, RegionName, SubscriptionName};
 use cursors::OriginLookup;
+use entry::EntryView;
 use link::Forward;
 use managed::Entry;
 use std::collections::BTreeMap;
 use subscription::outflow::forward_to;
-use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
 const TRIMMED_HINT: &str = "all its entries are newer; if the id belongs to this topic, every subscription acknowledged the message and \
@@ -109,7 +109,7 @@ impl Topic {
 
 fn publication(entry: &Entry, env: &TopicEnv<'_>) -> Option<PublishInfo> {
     let head = StoredHead::decode(&entry.data.head).ok()?;
-    let hints = PayloadHints::scan(&entry.data.body).unwrap_or_default();
+    let hints = EntryView::of(&entry.data).unwrap_or_default();
     let region = head.origin.and_then(|origin| env.core.region_names.get(&origin.region));
     Some(PublishInfo {
         producer: String::from_utf8_lossy(&hints.producer_name).into_owned(),

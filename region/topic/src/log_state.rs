@@ -17,11 +17,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
 use cursors::OriginIndex;
+use entry::EntryView;
 use link::OriginTracker;
 use managed::{CHECKPOINT_BYTES_MAX, Entry};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use wire::payload::{PayloadHints, last_sequence_id};
 use wire::stored::StoredHead;
 
 /// The newest durable entry, for last-message-id.
@@ -147,7 +147,7 @@ impl LogState {
     }
 
     /// Applies a replayed entry. `track`: whether producer names are remembered.
-    pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, hints: &PayloadHints, track: Track) {
+    pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, hints: &EntryView, track: Track) {
         assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
         self.observed = entry.position;
         self.next_index = head.index + 1;
@@ -157,7 +157,7 @@ impl LogState {
             self.origin_index.observe(origin.position, entry.position);
             self.received_ms.insert(origin.region, head.broker_timestamp_ms);
         }
-        if track == Track::Nothing {
+        if track == Track::Nothing || hints.is_opaque() {
             return;
         }
         let sequence = match head.origin {
@@ -190,7 +190,7 @@ impl LogState {
     }
 
     /// Sets the newest entry without replaying what lies before it.
-    pub(crate) fn skip_to(&mut self, entry: &Entry, head: &StoredHead, hints: &PayloadHints) {
+    pub(crate) fn skip_to(&mut self, entry: &Entry, head: &StoredHead, hints: &EntryView) {
         self.observed = entry.position;
         self.next_index = head.index + 1;
         self.last = Some(last_entry(entry.position, head, hints));
@@ -223,13 +223,13 @@ pub enum Track {
 }
 
 /// Index of the last message of a batch; −1 if the entry is not a batch.
-pub fn batch_index(hints: &PayloadHints) -> i32 {
+pub fn batch_index(hints: &EntryView) -> i32 {
     if hints.is_batch { i32::try_from(hints.num_messages).unwrap_or(i32::MAX) - 1 } else { -1 }
 }
 
 /// The deduplication key that a local entry had at publish time: the send command's values, which the head stores if they differ
 /// from the message's own.
-fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a PayloadHints) -> Sequence<'a> {
+fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a EntryView) -> Sequence<'a> {
     let own = sequence_of(hints);
     match StoredHead::decode_with_dedup_key(head) {
         Ok((_, Some(sent))) => Sequence { producer: sent.producer, highest: sent.highest_sequence_id, ..own },
@@ -238,7 +238,7 @@ fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a PayloadHints) -> Sequence<'a>
 }
 
 /// The deduplication key from the message's own metadata.
-pub fn sequence_of(hints: &PayloadHints) -> Sequence<'_> {
+pub fn sequence_of(hints: &EntryView) -> Sequence<'_> {
     let chunk = hints.chunk.as_ref();
     let chunk = chunk.map(|chunk| Chunk { uuid: text(&chunk.uuid), id: chunk.id, count: chunk.count });
     let highest = hints.sequence_id.max(hints.highest_sequence_id.unwrap_or(0));
@@ -246,8 +246,8 @@ pub fn sequence_of(hints: &PayloadHints) -> Sequence<'_> {
 }
 
 /// Like `sequence_of`, but with the sequence ids of all messages in a batch, as far as they can be decoded.
-pub fn stored_sequence<'a>(hints: &'a PayloadHints, body: &[u8]) -> Sequence<'a> {
-    Sequence { highest: last_sequence_id(body, hints), ..sequence_of(hints) }
+pub fn stored_sequence<'a>(hints: &'a EntryView, body: &Bytes) -> Sequence<'a> {
+    Sequence { highest: hints.last_sequence_id_in(body), ..sequence_of(hints) }
 }
 
 /// Names are compared as text; one that is not UTF-8 counts as the empty name.
@@ -255,6 +255,6 @@ fn text(bytes: &Bytes) -> &str {
     std::str::from_utf8(bytes).unwrap_or_default()
 }
 
-fn last_entry(position: Position, head: &StoredHead, hints: &PayloadHints) -> LastEntry {
+fn last_entry(position: Position, head: &StoredHead, hints: &EntryView) -> LastEntry {
     LastEntry { position, batch_index: batch_index(hints), broker_ms: head.broker_timestamp_ms }
 }

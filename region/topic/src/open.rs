@@ -23,11 +23,11 @@ use api::event::ErrorCode;
 use base::{Effects, Mono, OwnerId, Position, RequestId, Rng, SubscriptionName, TopicName};
 use context::outbox::TopicEvent;
 use context::work::{STEP_UNITS_MAX, SUBSCRIPTIONS_PER_STEP};
+use entry::EntryView;
 use managed::{Checkpoint, Cursor, CursorId, Entry, ManagedLedger, OpenMode, Read, ReadError, ReadId};
 use meta_api::MetaResponse;
 use subscription::env::SubId;
 use subscription::{Subscription, SubscriptionOptions};
-use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
 /// Limits of one read during replay.
@@ -331,7 +331,7 @@ impl Topic {
             }
             let mode = replay.mode;
             replay.next = entry.position.next();
-            let (head, hints) = match (StoredHead::decode(&entry.data.head), PayloadHints::scan(&entry.data.body)) {
+            let (head, hints) = match (StoredHead::decode(&entry.data.head), EntryView::of(&entry.data)) {
                 (Ok(head), Ok(hints)) => (head, hints),
                 (Err(error), _) => {
                     let reason = format!("entry {} has no readable head: {error}", entry.position);

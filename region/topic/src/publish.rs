@@ -30,10 +30,11 @@ use bytes::{Bytes, BytesMut};
 use context::BrokerContext;
 use context::broker_context::LOG_FULL;
 use context::limits::{Charge, Throttle};
+use entry::EntryView;
 use geo_durability::{ProducerResponse, ResponseKind};
 use std::collections::VecDeque;
 use wire::payload;
-use wire::payload::{PayloadHints, body_bytes_max};
+use wire::payload::body_bytes_max;
 use wire::stored::{DedupKey, EntryFormat, Origin, StoredHead};
 
 /// Maximum size of an entry's head, in bytes.
@@ -118,7 +119,7 @@ impl OwnedSequence {
     }
 
     /// Like `new`, for a message from a client.
-    fn of_send(sequence: Sequence<'_>, hints: &PayloadHints) -> Self {
+    fn of_send(sequence: Sequence<'_>, hints: &EntryView) -> Self {
         let own = sequence_of(hints);
         let differs_from_message = (own.producer, own.highest) != (sequence.producer, sequence.highest);
         Self { differs_from_message, ..Self::new(sequence) }
@@ -191,13 +192,13 @@ impl PublishQueue {
     fn head(
         &self,
         wall_ms: u64,
-        messages: u32,
+        (format, messages): (EntryFormat, u32),
         origin: Option<Origin>,
         sent: Option<DedupKey<'_>>,
     ) -> (StoredHead, Bytes) {
         let index = self.next_index + u64::from(messages) - 1;
         let broker_ms = self.broker_ms.max(wall_ms); // I4
-        let head = StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: broker_ms, index, messages, origin };
+        let head = StoredHead { format, broker_timestamp_ms: broker_ms, index, messages, origin };
         // It lives as long as the entry, so it gets a small allocation of its own.
         let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
         match sent {
@@ -210,7 +211,7 @@ impl PublishQueue {
 
 /// The deduplication key: the command's sequence ids and the producer's local name. A Pulsar replicator forwards messages of many
 /// producers under one name, so the message's own values are used for it.
-fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a PayloadHints) -> Sequence<'a> {
+fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a EntryView) -> Sequence<'a> {
     let stored = sequence_of(hints);
     if producer.starts_with(REPLICATOR_PREFIX) {
         return stored;
@@ -220,7 +221,7 @@ fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a 
 }
 
 /// Validates a message and extracts the metadata that the broker needs.
-pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<PayloadHints, BrokerError> {
+pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<EntryView, BrokerError> {
     let body = &request.body;
     if let Some(highest) = request.highest_sequence_id
         && highest != 0
@@ -238,8 +239,8 @@ pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<Payload
         );
         return Err((ErrorCode::NotAllowed, text));
     }
-    payload::verify_checksum(body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
-    let hints = PayloadHints::scan(body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?;
+    entry::verify_checksum(request.format, body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
+    let hints = EntryView::validate(request.format, body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?;
     api::message_size::check(body, &hints, message_bytes_max)?;
     Ok(hints)
 }
@@ -289,11 +290,11 @@ impl Topic {
         if is_conflict {
             self.record_name_conflict(key, env);
         }
-        self.append(source, hints.num_messages, None, request.body.clone(), stored, env);
+        self.append(source, &hints, None, request.body.clone(), stored, env);
         Ok(())
     }
 
-    fn check_publish(&self, request: &PublishRequest, core: &BrokerContext) -> Result<PayloadHints, BrokerError> {
+    fn check_publish(&self, request: &PublishRequest, core: &BrokerContext) -> Result<EntryView, BrokerError> {
         if self.terminated.is_some() {
             return Err((ErrorCode::Terminated, format!("topic {} is terminated", self.name)));
         }
@@ -303,6 +304,7 @@ impl Topic {
         if let Some(reason) = self.rollover_error() {
             return Err((ErrorCode::Storage, reason));
         }
+        core.check_format(request.format).map_err(|reason| (ErrorCode::NotAllowed, reason))?;
         let hints = check(request, self.settings.policies.limits.message_bytes)?;
         if self.settings.policies.encryption_required && !hints.has_encryption_keys {
             let text = format!("namespace {} requires encrypted messages", self.name.namespace());
@@ -315,13 +317,17 @@ impl Topic {
     }
 
     /// Appends an entry from another region, already verified to be the exact successor.
-    pub(crate) fn publish_replicated(&mut self, origin: Origin, body: Bytes, env: &mut TopicEnv<'_>) -> bool {
-        let Ok(hints) = PayloadHints::scan(&body) else { return false };
+    pub(crate) fn publish_replicated(&mut self, origin: Origin, data: &EntryData, env: &mut TopicEnv<'_>) -> bool {
+        let Ok(hints) = EntryView::of(data) else { return false };
+        if env.core.check_format(hints.format).is_err() {
+            return false;
+        }
+        let body = data.body.clone();
         let stored = (batch_index(&hints), self.track_replicated(&hints, &body));
-        self.append(Source::Link, hints.num_messages, Some(origin), body, stored, env)
+        self.append(Source::Link, &hints, Some(origin), body, stored, env)
     }
 
-    fn count_publish(&mut self, key: ProducerKey, hints: &PayloadHints, bytes: u64, env: &mut TopicEnv<'_>) {
+    fn count_publish(&mut self, key: ProducerKey, hints: &EntryView, bytes: u64, env: &mut TopicEnv<'_>) {
         let messages = hints.num_messages;
         env.ingress.charge(key.conn, bytes, env.out);
         self.meters.record_in(env.now.mono, messages, bytes);
@@ -338,7 +344,7 @@ impl Topic {
     fn append(
         &mut self,
         source: Source,
-        messages: u32,
+        hints: &EntryView,
         origin: Option<Origin>,
         body: Bytes,
         (batch_index, sequence): (i32, Option<OwnedSequence>),
@@ -346,13 +352,13 @@ impl Topic {
     ) -> bool {
         let bytes = body.len() as u64;
         let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
-        let (head, encoded) = self.publishing.head(env.now.wall_ms, messages, origin, sent);
+        let (head, encoded) = self.publishing.head(env.now.wall_ms, (hints.format, hints.num_messages), origin, sent);
         self.publishing.next_ctx += 1;
         let ctx = self.publishing.next_ctx;
-        let traced = Traced::find(env.core, &body);
+        let traced = Traced::find(env.core, hints, &body);
         let data = match source {
-            Source::Client { .. } => payload::verified_entry(encoded, body),
-            Source::Link | Source::Rejected { .. } | Source::TimedOut => EntryData::new(encoded, body),
+            Source::Client { .. } if hints.format == EntryFormat::Pulsar => payload::verified_entry(encoded, body),
+            _ => EntryData::new(encoded, body),
         };
         if let Err(refused) = self.ledger.add(env.now, ctx, data, &mut self.ledger_fx) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect

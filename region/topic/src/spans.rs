@@ -7,8 +7,8 @@ use api::spans::{Span, SpanKind, Spans, stored_id, truncated, w3c};
 use base::{Position, TopicName};
 use bytes::Bytes;
 use context::BrokerContext;
+use entry::EntryView;
 use std::time::Duration;
-use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
 /// What is kept of an entry with traced messages until it is durable.
@@ -20,12 +20,11 @@ pub struct Traced {
 }
 
 impl Traced {
-    pub(crate) fn find(core: &BrokerContext, body: &Bytes) -> Option<Box<Self>> {
+    pub(crate) fn find(core: &BrokerContext, hints: &EntryView, body: &Bytes) -> Option<Box<Self>> {
         if !core.options.traces {
             return None; // I1
         }
-        let hints = PayloadHints::scan(body).ok()?;
-        let contexts = Some(w3c::of_entry(body, &hints)).filter(|contexts| !contexts.is_empty())?;
+        let contexts = Some(w3c::of_entry(body, hints)).filter(|contexts| !contexts.is_empty())?;
         let producer = truncated(&String::from_utf8_lossy(&hints.producer_name));
         Some(Box::new(Self { producer, bytes: body.len() as u64, contexts }))
     }

@@ -18,8 +18,8 @@ use crate::subscribe::StartTarget;
 use crate::{Topic, TopicEnv};
 use api::client::ConsumerKey;
 use base::Position;
+use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
-use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
 /// How far a producer's clock may be ahead of ours and still be trusted.
@@ -159,7 +159,7 @@ pub fn broker_ms(entry: &Entry) -> Option<u64> {
 /// The time of an entry for seeks.
 fn seek_time_ms(entry: &Entry) -> Option<u64> {
     let taken_ms = broker_ms(entry)?;
-    let published_ms = PayloadHints::scan(&entry.data.body).map_or(taken_ms, |hints| hints.publish_time_ms);
+    let published_ms = EntryView::of(&entry.data).map_or(taken_ms, |hints| hints.publish_time_ms);
     Some(published_ms.clamp(taken_ms, taken_ms.saturating_add(CLOCK_SKEW_MAX_MS)))
 }
 

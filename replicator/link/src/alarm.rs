@@ -21,6 +21,8 @@ pub enum LinkAlarm {
     OriginBehind { resumed_after: Position, watermark: Position },
     /// The remote region rejects the topic with a non-retryable error.
     Refused { reason: String },
+    /// The next entry has a format that the remote region has not announced; the link is reopened until it does.
+    FormatUnsupported { format: u8 },
     /// There was work and no progress for the stall timeout; the link is reopened.
     Stalled { unacked_bytes: u64 },
     /// The remote sent a response that the protocol does not allow; the link is reopened.
@@ -68,6 +70,11 @@ impl fmt::Display for LinkAlarm {
                  lost entries in the remote region"
             ),
             Self::Refused { reason } => write!(f, "the remote region refuses the topic: {reason}"),
+            Self::FormatUnsupported { format } => write!(
+                f,
+                "the next entry has format {format}, which is not enabled in both regions; replication of the topic \
+                 waits: upgrade their nodes and raise data_format"
+            ),
             Self::Stalled { unacked_bytes } => {
                 write!(f, "no progress with {unacked_bytes} bytes unacknowledged; reopening the link")
             }

@@ -20,6 +20,7 @@
 mod alarm;
 mod backfill;
 mod effect;
+mod formats;
 mod link_id;
 mod options;
 mod receiver;
@@ -34,6 +35,7 @@ mod tracker;
 pub use alarm::LinkAlarm;
 pub use backfill::{BackfillRetention, backfill_source};
 pub use effect::{Forward, LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFailed, Transport};
+pub use formats::announced_formats;
 pub use link_id::{ATTEMPT_BITS, LINK_NUMBER_BITS, link_number};
 pub use options::{LinkOptions, ReceiverOptions, entry_cost};
 pub use receiver::{EntryAction, LinkReceiver, ReceiverEffect};

@@ -16,6 +16,7 @@
 use crate::seeded::SeededBugSlot;
 use crate::{EntryOrder, OriginTracker, ReceiverOptions, SeededBug, entry_cost, link_number};
 use base::{Effects, EntryData, Mono, Now, Position, RegionId};
+use entry::FormatSet;
 use std::collections::VecDeque;
 use wire::region::RegionFrame;
 use wire::stored::Origin;
@@ -95,6 +96,13 @@ impl LinkReceiver {
             acked: watermark,
             used: false,
             seeded: SeededBugSlot::default(),
+        }
+    }
+
+    /// Tells the sender which entry formats this region stores; called once, after [`Self::open`].
+    pub fn announce_formats(&self, formats: FormatSet, fx: &mut Effects<ReceiverEffect>) {
+        if formats != FormatSet::PULSAR {
+            fx.push(ReceiverEffect::Send(crate::formats::announcement(self.link, formats)));
         }
     }
 

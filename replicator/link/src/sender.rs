@@ -14,6 +14,7 @@
 //! - I4  at most one read is outstanding; frames and reads of an earlier attempt are ignored.
 //! - I5  the incarnation is known exactly when `last_forwarded` is.
 //! - I6  while streaming, nothing between what was read and what comes next has been trimmed.
+//! - I7  an entry is sent only in a format that the remote stores; the link waits rather than skip it.
 //!
 //! **Out of scope**  Sending and cursor movement (`flow`), the resume point (`plan`), in-flight entries (`window`), log reads
 //! (`reader`), retry timing (`backoff`), positions after a restore (`alias`), status (`health`); choosing the entries to forward
@@ -36,6 +37,7 @@ use crate::seeded::SeededBugSlot;
 use crate::{LinkAlarm, LinkOptions, LinkResume, LogView};
 use backoff::Backoff;
 use base::{Effects, Mono, Now, OwnerId, Position, RegionId, RequestId, Rng, TopicName, earliest};
+use entry::{EntryFormat, FormatSet};
 pub use health::{LinkHealth, LinkTimes};
 use plan::RemoteReplica;
 use reader::Reader;
@@ -83,6 +85,10 @@ pub struct LinkSender {
     last_sent: Position,
     /// The link was reopened, and has neither sent an entry nor caught up since.
     is_reopened: bool,
+    /// The entry formats that the remote announced in this attempt.
+    remote_formats: FormatSet,
+    /// The format of the next entry, while the remote has not announced it (I7).
+    awaited_format: Option<EntryFormat>,
     window: Window,
     reader: Reader,
     backoff: Backoff,
@@ -127,6 +133,8 @@ impl LinkSender {
             report_after: Mono(0),
             last_sent: Position::EARLIEST,
             is_reopened: false,
+            remote_formats: FormatSet::PULSAR,
+            awaited_format: None,
             window: Window::default(),
             reader: Reader::new(resume.mark_delete),
             backoff: Backoff::new(rng),
@@ -172,7 +180,8 @@ impl LinkSender {
         self.finish(now, fx);
     }
 
-    /// One of `Opened`, `Refused`, `Ack`, `Rewind` whose `link_number` is this sender's. Others are ignored.
+    /// One of `Opened`, `Refused`, `Ack`, `Rewind` or an announcement of formats, whose `link_number` is this sender's. Others
+    /// are ignored.
     pub fn handle_frame(&mut self, now: Now, frame: &RegionFrame, fx: &mut Fx) {
         self.start_stall_clock(now);
         if self.is_behind() && self.waiting_since_ms().is_some_and(|ms| now.wall_ms.saturating_sub(ms) >= DELAYED_MS) {
@@ -202,6 +211,14 @@ impl LinkSender {
             }
             (RegionFrame::Rewind { link, watermark }, Phase::Streaming { .. }) if *link == current => {
                 self.handle_rewind(now, watermark.unwrap_or(Position::EARLIEST), fx);
+            }
+            (RegionFrame::AckSyncReply { link, .. }, Phase::Opening { .. } | Phase::Streaming { .. })
+                if *link == current =>
+            {
+                self.remote_formats = crate::formats::announced_formats(frame).unwrap_or(self.remote_formats);
+                if self.awaited_format.take_if(|format| self.remote_formats.contains(*format)).is_some() {
+                    self.reader.seek(self.reader.after());
+                }
             }
             _ => (), // I4: late, of an earlier attempt, or not for a sender.
         }
@@ -322,7 +339,11 @@ impl LinkSender {
             Phase::Opening { until } if now.mono >= until => self.back_off(now),
             Phase::BackingOff { until } | Phase::Halted { until } if now.mono >= until => self.open(now, fx),
             Phase::Streaming { .. } if self.has_work() && now.mono >= self.backoff.stall_at(&self.options) => {
-                self.raise(LinkAlarm::Stalled { unacked_bytes: self.window.bytes() }, fx);
+                let alarm = match self.awaited_format.filter(|_| !self.window.has_sent()) {
+                    Some(format) => LinkAlarm::FormatUnsupported { format: format.number() },
+                    None => LinkAlarm::Stalled { unacked_bytes: self.window.bytes() },
+                };
+                self.raise(alarm, fx);
                 self.backoff.record_stall();
                 self.stats.stalls += 1;
                 self.back_off(now);

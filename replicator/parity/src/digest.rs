@@ -8,11 +8,11 @@
 //! - I3  blocks that are open at the end of a page continue in the next: pages of any size produce the same blocks.
 
 use base::{EntryData, Position, RegionId, RegionName};
+use entry::EntryView;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 use std::fmt;
-use wire::payload::PayloadHints;
 use wire::stored::{Origin, StoredHead};
 
 /// Origin positions per block: a ledger of 50,000 entries has about fifty blocks.
@@ -143,7 +143,7 @@ impl DigestRules {
     fn counted_origin(&self, position: Position, head: &StoredHead, data: &EntryData) -> Option<Origin> {
         let origin = head.origin.unwrap_or(Origin { region: self.own, position });
         // An entry with unreadable metadata counts as replicated to all regions.
-        let chosen = PayloadHints::scan(&data.body).map(|hints| hints.replicate_to).unwrap_or_default();
+        let chosen = EntryView::of(data).map(|hints| hints.replicate_to).unwrap_or_default();
         let mut others = self.among.iter().filter(|(_, number)| **number != origin.region);
         let for_all = chosen.is_empty() || others.all(|(name, _)| chosen.iter().any(|one| one == name.as_str()));
         for_all.then_some(origin)

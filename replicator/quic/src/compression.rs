@@ -9,9 +9,9 @@
 
 use base::FixedMap;
 use bytes::Bytes;
+use entry::EntryView;
 use std::time::Duration;
 use tokio::time::Instant;
-use wire::payload::PayloadHints;
 use wire::region::RegionFrame;
 
 /// Smaller bodies are not worth it; larger ones would hold up other tenants.
@@ -57,7 +57,7 @@ impl Compressor {
         self.credit = (self.credit + begin.duration_since(self.credit_at) / SHARE).min(CREDIT);
         self.credit_at = begin;
         let fits = (BODY_BYTES_MIN..=BODY_BYTES_MAX).contains(&data.body.len());
-        if !fits || self.credit.is_zero() || !self.should_try(*link) || !is_plain(&data.body) {
+        if !fits || self.credit.is_zero() || !self.should_try(*link) || !is_plain(data) {
             return false;
         }
         let is_smaller = wire::region::encode_compressed(frame, out);
@@ -87,6 +87,6 @@ impl Compressor {
 }
 
 /// Whether the payload is neither compressed nor encrypted.
-fn is_plain(body: &Bytes) -> bool {
-    PayloadHints::scan(body).is_ok_and(|hints| hints.compression == 0 && !hints.has_encryption_keys)
+fn is_plain(data: &base::EntryData) -> bool {
+    EntryView::of(data).is_ok_and(|hints| !hints.is_compressed && !hints.has_encryption_keys)
 }

@@ -1,3 +1,24 @@
-//! Entry formats.
+//! Entry formats behind one view.
+//!
+//! The log stores each body as its producer sent it, and the entry's head names the [`EntryFormat`]. The broker reads bodies only
+//! through [`EntryView`]. [`to_pulsar`] converts a body for a Pulsar reader, [`tagged`] carries one unchanged over the Pulsar
+//! protocol, and [`FormatSet`] says which formats a region may store.
+//!
+//! **Adding a format**  Give it a number in [`EntryFormat`], a module like [`plain`], an arm in each `match` of `view` and
+//! `convert`, and a data format version in `formats`.
+//!
+//! **Out of scope**  The head (`wire::stored`) and the layout of Pulsar's bodies (`wire::payload`).
 
 pub mod compression;
+mod convert;
+mod formats;
+pub mod plain;
+pub mod tagged;
+#[cfg(test)]
+mod tests;
+mod view;
+
+pub use convert::{UNREADABLE_FORMAT, to_pulsar, try_to_pulsar};
+pub use formats::{DATA_FORMAT_DEFAULT, DATA_FORMAT_MAX, FormatSet};
+pub use view::{EntryError, EntryView, verify_checksum};
+pub use wire::stored::EntryFormat;

@@ -14,16 +14,39 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
+/// The fields of a message that decide its key.
+#[derive(Clone, Copy, Debug)]
+pub struct KeyFields<'a> {
+    pub ordering_key: Option<&'a [u8]>,
+    pub partition_key: Option<&'a [u8]>,
+    pub partition_key_b64: bool,
+    pub producer_name: &'a [u8],
+    pub sequence_id: u64,
+}
+
+impl<'a> From<&'a PayloadHints> for KeyFields<'a> {
+    fn from(hints: &'a PayloadHints) -> Self {
+        Self {
+            ordering_key: hints.ordering_key.as_deref(),
+            partition_key: hints.partition_key.as_deref(),
+            partition_key_b64: hints.partition_key_b64,
+            producer_name: &hints.producer_name,
+            sequence_id: hints.sequence_id,
+        }
+    }
+}
+
 /// The hash of a message's key, below 2^31. The key is the ordering key, else the partition key (Base64-decoded if so flagged),
 /// else producer name and sequence id, which spreads messages without a key.
-pub fn key_hash(hints: &PayloadHints) -> u32 {
-    let key = match (&hints.ordering_key, &hints.partition_key) {
+pub fn key_hash<'a>(message: impl Into<KeyFields<'a>>) -> u32 {
+    let fields = message.into();
+    let key = match (fields.ordering_key, fields.partition_key) {
         (Some(key), _) => murmur3_32(key),
-        (None, Some(text)) => murmur3_32(&decode_key(text, hints.partition_key_b64)),
+        (None, Some(text)) => murmur3_32(&decode_key(text, fields.partition_key_b64)),
         (None, None) => {
-            let mut key = hints.producer_name.to_vec();
+            let mut key = fields.producer_name.to_vec();
             // The Java broker prints the sequence id as a signed number.
-            key.extend_from_slice(format!("-{}", hints.sequence_id.cast_signed()).as_bytes());
+            key.extend_from_slice(format!("-{}", fields.sequence_id.cast_signed()).as_bytes());
             murmur3_32(&key)
         }
     };

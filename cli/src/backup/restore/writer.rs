@@ -14,10 +14,10 @@ use crate::clock;
 use crate::exit::Failure;
 use base::{Position, TopicName};
 use bytes::{Bytes, BytesMut};
+use entry::EntryView;
 use std::collections::{BTreeMap, VecDeque};
 use wire::commands;
 use wire::frame::encode_send_start;
-use wire::payload::PayloadHints;
 use wire::pulsar::{CommandProducer, CommandSend, base_command::Command};
 
 const PLAIN: u64 = 1;
@@ -92,7 +92,7 @@ impl Writer {
     /// Records an entry that the topic has or gets next, and returns the producer to send it with.
     pub(super) fn record(&mut self, body: &Bytes) -> u64 {
         let is_new =
-            self.dedup.as_mut().is_some_and(|dedup| PayloadHints::scan(body).is_ok_and(|hints| dedup.push(&hints)));
+            self.dedup.as_mut().is_some_and(|dedup| entry::tagged::view(body).is_ok_and(|hints| dedup.push(&hints)));
         if is_new { REPLICATOR } else { PLAIN }
     }
 
@@ -161,7 +161,7 @@ fn producer_error(error: ClientError) -> Failure {
 
 impl DedupModel {
     /// Whether deduplication treats the entry as new, and so records it.
-    fn push(&mut self, hints: &PayloadHints) -> bool {
+    fn push(&mut self, hints: &EntryView) -> bool {
         // Copy: a slice would keep its whole segment in memory.
         let state = self.0.entry(Bytes::copy_from_slice(&hints.producer_name)).or_default();
         let highest = Some(hints.last_sequence_id());

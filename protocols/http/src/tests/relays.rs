@@ -76,7 +76,13 @@ fn a_message_arrives_as_it_was_sent() {
         relay.handle_command(command, frame.payload, &mut out),
         Some(ClientEvent::Entry(Box::new(sent.clone())))
     );
-    let publish = PublishRequest { producer_id: 0, sequence_id: 1, highest_sequence_id: None, body: sent.body };
+    let publish = PublishRequest {
+        producer_id: 0,
+        sequence_id: 1,
+        highest_sequence_id: None,
+        format: Default::default(),
+        body: sent.body,
+    };
     relay.encode_request(ClientRequest::Publish(publish), &mut out);
     assert!(matches!(written_commands(&mut out)[..], [Command::Send(_)]));
 }

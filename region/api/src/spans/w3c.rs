@@ -1,7 +1,8 @@
 //! Parsing of the W3C Trace Context in message properties. An invalid context is ignored and never rejects the message.
 
 use super::SPANS_MAX;
-use wire::payload::{BatchLabels, Labels, PayloadHints};
+use entry::{EntryFormat, EntryView};
+use wire::payload::{BatchLabels, Labels};
 
 /// The minimum `tracestate` size that the standard requires to be propagated.
 const STATE_BYTES_MAX: usize = 512;
@@ -18,9 +19,12 @@ pub struct TraceContext {
 }
 
 /// The contexts of an entry's sampled messages. Compressed or encrypted batches are not inspected.
-pub fn of_entry(body: &[u8], hints: &PayloadHints) -> Vec<TraceContext> {
+pub fn of_entry(body: &[u8], hints: &EntryView) -> Vec<TraceContext> {
     let mut found = Vec::new();
-    let is_open = hints.is_batch && hints.compression == 0 && !hints.has_encryption_keys;
+    if hints.format != EntryFormat::Pulsar {
+        return found; // No other format has properties.
+    }
+    let is_open = hints.is_batch && !hints.is_compressed && !hints.has_encryption_keys;
     if let Some(batch) = is_open.then(|| BatchLabels::new(body).ok()).flatten() {
         let messages = (0..hints.num_messages).zip(batch.map_while(Result::ok));
         found.extend(messages.filter_map(|(index, labels)| of_message(&labels, Some(index))).take(SPANS_MAX));

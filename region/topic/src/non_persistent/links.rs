@@ -16,9 +16,9 @@ use api::usage::{Amount, Meter};
 use base::{Mono, RegionName, TopicName};
 use bytes::Bytes;
 use context::limits::DispatchLimit;
+use entry::EntryView;
 use std::collections::BTreeMap;
 use tenancy::topic_hash;
-use wire::payload::PayloadHints;
 use wire::region::RegionFrame;
 
 /// Ordering groups shared by all non-persistent topics. Bounded, because connections keep state per group.
@@ -46,7 +46,7 @@ fn group_of(topic: &TopicName) -> u64 {
 
 impl NonPersistentTopic {
     /// Forwards a locally published message after it was offered to the local subscriptions.
-    pub(super) fn forward(&mut self, body: &Bytes, hints: &PayloadHints, env: &mut TopicEnv<'_>) {
+    pub(super) fn forward(&mut self, body: &Bytes, hints: &EntryView, env: &mut TopicEnv<'_>) {
         if self.settings.remote_regions.is_empty() {
             return;
         }

@@ -16,9 +16,9 @@ use api::usage::{Amount, Meter};
 use base::{EntryData, EntryId, LedgerId, Mono, Position, RegionName};
 use bytes::Bytes;
 use context::limits::{Charge, PublishCharge, Throttle};
+use entry::{EntryFormat, EntryView};
 use managed::Entry;
 use subscription::NonPersistentMessage;
-use wire::payload::PayloadHints;
 
 /// The position reported for every non-persistent message.
 const NO_POSITION: Position = Position { ledger: LedgerId(0), entry: EntryId(0) };
@@ -74,7 +74,7 @@ impl NonPersistentTopic {
     }
 
     /// Until when a message must wait: for the next step's work budget, or because an eligible consumer's connection is full.
-    fn backpressure_until(&mut self, hints: &PayloadHints, env: &TopicEnv<'_>) -> Option<Mono> {
+    fn backpressure_until(&mut self, hints: &EntryView, env: &TopicEnv<'_>) -> Option<Mono> {
         if env.out.work.is_spent() {
             return Some(env.now.mono);
         }
@@ -82,7 +82,10 @@ impl NonPersistentTopic {
         if is_full { self.backpressure.take(env.now.mono) } else { None }
     }
 
-    fn check_publish(&self, request: &PublishRequest) -> Result<PayloadHints, BrokerError> {
+    fn check_publish(&self, request: &PublishRequest) -> Result<EntryView, BrokerError> {
+        if request.format != EntryFormat::Pulsar {
+            return Err((ErrorCode::NotAllowed, "a non-persistent topic takes only Pulsar's entry format".to_owned()));
+        }
         let hints = check(request, self.settings.policies.limits.message_bytes)?;
         if self.settings.policies.encryption_required && !hints.has_encryption_keys {
             let text = format!("namespace {} requires encrypted messages", self.name.namespace());
@@ -93,7 +96,7 @@ impl NonPersistentTopic {
 
     /// Offers a message from another region to the local subscriptions only.
     pub fn receive_from_region(&mut self, from: &RegionName, body: &Bytes, env: &mut TopicEnv<'_>) {
-        let Ok(hints) = PayloadHints::scan(body) else { return };
+        let Ok(hints) = EntryView::scan(EntryFormat::Pulsar, body) else { return };
         if self.is_ready() {
             self.meters.link(from).received.record(env.now.mono, hints.num_messages, body.len() as u64);
             self.usage[Meter::ReplicatedIn] += Amount::of(hints.num_messages, body.len());
@@ -106,7 +109,7 @@ impl NonPersistentTopic {
         &mut self,
         publisher: Option<ProducerKey>,
         body: &Bytes,
-        hints: &PayloadHints,
+        hints: &EntryView,
         origin: Option<&RegionName>,
         env: &mut TopicEnv<'_>,
     ) {

@@ -19,10 +19,10 @@ use api::client::ProducerKey;
 use api::event::{ClientEvent, ErrorCode, ProducerReady};
 use api::io::BrokerEffect;
 use base::{Mono, Now, Position, RegionName, earliest};
+use entry::EntryView;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tenancy::GeoDurability;
-use wire::payload::PayloadHints;
 
 /// How long a closing topic waits for other regions: a few intercontinental round trips.
 const CLOSE_GRACE: Duration = Duration::from_secs(1);
@@ -107,7 +107,7 @@ impl Topic {
     }
 
     /// The target regions of a message, if its producer named them and receipts wait for regions.
-    pub(super) fn named_regions(&self, hints: &PayloadHints) -> Option<Box<[RegionName]>> {
+    pub(super) fn named_regions(&self, hints: &EntryView) -> Option<Box<[RegionName]>> {
         if hints.replicate_to.is_empty() || self.publishing.receipts.policy() == GeoDurability::Async {
             return None;
         }

@@ -7,6 +7,7 @@ use super::{Fx, LinkSender, Phase};
 use crate::link_id::frame_link;
 use crate::{LinkAlarm, LinkEffect, SeededBug};
 use base::Now;
+use entry::FormatSet;
 use wire::region::RegionFrame;
 
 impl LinkSender {
@@ -107,5 +108,6 @@ impl LinkSender {
         self.window.clear();
         self.reader.seek(self.durable.mark_delete);
         self.rewinds_in_row = 0;
+        (self.remote_formats, self.awaited_format) = (FormatSet::PULSAR, None);
     }
 }

@@ -11,6 +11,7 @@ use super::{Fx, LinkSender, Phase};
 use crate::link_id::frame_link;
 use crate::{Forward, LinkEffect, LinkEntry, SeededBug, Transport, entry_cost};
 use base::{Now, Position, RequestId};
+use entry::EntryFormat;
 use std::ops::ControlFlow;
 use wire::region::RegionFrame;
 
@@ -93,6 +94,12 @@ impl LinkSender {
             self.reader.block(entry.published_ms);
             return ControlFlow::Break(());
         };
+        let format = EntryFormat::of_head(&entry.data.head);
+        self.awaited_format = Some(format).filter(|format| !self.remote_formats.contains(*format));
+        if self.awaited_format.is_some() {
+            self.reader.block(entry.published_ms); // I7
+            return ControlFlow::Break(());
+        }
         let cost = entry_cost(&entry.data);
         let fits = self.window.has_room_for(cost, &self.options);
         if !fits && !self.seeded.has(SeededBug::CreditIgnored) {

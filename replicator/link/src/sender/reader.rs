@@ -24,7 +24,7 @@ pub(crate) struct Reader {
     retry_at: Option<Mono>,
     /// `retry_at` is due to throttling, not to a failed read.
     is_throttled: bool,
-    /// While not streaming: the next entry is to be forwarded and was published then (Unix ms); no use reading it yet.
+    /// The publish time (Unix ms) of the next entry, while it waits for the link to open or for its format to be announced.
     blocked_ms: Option<u64>,
     /// While streaming: the next entry needs this much room in the window; no use reading it yet.
     room_needed: Option<u64>,

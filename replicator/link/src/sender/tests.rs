@@ -1,5 +1,6 @@
 //! Tests of the sender, input by input.
 
+mod formats;
 mod recovery;
 
 use super::*;

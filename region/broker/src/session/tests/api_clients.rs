@@ -42,7 +42,13 @@ fn body(text: &str) -> Bytes {
 }
 
 fn publish(fixture: &mut TestBroker, conn: u64, sequence_id: u64, text: &str) -> Vec<ClientEvent> {
-    let publish = PublishRequest { producer_id: 7, sequence_id, highest_sequence_id: None, body: body(text) };
+    let publish = PublishRequest {
+        producer_id: 7,
+        sequence_id,
+        highest_sequence_id: None,
+        format: Default::default(),
+        body: body(text),
+    };
     request(fixture, conn, ClientRequest::Publish(publish))
 }
 
