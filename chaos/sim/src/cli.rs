@@ -93,6 +93,7 @@ fn single(args: &[String], of_seed: impl Fn(u64) -> Options) -> bool {
     let options = of_seed(number(args, "--seed").unwrap_or(0));
     let is_true = args.iter().any(|arg| arg == "--true-clocks");
     let options = if is_true { options.with_true_clocks() } else { options };
+    let options = Options { plain_format: args.iter().any(|arg| arg == "--plain-format"), ..options };
     print_run(&simulate(options, bug(args), keep(args)))
 }
 

@@ -6,6 +6,7 @@ use crate::clocks::Drift;
 use crate::queue::Time;
 use api::usage::Usage;
 use base::{NodeId, OwnerId, Position};
+use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -96,6 +97,14 @@ impl Delivered {
         let all = self.messages.iter().zip(0..);
         all.filter(|(_, index)| !self.absent.contains(index)).map(|(message, _)| message)
     }
+}
+
+/// One entry reached a consumer that reads the stored format, as a backup does.
+#[derive(Clone, Debug)]
+pub struct StoredRead {
+    pub sub: SubKey,
+    pub first: Message,
+    pub body: Bytes,
 }
 
 /// A client released an entry with an ack or a nack.
@@ -258,6 +267,9 @@ pub struct History {
     /// Subscriptions that read everything.
     pub subs: Vec<SubKey>,
     pub sent: Vec<Sent>,
+    /// Producer → the tagged bodies that it sent; only for producers of the plain format.
+    pub plain_bodies: BTreeMap<usize, BTreeSet<Bytes>>,
+    pub stored_reads: Vec<StoredRead>,
     pub acked: Vec<Acked>,
     pub delivered: Vec<Delivered>,
     /// Deliveries that a client dropped because their id was at or below its cumulative acknowledgement.

@@ -222,6 +222,7 @@ impl Host {
             topic_cache_bytes: 64 << 10,
             cache_bytes_max: 128 << 10,
             connections_max: 1000,
+            data_format: options.data_format().unwrap_or(entry::DATA_FORMAT_DEFAULT),
             sim_overrides: Some(SimOverrides {
                 ledger_entries_max: options.ledger_entries,
                 cursor_log_bytes_max: options.cursor_log_bytes,

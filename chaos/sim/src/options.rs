@@ -79,6 +79,8 @@ pub struct Options {
     pub seeks: u64,
     /// Times that a replicated subscription of each topic is deleted and created again.
     pub recreations: u64,
+    /// Some producers publish the plain entry format, and audit subscriptions read the stored format.
+    pub plain_format: bool,
     /// Node → its clocks; those of the first region come first.
     pub clocks: Vec<Clocks>,
     /// Faults between the nodes of a region; none for single-node regions.
@@ -161,6 +163,7 @@ impl Options {
             partial_acks: rng.percent(60),
             seeks: rng.below(4),
             recreations: 0,
+            plain_format: false,
             topic_deletions: 0,
             clocks: Clocks::of_seed(seed, 2),
             cluster: ClusterOptions::default(),
@@ -279,6 +282,11 @@ impl Options {
         if self.shared_window.is_some() && topic % 2 == 1 { OTHER_TENANT } else { NAMESPACE.0 }
     }
 
+    /// The data format that every node is configured with, if it is raised.
+    pub fn data_format(&self) -> Option<u32> {
+        self.plain_format.then_some(entry::DATA_FORMAT_MAX)
+    }
+
     /// These options without clock drift.
     pub fn with_true_clocks(self) -> Self {
         Self { clocks: vec![Clocks::default(); self.clocks.len()], ..self }
@@ -361,6 +369,9 @@ impl Options {
         }
         if let Some(recovery) = self.geo.recovery {
             write!(f, " recovery={recovery:?}")?;
+        }
+        if self.plain_format {
+            write!(f, " plain-format")?;
         }
         if self.recreations > 0 {
             write!(f, " recreations={}", self.recreations)?;

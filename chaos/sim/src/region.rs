@@ -76,6 +76,7 @@ impl Region {
             for node in (1..=options.nodes).map(NodeId) {
                 let record = NodeRecord {
                     cookie: node.0,
+                    data_format: options.data_format(),
                     pulsar_url: url_of(&region.name, node),
                     http_url: format!("http://{}-{}:8080", region.name, node.0),
                     ..NodeRecord::default()

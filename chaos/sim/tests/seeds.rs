@@ -90,6 +90,34 @@ fn twenty_recreated_topic_seeds_pass() {
 }
 
 #[test]
+fn the_plain_entry_format_survives_failover_and_replication() {
+    let kinds: [(fn(u64) -> Options, &str); _] = [
+        (Options::of_seed, "run"),
+        (Options::of_takeover_seed, "takeover"),
+        (Options::of_geo_seed, "geo"),
+        (Options::of_primary_seed, "home"),
+        (Options::of_recovery_seed, "recovery"),
+    ];
+    for (of_seed, kind) in kinds {
+        let mut replicated = 0;
+        for seed in 0..4 {
+            let options = Options { plain_format: true, ..of_seed(seed) };
+            let outcome = sim::world::World::new(options, None, TraceMode::Nothing).run();
+            let (history, replay) = (&outcome.history, format!("{kind} --seed {seed} --plain-format --trace"));
+            assert_eq!(
+                (&outcome.broken, sim::check::check(history)),
+                (&None, Vec::new()),
+                "cargo run -p sim -- {replay}"
+            );
+            let plain =
+                history.stored_reads.iter().filter(|read| history.plain_bodies.contains_key(&read.first.producer));
+            replicated += plain.filter(|read| history.producers[read.first.producer].region != read.sub.region).count();
+        }
+        assert!(replicated > 0, "{kind}: no plain entry was read in another region");
+    }
+}
+
+#[test]
 fn pinned_takeover_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/takeover.txt"), Options::of_takeover_seed);
     seeds.into_iter().for_each(|options| assert_passes(options, "takeover"));

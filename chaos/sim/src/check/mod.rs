@@ -4,6 +4,7 @@
 
 mod acks;
 mod dispatch;
+mod formats;
 mod loads;
 mod moved;
 mod owners;
@@ -41,6 +42,8 @@ pub enum ViolationKind {
     Divergence,
     /// One position shows two contents, or a receipt named another one.
     Position,
+    /// An entry is not stored in the format, or with the bytes, that it was published in.
+    Format,
     /// An exclusive consumer was sent entries out of order.
     DeliveryOrder,
     /// A confirmed acknowledgement was forgotten.
@@ -115,6 +118,7 @@ pub fn check(history: &History) -> Vec<Violation> {
         some.truncate(PER_CHECK_MAX);
         found.extend(some);
     }
+    formats::check_formats(history, &mut found);
     recreated_topic::check_recreated(history, &mut found);
     if let Some(text) = &history.unfinished {
         found.push(Violation::new(ViolationKind::Liveness, text.clone()));

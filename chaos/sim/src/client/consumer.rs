@@ -5,8 +5,10 @@
 //! **Out of scope**  Tracking unacknowledged entries (`unacked`).
 
 use super::unacked::{PendingAck, UnackedEntry};
-use super::{ClientIo, RESPONSE_TIMEOUT, Recreation, SendStamp, messages_of};
-use crate::history::{AckConfirmed, AckSent, Delivered, Ended, RECREATED, Released, Seek, SubKey, is_incarnation};
+use super::{ClientIo, RESPONSE_TIMEOUT, Recreation, SendStamp, messages_of, stored_messages_of};
+use crate::history::{
+    AckConfirmed, AckSent, Delivered, Ended, RECREATED, Released, Seek, StoredRead, SubKey, is_incarnation,
+};
 use crate::queue::{MS, Time};
 use base::Position;
 use bytes::Bytes;
@@ -15,7 +17,7 @@ use wire::pulsar::base_command::Command;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 use wire::pulsar::{
     CommandAckResponse, CommandFlow, CommandMessage, CommandRedeliverUnacknowledgedMessages, CommandSeek,
-    CommandSubscribe, CommandUnsubscribe,
+    CommandSubscribe, CommandUnsubscribe, KeyValue,
 };
 
 /// The id of every request to unsubscribe: no other request has it.
@@ -68,6 +70,8 @@ pub struct Consumer {
     /// It was subscribed at least once.
     pub was_ready: bool,
     pub recreation: Option<Recreation>,
+    /// It asks for entries as they are stored, as a backup does.
+    pub reads_stored_format: bool,
     state: State,
     sessions: u64,
     index: u64,
@@ -93,6 +97,7 @@ impl Consumer {
             plan,
             was_ready: false,
             recreation: None,
+            reads_stored_format: false,
             state: State::Down,
             sessions: 0,
             index: index as u64,
@@ -254,7 +259,9 @@ impl Consumer {
         self.sessions += 1;
         self.requests += 1;
         let name = &self.plan.sub.name;
+        let stored_format = KeyValue { key: api::request::STORED_FORMAT.to_owned(), value: "true".to_owned() };
         io.command(CommandSubscribe {
+            metadata: self.reads_stored_format.then_some(stored_format).into_iter().collect(),
             topic: self.plan.sub.topic.clone(),
             subscription: if is_incarnation(name) { RECREATED.to_owned() } else { name.clone() },
             sub_type: self.plan.sub_type as i32,
@@ -348,7 +355,11 @@ impl Consumer {
             return;
         }
         let position = wire::commands::position(&message.message_id);
-        let messages = body.and_then(messages_of).unwrap_or_default();
+        let parse = if self.reads_stored_format { stored_messages_of } else { messages_of };
+        let messages = body.and_then(parse).unwrap_or_default();
+        if let (true, Some(first), Some(body)) = (self.reads_stored_format, messages.first().cloned(), body.cloned()) {
+            io.history.stored_reads.push(StoredRead { sub: self.plan.sub.clone(), first, body });
+        }
         self.permits -= messages.len() as i64;
         let held = UnackedEntry::new(messages.len(), &message.ack_set);
         let delivered = Delivered {

@@ -15,6 +15,7 @@ use crate::history::History;
 use crate::queue::Time;
 use base::Rng;
 use bytes::{Bytes, BytesMut};
+use entry::EntryFormat;
 use wire::frame::{FrameLimits, FrameSplitter, decode_command, encode_command};
 use wire::payload::PayloadView;
 use wire::pulsar::base_command::Command;
@@ -174,6 +175,17 @@ pub(crate) fn messages_of(body: &Bytes) -> Option<Vec<crate::history::Message>> 
         return Some(vec![message_of(&view.payload)?]);
     }
     wire::payload::BatchView::new(view.payload, count).map(|one| message_of(&one.ok()?.payload)).collect()
+}
+
+/// Like [`messages_of`], for a body in its stored format.
+pub(crate) fn stored_messages_of(body: &Bytes) -> Option<Vec<crate::history::Message>> {
+    let (EntryFormat::Plain, plain) = entry::tagged::untag(body.clone()) else { return messages_of(body) };
+    let mut messages = Vec::new();
+    entry::plain::Batch::parse(&plain)
+        .ok()?
+        .for_each(|record| messages.push(record.value.and_then(message_of)))
+        .ok()?;
+    messages.into_iter().collect()
 }
 
 fn message_of(payload: &[u8]) -> Option<crate::history::Message> {

@@ -10,6 +10,7 @@ use crate::queue::{MS, Time};
 use crate::region::name_of;
 use base::Rng;
 use bytes::Bytes;
+use entry::{EntryFormat, plain, tagged};
 use std::collections::VecDeque;
 use wire::payload::{BatchBuilder, build_body};
 use wire::pulsar::base_command::Command;
@@ -151,7 +152,14 @@ impl Producer {
         let sequence_id = self.sequence_id.unwrap_or(0);
         // A constant elsewhere, so that entries of pinned seeds keep their sizes.
         let publish_time = if io.history.is_recovery { WALL_START_MS + io.now / MS } else { 1 };
-        let body = self.body(first, count, publish_time, io.rng);
+        let body = match io.history.plain_bodies.get_mut(&self.index) {
+            Some(bodies) => {
+                let body = self.plain_body(first, count, publish_time, io.rng);
+                bodies.insert(body.clone());
+                body
+            }
+            None => self.body(first, count, publish_time, io.rng),
+        };
         let command = CommandSend {
             producer_id: 1,
             sequence_id,
@@ -160,22 +168,42 @@ impl Producer {
             ..CommandSend::default()
         };
         (self.next, self.sequence_id) = (self.next + count, Some(sequence_id + count));
-        io.history.entry_bytes.insert(Message { producer: self.index, number: first }, body.len() as u64);
+        let stored_bytes = tagged::untag(body.clone()).1.len() as u64;
+        io.history.entry_bytes.insert(Message { producer: self.index, number: first }, stored_bytes);
         wire::frame::encode_send(&command, &body, &mut io.sends);
         self.pending.push_back(Pending { command, body, first, last });
     }
 
+    fn payload(&self, number: u64, rng: &mut Rng) -> String {
+        let padding = usize::try_from(rng.below(self.pace.payload_max)).unwrap_or(0);
+        format!("{}:{number}:{}", self.index, "x".repeat(padding))
+    }
+
+    fn key(&self, number: u64) -> String {
+        format!("key-{}", key_of(&Message { producer: self.index, number }))
+    }
+
+    /// A body in the plain format, tagged as a restore sends it.
+    fn plain_body(&self, first: u64, count: u64, publish_time_ms: u64, rng: &mut Rng) -> Bytes {
+        let texts: Vec<_> =
+            (first..first + count).map(|number| (self.key(number), self.payload(number, rng))).collect();
+        let records: Vec<_> = texts
+            .iter()
+            .map(|(key, value)| plain::Record { key: Some(key.as_bytes()), value: Some(value.as_bytes()) })
+            .collect();
+        let header =
+            plain::Header { producer: &self.name(), sequence_id: self.sequence_id.unwrap_or(0), publish_time_ms };
+        tagged::tag(EntryFormat::Plain, u32::try_from(count).unwrap_or(1), &plain::encode(header, &records))
+    }
+
     fn body(&self, first: u64, count: u64, publish_time: u64, rng: &mut Rng) -> Bytes {
         let sequence_id = self.sequence_id.unwrap_or(0);
-        let mut payload = |number: u64| {
-            let padding = usize::try_from(rng.below(self.pace.payload_max)).unwrap_or(0);
-            format!("{}:{number}:{}", self.index, "x".repeat(padding))
-        };
+        let mut payload = |number| self.payload(number, rng);
         let mut metadata = MessageMetadata {
             producer_name: self.name(),
             sequence_id,
             publish_time,
-            partition_key: Some(format!("key-{}", key_of(&Message { producer: self.index, number: first }))),
+            partition_key: Some(self.key(first)),
             replicate_to: if self.plan.local { vec![name_of(self.region).to_owned()] } else { Vec::new() },
             ..MessageMetadata::default()
         };

@@ -99,6 +99,10 @@ impl World {
             if late {
                 self.late.producers.push(self.clients.len());
             }
+            // The plain format cannot restrict replication.
+            if options.plain_format && !local && self.seed.fork(&format!("format of producer {index}")).percent(70) {
+                self.history.plain_bodies.insert(index, Default::default());
+            }
             let mut producer = Producer::new(index, plan, pace);
             producer.hides_reconnects = self.injector.is(Bug::ReconnectUnnoticed);
             self.clients.push(Client::Producer(producer));
@@ -130,7 +134,9 @@ impl World {
                 seeks: if kind.name == SEEKER { options.seeks } else { 0 },
                 replicated: false,
             };
-            self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
+            let mut consumer = Consumer::new(index, plan);
+            consumer.reads_stored_format = options.plain_format && kind.name == AUDIT;
+            self.clients.push(Client::Consumer(Box::new(consumer)));
             if late {
                 self.late.consumers.push(index);
             } else {

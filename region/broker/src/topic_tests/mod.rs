@@ -10,6 +10,7 @@ mod delete;
 mod dispatch;
 mod divergence;
 mod fencing;
+mod formats;
 mod full_disk;
 mod generations;
 mod geo_status;
