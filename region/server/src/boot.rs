@@ -270,7 +270,7 @@ fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirState), Boot
     format::check(&config.data)?;
     let dir_state = DataDirState::inspect(&config.data)?;
     dir_state.check(config)?;
-    format::update(&config.data)?;
+    format::update(&config.data, config.data_format)?;
     Ok((lock, dir_state))
 }
 
@@ -371,6 +371,7 @@ fn broker_options(config: &ServerConfig, urls: &Urls, number: RegionId, me: Loca
         keep_alive: Duration::from_secs(config.keep_alive_s),
         ordered_negative_ack: config.ordered_negative_ack,
         load_backlogs: config.load_backlogs,
+        data_format: config.data_format,
         metrics: config.metrics,
         traces: config.traces.is_some(),
         auth_check: Duration::from_secs(config.auth_check_s),

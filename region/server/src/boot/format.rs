@@ -5,7 +5,8 @@
 //!
 //! **Invariants**
 //! - I1  a directory of a later format than [`FORMAT`] is rejected and left unchanged.
-//! - I2  the file is replaced atomically, and a full disk does not prevent startup.
+//! - I2  the file is replaced atomically, and a full disk does not prevent startup unless the format is being raised.
+//! - I3  the format in the file never decreases.
 
 use super::{BootError, io_error};
 use crate::config::ConfigError;
@@ -15,9 +16,11 @@ use std::io::{self, Write};
 use std::path::Path;
 
 const FILE: &str = "format.json";
-/// The format that a version must know to open the directory; docs/operating.md lists them. Format 4 does not raise it: its records
-/// are rare, older versions refuse each of them, and a higher number would prevent every rollback.
-const FORMAT: u32 = 3;
+/// The newest format that this binary reads; docs/operating.md lists them.
+const FORMAT: u32 = entry::DATA_FORMAT_MAX;
+/// The format that a version must know to open the directory, until the operator raises `data_format`. Format 4 does not count: its
+/// records are rare, older versions refuse each of them, and a higher number would prevent every rollback.
+const FORMAT_REQUIRED: u32 = 3;
 
 /// The file's contents. Later versions may add fields.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,8 +32,8 @@ struct FormatFile {
 }
 
 impl FormatFile {
-    fn current() -> Self {
-        Self { format: FORMAT, version: membership::VERSION.to_owned() }
+    fn new(format: u32) -> Self {
+        Self { format, version: membership::VERSION.to_owned() }
     }
 }
 
@@ -63,19 +66,22 @@ fn incompatibility(bytes: &[u8]) -> Option<String> {
     }
 }
 
-/// Records this binary's format and version, unless the file already has them (I2).
+/// Records the required format and this binary's version, unless the file already has them (I2).
 ///
 /// # Errors
 /// When the disk has failed.
-pub(super) fn update(data: &Path) -> Result<(), BootError> {
+pub(super) fn update(data: &Path, data_format: u32) -> Result<(), BootError> {
     let path = data.join(FILE);
-    let found = fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    if found == Some(FormatFile::current()) {
+    let found: Option<FormatFile> = fs::read(&path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+    let recorded = found.as_ref().map_or(0, |found| found.format).max(FORMAT_REQUIRED); // I3
+    let is_raised = data_format > recorded.max(entry::DATA_FORMAT_DEFAULT);
+    let current = FormatFile::new(if is_raised { data_format } else { recorded });
+    if found.as_ref() == Some(&current) {
         return Ok(());
     }
     let draft = path.with_extension("new");
-    match write(&draft).and_then(|()| fs::rename(&draft, &path)).and_then(|()| files::sync_dir(data)) {
-        Err(error) if files::is_full(&error) => {
+    match write(&draft, &current).and_then(|()| fs::rename(&draft, &path)).and_then(|()| files::sync_dir(data)) {
+        Err(error) if files::is_full(&error) && !is_raised => {
             // The temporary file may not exist.
             let _ = fs::remove_file(draft);
             tracing::info!("{} cannot be written because the disk is full; retrying at the next start", path.display());
@@ -85,9 +91,9 @@ pub(super) fn update(data: &Path) -> Result<(), BootError> {
     }
 }
 
-fn write(path: &Path) -> io::Result<()> {
+fn write(path: &Path, contents: &FormatFile) -> io::Result<()> {
     let mut file = File::create(path)?;
-    file.write_all((serde_json::to_string(&FormatFile::current())? + "\n").as_bytes())?;
+    file.write_all((serde_json::to_string(contents)? + "\n").as_bytes())?;
     file.sync_all()
 }
 
@@ -112,14 +118,25 @@ mod tests {
     }
 
     #[test]
+    fn i3_a_raised_data_format_is_recorded_and_stays() {
+        let dir = tempfile::tempdir().unwrap();
+        let recorded = [4, 5, 4].map(|data_format| {
+            update(dir.path(), data_format).unwrap();
+            check(dir.path()).unwrap();
+            serde_json::from_slice::<FormatFile>(&fs::read(dir.path().join(FILE)).unwrap()).unwrap().format
+        });
+        assert_eq!(recorded, [3, 5, 5]);
+    }
+
+    #[test]
     fn i2_the_update_replaces_a_temporary_file_left_by_a_crash() {
         let dir = tempfile::tempdir().unwrap();
         check(dir.path()).unwrap();
         fs::write(dir.path().join("format.new"), b"{\"form").unwrap();
         fs::write(dir.path().join(FILE), br#"{"format":1,"version":"0.0.1"}"#).unwrap();
-        update(dir.path()).unwrap();
+        update(dir.path(), entry::DATA_FORMAT_DEFAULT).unwrap();
         let written: FormatFile = serde_json::from_slice(&fs::read(dir.path().join(FILE)).unwrap()).unwrap();
-        assert_eq!((written, fs::read_dir(dir.path()).unwrap().count()), (FormatFile::current(), 1));
+        assert_eq!((written, fs::read_dir(dir.path()).unwrap().count()), (FormatFile::new(3), 1));
         check(dir.path()).unwrap();
     }
 }

@@ -195,6 +195,7 @@ impl ClusterStartup {
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
             record.version = Some(membership::VERSION.to_owned());
+            record.data_format = Some(config.data_format).filter(|format| *format > entry::DATA_FORMAT_DEFAULT);
         });
         let record = record.await?;
         let me = LocalNode { node: self.membership.node, incarnation: record.incarnation, shared: true };

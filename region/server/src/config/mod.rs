@@ -68,6 +68,8 @@ pub struct ServerConfig {
     pub ordered_negative_ack: bool,
     /// Load topics that have a backlog even if no client uses them.
     pub load_backlogs: bool,
+    /// The newest data format that this node may write. Raising it rules out a rollback.
+    pub data_format: u32,
     pub node: NodeConfig,
     pub replication: ReplicationConfig,
     pub deduplication: DeduplicationConfig,
@@ -136,6 +138,7 @@ impl ServerConfig {
             keep_alive_s: 30,
             ordered_negative_ack: false,
             load_backlogs: true,
+            data_format: entry::DATA_FORMAT_DEFAULT,
             node: NodeConfig {
                 peer_port: 6655,
                 encrypt_entries: true,

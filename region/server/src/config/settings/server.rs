@@ -19,6 +19,13 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "create_defaults" "" |s, v| flag(&mut s.config.create_defaults, v);
     "server" "max_message_size" "maxMessageSize" |s, v| number(&mut s.config.message_bytes_max, v);
     "server" "ordered_negative_ack" "keySharedNegativeAckOrderingEnabled" |s, v| flag(&mut s.config.ordered_negative_ack, v);
+    "server" "data_format" "" |s, v| put(&mut s.config.data_format, data_format(v));
     "server" "load_backlogs" "" |s, v| flag(&mut s.config.load_backlogs, v);
     "server" "keep_alive_interval_seconds" "keepAliveIntervalSeconds" |s, v| number(&mut s.config.keep_alive_s, v);
 };
+
+fn data_format(value: &str) -> Result<u32, String> {
+    let (oldest, newest) = (entry::DATA_FORMAT_DEFAULT, entry::DATA_FORMAT_MAX);
+    let known = value.parse().ok().filter(|format| (oldest..=newest).contains(format));
+    known.ok_or_else(|| format!("'{value}' is not a data format that this version writes: give {oldest} to {newest}"))
+}
