@@ -117,6 +117,11 @@ impl StoredError {
 }
 
 impl StoredHead {
+    /// The index of the entry's first message.
+    pub fn first_index(&self) -> u64 {
+        self.index.saturating_sub(u64::from(self.messages.saturating_sub(1)))
+    }
+
     /// Appends the head's bytes.
     ///
     /// # Panics

@@ -8,7 +8,7 @@ use crate::{Topic, TopicEnv};
 use api::admin_command::{AdminReply, FailureKind, MessageIdView, StartAt};
 use api::io::AdminId;
 use base::{Position, SubscriptionName};
-use managed::{AckSet, Cursor, Entry, Read, ReadError, ReadId};
+use managed::{AckSet, Cursor, Entry, IndexSearch, IndexStep, Read, ReadError, ReadId};
 use subscription::{MoveReply, analyze};
 use wire::stored::StoredHead;
 
@@ -25,21 +25,13 @@ pub(crate) enum EntryQuery {
     Trace { position: Position, index: Option<u32> },
 }
 
-/// A binary search: the message with `index` lies in (`after`, `up_to`], if the log still has it.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct IndexSearch {
-    index: u64,
-    after: Position,
-    up_to: Position,
-}
-
 impl Topic {
     pub(super) fn find_index(&mut self, id: AdminId, index: u64, env: &mut TopicEnv<'_>) {
         if index >= self.log.next_index || self.ledger.total_entries() == 0 {
             let reason = format!("Message not found for index {index} in topic {}", self.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
-        self.bisect(id, IndexSearch { index, after: Position::EARLIEST, up_to: self.ledger.last_confirmed() }, env);
+        self.search_index(id, IndexSearch::new(index), &[], env);
     }
 
     pub(super) fn analyze(
@@ -106,13 +98,7 @@ impl Topic {
             entries.first().and_then(|entry| Some((entry.position, StoredHead::decode(&entry.data.head).ok()?)));
         match query {
             EntryQuery::Index(search) => match first {
-                Some((after, head)) if head.index < search.index => {
-                    self.bisect(id, IndexSearch { after, ..search }, env)
-                }
-                Some((position, head)) if head.index - search.index >= u64::from(head.messages) => {
-                    self.bisect(id, IndexSearch { up_to: position.previous().min(search.up_to), ..search }, env);
-                }
-                Some((position, _)) => self.respond_position(id, position, env),
+                Some(_) => self.search_index(id, search, entries, env),
                 None => {
                     let reason = format!("an entry of topic {} could not be read; try again", self.name);
                     fail(env.out, id, FailureKind::Unavailable, reason);
@@ -146,12 +132,12 @@ impl Topic {
         }
     }
 
-    fn bisect(&mut self, id: AdminId, search: IndexSearch, env: &mut TopicEnv<'_>) {
-        let left = self.ledger.entries_after(search.after).saturating_sub(self.ledger.entries_after(search.up_to));
-        match self.ledger.position_at(search.after.next(), left / 2).filter(|_| left > 0) {
-            Some(middle) => self.start_query(id, EntryQuery::Index(search), middle, 1, env),
+    fn search_index(&mut self, id: AdminId, mut search: IndexSearch, read: &[Entry], env: &mut TopicEnv<'_>) {
+        match self.ledger.find_index(&mut search, read) {
+            IndexStep::Read { from, entries } => self.start_query(id, EntryQuery::Index(search), from, entries, env),
+            IndexStep::Found(position) => self.respond_position(id, position, env),
             // The message was trimmed; a seek to this position starts at the oldest remaining one.
-            None => self.respond_position(id, Position::EARLIEST, env),
+            IndexStep::Absent => self.respond_position(id, Position::EARLIEST, env),
         }
     }
 

@@ -391,6 +391,7 @@ impl Topic {
 
     fn become_ready(&mut self, load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
         self.phase = Phase::Ready;
+        self.log.next_index = self.ledger.resume_index(self.log.next_index);
         self.open_account(env);
         self.publishing = PublishQueue::after(self.log.next_index, self.log.last);
         self.subs = load.subs;

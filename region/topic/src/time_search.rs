@@ -79,7 +79,6 @@ impl Topic {
     /// Starts a search, which completes now or later. A result of `None` means after the last entry.
     pub(crate) fn search_time(&mut self, target_ms: u64, purpose: SearchPurpose, env: &mut TopicEnv<'_>) {
         let first = self.ledger.first_position();
-        let high = self.ledger.total_entries();
         if self.searches.list.len() >= SEARCHES_MAX {
             return self.finish_search(
                 Err(format!("{SEARCHES_MAX} searches by time are under way; try again")),
@@ -88,7 +87,10 @@ impl Topic {
             );
         }
         let scans = if matches!(purpose, SearchPurpose::Expire(_)) { 0 } else { SCANS_MAX };
-        let search = Search { target_ms, first, low: 0, high, scans, reading: None, purpose };
+        let skew_ms = if scans > 0 { CLOCK_SKEW_MAX_MS } else { 0 };
+        let std::ops::Range { start: low, end: high } =
+            self.ledger.entries_around_time(target_ms.saturating_sub(skew_ms));
+        let search = Search { target_ms, first, low, high, scans, reading: None, purpose };
         self.advance_search(search, env);
     }
 

@@ -15,7 +15,7 @@
 
 use crate::chain::Chain;
 use crate::context::{Context, Fx, relay_all};
-use crate::record::LedgerRecord;
+use crate::record::{LedgerRecord, LedgerStart};
 use crate::store::{Change, RecordStore};
 use crate::{AddRejected, ManagedEffect};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
@@ -23,6 +23,7 @@ use crypt::LedgerCipher;
 use ledger::{LedgerMetadata, LedgerWriter, MetadataOutcome, VersionedMetadata, WriterEffects, WriterEvent};
 use std::collections::VecDeque;
 use wire::bookie::BookieResponse;
+use wire::stored::StoredHead;
 
 /// One add that is not confirmed.
 #[derive(Debug)]
@@ -148,10 +149,12 @@ impl Appender {
                         return;
                     }
                     let Some(metadata) = cx.new_ledger(now) else { return };
+                    let first = self.queued.front().and_then(|add| StoredHead::decode(&add.data.head).ok());
                     store.change(Change::StartLedger {
                         ledger,
                         metadata,
                         key: cipher.as_ref().map(LedgerCipher::params),
+                        start: first.map(LedgerStart::of),
                     });
                     (self.tail, self.next_id) = (Tail::Creating(cipher.map(Box::new)), NextLedgerId::None);
                 }
@@ -237,6 +240,7 @@ impl Appender {
             closed_ms: Some(now.wall_ms),
             bookies: current.writer.metadata().bookies().into_iter().collect(),
             key: None,
+            start: None,
         }
     }
 

@@ -64,13 +64,16 @@ pub(crate) struct Chain {
     trimmed: Position,
     trimmed_ranks: u64,
     trimmed_bytes: u64,
+    /// The index of the message after `last`; 0 while it is unknown.
+    next_index: u64,
 }
 
 impl Chain {
     /// Builds the chain from a metadata record whose ledgers are all closed.
     pub(crate) fn new(record: &ManagedRecord) -> Self {
         let trimmed = record.trimmed;
-        let mut chain = Self { links: VecDeque::new(), last: trimmed, trimmed, trimmed_ranks: 0, trimmed_bytes: 0 };
+        let mut chain =
+            Self { links: VecDeque::new(), last: trimmed, trimmed, trimmed_ranks: 0, trimmed_bytes: 0, next_index: 0 };
         for ledger in record.all_ledgers() {
             chain.push(LedgerInfo {
                 ledger: ledger.id,
@@ -149,6 +152,14 @@ impl Chain {
     }
 
     // ---- whole chain ----
+
+    pub(crate) fn next_index(&self) -> Option<u64> {
+        Some(self.next_index).filter(|index| *index > 0)
+    }
+
+    pub(crate) fn set_next_index(&mut self, index: u64) {
+        self.next_index = index;
+    }
 
     /// The last confirmed entry, even if it was trimmed.
     pub(crate) fn last(&self) -> Position {

@@ -2,7 +2,7 @@
 //!
 //! [`ManagedLedger`] is one log. Added entries become readable once a quorum has stored them, cursors track what their readers
 //! have acknowledged, and ledgers that are no longer needed are trimmed. Storage knows nothing of topics or tenants: a log is a
-//! metadata key, and an entry is opaque bytes.
+//! metadata key, and an entry is opaque bytes, except for the message index and time in its head (`offsets`).
 //!
 //! **Reading order**  `machine` (routing), then one file per procedure: `open` → `recover` → `replay`; `append`; `reads` →
 //! `readers`, `blocks`, `cache`; `cursor` → `range_set`, `cursor_set`, `cursor_record`, `pending_ops`, `cursor_log` → `roll`,
@@ -28,6 +28,7 @@ mod durable_mark;
 mod effect;
 mod error;
 mod machine;
+mod offsets;
 mod open;
 mod options;
 mod pages;
@@ -55,7 +56,8 @@ pub use effect::{
 pub use error::{AddRejected, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
 pub use machine::internal_stats::LedgerActivity;
+pub use offsets::{IndexSearch, IndexStep};
 pub use options::{CheckpointRule, ManagedOptions, OpenMode, Retention};
 pub use pages::{PAGES_PREFIX, log_of_page};
-pub use record::{CreateTxn, LedgerRecord, ManagedRecord};
+pub use record::{CreateTxn, LedgerRecord, LedgerStart, ManagedRecord};
 pub use seeded::{Seeded, SeededBug};

@@ -359,7 +359,7 @@ impl Opening {
         if entries == 0 {
             self.deletions.push((ledger, bookies.clone()));
         }
-        LedgerRecord { id: ledger, entries, bytes, closed_ms: Some(now.wall_ms), bookies, key: None }
+        LedgerRecord { id: ledger, entries, bytes, closed_ms: Some(now.wall_ms), bookies, key: None, start: None }
     }
 
     /// Reads the cursor ledger, if there is one with content.

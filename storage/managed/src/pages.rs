@@ -99,7 +99,10 @@ impl Pages {
     fn write(&mut self, log: &str, page: &[LedgerRecord], writes: &mut Vec<Write>) {
         self.ledgers += page.len() as u64;
         self.bytes += page.iter().map(LedgerRecord::plain_bytes).sum::<u64>();
-        writes.push(Write::Put { key: page_key(log, page), value: encode_json(&Rows(page)) });
+        // Older versions ignore a start only if it is a named field.
+        let has_starts = page.iter().any(|ledger| ledger.start.is_some());
+        let value = if has_starts { encode_json(&page) } else { encode_json(&Rows(page)) };
+        writes.push(Write::Put { key: page_key(log, page), value });
     }
 
     fn subtract(&mut self, page: &[LedgerRecord]) {

@@ -13,6 +13,8 @@ use bytes::Bytes;
 use crypt::{KeyParams, TAG_BYTES};
 use meta_api::{Compare, Write};
 use serde::{Deserialize, Serialize, Serializer};
+use std::num::NonZeroU64;
+use wire::stored::StoredHead;
 
 /// A longer list is stored as [`Rows`].
 const NAMED_LEDGERS_MAX: usize = 8;
@@ -31,6 +33,28 @@ pub struct LedgerRecord {
     /// The parameters of its encryption key; set at creation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyParams>,
+    /// Its first message; set at creation. Older versions drop it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start: Option<LedgerStart>,
+}
+
+/// The first message of a ledger: its index and its broker timestamp. The timestamp is at least 1, which keeps an `Option` small.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LedgerStart(u64, NonZeroU64);
+
+impl LedgerStart {
+    pub(crate) fn of(head: StoredHead) -> Self {
+        Self(head.first_index(), NonZeroU64::new(head.broker_timestamp_ms).unwrap_or(NonZeroU64::MIN))
+    }
+
+    pub fn index(self) -> u64 {
+        self.0
+    }
+
+    /// Unix milliseconds.
+    pub fn time_ms(self) -> u64 {
+        self.1.get()
+    }
 }
 
 impl LedgerRecord {
@@ -40,7 +64,8 @@ impl LedgerRecord {
     }
 }
 
-/// Ledgers as arrays without field names, in half the space. The derived `Deserialize` of every version reads them.
+/// Ledgers as arrays without field names, in half the space. The derived `Deserialize` of every version reads them, but
+/// rejects a longer array, so a row has no [`LedgerRecord::start`].
 pub(crate) struct Rows<'a>(pub(crate) &'a [LedgerRecord]);
 
 impl Serialize for Rows<'_> {
@@ -51,12 +76,12 @@ impl Serialize for Rows<'_> {
             Plain(LedgerId, u64, u64, Option<u64>, &'a [NodeId]),
             Encrypted(LedgerId, u64, u64, Option<u64>, &'a [NodeId], KeyParams),
         }
-        serializer.collect_seq(self.0.iter().map(|LedgerRecord { id, entries, bytes, closed_ms, bookies, key }| {
-            match key {
+        serializer.collect_seq(self.0.iter().map(
+            |LedgerRecord { id, entries, bytes, closed_ms, bookies, key, .. }| match key {
                 None => Row::Plain(*id, *entries, *bytes, *closed_ms, bookies),
                 Some(key) => Row::Encrypted(*id, *entries, *bytes, *closed_ms, bookies, *key),
-            }
-        }))
+            },
+        ))
     }
 }
 
@@ -83,9 +108,31 @@ pub struct ManagedRecord {
     pub cursor_ledger_next: Option<LedgerId>,
     /// The last entry ever trimmed, so that positions never restart.
     pub trimmed: Position,
+    /// The next message index at the last trim, so that indexes never restart; 0 if unknown. Older versions drop it.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub next_index: u64,
     /// Whether every owner so far has metered the log; versions without metering drop this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub metered: bool,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
+}
+
+/// The starts of ledgers that are stored as [`Rows`], in the same order. Its field follows those of the stored record.
+#[derive(Serialize, Deserialize)]
+struct Starts {
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    starts: Vec<Option<LedgerStart>>,
+}
+
+#[derive(Serialize)]
+struct WithStarts<R> {
+    #[serde(flatten)]
+    record: R,
+    #[serde(flatten)]
+    starts: Starts,
 }
 
 /// The stored form of a record with an encrypted ledger (I2). Older versions expect a numeric epoch and quote this text in their
@@ -138,6 +185,7 @@ impl ManagedRecord {
             cursor_ledger: None,
             cursor_ledger_next: None,
             trimmed: Position::EARLIEST,
+            next_index: 0,
             metered: true,
         }
     }
@@ -148,13 +196,19 @@ impl ManagedRecord {
     }
 
     pub(crate) fn encode(&self) -> Bytes {
+        let has_starts =
+            self.ledgers.len() > NAMED_LEDGERS_MAX && self.ledgers.iter().any(|ledger| ledger.start.is_some());
+        let starts = if has_starts { self.ledgers.iter().map(|ledger| ledger.start).collect() } else { Vec::new() };
+        let starts = Starts { starts };
         if let Some(pages) = &self.pages {
-            return encode_json(&Paged { pages, epoch: PAGED_NOTICE, record: self }); // I3
+            let record = Paged { pages, epoch: PAGED_NOTICE, record: self }; // I3
+            return encode_json(&WithStarts { record, starts });
         }
-        match self.ledgers.iter().any(|ledger| ledger.key.is_some()) {
-            true => encode_json(&Encrypted { epoch: ENCRYPTED_NOTICE, encrypted: self }), // I2
-            false => encode_json(self),
+        if self.ledgers.iter().any(|ledger| ledger.key.is_some()) {
+            let record = Encrypted { epoch: ENCRYPTED_NOTICE, encrypted: self }; // I2
+            return encode_json(&WithStarts { record, starts });
         }
+        encode_json(&WithStarts { record: self, starts })
     }
 
     /// Decodes a stored record without loading its pages; `None` if it is corrupt.
@@ -172,7 +226,12 @@ impl ManagedRecord {
         } else {
             serde_json::from_slice(bytes)
         };
-        let record = record.map_err(|error| RecordError::Json(error.to_string()))?;
+        let mut record = record.map_err(|error| RecordError::Json(error.to_string()))?;
+        if record.ledgers.len() > NAMED_LEDGERS_MAX {
+            let Starts { starts } =
+                serde_json::from_slice(bytes).map_err(|error| RecordError::Json(error.to_string()))?;
+            record.ledgers.iter_mut().zip(starts).for_each(|(ledger, start)| ledger.start = start);
+        }
         let mut before = record.trimmed.ledger;
         for ledger in &record.ledgers {
             if ledger.id <= before {

@@ -20,7 +20,7 @@
 
 use crate::context::{Context, Fx, META_PAUSE, META_TIMEOUT, encode_json};
 use crate::pages::Pages;
-use crate::record::{LedgerRecord, ManagedRecord};
+use crate::record::{LedgerRecord, LedgerStart, ManagedRecord};
 use crate::{ManagedEffect, SeededBug};
 use base::{Epoch, LedgerId, Mono, Now, Position, RequestId, earliest};
 use crypt::KeyParams;
@@ -42,8 +42,8 @@ pub(crate) enum Change {
     /// A new owner: raise the epoch. Creates the record when there is none.
     TakeOver,
     /// Append a new, open ledger to the chain.
-    StartLedger { ledger: LedgerId, metadata: LedgerMetadata, key: Option<KeyParams> },
-    /// A ledger of the chain is closed; an empty one leaves the chain. It keeps the key that it began with.
+    StartLedger { ledger: LedgerId, metadata: LedgerMetadata, key: Option<KeyParams>, start: Option<LedgerStart> },
+    /// A ledger of the chain is closed; an empty one leaves the chain. It keeps the key and the start that it began with.
     EndLedger { record: LedgerRecord },
     /// Registers the first cursor ledger, which is usable immediately because there is no earlier state.
     FirstCursorLedger { ledger: LedgerId, metadata: LedgerMetadata },
@@ -54,7 +54,7 @@ pub(crate) enum Change {
     /// Removes a cursor ledger that an earlier owner did not complete.
     DropNextCursorLedger,
     /// Removes the oldest ledgers, up to and including `last`.
-    Trim { last: Position },
+    Trim { last: Position, next_index: Option<u64> },
     /// Removes the record and all its ledgers.
     Remove,
 }
@@ -336,18 +336,27 @@ fn apply_change(
     match change {
         Change::TakeOver if cx.options.seeded.has(SeededBug::TakeoverWithoutEpoch) => (),
         Change::TakeOver => (proposed.epoch, proposed.serial) = (Epoch(proposed.epoch.0 + 1), 0),
-        Change::StartLedger { ledger, metadata, key } => {
+        Change::StartLedger { ledger, metadata, key, start } => {
             put_ledger(*ledger, metadata, compare, writes);
-            let (bookies, key) = (Vec::new(), *key);
+            let (bookies, key, start) = (Vec::new(), *key, *start);
             proposed.ledgers.reserve_exact(1);
-            proposed.ledgers.push(LedgerRecord { id: *ledger, entries: 0, bytes: 0, closed_ms: None, bookies, key });
+            proposed.ledgers.push(LedgerRecord {
+                id: *ledger,
+                entries: 0,
+                bytes: 0,
+                closed_ms: None,
+                bookies,
+                key,
+                start,
+            });
         }
         Change::EndLedger { record } if record.entries == 0 => {
             proposed.ledgers.retain(|ledger| ledger.id != record.id);
             delete_ledger(record.id, writes);
         }
         Change::EndLedger { record } => {
-            let record = LedgerRecord { key: proposed.key_of(record.id), ..record.clone() };
+            let start = proposed.ledger(record.id).and_then(|ledger| ledger.start);
+            let record = LedgerRecord { key: proposed.key_of(record.id), start, ..record.clone() };
             match proposed.ledgers.iter_mut().rfind(|ledger| ledger.id == record.id) {
                 Some(ledger) => *ledger = record,
                 None => proposed.pages.iter_mut().for_each(|pages| pages.replace(&cx.key, record.clone(), writes)),
@@ -369,9 +378,10 @@ fn apply_change(
         Change::DropNextCursorLedger => {
             proposed.cursor_ledger_next.take().iter().for_each(|ledger| delete_ledger(*ledger, writes));
         }
-        Change::Trim { last } => {
+        Change::Trim { last, next_index } => {
             trim_ledgers(last.ledger, cx, proposed, writes);
             proposed.trimmed = proposed.trimmed.max(*last);
+            proposed.next_index = next_index.unwrap_or(proposed.next_index);
         }
         Change::Remove => {
             trim_ledgers(LedgerId(u64::MAX), cx, proposed, writes);

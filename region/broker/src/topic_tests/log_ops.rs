@@ -151,6 +151,22 @@ fn every_index_leads_to_its_entry_and_one_that_is_gone_to_the_earliest() {
 }
 
 #[test]
+fn indexes_continue_after_a_fully_trimmed_topic_is_reloaded_without_a_checkpoint() {
+    let mut broker = TestBroker::new(options(), |_| ());
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    (0..2).for_each(|sequence| broker.publish(1, sequence, "gone"));
+    truncate(&mut broker);
+    broker.restart();
+    (1..=2).for_each(|conn| broker.connect(conn));
+    broker.subscribe(2, earliest(2, SubType::Shared));
+    broker.produce(1, named(1, "p"));
+    broker.publish(1, 2, "third");
+    let replies = broker.topic_op(TopicOp::Log(LogOp::FindIndex(2)));
+    assert!(matches!(replies[..], [AdminReply::MessageId(view)] if view.position.entry.0 == 0), "{replies:?}");
+}
+
+#[test]
 fn an_analysis_goes_by_the_filter_leaves_out_what_is_acknowledged_and_changes_nothing() {
     let mut broker = fixture();
     for (sequence, colour) in (0..).zip(["red", "red", "blue", "red", "blue"]) {

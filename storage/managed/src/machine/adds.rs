@@ -7,6 +7,7 @@ use crate::store::Change;
 use crate::{AddRejected, Entry, ManagedEffect, ManagedEvent, Read, ReadCounts};
 use base::{EntryData, Now, Position};
 use ledger::WriterEvent;
+use wire::stored::StoredHead;
 
 impl ManagedLedger {
     /// Appends one entry. [`ManagedEvent::Persisted`] with `ctx` follows, in the order of the adds; or
@@ -29,6 +30,9 @@ impl ManagedLedger {
                 WriterEvent::Confirmed { ctx, entry } => {
                     let (ledger, add) = self.appender.take_confirmed(ctx);
                     let (position, rank) = self.chain.confirm(ledger, entry, add.data.len() as u64);
+                    if let Ok(head) = StoredHead::decode(&add.data.head) {
+                        self.chain.set_next_index(head.index.saturating_add(1));
+                    }
                     let ring_bytes = self.ring_bytes_max();
                     self.cache.push(rank, Entry { position, data: add.data }, ring_bytes);
                     fx.push(ManagedEffect::Event(ManagedEvent::Persisted { ctx, position }));

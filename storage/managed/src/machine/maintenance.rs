@@ -181,7 +181,7 @@ impl ManagedLedger {
     fn request_trim(&mut self, last: Position) {
         let trimmed = self.store.record().all_ledgers().take_while(|ledger| ledger.id <= last.ledger);
         self.trimming.in_flight = Some(trimmed.map(|ledger| (ledger.id, ledger.bookies.clone())).collect());
-        self.store.change(Change::Trim { last });
+        self.store.change(Change::Trim { last, next_index: self.chain.next_index() });
     }
 
     /// Drops ledgers from memory before the commit, so that no cursor is created or reset into them meanwhile. If the commit

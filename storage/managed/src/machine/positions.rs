@@ -1,8 +1,10 @@
 //! Queries on the log's positions and sizes. All are O(log ledgers).
 
 use super::{ManagedLedger, Phase};
-use crate::{LedgerInfo, ManagedOptions};
+use crate::offsets::ledger_bounds;
+use crate::{Entry, IndexSearch, IndexStep, LedgerInfo, ManagedOptions};
 use base::{Epoch, LedgerId, Position};
+use std::ops::Range;
 
 impl ManagedLedger {
     /// Whether the log has opened and is not closing, being deleted or stopped.
@@ -81,6 +83,26 @@ impl ManagedLedger {
     /// For binary searches.
     pub fn position_at(&self, first: Position, n: u64) -> Option<Position> {
         self.chain.at(self.chain.rank_from(first).saturating_add(n))
+    }
+
+    /// Takes the next message index that the owner's replay found, and returns the one to continue with, which is higher if the
+    /// last entries are trimmed. The owner calls it after opening, before it allows trimming.
+    pub fn resume_index(&mut self, replayed: u64) -> u64 {
+        let next_index = replayed.max(self.store.record().next_index);
+        self.chain.set_next_index(next_index);
+        next_index
+    }
+
+    /// Advances a search with the entries that its last step asked for; none at first.
+    pub fn find_index(&self, search: &mut IndexSearch, entries: &[Entry]) -> IndexStep {
+        search.step(&self.chain, self.store.record(), entries)
+    }
+
+    /// The readable entries, counted from 0, that a search for a broker timestamp has to read: those before the range are older,
+    /// and those after it are not.
+    pub fn entries_around_time(&self, time_ms: u64) -> Range<u64> {
+        let (low, high) = ledger_bounds(&self.chain, self.store.record(), |start| start.time_ms() < time_ms);
+        low.rank - self.chain.start_rank()..high.rank - self.chain.start_rank()
     }
 
     /// Readable entries.

@@ -11,6 +11,7 @@ mod keys;
 mod log;
 mod memory;
 mod model;
+mod offsets;
 mod paging;
 mod users;
 mod world;

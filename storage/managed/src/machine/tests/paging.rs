@@ -56,6 +56,7 @@ fn closed_ledgers(count: u64) -> Vec<LedgerRecord> {
         closed_ms,
         bookies: bookies.to_vec(),
         key: None,
+        start: None,
     };
     (0..count).map(ledger).collect()
 }

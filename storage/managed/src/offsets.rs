@@ -1,0 +1,128 @@
+//! Message indexes (dense offsets): finding the entry that holds a message.
+//!
+//! Each ledger's record has the index of its first message, so the ledger is found without a read. Within it, the first read is
+//! the entry that interpolation predicts, and the second a window around the corrected prediction. After that, and in ledgers
+//! of older versions, the search bisects.
+//!
+//! **Invariants**
+//! - I1  the message, unless it is trimmed, is in an entry from `low` up to, not including, `high`.
+//! - I2  one read suffices if the ledger's entries have equal message counts, and two if the second prediction is off by less
+//!   than half a window. At most 3 + log2(entries of the ledger) are needed in any case.
+//!
+//! **Tests**  `machine/tests/offsets.rs`.
+
+use crate::Entry;
+use crate::chain::Chain;
+use crate::record::{LedgerStart, ManagedRecord};
+use base::Position;
+use wire::stored::StoredHead;
+
+/// Limits of the second read.
+const WINDOW_ENTRIES: u64 = 512;
+const WINDOW_BYTES: u64 = 256 << 10;
+
+/// The state of a search for a message index; [`crate::ManagedLedger::find_index`] advances it.
+#[derive(Clone, Copy, Debug)]
+pub struct IndexSearch {
+    index: u64,
+    /// `low` and `high`; set by the first step.
+    bounds: Option<(Bound, Bound)>,
+    reads: u32,
+}
+
+/// The outcome of one step of an [`IndexSearch`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IndexStep {
+    Found(Position),
+    /// The log does not have the message, or no longer.
+    Absent,
+    /// Read up to this many entries, and pass them to the next step.
+    Read {
+        from: Position,
+        entries: u32,
+    },
+}
+
+/// An entry's rank and, if known, the index of its first message.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Bound {
+    pub(crate) rank: u64,
+    index: Option<u64>,
+}
+
+/// The start of the last ledger that `is_before` accepts and of the first that it does not, or else the ends of the log. Ledgers
+/// without a recorded start may lie between the two.
+pub(crate) fn ledger_bounds(
+    chain: &Chain,
+    record: &ManagedRecord,
+    is_before: impl Fn(LedgerStart) -> bool,
+) -> (Bound, Bound) {
+    let (mut left, mut right) = (chain.start_rank(), chain.end_rank());
+    let (mut low, mut high) = (Bound { rank: left, index: None }, Bound { rank: right, index: chain.next_index() });
+    while left < right
+        && let Some((ledger, rank, end)) = chain.ledger_ranks(left.midpoint(right))
+    {
+        match record.ledger(ledger).and_then(|ledger| ledger.start) {
+            Some(start) if is_before(start) => (low, left) = (Bound { rank, index: Some(start.index()) }, end),
+            Some(start) => (high, right) = (Bound { rank, index: Some(start.index()) }, rank),
+            None => left = end,
+        }
+    }
+    (low, high)
+}
+
+impl IndexSearch {
+    pub fn new(index: u64) -> Self {
+        Self { index, bounds: None, reads: 0 }
+    }
+
+    pub(crate) fn step(&mut self, chain: &Chain, record: &ManagedRecord, entries: &[Entry]) -> IndexStep {
+        let index = self.index;
+        let (low, high) =
+            self.bounds.get_or_insert_with(|| ledger_bounds(chain, record, |start| start.index() <= index));
+        for entry in entries.iter().filter(|entry| chain.contains(entry.position)) {
+            let Ok(head) = StoredHead::decode(&entry.data.head) else { return IndexStep::Absent };
+            let rank = chain.rank_from(entry.position);
+            if index > head.index {
+                *low = Bound { rank: rank + 1, index: Some(head.index + 1) }; // I1
+            } else if index >= head.first_index() {
+                return IndexStep::Found(entry.position);
+            } else {
+                *high = Bound { rank, index: Some(head.first_index()) };
+                break;
+            }
+        }
+        if low.rank < chain.start_rank() {
+            *low = Bound { rank: chain.start_rank(), index: None }; // Trimmed meanwhile.
+        }
+        if low.rank >= high.rank {
+            return IndexStep::Absent;
+        }
+        self.reads += 1;
+        let (rank, entries) = match (self.reads, interpolate(*low, *high, index)) {
+            (1, Some(rank)) => (rank, 1),
+            (2, Some(rank)) => {
+                let window = window_entries(chain, rank);
+                let first = rank.saturating_sub(window / 2).max(low.rank);
+                (first, window.min(high.rank - first))
+            }
+            _ => (low.rank.midpoint(high.rank), 1), // I2
+        };
+        let entries = u32::try_from(entries).unwrap_or(1);
+        chain.at(rank).map_or(IndexStep::Absent, |from| IndexStep::Read { from, entries })
+    }
+}
+
+/// The rank of the message's entry if all entries between the bounds had the same number of messages.
+fn interpolate(low: Bound, high: Bound, index: u64) -> Option<u64> {
+    let (first, end) = low.index.zip(high.index).filter(|(first, end)| (*first..*end).contains(&index))?;
+    let skipped = u128::from(index - first) * u128::from(high.rank - low.rank) / u128::from(end - first);
+    Some(low.rank + u64::try_from(skipped).ok()?)
+}
+
+/// How many entries of the ledger that has `rank` fit a window, by their mean size.
+fn window_entries(chain: &Chain, rank: u64) -> u64 {
+    let info = chain.at(rank).and_then(|position| chain.info(position.ledger));
+    let entry_bytes = info.map_or(0, |info| info.bytes / info.entries.max(1));
+    (WINDOW_BYTES / entry_bytes.max(1)).clamp(1, WINDOW_ENTRIES)
+}
