@@ -24,7 +24,7 @@ use bytes::Bytes;
 use context::BrokerContext;
 use context::broker_context::LOG_FULL;
 use context::outbox::Outbox;
-use context::owners::{HEALTH, NO_REPLY};
+use context::owners::{Component, NO_REPLY};
 use managed::{
     Entry, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, ManagedRecord, OpenMode, Read, Retention,
 };
@@ -76,11 +76,11 @@ enum HealthRequest {
 }
 
 pub(crate) struct HealthEnv<'a> {
-    now: Now,
-    core: &'a BrokerContext,
-    out: &'a mut Outbox,
+    pub now: Now,
+    pub core: &'a BrokerContext,
+    pub out: &'a mut Outbox,
     /// Allocates the owner id for the log's requests.
-    topics: &'a mut Topics,
+    pub topics: &'a mut Topics,
 }
 
 impl Broker {
@@ -97,22 +97,25 @@ impl Broker {
         respond(id, &Err(reason.to_owned()), &mut self.out);
     }
 
-    /// Runs `act` on the health check, then executes its log's effects.
     pub(crate) fn with_health(&mut self, now: Now, act: impl FnOnce(&mut Health, &mut HealthEnv<'_>)) {
-        let mut env = HealthEnv { now, core: &self.core, out: &mut self.out, topics: &mut self.topics };
-        act(&mut self.health, &mut env);
-        self.health.settle(&mut env);
+        self.router(now).with_health(act);
     }
 }
 
 impl Health {
     pub(crate) fn new() -> Self {
-        Self { log: None, fx: Effects::new(), pending: PendingMeta::new(HEALTH, REQUESTS_MAX), probe: None, last: None }
+        Self {
+            log: None,
+            fx: Effects::new(),
+            pending: PendingMeta::new(Component::Health.id(), REQUESTS_MAX),
+            probe: None,
+            last: None,
+        }
     }
 
     /// Whether responses for this owner id belong to the health check.
     pub(crate) fn owns(&self, owner: OwnerId) -> bool {
-        owner == HEALTH || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
+        owner == Component::Health.id() || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
     }
 
     fn check(&mut self, id: AdminId, env: &mut HealthEnv<'_>) {
@@ -251,7 +254,7 @@ impl Health {
         self.log = Some((slot, Box::new(log)));
     }
 
-    fn settle(&mut self, env: &mut HealthEnv<'_>) {
+    pub(crate) fn settle(&mut self, env: &mut HealthEnv<'_>) {
         while !self.fx.is_empty() {
             for effect in self.fx.take() {
                 match effect {

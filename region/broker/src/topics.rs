@@ -16,6 +16,7 @@ use crate::cache_usage::CacheUsage;
 use crate::geo::LinkRoutes;
 use crate::ledger_ids::LedgerIds;
 use crate::maintenance::idle::IdleTracker;
+use crate::maintenance::refresh::PolicyRefresh;
 use crate::namespace_counters::NamespaceCounters;
 use crate::retired::RetiredSubscriptions;
 use crate::stats_paging::PagePacer;
@@ -25,12 +26,14 @@ use api::io::BrokerEffect;
 use base::timers::Timers;
 use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};
 use context::broker_context::LOG_FULL;
-use context::owners::{FIRST_SLOT, LEDGER_IDS, TOPIC_RECORD_BIT};
+use context::owners::{Component, FIRST_SLOT, TOPIC_RECORD_BIT};
 use context::scheduling::{LargestTopic, SchedulingClass, SchedulingClasses};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use topic::accounting::accountant::Accountant;
 use topic::accounting::sweep::Sweep;
+use topic::any::AnyTopic;
+use topic::call::TopicCall;
 use topic::non_persistent::NonPersistentTopic;
 use topic::open::CreateTopic;
 use topic::{Topic, TopicEnv};
@@ -53,6 +56,7 @@ pub(crate) struct Topics {
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
     pub(crate) idle: IdleTracker,
+    pub(crate) refresh: PolicyRefresh,
     pub(crate) namespace_counters: NamespaceCounters,
     pub(crate) pacer: PagePacer,
     pub(crate) creating: PendingTopics,
@@ -79,6 +83,7 @@ impl Topics {
             largest_touched: LargestTopic::default(),
             links: LinkRoutes::default(),
             totals: Totals::default(),
+            refresh: PolicyRefresh::default(),
             idle: IdleTracker::default(),
             namespace_counters: NamespaceCounters::default(),
             pacer: PagePacer::default(),
@@ -112,7 +117,33 @@ impl Topics {
         self.cache.bytes_of(class)
     }
 
-    /// Runs `act` on a topic and marks it for settling.
+    /// The slots of the topics whose names match, in name order.
+    pub(crate) fn slots_matching(&self, matches: impl Fn(&TopicName) -> bool) -> Vec<OwnerId> {
+        self.by_name.iter().filter(|(name, _)| matches(name)).map(|(_, slot)| *slot).collect()
+    }
+
+    /// Returns a topic of either kind and marks it for settling.
+    pub(crate) fn touch(&mut self, slot: OwnerId) -> Option<AnyTopic<'_>> {
+        let topic = match self.by_slot.get_mut(&slot) {
+            Some(topic) => AnyTopic::Persistent(topic),
+            None => AnyTopic::NonPersistent(self.non_persistent.get_mut(&slot)?),
+        };
+        self.touched.insert(slot);
+        Some(topic)
+    }
+
+    /// Passes a call to a topic, loading it if necessary.
+    pub(crate) fn call(&mut self, name: &TopicName, create: CreateTopic, call: TopicCall, env: &mut TopicEnv<'_>) {
+        let slot = self.slot_of(name).unwrap_or_else(|| self.open(name, create, env));
+        if self.by_slot.contains_key(&slot) {
+            self.idle.record_call(slot, &call);
+        }
+        if let Some(mut topic) = self.touch(slot) {
+            topic.handle_call(call, env);
+        }
+    }
+
+    /// Runs `act` on a persistent topic and marks it for settling.
     pub(crate) fn with<'e, R>(
         &mut self,
         slot: OwnerId,
@@ -151,18 +182,15 @@ impl Topics {
     /// Routes a metadata response to a topic or to the ledger id allocator.
     pub(crate) fn handle_meta(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
         match id.owner {
-            LEDGER_IDS => {
+            owner if owner == Component::LedgerIds.id() => {
                 for (slot, request, ledger) in self.ledger_ids.handle_response(&response) {
                     self.with(slot, env, |topic, env| topic.handle_ledger_id(request, ledger, env));
                 }
             }
             OwnerId(owner) if owner & TOPIC_RECORD_BIT != 0 => {
-                let slot = OwnerId(owner & !TOPIC_RECORD_BIT);
-                if self.non_persistent.contains_key(&slot) {
-                    self.with_non_persistent(slot, env, |topic, env| topic.handle_record(id, response, env));
-                    return;
+                if let Some(mut topic) = self.touch(OwnerId(owner & !TOPIC_RECORD_BIT)) {
+                    topic.handle_record(id, response, env);
                 }
-                self.with(slot, env, |topic, env| topic.handle_record(id, response, env));
             }
             slot => {
                 self.with(slot, env, |topic, env| topic.handle_log_meta(id, response, env));
@@ -178,8 +206,9 @@ impl Topics {
         self.retired.on_deadline();
         for _ in 0..DUE_AT_ONCE_MAX {
             let Some(slot) = self.timers.pop_due(env.now.mono) else { return };
-            self.with(slot, env, |topic, env| topic.on_deadline(env));
-            self.with_non_persistent(slot, env, |topic, env| topic.on_deadline(env));
+            if let Some(mut topic) = self.touch(slot) {
+                topic.on_deadline(env);
+            }
             if env.out.work.is_spent() {
                 return;
             }
@@ -192,7 +221,7 @@ impl Topics {
             self.settle_one(slot, env);
         }
         if let Some(request) = self.ledger_ids.reservation(env.now.wall_ms) {
-            env.out.effect(BrokerEffect::Meta { id: RequestId::new(LEDGER_IDS, 0), request });
+            env.out.effect(BrokerEffect::Meta { id: RequestId::new(Component::LedgerIds.id(), 0), request });
         }
     }
 
