@@ -359,7 +359,15 @@ impl Opening {
         if entries == 0 {
             self.deletions.push((ledger, bookies.clone()));
         }
-        LedgerRecord { id: ledger, entries, bytes, closed_ms: Some(now.wall_ms), bookies, key: None, start: None }
+        LedgerRecord {
+            id: ledger,
+            entries,
+            bytes,
+            closed_ms: Some(now.wall_ms),
+            bookies: bookies.into(),
+            key: None,
+            start: None,
+        }
     }
 
     /// Reads the cursor ledger, if there is one with content.

@@ -29,7 +29,7 @@ pub struct LedgerRecord {
     /// Unix milliseconds; `None` while the ledger is written: the next owner recovers it before anything else.
     pub closed_ms: Option<u64>,
     /// Every node that stores part of it, so that its replicas can be deleted; empty while the ledger is written.
-    pub bookies: Vec<NodeId>,
+    pub bookies: Box<[NodeId]>,
     /// The parameters of its encryption key; set at creation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyParams>,

@@ -113,12 +113,12 @@ pub(crate) struct RecordStore {
     removes: Removes,
     postponed: Option<Box<Postponed>>,
     /// Ledgers in the record when this owner read it.
-    ledgers_at_open: usize,
+    ledgers_at_open: u32,
 }
 
 impl RecordStore {
     pub(crate) fn new(record: ManagedRecord, version: Option<u64>) -> Self {
-        let (ledgers_at_open, removes) = (record.ledgers.len(), Removes::Nothing);
+        let (ledgers_at_open, removes) = (u32::try_from(record.ledgers.len()).unwrap_or(u32::MAX), Removes::Nothing);
         Self { record, version, queued: Vec::new(), in_flight: None, removes, postponed: None, ledgers_at_open }
     }
 
@@ -174,7 +174,7 @@ impl RecordStore {
     /// Moves the older ledgers of a long list into pages. Older versions cannot read pages, so a list gets its first only when it
     /// grows quickly or nears the size limit, never because of the length that it had at an upgrade.
     fn page_out(&self, cx: &Context, proposed: &mut ManagedRecord, writes: &mut Vec<Write>) {
-        let inline_max = INLINE_LEDGERS_MAX.min(self.ledgers_at_open + cx.options.inline_growth_max);
+        let inline_max = INLINE_LEDGERS_MAX.min(self.ledgers_at_open as usize + cx.options.inline_growth_max);
         if proposed.pages.is_none() && proposed.ledgers.len() <= inline_max {
             return;
         }
@@ -338,7 +338,7 @@ fn apply_change(
         Change::TakeOver => (proposed.epoch, proposed.serial) = (Epoch(proposed.epoch.0 + 1), 0),
         Change::StartLedger { ledger, metadata, key, start } => {
             put_ledger(*ledger, metadata, compare, writes);
-            let (bookies, key, start) = (Vec::new(), *key, *start);
+            let (bookies, key, start) = (Box::default(), *key, *start);
             proposed.ledgers.reserve_exact(1);
             proposed.ledgers.push(LedgerRecord {
                 id: *ledger,

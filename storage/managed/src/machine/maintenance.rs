@@ -15,6 +15,9 @@ const REMOVED_TOGETHER_MAX: usize = 500;
 /// Trimming and deletion pause while this many bookie delete requests are outstanding.
 const DISCARDS_MAX: usize = 4096;
 
+/// A ledger and the bookies that store it.
+type LedgerReplicas = (LedgerId, Vec<NodeId>);
+
 /// The state of trimming.
 #[derive(Debug, Default)]
 pub(super) struct TrimState {
@@ -22,7 +25,7 @@ pub(super) struct TrimState {
     recheck: bool,
     due: Option<Mono>,
     /// The ledgers of the trim that is being committed.
-    in_flight: Option<Vec<(LedgerId, Vec<NodeId>)>>,
+    in_flight: Option<Box<[LedgerReplicas]>>,
 }
 
 impl TrimState {
@@ -180,7 +183,7 @@ impl ManagedLedger {
 
     fn request_trim(&mut self, last: Position) {
         let trimmed = self.store.record().all_ledgers().take_while(|ledger| ledger.id <= last.ledger);
-        self.trimming.in_flight = Some(trimmed.map(|ledger| (ledger.id, ledger.bookies.clone())).collect());
+        self.trimming.in_flight = Some(trimmed.map(|ledger| (ledger.id, ledger.bookies.to_vec())).collect());
         self.store.change(Change::Trim { last, next_index: self.chain.next_index() });
     }
 
@@ -252,7 +255,7 @@ impl ManagedLedger {
             Change::EndLedger { record } => {
                 self.chain.end(record.id, record.closed_ms.unwrap_or(now.wall_ms));
                 if record.entries == 0 {
-                    self.deletions.start(now, record.id, record.bookies, &mut self.cx, fx);
+                    self.deletions.start(now, record.id, record.bookies.into(), &mut self.cx, fx);
                 }
                 self.trimming.recheck();
             }
@@ -349,7 +352,7 @@ impl ManagedLedger {
                     let entries = i64::try_from(last.entries).unwrap_or(i64::MAX);
                     return self.request_trim(Position::new(last.id, entries - 1));
                 }
-                to_delete.extend(oldest.iter().map(|ledger| (ledger.id, ledger.bookies.clone())));
+                to_delete.extend(oldest.iter().map(|ledger| (ledger.id, ledger.bookies.to_vec())));
                 to_delete.sort_unstable();
                 to_delete.dedup();
                 self.store.change(Change::Remove);

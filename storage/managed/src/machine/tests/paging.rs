@@ -54,7 +54,7 @@ fn closed_ledgers(count: u64) -> Vec<LedgerRecord> {
         entries: 50_000,
         bytes: 50_000_000,
         closed_ms,
-        bookies: bookies.to_vec(),
+        bookies: bookies.into(),
         key: None,
         start: None,
     };
