@@ -2,13 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[allow(dead_code, unreachable_pub, reason = "a library in its own workspace, of which one check is used here")]
-#[path = "../fuzz/src/lib.rs"]
-mod checks;
-mod support;
-
+use crate::checks;
+use crate::support::{golden, to_hex};
 use bytes::{Bytes, BytesMut};
-use support::{golden, to_hex};
 use wire::frame::{FrameLimits, FrameSplitter, decode_command, encode_command};
 use wire::payload::{BatchView, PayloadHints, PayloadView, key_hash, murmur3_32};
 use wire::pulsar::{CompressionType, base_command};

@@ -5,12 +5,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
+use crate::support::{golden, to_hex};
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
 use std::collections::BTreeSet;
-use support::{golden, to_hex};
 use wire::frame::{FrameLimits, FrameSplitter, decode_command, encode_command};
 use wire::pulsar::{BrokerEntryMetadata, MessageMetadata, SingleMessageMetadata, base_command};
 

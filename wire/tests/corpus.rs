@@ -2,14 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
-#[allow(unreachable_pub, reason = "a library in its own workspace")]
-#[path = "../fuzz/src/lib.rs"]
-mod checks;
-
+use crate::checks;
+use crate::support::golden;
 use std::path::Path;
-use support::golden;
 
 /// Values that each byte takes in turn: ends of ranges, sign bits, continuation bits of varints.
 const DAMAGE: [u8; 7] = [0x00, 0x01, 0x02, 0x7f, 0x80, 0xfe, 0xff];

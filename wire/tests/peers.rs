@@ -2,12 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
+use crate::support::{golden, to_hex};
 use base::{EntryData, EntryId, LedgerId, OwnerId, Position, RegionId, RegionName, RequestId, TopicName};
 use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
-use support::{golden, to_hex};
 use wire::bookie::{
     AddOutcome, BookieFrameSplitter, BookieRequest, BookieResponse, EntryRange, LacOutcome, LimboLedger, LimboStatus,
     ReadOutcome, StoredEntry, decode_request, decode_response, encode_request, encode_response,

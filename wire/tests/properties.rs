@@ -3,15 +3,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[allow(unreachable_pub, reason = "a library in its own workspace")]
-#[path = "../fuzz/src/lib.rs"]
-mod checks;
-mod strategies;
-
+use crate::checks;
+use crate::strategies::{body_bytes, metadata, region_frame, request, response, single_message, stored_head};
 use bytes::{BufMut, Bytes, BytesMut};
 use proptest::collection::vec;
 use proptest::prelude::{any, prop_assert, prop_assert_eq, proptest};
-use strategies::{body_bytes, metadata, region_frame, request, response, single_message, stored_head};
 use wire::PeerFrameError;
 use wire::bookie::{BookieFrameSplitter, decode_request, decode_response, encode_request, encode_response};
 use wire::frame::{FrameError, FrameLimits, FrameSplitter, RawFrame, encode_send};

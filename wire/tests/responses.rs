@@ -2,12 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
+use crate::support::{from_hex, golden, to_hex};
 use base::Position;
 use bytes::{BufMut, Bytes, BytesMut};
 use std::collections::BTreeMap;
-use support::{from_hex, golden, to_hex};
 use wire::commands::{self, BrokerUrls, Listing};
 use wire::frame::{FrameLimits, FrameSplitter, decode_command, encode_command, encode_message, encode_send};
 use wire::payload::{BatchBuilder, BatchView, Checksum, PayloadHints, PayloadView, build_body};

@@ -2,9 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod cluster;
-
-use cluster::{Cluster, value};
+use crate::cluster::{Cluster, value};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::BTreeSet;
 use tokio::task::JoinSet;

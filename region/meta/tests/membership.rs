@@ -2,10 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod cluster;
-
+use crate::cluster::{Cluster, must_put, put, value};
 use base::NodeId;
-use cluster::{Cluster, must_put, put, value};
 use meta::{MemberError, MetaRole, Start};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, Write};
 

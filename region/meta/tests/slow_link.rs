@@ -2,11 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod cluster;
-
+use crate::cluster::{Cluster, must_put, value};
 use base::NodeId;
 use bytes::Bytes;
-use cluster::{Cluster, must_put, value};
 use meta::{MetaRole, Start};
 use meta_api::{Compare, KEY_BYTES_MAX, MetaRequest, MetaResponse, VALUE_BYTES_MAX, Write};
 

@@ -1,8 +1,6 @@
 //! Tests of schema compatibility: the verdicts of Apache Pulsar 4.2.4, and general properties.
 
-#[path = "../oracle/compare.rs"]
-mod compare;
-
+use crate::compare;
 use bytes::{BufMut, Bytes, BytesMut};
 use proptest::prelude::*;
 use proptest::strategy::Strategy as _;

@@ -1,8 +1,6 @@
 //! Randomized link tests: disconnects, loss, duplication, reordering and crashes on both sides, over thousands of seeds.
 
-mod world;
-
-use world::{Setup, World};
+use crate::world::{Setup, World};
 
 fn run_seeds(first: u64, count: u64, setup: impl Fn(u64) -> Setup) {
     for seed in first..first + count {

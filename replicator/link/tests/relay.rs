@@ -1,9 +1,7 @@
 //! Relay tests for regions that are not fully meshed: random connections, cuts, crashes, losses, and any final topology.
 
-mod net;
-
+use crate::net::{FaultRates, Net};
 use base::Rng;
-use net::{FaultRates, Net};
 use std::collections::BTreeSet;
 
 const CUTS: FaultRates =

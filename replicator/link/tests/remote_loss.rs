@@ -1,10 +1,8 @@
 //! Tests in which the remote replica loses acknowledged entries or is replaced: there is never a silent hole.
 
-mod world;
-
+use crate::world::{Disposition, Setup, World};
 use base::Position;
 use link::LinkAlarm;
-use world::{Disposition, Setup, World};
 
 fn fault_free_world(seed: u64, trim: bool) -> World {
     let setup = Setup { cut_one_in: 0, crash_one_in: 0, reject: 0, steps: 300, trim, ..Setup::cutting() };

@@ -1,10 +1,8 @@
 //! Tests of the checkers: each seeded bug is caught, and the median number of seeds needed is printed.
 
-mod world;
-
+use crate::world::{Setup, World};
 use link::SeededBug;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use world::{Setup, World};
 
 const TRIALS: u64 = 9;
 const SEEDS_MAX: u64 = 400;

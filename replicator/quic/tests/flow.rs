@@ -1,12 +1,11 @@
 //! Tests of frame order and flow control.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod region;
-
+use crate::region;
+use crate::region::{connected, entry, limits};
 use base::{EntryData, LedgerId, Position, TopicName};
 use bytes::Bytes;
 use quic::{QuicEvent, QuicLimits, SendStatus};
-use region::{connected, entry, limits};
 use std::collections::BTreeMap;
 use wire::payload::build_body;
 use wire::pulsar::MessageMetadata;

@@ -1,10 +1,8 @@
 //! Authentication tests: both sides authenticate, and a rejection names the cause and the remedy.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod region;
-
+use crate::region::{Region, connected, entry, limits};
 use quic::{Peer, Trust};
-use region::{Region, connected, entry, limits};
 use wire::region::RegionFrame;
 
 #[tokio::test]

@@ -1,10 +1,9 @@
 //! Reconnection tests: a connection recovers automatically, and there is only ever one.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod region;
-
+use crate::region;
+use crate::region::{Region, Relay, connected, entry, limits};
 use quic::QuicEvent;
-use region::{Region, Relay, connected, entry, limits};
 use std::time::Duration;
 use tokio::time::Instant;
 

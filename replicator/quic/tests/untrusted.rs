@@ -1,11 +1,9 @@
 //! Tests with unknown clients and broken peers: they are rejected, bounded, and do not affect other peers.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod region;
-
+use crate::region::{Region, Relay, Running, TIMEOUT, connected, entry, limits};
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{ClientConfig, Connection, ConnectionError, Endpoint};
-use region::{Region, Relay, Running, TIMEOUT, connected, entry, limits};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};

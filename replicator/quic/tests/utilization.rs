@@ -1,15 +1,12 @@
 //! Tests of utilization and latency on a long-distance link.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod region;
-mod wan;
-
+use crate::region::{Region, Running, entry};
+use crate::wan::{Path, Wan};
 use base::{Position, TopicName};
 use quic::{Congestion, QuicEvent, QuicLimits, SendStatus};
-use region::{Region, Running, entry};
 use std::time::Duration;
 use tokio::time::Instant;
-use wan::{Path, Wan};
 use wire::region::RegionFrame;
 
 const A: &str = "10.0.0.1:6660";

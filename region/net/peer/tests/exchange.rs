@@ -1,11 +1,10 @@
 //! Calls and frames between nodes that trust each other.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod node;
-
+use crate::node;
+use crate::node::{Echo, Region, TIMEOUT, limits};
 use base::NodeId;
 use bytes::Bytes;
-use node::{Echo, Region, TIMEOUT, limits};
 use peer::{CallError, CallFuture, CallHandler, FrameKind, Hello, PeerEvent, PeerLimits, SendOutcome};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,11 +1,10 @@
 //! Nodes that exit, time out and restart.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod node;
-
+use crate::node;
+use crate::node::{Echo, Region, Relay, TIMEOUT, limits};
 use base::NodeId;
 use bytes::Bytes;
-use node::{Echo, Region, Relay, TIMEOUT, limits};
 use peer::{CallError, CallFuture, CallHandler, FrameKind, Hello, PeerLimits, SendOutcome};
 use std::sync::Arc;
 use std::time::Duration;

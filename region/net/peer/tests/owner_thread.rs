@@ -1,11 +1,9 @@
 //! Frames that the owner's thread reads and writes itself.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod node;
-
+use crate::node::{Echo, Node, Region, TIMEOUT, limits};
 use base::NodeId;
 use bytes::Bytes;
-use node::{Echo, Node, Region, TIMEOUT, limits};
 use peer::{FrameKind, OwnerThread, PeerConfig, PeerEndpoint, PeerEvent, PeerLimits, SendOutcome};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};

@@ -1,11 +1,9 @@
 //! Plaintext bulk connections: only if both nodes opt in, and only for data frames.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod node;
-
+use crate::node::{Echo, Node, Region, Relay, TIMEOUT, limits};
 use base::NodeId;
 use bytes::Bytes;
-use node::{Echo, Node, Region, Relay, TIMEOUT, limits};
 use peer::{FrameKind, Hello, SendOutcome};
 use std::sync::Arc;
 

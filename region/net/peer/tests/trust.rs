@@ -1,12 +1,11 @@
 //! Mutual authentication of nodes; each rejection names the rule and the remedy.
 #![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
-mod node;
-
+use crate::node;
+use crate::node::{Echo, Region, TIMEOUT, limits};
 use base::{NodeId, RegionName};
 use bytes::Bytes;
 use identity::Identity;
-use node::{Echo, Region, TIMEOUT, limits};
 use peer::{CallError, Hello, OpenError, PeerConfig, PeerEndpoint, PeerLimits};
 use rcgen::{BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose};
 use std::path::Path;

@@ -1,0 +1,4 @@
+//! The crate's integration tests, linked as one binary.
+
+mod many_ledgers;
+mod merge;

@@ -1,0 +1,9 @@
+//! The crate's integration tests, linked as one binary.
+
+mod known_losses;
+mod lossy;
+mod net;
+mod relay;
+mod remote_loss;
+mod seeded_bugs;
+mod world;

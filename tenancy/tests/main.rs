@@ -1,0 +1,13 @@
+//! The crate's integration tests, linked as one binary.
+
+mod authorize;
+mod backlog;
+mod caller;
+mod directory;
+mod hierarchy;
+mod keys;
+mod limiter;
+mod policies;
+mod primary;
+mod round_robin;
+mod shared_rate;

@@ -1,0 +1,13 @@
+//! The crate's integration tests, linked as one binary.
+
+mod captured;
+#[allow(unreachable_pub, reason = "a library in its own workspace")]
+#[path = "../fuzz/src/lib.rs"]
+mod checks;
+mod conformance;
+mod corpus;
+mod peers;
+mod properties;
+mod responses;
+mod strategies;
+mod support;
