@@ -1,7 +1,5 @@
 //! Tests with frames captured from an official client: they decode and re-encode without loss.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::checks;
 use crate::support::{golden, to_hex};
 use bytes::{Bytes, BytesMut};

@@ -3,8 +3,6 @@
 //! The tables come from an independent encoder, so a wrong number, type, name or default in the proto file shows here. An unknown
 //! field would be lost on decoding and be missing after re-encoding.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::support::{golden, to_hex};
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;

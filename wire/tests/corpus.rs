@@ -1,7 +1,5 @@
 //! The fuzz targets' checks, over their corpus and over golden bytes with every single byte damaged in turn.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::checks;
 use crate::support::golden;
 use std::path::Path;

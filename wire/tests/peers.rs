@@ -1,7 +1,5 @@
 //! Golden bytes of our own formats: stored heads, frames between regions, frames to and from bookies.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::support::{golden, to_hex};
 use base::{EntryData, EntryId, LedgerId, OwnerId, Position, RegionId, RegionName, RequestId, TopicName};
 use bytes::{Bytes, BytesMut};

@@ -1,8 +1,6 @@
 //! Property tests of every codec: round trips, independence of chunking, no panic on any input, and memory bounded by the bytes
 //! received.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::checks;
 use crate::strategies::{body_bytes, metadata, region_frame, request, response, single_message, stored_head};
 use bytes::{BufMut, Bytes, BytesMut};

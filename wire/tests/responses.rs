@@ -1,7 +1,5 @@
 //! Golden bytes of every constructor of `wire::commands`, and of whole frames with a payload.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::support::{from_hex, golden, to_hex};
 use base::Position;
 use bytes::{BufMut, Bytes, BytesMut};

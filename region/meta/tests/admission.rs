@@ -1,7 +1,5 @@
 //! Admission control in a region of three, with limits of a few kilobytes.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::cluster::{Cluster, must_put, put, value};
 use base::NodeId;
 use meta::Start;

@@ -1,7 +1,5 @@
 //! Tests with lost responses: a forwarded write is applied at most once, and its response is truthful.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::cluster::{Cluster, value};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::BTreeSet;

@@ -1,7 +1,5 @@
 //! Adding, promoting, replacing and removing nodes, and what they learn of it.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::cluster::{Cluster, must_put, put, value};
 use base::NodeId;
 use meta::{MemberError, MetaRole, Start};

@@ -1,7 +1,5 @@
 //! Tests on a link where one large message takes longer than the connection timeout.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::cluster::{Cluster, must_put, value};
 use base::NodeId;
 use bytes::Bytes;

@@ -1,7 +1,5 @@
 //! The whole store on real files: one voter.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use base::NodeId;
 use bytes::Bytes;
 use meta::{MetaHandle, MetaOptions, MetaRole, MetaStore, OpenError, Start, WatchClosed};

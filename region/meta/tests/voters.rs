@@ -1,7 +1,5 @@
 //! Tests with three voters in one process: every node serves every request, and any one may be lost.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::cluster::{Cluster, must_put, put, value};
 use base::NodeId;
 use meta::{Connectivity, Start};

@@ -40,7 +40,7 @@ impl World {
     fn new(home: Option<&str>) -> Self {
         let record = PrimaryRecord { term: 1, step: 1, home: home.map(name), ..PrimaryRecord::default() };
         let record = if home.is_some() { record } else { PrimaryRecord::default() };
-        let region = Region { record: record, pace: 1, ..Region::default() };
+        let region = Region { record, pace: 1, ..Region::default() };
         let regions = ["east", "north", "west"].map(|at| (name(at), region.clone())).into();
         let now = Now { mono: Mono(1_000_000_000), wall_ms: 1_000_000 };
         Self { now, regions, verification: Ok("equal".to_owned()), writes: Vec::new() }

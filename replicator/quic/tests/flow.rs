@@ -1,5 +1,4 @@
 //! Tests of frame order and flow control.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::region;
 use crate::region::{connected, entry, limits};

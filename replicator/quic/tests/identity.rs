@@ -1,5 +1,4 @@
 //! Authentication tests: both sides authenticate, and a rejection names the cause and the remedy.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::region::{Region, connected, entry, limits};
 use quic::{Peer, Trust};

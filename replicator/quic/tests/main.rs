@@ -1,5 +1,7 @@
 //! The crate's integration tests, linked as one binary.
 
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 mod flow;
 mod identity;
 mod reconnect;

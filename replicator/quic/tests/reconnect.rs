@@ -1,5 +1,4 @@
 //! Reconnection tests: a connection recovers automatically, and there is only ever one.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::region;
 use crate::region::{Region, Relay, connected, entry, limits};

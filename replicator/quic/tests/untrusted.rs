@@ -1,5 +1,4 @@
 //! Tests with unknown clients and broken peers: they are rejected, bounded, and do not affect other peers.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::region::{Region, Relay, Running, TIMEOUT, connected, entry, limits};
 use quinn::crypto::rustls::QuicClientConfig;

@@ -1,5 +1,4 @@
 //! Tests of utilization and latency on a long-distance link.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::region::{Region, Running, entry};
 use crate::wan::{Path, Wan};

@@ -1,7 +1,5 @@
 //! Test fixture: metadata nodes in one process, on a network with partitions, slow links and lost responses.
 
-#![allow(dead_code, reason = "each test file uses its part")]
-
 use base::NodeId;
 use bytes::Bytes;
 use meta::{

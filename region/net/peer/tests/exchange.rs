@@ -1,5 +1,4 @@
 //! Calls and frames between nodes that trust each other.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::node;
 use crate::node::{Echo, Region, TIMEOUT, limits};

@@ -1,5 +1,4 @@
 //! Nodes that exit, time out and restart.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::node;
 use crate::node::{Echo, Region, Relay, TIMEOUT, limits};

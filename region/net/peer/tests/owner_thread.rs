@@ -1,5 +1,4 @@
 //! Frames that the owner's thread reads and writes itself.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::node::{Echo, Node, Region, TIMEOUT, limits};
 use base::NodeId;

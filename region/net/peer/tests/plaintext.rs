@@ -1,5 +1,4 @@
 //! Plaintext bulk connections: only if both nodes opt in, and only for data frames.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::node::{Echo, Node, Region, Relay, TIMEOUT, limits};
 use base::NodeId;

@@ -1,5 +1,4 @@
 //! Mutual authentication of nodes; each rejection names the rule and the remedy.
-#![allow(clippy::unwrap_used, reason = "a test ends where its preparation fails")]
 
 use crate::node;
 use crate::node::{Echo, Region, TIMEOUT, limits};

@@ -4,7 +4,6 @@
 //! The checker knows what was published and for which regions:
 //! - N1  a replica holds each origin's entries for its region: in order, none twice, none missing.
 //! - N2  when the remaining connections join all regions, everything arrives everywhere, whatever happened before.
-#![allow(dead_code, reason = "each test file uses a part of the net")]
 
 mod region;
 

@@ -7,7 +7,6 @@
 //! - C3  bytes in flight stay within the window and the credit, or one entry alone.
 //! - C4  after the faults end everything arrives and the lag is zero.
 //! - C5  no alarm without its cause: none at all on a channel that only disconnects.
-#![allow(dead_code, reason = "each test file uses a part of the world")]
 
 mod origin;
 mod remote;

@@ -1,5 +1,4 @@
 //! Test fixtures: a region's endpoint on loopback, and a UDP relay that can be cut.
-#![allow(dead_code, reason = "each test file uses a part")]
 
 use base::{EntryData, LedgerId, Position, RegionId, RegionName};
 use bytes::Bytes;

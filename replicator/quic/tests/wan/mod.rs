@@ -1,6 +1,5 @@
 //! In-memory WAN between two endpoints: rate, delay, loss and a router queue, on tokio's clock. With that clock paused, minutes
 //! of a slow path pass in seconds, and machine load does not affect results.
-#![allow(dead_code, reason = "each test file uses a part")]
 
 use base::Rng;
 use bytes::Bytes;

@@ -1,5 +1,4 @@
 //! A node's endpoint for tests on loopback, and a relay that can be stalled.
-#![allow(dead_code, reason = "each test file uses a part")]
 
 use base::{NodeId, RegionName};
 use bytes::Bytes;
