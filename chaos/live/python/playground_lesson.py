@@ -11,7 +11,7 @@ from region import BINARY, run, until
 
 folder = os.path.join(sys.argv[1], "playground")
 log = open(os.path.join(sys.argv[1], "playground.log"), "ab")
-playground = subprocess.Popen([BINARY, "playground", "--data", folder, "--port-base", "22000", "--load-rate", "20"],
+playground = subprocess.Popen([BINARY, "playground", "--data", folder, "--port-base", "21500", "--load-rate", "20"],
                               stdout=subprocess.PIPE, stderr=log, text=True)
 atexit.register(playground.terminate)
 printed = []

@@ -1,5 +1,6 @@
 """A real server process under test: started, killed, frozen, asked over HTTP."""
 
+import errno
 import json
 import os
 import random
@@ -17,6 +18,8 @@ from wire import Raw
 
 BINARY = os.environ["MERIDIAN_BIN"]
 QUIET = pulsar.ConsoleLogger(pulsar.LoggerLevel.Error)
+# The abstract sockets that reserve the latest ports. Bounded, because select() takes no descriptor above 1023.
+RESERVATIONS, RESERVATIONS_MAX = [], 200
 
 
 class Region:
@@ -115,26 +118,37 @@ class Region:
             return log.read()
 
 
+def reserve(port):
+    """Whether a port is free for TCP and UDP. If so, other scenarios do not get it, even while nothing listens on it."""
+    reservation = socket.socket(socket.AF_UNIX)
+    try:
+        reservation.bind(f"\0meridian-test-port-{port}")
+        for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
+            with socket.socket(type=kind) as probe:
+                probe.bind(("127.0.0.1", port))
+    except OSError as error:
+        reservation.close()
+        if error.errno != errno.EADDRINUSE:
+            raise
+        return False
+    RESERVATIONS.append(reservation)
+    if len(RESERVATIONS) > RESERVATIONS_MAX:
+        RESERVATIONS.pop(0).close()
+    return True
+
+
 def free_ports(count):
-    """Ports that nobody listens on now; they are held until all are found, so that none is given twice. They are not of those
-    that the system gives to clients: such a one could be taken while its server is down."""
+    """Reserves ports outside the ephemeral range: a client could take an ephemeral one while its server is down."""
     with open("/proc/sys/net/ipv4/ip_local_port_range") as file:
         first, last = map(int, file.read().split())
     # Playgrounds have theirs from 21000 to 22999, and may start in the same moment.
     ports = [*range(10_000, 21_000), *range(23_000, 65_536)]
     ports = [port for port in ports if not first <= port <= last] or ports
-    held = []
-    while len(held) < count:
-        one = socket.socket()
-        try:
-            one.bind(("127.0.0.1", random.choice(ports)))
-        except OSError:
-            one.close()
-        else:
-            held.append(one)
-    found = [one.getsockname()[1] for one in held]
-    for one in held:
-        one.close()
+    found = []
+    while len(found) < count:
+        port = random.choice(ports)
+        if reserve(port):
+            found.append(port)
     return found
 
 

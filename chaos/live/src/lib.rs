@@ -4,6 +4,10 @@
 //! that cannot run on this machine prints `NOT RUN: ` and the reason; one that hangs is killed and fails. `MERIDIAN_BIN` names
 //! the binary, `MERIDIAN_PYTHON` a Python that has the client; `cargo xtask test` sets both.
 
+mod schedule;
+
+pub use schedule::{Scenario, busy, run_all, timed, waiting};
+
 use anyhow::{Context, ensure};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use std::fs::{File, read_dir, read_to_string};
@@ -32,7 +36,7 @@ const LOG_LINES: usize = 25;
 /// # Errors
 /// When the environment is not set up, a check fails, or the scenario takes more than five minutes; under `MERIDIAN_LIVE_STRICT`
 /// also when this machine lacks what the scenario needs.
-pub fn run(scenario: &str) -> anyhow::Result<()> {
+fn run(scenario: &str) -> anyhow::Result<()> {
     let python = std::env::var("MERIDIAN_PYTHON")
         .context("MERIDIAN_PYTHON is not set: run the live tests with `cargo xtask test`")?;
     std::env::var("MERIDIAN_BIN").context("MERIDIAN_BIN is not set: run the live tests with `cargo xtask test`")?;
@@ -92,7 +96,7 @@ fn not_run(output: &str) -> impl Iterator<Item = &str> {
     output.lines().filter_map(|line| line.strip_prefix("NOT RUN: "))
 }
 
-/// Reports a skip past the test harness, which hides the output of passing tests.
+/// Reports a skip, on standard error and to `cargo xtask test`.
 fn record_skipped(line: &str) -> anyhow::Result<()> {
     std::io::stderr().write_all(format!("NOT RUN: {line}").as_bytes())?;
     let Some(path) = std::env::var_os(NOT_RUN_FILE) else { return Ok(()) };
