@@ -26,11 +26,16 @@ const BOXED: [&str; 4] = ["connect", "subscribe", "producer", "consumerStatsResp
 
 /// What to do with the generated text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mode {
+enum Mode {
     /// Write the output file.
     Write,
     /// Compare with the committed output file.
     Check,
+}
+
+fn main() -> Result<()> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("xtask has no parent directory")?;
+    run(root, if std::env::args().any(|argument| argument == "--check") { Mode::Check } else { Mode::Write })
 }
 
 /// Generates the protocol module and writes or compares it.
@@ -38,7 +43,7 @@ pub(crate) enum Mode {
 /// # Errors
 /// When the proto file does not compile, a file cannot be read or written, or (in [`Mode::Check`]) the committed output
 /// differs from the generated one.
-pub(crate) fn run(root: &Path, mode: Mode) -> Result<()> {
+fn run(root: &Path, mode: Mode) -> Result<()> {
     let generated = generate(root)?;
     let output = root.join(OUTPUT);
     match mode {

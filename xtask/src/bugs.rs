@@ -6,7 +6,7 @@
 //! **Out of scope**  The bugs themselves (features `seeded-bugs`) and the checkers.
 
 use crate::steps;
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
@@ -20,10 +20,10 @@ const CAUGHT_PERCENT_MIN: usize = 95;
 
 /// Tests that search for seeded bugs: package, `cargo test` arguments, test name filter.
 const TESTS: [(&str, &[&str], &str); 4] = [
-    ("model", &["--test", "defects"], ""),
+    ("model", &["--test", "integration"], "defects::"),
     ("ledger", &["--test", "sim"], "every_seeded_bug_is_caught"),
     ("managed", &["--lib"], "every_seeded_bug_is_noticed"),
-    ("link", &["--test", "seeded_bugs"], "caught"),
+    ("link", &["--test", "integration"], "seeded_bugs::"),
 ];
 
 /// Options of the search.
@@ -77,7 +77,7 @@ impl Table {
 /// Searches for every bug with every harness that covers it.
 ///
 /// # Errors
-/// If a command cannot be started; a missed bug sets the exit code and is not an error.
+/// If a command cannot be started or reports no bug; a missed bug sets the exit code and is not an error.
 pub(crate) fn run(root: &Path, wanted: &Bugs) -> Result<ExitCode> {
     let mut table = Table::default();
     let profile = ["--profile", wanted.profile.as_str()];
@@ -93,11 +93,13 @@ pub(crate) fn run(root: &Path, wanted: &Bugs) -> Result<ExitCode> {
     Ok(if table.is_good() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Runs a command and returns its standard output; standard error is inherited.
+/// Runs a harness and returns its standard output; standard error is inherited.
 fn capture_stdout(command: &mut Command) -> Result<String> {
     eprintln!("    {command:?}");
     let output = command.stderr(Stdio::inherit()).output().with_context(|| format!("cannot start {command:?}"))?;
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    ensure!(text.contains(MARK), "{command:?} reported no seeded bug: it failed, or its filter selects no test");
+    Ok(text)
 }
 
 fn print(text: &str) -> Result<()> {
@@ -107,7 +109,13 @@ fn print(text: &str) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::Table;
+    use super::{Command, Table, capture_stdout};
+
+    #[test]
+    fn a_harness_that_reports_no_bug_is_an_error() {
+        assert!(capture_stdout(Command::new("echo").arg("running 0 tests")).is_err());
+        assert!(capture_stdout(Command::new("echo").arg("seeded bug: A | model | 7 states | lost")).is_ok());
+    }
 
     #[test]
     fn a_bug_is_caught_if_any_harness_catches_it() {

@@ -1,13 +1,14 @@
-//! Developer tasks: test, bench, chaos, bugs, tidy, codegen.
+//! Developer tasks: test, lint, ci, bench, chaos, bugs, tidy, codegen.
 //!
 //! `cargo xtask test` tests a fresh clone with only Rust and Python, `cargo xtask bench` benchmarks it, `cargo xtask tidy`
 //! enforces the structure that docs/ARCHITECTURE.md describes, and `cargo xtask codegen` writes the protocol module.
 
 mod bugs;
 mod clients;
-mod codegen;
+mod lint;
 mod metadata;
 mod oldest;
+mod python;
 mod skips;
 mod source;
 mod steps;
@@ -31,6 +32,10 @@ struct Arguments {
 enum Task {
     /// Run every test: unit and property tests, the simulation campaign, and live tests with real clients.
     Test,
+    /// Check formatting, and run tidy, ruff, mypy, the console's checks and clippy.
+    Lint,
+    /// Lint, fetch the tools of all live scenarios, and run every test; `.ci/run` calls this.
+    Ci,
     /// Check crate levels, sizes, module docs, forbidden words, invariants, cited files, links, duplicate versions and licences.
     Tidy,
     /// Measure the release build and keep the raw data (takes some minutes; nothing else should run).
@@ -59,15 +64,19 @@ fn main() -> Result<ExitCode> {
     let root = workspace_root()?;
     match Arguments::parse().task {
         Task::Test => test_suite::run(&root),
+        Task::Lint => test_suite::lint(&root),
+        Task::Ci => test_suite::ci(&root),
         Task::Bench { out, parts } => test_suite::bench(&root, &out, &parts),
         Task::Chaos(chaos) => test_suite::chaos(&root, &chaos),
         Task::Oldest => test_suite::oldest(&root),
         Task::Bugs(wanted) => bugs::run(&root, &wanted),
         Task::Tidy => tidy::run(&root),
         Task::Codegen { check } => {
-            let mode = if check { codegen::Mode::Check } else { codegen::Mode::Write };
-            codegen::run(&root, mode)?;
-            Ok(ExitCode::SUCCESS)
+            // An example, so that its dependencies are not built for the other tasks.
+            let mut command = steps::cargo(&root);
+            command.args(["run", "--quiet", "-p", "xtask", "--example", "codegen", "--"]);
+            let passed = steps::execute(command.args(check.then_some("--check"))) == steps::Outcome::Passed;
+            Ok(ExitCode::from(u8::from(!passed)))
         }
     }
 }

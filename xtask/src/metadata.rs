@@ -1,4 +1,4 @@
-//! Workspace metadata from cargo: packages, their levels, dependencies, targets, licences.
+//! Workspace metadata from cargo: packages, their levels, dependencies, licences.
 
 use crate::steps;
 use anyhow::{Context, Result, bail};
@@ -25,8 +25,6 @@ pub(crate) struct Package {
     pub(crate) manifest_path: PathBuf,
     #[serde(default)]
     pub(crate) dependencies: Vec<Dependency>,
-    #[serde(default)]
-    pub(crate) targets: Vec<Target>,
     /// `[package.metadata]`: null when absent.
     pub(crate) metadata: Option<PackageMetadata>,
 }
@@ -46,13 +44,6 @@ pub(crate) struct Dependency {
     pub(crate) features: Vec<String>,
     #[serde(default)]
     pub(crate) uses_default_features: bool,
-}
-
-/// One target.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Target {
-    pub(crate) name: String,
-    pub(crate) kind: Vec<String>,
 }
 
 /// `[package.metadata]`.
@@ -93,18 +84,5 @@ impl Metadata {
             bail!("cargo metadata failed: {}", String::from_utf8_lossy(&output.stderr).trim());
         }
         serde_json::from_slice(&output.stdout).context("cannot read the output of cargo metadata")
-    }
-
-    /// The workspace's package of this name.
-    pub(crate) fn own(&self, name: &str) -> Option<&Package> {
-        self.packages.iter().find(|package| package.source.is_none() && package.name == name)
-    }
-}
-
-impl Package {
-    /// Whether a target of this kind (`bin`, `test`) and, if given, this name exists.
-    pub(crate) fn has_target(&self, kind: &str, name: Option<&str>) -> bool {
-        let wanted = |target: &&Target| target.kind.iter().any(|k| k == kind) && name.is_none_or(|n| n == target.name);
-        self.targets.iter().find(wanted).is_some()
     }
 }

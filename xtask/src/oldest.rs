@@ -71,9 +71,7 @@ fn adapt(root: &Path, tree: &Path, metadata: &Metadata) -> Result<()> {
     fs::write(tree.join("cli/Cargo.toml"), format!("{cli}\n[[bin]]\nname = \"{}\"\npath = \"src/main.rs\"\n", name()))?;
     fs::create_dir_all(tree.join(FEATURES).join("src"))?;
     fs::write(tree.join(FEATURES).join("src/lib.rs"), "")?;
-    // The tests are built without `live`.
-    let built = metadata.packages.iter().filter(|package| package.name != "live");
-    let manifest = manifest(built.flat_map(|package| &package.dependencies))?;
+    let manifest = manifest(metadata.packages.iter().flat_map(|package| &package.dependencies))?;
     Ok(fs::write(tree.join(FEATURES).join("Cargo.toml"), manifest)?)
 }
 

@@ -36,7 +36,19 @@ pub(crate) fn check(skips: &[String]) -> Outcome {
 
 #[cfg(test)]
 mod tests {
-    use super::{Outcome, check};
+    use super::{Outcome, TOLERATED, check};
+
+    #[test]
+    fn every_tolerated_text_is_one_that_a_scenario_prints() {
+        let sources = [
+            include_str!("../../chaos/live/python/disks.py"),
+            include_str!("../../chaos/live/python/netns.py"),
+            include_str!("../../chaos/live/python/upgrade.py"),
+        ];
+        for (text, _) in TOLERATED {
+            assert!(sources.iter().any(|source| source.contains(text)), "{text}");
+        }
+    }
 
     #[test]
     fn only_listed_skips_pass() {

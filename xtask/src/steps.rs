@@ -1,8 +1,12 @@
-//! Step runner: runs named steps in sequence, times them, and records the first failure.
+//! Step runner: runs named steps, also from several threads, times them, and records the first failure.
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+/// The cargo profile of tests and clippy, which share build scripts and procedural macros.
+pub(crate) const PROFILE: &str = "ci";
 
 /// How a step ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,29 +19,44 @@ pub(crate) enum Outcome {
     Missing(String),
 }
 
+impl Outcome {
+    /// Runs `next` only after a success.
+    pub(crate) fn and_then(self, next: impl FnOnce() -> Self) -> Self {
+        if self == Self::Passed { next() } else { self }
+    }
+}
+
 /// The steps that have run.
 #[derive(Debug, Default)]
-pub(crate) struct Steps {
+pub(crate) struct Steps(Mutex<Record>);
+
+#[derive(Debug, Default)]
+struct Record {
     done: Vec<(String, Outcome, Duration)>,
     /// Parts of steps that this machine could not run.
     skipped: Vec<String>,
 }
 
 impl Steps {
+    fn record(&self) -> MutexGuard<'_, Record> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Runs one step; its output is not captured.
-    pub(crate) fn run(&mut self, name: &str, work: impl FnOnce() -> Outcome) -> Outcome {
+    pub(crate) fn run(&self, name: &str, work: impl FnOnce() -> Outcome) -> Outcome {
         eprintln!("\n==> {name}");
         let started = now();
         let outcome = work();
         let took = now().duration_since(started);
         eprintln!("<== {}", line(name, &outcome, took));
-        self.done.push((name.to_owned(), outcome.clone(), took));
+        self.record().done.push((name.to_owned(), outcome.clone(), took));
         outcome
     }
 
     /// The exit code of the first step that failed or could not run, 0 when all passed.
     pub(crate) fn first_failure(&self) -> u8 {
-        self.done
+        self.record()
+            .done
             .iter()
             .find_map(|(_, outcome, _)| match outcome {
                 Outcome::Passed => None,
@@ -48,17 +67,17 @@ impl Steps {
     }
 
     /// Records a part of a step that this machine could not run, and why. It is listed in the summary and is not a failure.
-    pub(crate) fn record_skip(&mut self, what: &str) {
-        self.skipped.push(what.to_owned());
+    pub(crate) fn record_skip(&self, what: &str) {
+        self.record().skipped.push(what.to_owned());
     }
 
     /// Prints all steps once more and what was left out of them, and gives the exit code.
     pub(crate) fn finish(self) -> ExitCode {
         eprintln!("\n==> summary");
-        for (name, outcome, took) in &self.done {
+        for (name, outcome, took) in &self.record().done {
             eprintln!("    {}", line(name, outcome, *took));
         }
-        for what in &self.skipped {
+        for what in &self.record().skipped {
             eprintln!("    NOT RUN             {what}");
         }
         ExitCode::from(self.first_failure())
@@ -119,17 +138,17 @@ mod tests {
 
     #[test]
     fn the_exit_code_is_that_of_the_first_failure_and_later_steps_still_run() {
-        let mut steps = Steps::default();
+        let steps = Steps::default();
         steps.run("one", || Outcome::Passed);
         steps.run("two", || Outcome::Failed(101));
         steps.run("three", || Outcome::Failed(7));
-        assert_eq!(steps.done.len(), 3);
+        assert_eq!(steps.record().done.len(), 3);
         assert_eq!(steps.first_failure(), 101);
     }
 
     #[test]
     fn a_step_that_cannot_run_fails() {
-        let mut steps = Steps::default();
+        let steps = Steps::default();
         let outcome = steps.run("campaign", || Outcome::Missing("no binary".to_owned()));
         assert_eq!(outcome, Outcome::Missing("no binary".to_owned()));
         assert_eq!(steps.first_failure(), 1);
@@ -137,10 +156,11 @@ mod tests {
 
     #[test]
     fn a_skipped_part_of_a_step_is_not_a_failure() {
-        let mut steps = Steps::default();
+        let steps = Steps::default();
         steps.run("live tests", || Outcome::Passed);
         steps.record_skip("power_cut.py: needs root");
-        assert_eq!((steps.skipped.len(), steps.first_failure()), (1, 0));
+        assert_eq!(steps.record().skipped.len(), 1);
+        assert_eq!(steps.first_failure(), 0);
     }
 
     #[test]

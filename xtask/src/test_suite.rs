@@ -1,25 +1,18 @@
 //! `cargo xtask test`: the full test suite, from a clean clone with only Rust and Python 3.
 //!
-//! Python environment → the binary without test features → unit and property tests → the simulation campaign → live tests with
-//! the official Python client and, if available, the Java and Go clients. A failing step does not stop later ones; a step that
-//! cannot run says what is missing. Live scenarios that need more privileges are listed at the end of the summary, and fail a CI
-//! run (`skips`).
+//! Build → unit and property tests → live tests with the official Python client and, if available, the Java and Go clients.
+//! Downloads run beside the build, and the simulation campaign beside the tests. A failing test step does not stop later ones; a
+//! step that cannot run says what is missing. Live scenarios that need more privileges are listed at the end of the summary, and
+//! fail a CI run (`skips`). `cargo xtask ci` also fetches the scenarios' tools, and lints first.
 
-use crate::clients;
 use crate::metadata::{Metadata, Scope};
-use crate::oldest;
-use crate::skips;
-use crate::steps::{self, Outcome, Steps};
-use anyhow::{Context, Result};
+use crate::steps::{self, Outcome, PROFILE, Steps};
+use crate::{clients, lint, oldest, python, skips};
+use anyhow::Result;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
+use std::thread;
 
-/// What the live tests import, with exact versions.
-const REQUIREMENTS: &str = "chaos/live/requirements.txt";
-/// The environment of the live tests' clients.
-const VENV: &str = ".venv";
-/// In the environment: the requirements that were installed completely.
-const STAMP: &str = "installed-requirements.txt";
 /// In the target directory: the live scenarios that this machine could not run, one per line.
 const NOT_RUN: &str = "live-not-run";
 /// In the target directory: the official clients of other languages.
@@ -30,39 +23,90 @@ const CAMPAIGN_SEEDS: &str = "2000";
 const CAMPAIGN_GEO_SEEDS: &str = "200";
 /// Seeds with multi-node regions, which are slower and therefore fewer.
 const CAMPAIGN_CLUSTER_SEEDS: &str = "400";
-/// The profile of tests, shared with clippy so that little is built twice.
-const PROFILE: &str = "ci";
-/// All tests but the live ones.
-const TESTS: [&str; 6] = ["test", "--profile", PROFILE, "--workspace", "--exclude", "live"];
+/// The scripts in `.ci` that fetch the tools of live scenarios.
+const TOOLS: [&str; 4] = ["prometheus", "helm", "chromium", "s3"];
 
-/// Runs all steps.
+/// Runs all tests.
 ///
 /// # Errors
 /// When cargo cannot describe the workspace; failing steps are the exit code, not errors.
 pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     let metadata = Metadata::read(root, Scope::Workspace)?;
-    let mut steps = Steps::default();
-    let python = steps.run("python environment", || python_environment(root));
-    // Tests switch features on that a release lacks.
-    let check = ["check", "--profile", PROFILE, "-p", "meridian"];
-    steps.run("the binary without test features", || steps::execute(steps::cargo(root).args(check)));
-    steps.run("unit and property tests", || steps::execute(steps::cargo(root).args(TESTS).arg("--no-fail-fast")));
-    steps.run("simulator campaign", || campaign(root, &metadata));
+    let steps = Steps::default();
+    test(root, &metadata, &steps, || steps.run("python environment", || python::prepare(root)));
+    Ok(steps.finish())
+}
+
+/// Runs the linters alone.
+///
+/// # Errors
+/// When cargo cannot describe the workspace.
+pub(crate) fn lint(root: &Path) -> Result<ExitCode> {
+    let steps = Steps::default();
+    lint::run(root, &Metadata::read(root, Scope::Workspace)?, &steps);
+    Ok(steps.finish())
+}
+
+/// Runs the linters and, if they pass, all tests.
+///
+/// # Errors
+/// When cargo cannot describe the workspace.
+pub(crate) fn ci(root: &Path) -> Result<ExitCode> {
+    let metadata = Metadata::read(root, Scope::Workspace)?;
+    let steps = Steps::default();
+    let python = lint::run(root, &metadata, &steps);
+    if steps.first_failure() == 0 {
+        test(root, &metadata, &steps, || {
+            for tool in TOOLS {
+                let fetch = || steps::execute(&mut Command::new(root.join(".ci").join(tool)));
+                // A second attempt covers a download that timed out.
+                steps.run(
+                    &format!("fetch {tool}"),
+                    || if fetch() == Outcome::Passed { Outcome::Passed } else { fetch() },
+                );
+            }
+            python
+        });
+    }
+    Ok(steps.finish())
+}
+
+/// Builds and runs all tests. `prepare` runs beside the build, and returns the outcome of creating the Python environment.
+fn test(root: &Path, metadata: &Metadata, steps: &Steps, prepare: impl FnOnce() -> Outcome + Send) {
     let mut skipped = Vec::new();
     let built_clients = metadata.target_directory.join(CLIENTS);
-    steps.run("clients of other languages", || clients::prepare(root, &built_clients, &mut skipped));
-    steps.run("the oldest version", || oldest::build(root, &metadata));
+    let (built, python) = thread::scope(|scope| {
+        let python = scope.spawn(prepare);
+        scope.spawn(|| steps.run("Java and Go clients", || clients::prepare(root, &built_clients, &mut skipped)));
+        let built = steps.run("build", || steps::execute(cargo_test(root).arg("--no-run")));
+        (built, python.join().unwrap_or(Outcome::Failed(1)))
+    });
     let not_run = metadata.target_directory.join(NOT_RUN);
     // Left by an earlier run; if removal fails, the list only has stale extra entries.
     let _ = std::fs::remove_file(&not_run);
-    steps.run("live tests", || live(root, &metadata, &not_run, &python));
+    if built == Outcome::Passed {
+        thread::scope(|scope| {
+            scope.spawn(|| steps.run("simulator campaign (in the background)", || campaign(metadata)));
+            steps.run("unit and property tests", || steps::execute(cargo_test(root).arg("--no-fail-fast")));
+            steps.run("the oldest version", || oldest::build(root, metadata));
+            steps.run("live tests", || live(root, metadata, &not_run, &python));
+        });
+    }
     let scenarios = std::fs::read_to_string(&not_run).unwrap_or_default();
     skipped.extend(scenarios.lines().map(str::to_owned));
     if skips::is_ci() {
         steps.run("skipped tests", || skips::check(&skipped));
     }
     skipped.iter().for_each(|what| steps.record_skip(what));
-    Ok(steps.finish())
+}
+
+/// `cargo test`, always for the whole workspace: fewer packages would enable fewer features, and compile dependencies again.
+/// It also builds the binaries `meridian` and `sim`.
+fn cargo_test(root: &Path) -> Command {
+    let mut command = steps::cargo(root);
+    command.args(["test", "--profile", PROFILE, "--workspace"]);
+    command.env("RUSTC_WORKSPACE_WRAPPER", root.join("xtask/rustc-wrapper"));
+    command
 }
 
 /// Builds the oldest version alone.
@@ -71,7 +115,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
 /// When cargo cannot describe the workspace; a failing step is the exit code, not an error.
 pub(crate) fn oldest(root: &Path) -> Result<ExitCode> {
     let metadata = Metadata::read(root, Scope::Workspace)?;
-    let mut steps = Steps::default();
+    let steps = Steps::default();
     steps.run("the oldest version", || oldest::build(root, &metadata));
     Ok(steps.finish())
 }
@@ -131,14 +175,14 @@ pub(crate) fn chaos(root: &Path, wanted: &Chaos) -> Result<ExitCode> {
 /// Builds what a script needs and runs it.
 fn script(root: &Path, name: &str, arguments: impl FnOnce(&mut Command)) -> Result<ExitCode> {
     let metadata = Metadata::read(root, Scope::Workspace)?;
-    let mut steps = Steps::default();
-    let python = steps.run("python environment", || python_environment(root));
+    let steps = Steps::default();
+    let python = steps.run("python environment", || python::prepare(root));
     let release = steps.run("release binary", || release_binary(root));
     steps.run(name, || {
         if [&python, &release].iter().any(|outcome| **outcome != Outcome::Passed) {
             return Outcome::Missing("a step that it needs has failed".to_owned());
         }
-        let mut command = Command::new(venv_python(root));
+        let mut command = Command::new(python::tool(root, "python"));
         arguments(&mut command);
         command.env("MERIDIAN_BIN", binary(&metadata, "release"));
         steps::execute(&mut command)
@@ -154,75 +198,30 @@ fn binary(metadata: &Metadata, profile: &str) -> PathBuf {
     metadata.target_directory.join(profile).join("meridian")
 }
 
-fn campaign(root: &Path, metadata: &Metadata) -> Outcome {
-    if !metadata.own("sim").is_some_and(|sim| sim.has_target("bin", Some("sim"))) {
-        return Outcome::Missing("the crate chaos/sim has no binary `sim`".to_owned());
-    }
-    let built = built_by_tests(root);
-    if built != Outcome::Passed {
-        return built;
-    }
-    let (geo, cluster) = (["--geo-seeds", CAMPAIGN_GEO_SEEDS], ["--cluster-seeds", CAMPAIGN_CLUSTER_SEEDS]);
-    let seeds = ["campaign", "--seeds", CAMPAIGN_SEEDS].into_iter().chain(geo).chain(cluster);
-    steps::execute(Command::new(metadata.target_directory.join(PROFILE).join("sim")).args(seeds))
+fn campaign(metadata: &Metadata) -> Outcome {
+    let mut command = at_idle_priority(&metadata.target_directory.join(PROFILE).join("sim"));
+    command.args(["campaign", "--seeds", CAMPAIGN_SEEDS]);
+    steps::execute(command.args(["--geo-seeds", CAMPAIGN_GEO_SEEDS, "--cluster-seeds", CAMPAIGN_CLUSTER_SEEDS]))
 }
 
-/// Builds the binaries through `cargo test`. A plain build would recompile their crates, which have fewer features without tests.
-fn built_by_tests(root: &Path) -> Outcome {
-    steps::execute(steps::cargo(root).args(TESTS).arg("--no-run"))
+/// A command that gets only the CPU time that other processes leave, so that it does not disturb timing-sensitive tests.
+fn at_idle_priority(program: &Path) -> Command {
+    let has_idle_class =
+        Command::new("chrt").args(["--idle", "0", "true"]).output().is_ok_and(|probe| probe.status.success());
+    let (launcher, arguments) = if has_idle_class { ("chrt", ["--idle", "0"]) } else { ("nice", ["-n", "19"]) };
+    let mut command = Command::new(launcher);
+    command.args(arguments).arg(program);
+    command
 }
 
 fn live(root: &Path, metadata: &Metadata, not_run: &Path, python: &Outcome) -> Outcome {
-    if !metadata.own("live").is_some_and(|live| live.has_target("test", None)) {
-        return Outcome::Missing("the crate chaos/live has no tests".to_owned());
-    }
-    if [python, &built_by_tests(root)].iter().any(|outcome| **outcome != Outcome::Passed) {
+    if *python != Outcome::Passed {
         return Outcome::Missing("a step that it needs has failed".to_owned());
     }
-    let mut command = steps::cargo(root);
-    command.args(["test", "--profile", PROFILE, "-p", "live", "--no-fail-fast"]);
-    command.env("MERIDIAN_BIN", binary(metadata, PROFILE)).env("MERIDIAN_PYTHON", venv_python(root));
+    let mut command = cargo_test(root);
+    command.args(["--test", "scenarios"]);
+    command.env("MERIDIAN_BIN", binary(metadata, PROFILE)).env("MERIDIAN_PYTHON", python::tool(root, "python"));
     command.env("MERIDIAN_NOT_RUN", not_run).env("MERIDIAN_CLIENTS", metadata.target_directory.join(CLIENTS));
     command.env("MERIDIAN_OLDEST_BIN", oldest::binary(metadata));
     steps::execute(&mut command)
-}
-
-/// Creates the environment when the requirements are not what it holds.
-fn python_environment(root: &Path) -> Outcome {
-    let wanted = match std::fs::read_to_string(root.join(REQUIREMENTS)) {
-        Ok(text) => text,
-        Err(error) => return Outcome::Missing(format!("{REQUIREMENTS}: {error}")),
-    };
-    let venv = root.join(VENV);
-    if is_up_to_date(&venv, &wanted) {
-        eprintln!("    {VENV} holds {REQUIREMENTS} already");
-        return Outcome::Passed;
-    }
-    let created = steps::execute(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&venv));
-    if created != Outcome::Passed {
-        return created;
-    }
-    let mut pip = Command::new(venv_python(root));
-    pip.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r"]).arg(root.join(REQUIREMENTS));
-    let installed = steps::execute(&mut pip);
-    if installed != Outcome::Passed {
-        return installed;
-    }
-    match std::fs::write(venv.join(STAMP), wanted).context("cannot write the stamp") {
-        Ok(()) => Outcome::Passed,
-        Err(error) => {
-            eprintln!("    {error:#}");
-            Outcome::Failed(1)
-        }
-    }
-}
-
-/// The stamp is written last, so an interrupted installation is done again.
-fn is_up_to_date(venv: &Path, wanted: &str) -> bool {
-    let stamp = std::fs::read_to_string(venv.join(STAMP));
-    stamp.is_ok_and(|installed| installed == wanted) && venv.join("bin").join("python").exists()
-}
-
-fn venv_python(root: &Path) -> PathBuf {
-    root.join(VENV).join("bin").join("python")
 }
