@@ -53,9 +53,6 @@ struct State {
     /// By the sender's address.
     uplinks: BTreeMap<SocketAddr, Uplink>,
     ports: BTreeMap<SocketAddr, Port>,
-    /// Under which address others see a sender.
-    seen_as: BTreeMap<SocketAddr, SocketAddr>,
-    is_cut: bool,
 }
 
 /// The network.
@@ -64,8 +61,7 @@ pub(crate) struct Wan(Arc<Mutex<State>>);
 
 impl Wan {
     pub(crate) fn new(path: Path) -> Self {
-        let (uplinks, ports, seen_as) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Self(Arc::new(Mutex::new(State { path, uplinks, ports, seen_as, is_cut: false })))
+        Self(Arc::new(Mutex::new(State { path, uplinks: BTreeMap::new(), ports: BTreeMap::new() })))
     }
 
     /// A socket with this address.
@@ -77,16 +73,6 @@ impl Wan {
         state.ports.insert(address, Port::default());
         Arc::new(Socket { wan: self.clone(), address, timer: Mutex::new(Box::pin(sleep_until(Instant::now()))) })
     }
-
-    /// From now on the others see this socket under another address, as after NAT rebinding.
-    pub(crate) fn rebind(&self, socket: &str, seen_as: &str) {
-        let mut state = self.0.lock().unwrap();
-        state.seen_as.insert(socket.parse().unwrap(), seen_as.parse().unwrap());
-    }
-
-    pub(crate) fn set_cut(&self, is_cut: bool) {
-        self.0.lock().unwrap().is_cut = is_cut;
-    }
 }
 
 impl State {
@@ -95,7 +81,7 @@ impl State {
         let Some(line) = self.uplinks.get_mut(&from) else { return };
         let lost = line.rng.below(1_000_000) < self.path.loss_per_million;
         let start = line.free_at.max(now);
-        if self.is_cut || datagram.len() > PAYLOAD_BYTES_MAX || start.duration_since(now) > self.path.queue {
+        if datagram.len() > PAYLOAD_BYTES_MAX || start.duration_since(now) > self.path.queue {
             return;
         }
         line.free_at = start + Duration::from_nanos(datagram.len() as u64 * 1_000_000_000 / self.path.bytes_per_s);
@@ -103,14 +89,8 @@ impl State {
             return;
         }
         let due = line.free_at + self.path.one_way;
-        let seen_as = self.seen_as.get(&from).copied().unwrap_or(from);
-        // After NAT rebinding the old address is unreachable.
-        let renamed = self.seen_as.iter().find(|(_, name)| **name == to).map(|(socket, _)| *socket);
-        if renamed.is_none() && self.seen_as.contains_key(&to) {
-            return;
-        }
-        let Some(port) = self.ports.get_mut(&renamed.unwrap_or(to)) else { return };
-        port.arriving.push_back((due, seen_as, Bytes::copy_from_slice(datagram)));
+        let Some(port) = self.ports.get_mut(&to) else { return };
+        port.arriving.push_back((due, from, Bytes::copy_from_slice(datagram)));
         if let Some(reader) = port.reader.take() {
             reader.wake();
         }
