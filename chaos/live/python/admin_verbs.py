@@ -24,7 +24,14 @@ REFUSED, USAGE, UNBUILT, CONFIG = 1, 2, 64, 78
 NEW = "persistent://acme/orders/new"
 NOUNS = "topics schemas topicPolicies resource-quotas namespaces ns-isolation-policy bookies broker-stats brokers cluster tokens"
 NOUNS += " tenants master-keys resourcegroups clusters"
-ROLES = {"An admin": "boss", "produce": "writer", "consume": "reader", "Any authenticated role": "nobody", "None": "nobody", "A super": "admin"}
+ROLES = {
+    "An admin": "boss",
+    "produce": "writer",
+    "consume": "reader",
+    "Any authenticated role": "nobody",
+    "None": "nobody",
+    "A super": "admin",
+}
 FIRST = ["clusters create", "resourcegroups create", "tenants create", "namespaces create", "topics create"]
 LAST = ["tenants delete-key", "topics delete", "namespaces delete", "tenants delete", "resourcegroups delete", "clusters delete"]
 LAST += ["brokers shutdown"]

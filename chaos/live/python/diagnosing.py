@@ -66,7 +66,9 @@ def check_before_a_start(folder):
 
     certificate, key = Authority(folder).issue("localhost", SERVER, days=3)
     tls = ["--data", data, *ANY_PORTS, "--pulsar-tls-port", "0", "--https-port", "0", "--tls-cert", certificate]
-    assert "TLS listeners expires on" in causes(told("doctor", *tls, "--tls-key", key, "--strict", code=1), "warning")["certificate"]
+    assert (
+        "TLS listeners expires on" in causes(told("doctor", *tls, "--tls-key", key, "--strict", code=1), "warning")["certificate"]
+    )
     assert "certificate" in causes(told("doctor", *tls, code=1), "problem"), "the key is missing"
 
     few = subprocess.run(
