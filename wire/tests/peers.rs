@@ -1,13 +1,9 @@
 //! Golden bytes of our own formats: stored heads, frames between regions, frames to and from bookies.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod support;
-
+use crate::support::{golden, to_hex};
 use base::{EntryData, EntryId, LedgerId, OwnerId, Position, RegionId, RegionName, RequestId, TopicName};
 use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
-use support::{golden, to_hex};
 use wire::bookie::{
     AddOutcome, BookieFrameSplitter, BookieRequest, BookieResponse, EntryRange, LacOutcome, LimboLedger, LimboStatus,
     ReadOutcome, StoredEntry, decode_request, decode_response, encode_request, encode_response,
@@ -52,7 +48,8 @@ fn stored_heads_have_fixed_bytes() {
         out.extend_from_slice(b"x");
         assert_eq!(StoredHead::decode(&out), Err(StoredError::TrailingBytes(1)));
         out[1] = 9;
-        assert_eq!(StoredHead::decode(&out), Err(StoredError::UnknownFormat(9)));
+        let unknown = StoredHead { format: EntryFormat::Unknown(9), ..head };
+        assert_eq!(StoredHead::decode(&out[..bytes.len()]), Ok(unknown));
         out[0] = 3;
         assert_eq!(StoredHead::decode(&out), Err(StoredError::UnknownVersion(3)));
     }
