@@ -14,40 +14,35 @@ mod reports;
 use crate::deleting_namespaces::DeletingNamespaces;
 use crate::health::Health;
 use crate::maintenance::Maintenance;
-use crate::usage::sweep::Sweeper;
-use base::NamespaceName;
-
-use crate::ownership::BundleEnv;
 use crate::ownership::Bundles;
-use crate::ownership::check::HeldRequest;
 use crate::policy_sync::PolicySync;
 use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
 use crate::router::{TopicRouter, router};
 use crate::schema::SchemaRegistry;
-use crate::schema_queries::SchemaQueries;
-use crate::sessions::Sessions;
+use crate::session::clients::Clients;
+use crate::session::env::SessionEnv;
+use crate::session::table::Sessions;
 use crate::topics::Topics;
+use crate::usage::sweep::Sweeper;
 use api::admin_command::{BrokerStats, PrimaryStats};
-use api::event::BrokerError;
-use api::io::{BrokerEffect, BrokerInput, ClientInput};
-use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
+use api::io::{BrokerEffect, BrokerInput};
+use api::protocol::WireProtocol;
+use base::{Mono, NamespaceName, NodeId, Now, RequestId, Rng, earliest};
 use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
-use context::outbox::{Outbox, Protocol, TopicEvent};
+use context::outbox::{Outbox, TopicEvent};
 use context::owners::{Component, SWEEP_REQUEST};
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
-use topic::call::TopicCall;
-use topic::open::CreateTopic;
 use topic::settings::SharedSettings;
-use topic::{Topic, TopicEnv};
 
 /// One node's broker.
 pub struct Broker {
     pub(crate) core: BrokerContext,
     pub(crate) sessions: Sessions,
+    pub(crate) clients: Clients,
     pub(crate) topics: Topics,
     pub(crate) out: Outbox,
     pub(crate) ingress: Ingress,
@@ -62,7 +57,6 @@ pub struct Broker {
     pub(crate) primaries: PrimaryState,
     pub(crate) maintenance: Maintenance,
     sweeper: Sweeper,
-    pub(crate) schema_queries: SchemaQueries,
 }
 
 impl Broker {
@@ -71,7 +65,8 @@ impl Broker {
         let (region, pending) = (options.region, options.pending_bytes_max);
         Self {
             core,
-            sessions: Sessions::new(rng.fork("boot").next_u64() >> 32),
+            sessions: Sessions::default(),
+            clients: Clients::new(rng.fork("boot").next_u64() >> 32),
             out: Outbox::new(),
             ingress: Ingress::new(pending),
             limits: Limits::new(),
@@ -85,9 +80,15 @@ impl Broker {
             primaries: PrimaryState::default(),
             maintenance: Maintenance::default(),
             sweeper: Sweeper::default(),
-            schema_queries: SchemaQueries::default(),
             topics: Topics::new(region, rng),
         }
+    }
+
+    /// Sets the protocol of the connections that arrive as [`ClientInput::Opened`]; required before the first one.
+    #[must_use]
+    pub fn with_protocol(mut self, protocol: &'static dyn WireProtocol) -> Self {
+        self.sessions.protocol = Some(protocol);
+        self
     }
 
     pub fn core(&self) -> &BrokerContext {
@@ -118,29 +119,16 @@ impl Broker {
             self.primaries.start(&mut router!(self, now));
         }
         match input {
-            BrokerInput::Client(ClientInput::Opened { conn, info }) => {
-                let protocol = Protocol::Pulsar { version: 0, tls: info.tls };
-                self.open_session(now, conn, info, protocol);
-            }
-            BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }) => {
-                self.open_session(now, conn, info, Protocol::Events)
-            }
-            BrokerInput::Client(ClientInput::Request { conn, request }) => self.handle_api_request(now, conn, request),
-            BrokerInput::Client(ClientInput::Frames { conn, frames }) => self.handle_frames(now, conn, frames),
-            BrokerInput::Client(ClientInput::Malformed { conn, reason }) => self.handle_malformed(conn, &reason),
-            BrokerInput::Client(ClientInput::Closed { conn }) => self.close_session(now, conn),
-            BrokerInput::Client(ClientInput::Written { conn, bytes }) => {
-                if self.out.handle_written(conn, bytes) {
-                    self.wake_connection(now, conn);
-                }
-            }
+            BrokerInput::Client(input) => self.handle_client(now, input),
             BrokerInput::Bookie { from, response } => self.handle_bookie_response(now, from, response),
             BrokerInput::Bookies(responses) => self.handle_bookie_responses(now, responses),
             BrokerInput::Meta { id, response } => self.handle_meta(now, id, response),
             BrokerInput::MetaEvents(events) => self.handle_meta_events(now, events),
             BrokerInput::Region(event) => self.handle_region(now, event),
             BrokerInput::Admin { id, command } => self.handle_admin(now, id, command),
-            BrokerInput::Keys { issuer, fetched } => self.handle_keys(now, &issuer, fetched),
+            BrokerInput::Keys { issuer, fetched } => {
+                self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
+            }
         }
         self.settle(now);
         self.resume_waiting_producers(now);
@@ -172,10 +160,8 @@ impl Broker {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        let clients = earliest(self.sessions.next_deadline(), self.sessions.throttled.next_deadline());
+        let clients = earliest(self.sessions.next_deadline(), self.clients.next_deadline());
         let clients = earliest(clients, self.limits.shares.next_deadline());
-        let clients = earliest(clients, self.sessions.delayed_errors.next_deadline());
-        let clients = earliest(clients, self.schema_queries.next_deadline());
         let clients = earliest(clients, self.schemas.next_deadline());
         let clients = earliest(clients, self.policy_sync.transfers.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
@@ -189,26 +175,22 @@ impl Broker {
     pub fn on_deadline(&mut self, now: Now) {
         self.limits.set_now(now.mono);
         self.out.work.begin_step();
-        self.continue_teardown(now);
+        self.with_clients(now, |clients, env| clients.handles.continue_teardown(env));
         self.out.work.begin_step(); // Each kind of job has its own budget, so that none starves another.
-        self.on_throttle_deadline(now);
-        self.send_delayed_errors(now);
+        for key in self.clients.handles.producers.throttled.due(now.mono) {
+            self.drain_throttle_queue(now, key);
+        }
+        self.limits.shares.on_deadline(now.mono);
+        self.sessions.delayed_errors.send_due(now.mono, &mut self.out);
         if self.sessions.are_due(now) {
-            self.check_sessions(now);
-            self.warn_of_quotas(now);
+            self.with_clients(now, Clients::check_sessions);
+            crate::quotas::warn(now, &self.core, &mut self.limits, &mut self.sessions.usage, &mut self.out);
             self.router(now).with_table(Topics::fail_overdue);
         }
-        self.on_schemas_deadline(now);
-        self.run_rechecks(now);
-        self.close_unresponsive(now);
-        self.out.work.begin_step();
-        self.notify_watchers(now);
+        self.with_clients(now, Clients::run_due_checks);
         self.out.work.begin_step();
         self.policy_sync.transfers.advance(now.mono, &self.schemas.registry, &self.core, &mut self.out);
-        self.out.work.begin_step();
-        self.send_due_layouts(now);
-        self.out.work.begin_step();
-        self.continue_listings(now);
+        self.with_clients(now, Clients::continue_queries);
         self.run_background_jobs(now);
         self.out.work.begin_step();
         self.router(now).with_table(Topics::on_deadline);
@@ -223,7 +205,7 @@ impl Broker {
             self.apply_primary(now, &namespace);
         }
         self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
-        self.expire_parked(now);
+        self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
         let router = &mut router!(self, now);
         router.refresh_step();
         self.maintenance.keys.on_deadline(now, router.core, router.out);
@@ -242,30 +224,17 @@ impl Broker {
         }
     }
 
-    /// Runs `act` on a topic and marks it for settling.
-    pub(crate) fn with_topic<R>(
-        &mut self,
-        slot: OwnerId,
-        now: Now,
-        act: impl FnOnce(&mut Topic, &mut TopicEnv<'_>) -> R,
-    ) -> Option<R> {
-        self.router(now).with_persistent(slot, act)
+    /// Runs `act` on the components that serve clients.
+    pub(crate) fn with_clients<R>(&mut self, now: Now, act: impl FnOnce(&mut Clients, &mut SessionEnv<'_>) -> R) -> R {
+        let mut env =
+            SessionEnv { now, sessions: &mut self.sessions, schemas: &mut self.schemas, router: router!(self, now) };
+        let done = act(&mut self.clients, &mut env);
+        self.clients.release_closing(&mut self.sessions);
+        done
     }
 
     pub(crate) fn router(&mut self, now: Now) -> TopicRouter<'_> {
         router!(self, now)
-    }
-
-    pub(crate) fn call(&mut self, now: Now, name: &TopicName, create: CreateTopic, call: TopicCall) {
-        self.router(now).call(name, create, call);
-    }
-
-    pub(crate) fn with_bundles<R>(&mut self, now: Now, act: impl FnOnce(&mut Bundles, &mut BundleEnv<'_>) -> R) -> R {
-        self.router(now).with_bundles(act)
-    }
-
-    pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), BrokerError> {
-        self.topics.creating.check_limits(&self.core.directory, name, more)
     }
 
     /// Settles every touched topic and delivers topic events until none are left (I1).
@@ -289,14 +258,20 @@ impl Broker {
         match event {
             TopicEvent::TopicChanged { .. } => (),
             TopicEvent::ProducerGone { conn, producer_id } => {
-                self.sessions.forget_producer(conn, producer_id, self.core.options.keep_alive);
+                self.with_clients(now, |clients, env| clients.handles.producers.forget(conn, producer_id, env));
             }
-            TopicEvent::ConsumerGone { conn, consumer_id } => self.sessions.forget_consumer(conn, consumer_id),
+            TopicEvent::ConsumerGone { conn, consumer_id } => {
+                self.with_clients(now, |clients, env| clients.handles.consumers.forget(conn, consumer_id, env))
+            }
             TopicEvent::ConsumerRedirected { conn, consumer_id } => {
                 self.primaries.redirected_consumers += 1;
-                self.sessions.record_redirected(conn, consumer_id, self.core.options.keep_alive);
+                self.with_clients(now, |clients, env| {
+                    clients.handles.consumers.record_redirected(conn, consumer_id, env)
+                });
             }
-            TopicEvent::CheckLiveness { conn, slot } => self.check_liveness(now, conn, slot),
+            TopicEvent::CheckLiveness { conn, slot } => {
+                self.with_clients(now, |clients, env| clients.check_liveness(conn, slot, env))
+            }
             TopicEvent::LinkStarted { slot, number } => self.topics.links.add_sender(slot, number),
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
@@ -308,10 +283,12 @@ impl Broker {
 
     fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
         match Component::of(id.owner) {
-            Some(Component::Partitions) => self.handle_partitions_stored(now, id, &response),
+            Some(Component::Partitions) => {
+                self.with_clients(now, |clients, env| clients.handle_partitions_stored(id, &response, env))
+            }
             Some(Component::Schemas) => {
                 let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
-                self.resume_after_schema(now, registered);
+                self.with_clients(now, |clients, env| clients.resume_after_schema(registered, env));
             }
             Some(Component::PolicySync) => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
             Some(Component::Bundles) => {
@@ -320,13 +297,10 @@ impl Broker {
             Some(Component::OwnershipChecks) => {
                 let checked =
                     self.router(now).with_bundles(|bundles, env| bundles.handle_check_response(id, &response, env));
-                match checked
-                    .filter(|checked| self.sessions.has(&checked.conn))
-                    .map(|it| (it.conn, it.command, it.check))
-                {
-                    Some((conn, HeldRequest::Produce(request), check)) => self.produce(now, conn, *request, check),
-                    Some((conn, HeldRequest::Subscribe(request), check)) => self.subscribe(now, conn, *request, check),
-                    None => (),
+                if let Some(held) = checked {
+                    self.with_clients(now, |clients, env| {
+                        clients.handles.create(held.conn, held.command, held.check, env)
+                    });
                 }
             }
             Some(Component::Accounting) if id.seq & SWEEP_REQUEST != 0 => {
@@ -355,8 +329,8 @@ impl Broker {
             cache: self.topics.totals.cache(now.mono),
             audit: self.core.audit,
             primaries: PrimaryStats {
-                waiting_lookups: self.primaries.parked.len() as u64,
-                redirected_total: self.primaries.redirected,
+                waiting_lookups: self.clients.lookups.parked.len() as u64,
+                redirected_total: self.clients.lookups.redirected,
                 ..self.primaries.stats(&self.core)
             },
             balance: self.bundles.counts,

@@ -7,7 +7,7 @@ use crate::ownership::placement::place_namespace;
 use crate::policy_sync;
 use crate::policy_sync::schemas::TransferScope;
 use crate::router::router;
-use crate::session::revocation::RevocationScope;
+use crate::session::handles::revocation::{Permissions, RevocationScope};
 use crate::usage::storage_quota;
 use api::io::BrokerEffect;
 use base::{NamespaceName, Now, RegionName};
@@ -48,9 +48,9 @@ impl Broker {
                 continue;
             }
             let clusters = clusters_at(&event.key, &self.core);
-            let (gone, permissions) = (event.value.is_none(), self.permissions_at(&event.key));
+            let (gone, permissions) = (event.value.is_none(), Permissions::at(&event.key, &self.core, &self.sessions));
             let change = self.core.directory.apply(&event.key, event.value.as_deref());
-            self.record_revocation(&event.key, &permissions, &mut revoked);
+            revoked.record(&event.key, &permissions, &self.core, &self.sessions);
             self.core.record_version(&event.key, (!gone).then_some(event.revision));
             self.policy_sync.handle_change(&event.key, &self.core, &mut self.out);
             if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
@@ -60,13 +60,8 @@ impl Broker {
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
                     let scope = TransferScope::Namespace(namespace.clone());
-                    self.policy_sync.transfers.start(
-                        now.mono,
-                        scope,
-                        &self.schemas.registry,
-                        &self.core,
-                        &mut self.out,
-                    );
+                    let transfers = &mut self.policy_sync.transfers;
+                    transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
                 }
                 if before.is_some() && before != bundles_at(&event.key, &self.core) {
                     split.insert(namespace.clone());
@@ -78,8 +73,7 @@ impl Broker {
             self.router(now).with_bundles(|bundles, env| bundles.load_after_split(&namespace, env));
         }
         self.router(now).with_bundles(|bundles, env| bundles.end_batch(&namespaces, env));
-        self.recheck_affected(now, &revoked);
-        self.notify_watchers(now);
+        self.with_clients(now, |clients, env| clients.handle_metadata_applied(&revoked, env));
     }
 
     /// Notifies the components that a change of the directory concerns; `gone` is true for a deletion.
@@ -93,12 +87,12 @@ impl Broker {
             DirectoryChange::Tenant(tenant) => {
                 router.limits.classes.update(tenant, &router.core.directory);
                 self.sessions.usage.remote.track(tenant, &router.core.directory);
-                self.sessions.watchers.record_permission_change(now, tenant);
+                self.clients.listings.watchers.record_permission_change(now, tenant);
                 storage_quota::apply(tenant, router);
                 self.maintenance.handle_policy_change(Scope::Tenant(tenant.clone()), router);
             }
             DirectoryChange::Namespace(namespace) => {
-                self.sessions.watchers.record_permission_change(now, namespace.tenant());
+                self.clients.listings.watchers.record_permission_change(now, namespace.tenant());
                 if place_namespace(namespace, router.core) {
                     router.with_persistent_topics(|name| name.namespace() == namespace, Topic::handle_bookies_changed);
                 }
@@ -114,11 +108,11 @@ impl Broker {
             DirectoryChange::Damaged { key, reason } => router.out.effect(damage_alarm(key, reason)),
             DirectoryChange::Partitioned(topic) => {
                 router.topics.creating.end(topic);
-                self.sessions.watchers.record_partitioned(now, topic);
-                self.sessions.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
+                self.clients.listings.watchers.record_partitioned(now, topic);
+                self.clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
             }
             DirectoryChange::Topic(topic) => {
-                self.sessions.watchers.record_topic(now, topic);
+                self.clients.listings.watchers.record_topic(now, topic);
                 if !gone {
                     return router.topics.creating.end(topic);
                 }
@@ -151,7 +145,7 @@ impl Broker {
                 storage_quota::apply(&tenant, router);
             }
             policy_sync::schemas::send_registered(key, registry, router.core, router.out);
-            self.finish_schema_queries(now, Some(key));
+            self.with_clients(now, |clients, env| clients.schema_queries.finish_schema_queries(Some(key), env));
         } else if key.starts_with(keys::ENCRYPTION) {
             if let Some(tenant) = self.maintenance.keys.handle_record(now, event, &mut router.core.keyring, router.out)
             {

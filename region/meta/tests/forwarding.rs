@@ -1,10 +1,6 @@
 //! Tests with lost responses: a forwarded write is applied at most once, and its response is truthful.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod cluster;
-
-use cluster::{Cluster, value};
+use crate::cluster::{Cluster, value};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::BTreeSet;
 use tokio::task::JoinSet;

@@ -59,10 +59,10 @@ impl Broker {
     }
 
     /// Applies a namespace's primary record to its topics and parked lookups.
-    pub(crate) fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
+    pub(super) fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
         self.router(now).with_topics(|name| name.namespace() == namespace, |topic, env| topic.apply_primary(env));
         if matches!(self.core.consumer_routing(namespace), Routing::Local | Routing::Remote(_)) {
-            self.release_lookups(now, namespace);
+            self.with_clients(now, |clients, env| clients.lookups.release_lookups(namespace, env));
         }
     }
 }

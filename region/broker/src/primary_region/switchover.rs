@@ -4,7 +4,6 @@
 //! - I4  a switchover that is not completed in time is rolled back by the old primary's gateway, with a compare-and-swap on the
 //!   record.
 
-use crate::primary_region::lookups::ParkedLookups;
 use crate::router::TopicRouter;
 use api::admin_command::PrimaryStats;
 use api::io::BrokerEffect;
@@ -25,9 +24,6 @@ const ROLLBACK_RETRY: Duration = Duration::from_secs(1);
 /// A broker's in-memory state about primary regions.
 #[derive(Debug, Default)]
 pub(crate) struct PrimaryState {
-    pub(crate) parked: ParkedLookups,
-    /// Lookups redirected to another region.
-    pub(crate) redirected: u64,
     /// Consumers redirected to another region.
     pub(crate) redirected_consumers: u64,
     /// False while the broker is still loading the initial metadata.
@@ -40,7 +36,7 @@ pub(crate) struct PrimaryState {
 
 impl PrimaryState {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(earliest(self.parked.next_deadline(), self.confirm_by), self.switchovers.values().min().copied())
+        earliest(self.confirm_by, self.switchovers.values().min().copied())
     }
 
     /// Begins tracking on the first call, after the initial metadata is loaded; later calls do nothing.

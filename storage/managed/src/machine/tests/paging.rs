@@ -54,8 +54,9 @@ fn closed_ledgers(count: u64) -> Vec<LedgerRecord> {
         entries: 50_000,
         bytes: 50_000_000,
         closed_ms,
-        bookies: bookies.to_vec(),
+        bookies: bookies.into(),
         key: None,
+        start: None,
     };
     (0..count).map(ledger).collect()
 }
