@@ -9,7 +9,7 @@
 //! - I2  a record without [`FieldVersions`], as older builds write it, counts as changed as a whole.
 //! - I3  at most [`FIELDS_MAX`] fields have their own version; the oldest are collapsed into the newest version among them.
 //!
-//! **Out of scope**  Which records are replicated, and to which regions (`broker::policy_sync`).
+//! **Out of scope**  Which records are replicated, and to which regions (`broker::replication::policy_sync`).
 
 use base::RegionName;
 use serde::de::DeserializeOwned;

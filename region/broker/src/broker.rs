@@ -8,22 +8,24 @@
 //!
 //! **Out of scope**  Command semantics (`session`), topic behaviour (`topic`), executing effects (`node`).
 
+mod admin;
 mod regions;
 mod reports;
+mod watch;
 
-use crate::deleting_namespaces::DeletingNamespaces;
 use crate::health::Health;
 use crate::maintenance::Maintenance;
 use crate::ownership::Bundles;
-use crate::policy_sync::PolicySync;
-use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
+use crate::replication::policy_sync::PolicySync;
+use crate::replication::switchover::PrimaryState;
 use crate::router::{TopicRouter, router};
 use crate::schema::SchemaRegistry;
 use crate::session::clients::Clients;
 use crate::session::env::SessionEnv;
 use crate::session::table::Sessions;
 use crate::topics::Topics;
+use crate::topics::deleting_namespaces::DeletingNamespaces;
 use crate::usage::sweep::Sweeper;
 use api::admin_command::{BrokerStats, PrimaryStats};
 use api::io::{BrokerEffect, BrokerInput};
@@ -276,7 +278,13 @@ impl Broker {
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
             TopicEvent::ReplicaIsNew { topic, region } => {
-                crate::policy_sync::send_topic(&topic, &region, &self.schemas.registry, &self.core, &mut self.out);
+                crate::replication::policy_sync::send_topic(
+                    &topic,
+                    &region,
+                    &self.schemas.registry,
+                    &self.core,
+                    &mut self.out,
+                );
             }
         }
     }

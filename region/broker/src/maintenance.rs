@@ -5,19 +5,18 @@
 //!
 //! **Tests**  `tests/`: whole brokers; `tests/effects.rs` shows what each policy does.
 
-pub(crate) mod idle;
 pub(crate) mod inactive;
+pub(crate) mod keys;
 pub(crate) mod loader;
-pub(crate) mod refresh;
 #[cfg(test)]
 mod tests;
 
-use crate::key_maintenance::KeyMaintenance;
 use crate::maintenance::inactive::InactiveCleanup;
+use crate::maintenance::keys::KeyMaintenance;
 use crate::maintenance::loader::BackgroundLoader;
-use crate::maintenance::refresh::Scope;
 use crate::router::TopicRouter;
 use crate::topics::Topics;
+use crate::topics::refresh::Scope;
 use base::{Mono, earliest};
 
 /// The background jobs that policies require.

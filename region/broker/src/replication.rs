@@ -1,3 +1,6 @@
-//! Geo-replication above the single topic: accepting links, replicating metadata records, lag surveys and primary regions.
+//! Geo-replication above the single topic: accepting links, replicating metadata records, lag surveys and switchovers.
 
 pub(crate) mod accept;
+pub(crate) mod lag;
+pub(crate) mod policy_sync;
+pub(crate) mod switchover;

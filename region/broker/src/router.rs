@@ -3,10 +3,10 @@
 //! It checks that a topic may be served here, loads it on first use, and executes the actions that bundles return. It cannot
 //! reach sessions: what concerns them is returned, or queued in the outbox as a `TopicEvent`.
 
-use crate::deleting_namespaces::DeletingNamespaces;
 use crate::health::{Health, HealthEnv};
 use crate::ownership::{BundleEnv, Bundles, OwnershipAction, slots_in};
 use crate::topics::Topics;
+use crate::topics::deleting_namespaces::DeletingNamespaces;
 use api::event::BrokerError;
 use base::{Domain, NamespaceName, Now, OwnerId, TopicName};
 use context::BrokerContext;

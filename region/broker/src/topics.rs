@@ -12,16 +12,29 @@
 //!
 //! **Out of scope**  Whether a topic may be loaded here (`ownership`), what a topic does (`topic`).
 
-use crate::cache_usage::CacheUsage;
-use crate::geo::LinkRoutes;
-use crate::ledger_ids::LedgerIds;
-use crate::maintenance::idle::IdleTracker;
-use crate::maintenance::refresh::PolicyRefresh;
-use crate::namespace_counters::NamespaceCounters;
-use crate::retired::RetiredSubscriptions;
-use crate::stats_paging::PagePacer;
-use crate::topic_limits::PendingTopics;
-use crate::totals::Totals;
+mod cache_usage;
+pub(crate) mod deleting_namespaces;
+pub(crate) mod idle;
+pub(crate) mod ledger_ids;
+pub(crate) mod limits;
+pub(crate) mod links;
+pub(crate) mod namespace_counters;
+pub(crate) mod refresh;
+mod retired;
+mod stats_paging;
+mod totals;
+mod usage_flush;
+
+use crate::topics::cache_usage::CacheUsage;
+use crate::topics::idle::IdleTracker;
+use crate::topics::ledger_ids::LedgerIds;
+use crate::topics::limits::PendingTopics;
+use crate::topics::links::LinkRoutes;
+use crate::topics::namespace_counters::NamespaceCounters;
+use crate::topics::refresh::PolicyRefresh;
+use crate::topics::retired::RetiredSubscriptions;
+use crate::topics::stats_paging::PagePacer;
+use crate::topics::totals::Totals;
 use api::io::BrokerEffect;
 use base::timers::Timers;
 use base::{Mono, OwnerId, RegionId, RequestId, Rng, TopicName};

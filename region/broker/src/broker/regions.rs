@@ -1,11 +1,11 @@
 //! Routing of events from other regions, and of changes of a namespace's primary region.
 
 use crate::broker::Broker;
-use crate::policy_sync;
-use crate::policy_sync::schemas::{TransferScope, is_known_version};
-use crate::primary_region::switchover::confirm_by_record;
 use crate::replication::accept::open_link;
-use crate::usage_reports::{USAGE_KEY, UsageReports};
+use crate::replication::policy_sync;
+use crate::replication::policy_sync::schemas::{TransferScope, is_known_version};
+use crate::replication::switchover::confirm_by_record;
+use crate::usage::reports::{USAGE_KEY, UsageReports};
 use api::io::RegionEvent;
 use base::{NamespaceName, NodeId, Now};
 use context::primary::Routing;

@@ -2,7 +2,7 @@
 
 use crate::broker::Broker;
 use crate::ownership::load::LoadSample;
-use crate::usage_reports::UsageReports;
+use crate::usage::reports::UsageReports;
 use base::{Mono, NamespaceName, NodeId, Now, earliest};
 use membership::{NodeLoad, Ownership};
 use meta_api::MetaResponse;

@@ -9,9 +9,9 @@
 //!
 //! **Out of scope**  When to delete (`topics::idle`).
 
-use crate::maintenance::idle::{IdleAction, IdleTracker};
 use crate::router::TopicRouter;
 use crate::schema::SchemaRegistry;
+use crate::topics::idle::{IdleAction, IdleTracker};
 use api::io::BrokerEffect;
 use base::{Mono, OwnerId, RequestId, TopicName};
 use context::BrokerContext;

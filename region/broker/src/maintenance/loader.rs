@@ -7,8 +7,8 @@
 //! - I1  at most [`OPENING_MAX`] topics are opened at a time, to leave storage capacity for topics with clients.
 //! - I2  rounds stop when no namespace needs them and no topic has topic-level policies.
 
-use crate::maintenance::refresh::Scope;
 use crate::router::TopicRouter;
+use crate::topics::refresh::Scope;
 use base::{Domain, Mono, NamespaceName, OwnerId, TopicName, earliest};
 use context::BrokerContext;
 use membership::Owner;

@@ -27,7 +27,7 @@ fn status(regions: &mut Regions, at: usize) -> GeoStatus {
     loop {
         let replies = broker.command(AdminCommand::Survey { from, scope: LagScope::Region });
         let [AdminReply::Survey { list, next }] = &replies[..] else { panic!("{replies:?}") };
-        assert!(list.len() <= crate::replication_lag::PAGE_SIZE, "survey I1");
+        assert!(list.len() <= crate::replication::lag::PAGE_SIZE, "survey I1");
         for (topic, state) in list {
             match state {
                 Ok(links) => surveyor.add_topic(topic, links.clone()),
@@ -329,7 +329,7 @@ fn a_topic_that_is_not_loaded_is_unknown_and_the_survey_loads_it() {
 #[test]
 fn a_survey_counts_each_topic_once_across_pages() {
     let mut regions = Regions::new();
-    let topics = 2 * crate::replication_lag::PAGE_SIZE + 7;
+    let topics = 2 * crate::replication::lag::PAGE_SIZE + 7;
     (0..topics).for_each(|at| regions.brokers[EAST].put(keys::topic_key(&name(&format!("u{at}"))), &json!({})));
     let survey = status(&mut regions, EAST);
     assert_eq!((survey.unknown.unloaded, survey.regions["west"].topics), (topics as u64, 1));

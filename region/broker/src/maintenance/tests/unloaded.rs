@@ -4,7 +4,7 @@ use super::{SECOND, backlog, fixture, publish, topic};
 use crate::fixture::clients::earliest;
 use crate::fixture::{TOPIC, TestBroker, options};
 use crate::maintenance::loader::OPENING_MAX;
-use crate::maintenance::refresh::REFRESHED_MAX;
+use crate::topics::refresh::REFRESHED_MAX;
 use api::admin_command::TopicOp;
 use base::NodeId;
 use serde_json::json;

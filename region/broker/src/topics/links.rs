@@ -1,4 +1,4 @@
-//! Routing of inter-region frames to topics.
+//! Routing of frames from other regions to loaded topics.
 //!
 //! Entries and link control frames go to the topic registered for the link number; non-persistent messages name their topic.
 

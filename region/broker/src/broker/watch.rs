@@ -2,12 +2,12 @@
 
 use crate::broker::Broker;
 use crate::maintenance::inactive;
-use crate::maintenance::refresh::Scope;
 use crate::ownership::placement::place_namespace;
-use crate::policy_sync;
-use crate::policy_sync::schemas::TransferScope;
+use crate::replication::policy_sync;
+use crate::replication::policy_sync::schemas::TransferScope;
 use crate::router::router;
 use crate::session::handles::revocation::{Permissions, RevocationScope};
+use crate::topics::refresh::Scope;
 use crate::usage::storage_quota;
 use api::io::BrokerEffect;
 use base::{NamespaceName, Now, RegionName};
@@ -30,7 +30,7 @@ impl Broker {
         prefixes
     }
 
-    pub(crate) fn handle_meta_events(&mut self, now: Now, events: Vec<MetaEvent>) {
+    pub(super) fn handle_meta_events(&mut self, now: Now, events: Vec<MetaEvent>) {
         let (mut namespaces, mut split) = (BTreeSet::new(), BTreeSet::new());
         let mut revoked = RevocationScope::default();
         self.bundles.begin_batch();

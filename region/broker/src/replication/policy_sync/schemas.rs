@@ -8,7 +8,7 @@
 //!
 //! **Tests**  `tests/schemas.rs`.
 
-use crate::policy_sync::merge::is_topic_shared;
+use crate::replication::policy_sync::merge::is_topic_shared;
 use crate::schema::{SchemaRegistry, StoredSchema, encode, region_of};
 use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, RegionName, TopicName};

@@ -17,7 +17,7 @@ use topic::call::TopicCall;
 use topic::open::CreateTopic;
 
 impl Broker {
-    pub(crate) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
+    pub(super) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
         match command {
             AdminCommand::Topic { topic, op } => route_to_topic(id, &topic, op, &mut self.router(now)),
             AdminCommand::UnloadNamespace { namespace } => {
@@ -69,7 +69,7 @@ impl Broker {
                 admin::reply(&mut self.out, id, reply);
             }
             AdminCommand::Survey { from, scope } => {
-                let reply = crate::replication_lag::page(
+                let reply = crate::replication::lag::page(
                     from,
                     &scope,
                     now,

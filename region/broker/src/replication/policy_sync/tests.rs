@@ -3,7 +3,7 @@
 mod schemas;
 
 use crate::broker::Broker;
-use crate::policy_sync::STORING_MAX;
+use crate::replication::policy_sync::STORING_MAX;
 use api::io::{BrokerEffect, BrokerInput, RegionEvent};
 use auth::{Action, Authenticator};
 use base::{Mono, NamespaceName, Now, RegionId, RegionName, RequestId, Rng, TopicName};
