@@ -11,7 +11,7 @@
 //! - I2  a failover raises the term, a planned change only the step: no decision of a partitioned region overrides a failover.
 //! - I3  planned changes are decided in the primary's own metadata, so two concurrent ones cannot both succeed.
 //!
-//! **Out of scope**  Storing and replicating records (`admin`, `broker::replication::policy_sync`), the effect on clients (`broker::home`).
+//! **Out of scope**  Storing and replicating records (`admin`, `broker::replication`), the effect on clients (`broker::session`).
 //!
 //! **Tests**  `tests/primary.rs`.
 

@@ -1,6 +1,6 @@
 //! Frees the subscriptions of unloaded topics over several steps: a topic can have 50,000, with many allocations each.
 //!
-//! **Tests**  `topic/tests/scale.rs`.
+//! **Tests**  `topic_tests/scale.rs`.
 
 use base::Mono;
 use context::work::SUBSCRIPTIONS_PER_STEP;
