@@ -1,6 +1,6 @@
 //! Recognizes the Pulsar client libraries whose reconnect logic the broker has to accommodate.
 
-use api::protocol::ClientLibrary;
+use api::client_library::ClientLibrary;
 use wire::commands::BrokerUrls;
 
 /// How long a Java client is given the same redirect URL. Each new one costs it a small object until it closes.

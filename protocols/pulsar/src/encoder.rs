@@ -9,20 +9,19 @@
 
 use crate::{client_library, scalable};
 use api::admin_command::MessageIdView;
-use api::event::ConsumerReport;
-use api::event::{BrokerError, LookupResult};
-use api::event::{ClientEvent, Delivery, ErrorCode, ProducerReady, Redirected};
+use api::client_library::ClientLibrary;
+use api::event::{
+    BrokerError, ClientEvent, ConsumerReport, Delivery, ErrorCode, LookupResult, ProducerReady, Redirected,
+};
 use api::io::Outgoing;
-use api::protocol::{ClientLibrary, ClientProfile};
+use api::protocol::ClientProfile;
 use base::Position;
-use bytes::Bytes;
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use wire::commands;
 use wire::commands::Listing;
 use wire::frame::encode_message_start;
 use wire::payload::ReplicatedBody;
-use wire::pulsar::{BaseCommand, ServerError};
-use wire::pulsar::{CommandConsumerStatsResponse, FeatureFlags};
+use wire::pulsar::{BaseCommand, CommandConsumerStatsResponse, FeatureFlags, ServerError};
 
 /// The challenge that requests new credentials. Java compares these bytes and treats any others as a step of a longer exchange.
 const REFRESH: &[u8] = b"PulsarAuthRefresh";

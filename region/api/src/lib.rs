@@ -3,6 +3,7 @@
 pub mod admin_command;
 pub mod budget;
 pub mod client;
+pub mod client_library;
 pub mod event;
 pub mod insight;
 pub mod io;

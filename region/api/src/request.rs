@@ -9,7 +9,7 @@
 
 use crate::admin_command::{Force, StartAt};
 use crate::client::{Durability, KeySharedSpec, SubType};
-use crate::protocol::ClientLibrary;
+use crate::client_library::ClientLibrary;
 use base::{Domain, NamespaceName, Position};
 use bytes::Bytes;
 use entry::EntryFormat;

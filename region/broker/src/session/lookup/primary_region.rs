@@ -10,9 +10,9 @@
 
 use crate::session::env::SessionEnv;
 use crate::session::lookup::Lookups;
+use api::client_library::ClientLibrary;
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::io::ConnId;
-use api::protocol::ClientLibrary;
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use context::primary::{Routing, pick_address};
 use std::collections::VecDeque;
