@@ -3,14 +3,10 @@
 //! The tables come from an independent encoder, so a wrong number, type, name or default in the proto file shows here. An unknown
 //! field would be lost on decoding and be missing after re-encoding.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod support;
-
+use crate::support::{golden, to_hex};
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
 use std::collections::BTreeSet;
-use support::{golden, to_hex};
 use wire::frame::{FrameLimits, FrameSplitter, decode_command, encode_command};
 use wire::pulsar::{BrokerEntryMetadata, MessageMetadata, SingleMessageMetadata, base_command};
 

@@ -8,44 +8,48 @@
 //!
 //! **Out of scope**  Command semantics (`session`), topic behaviour (`topic`), executing effects (`node`).
 
-use crate::deleting_namespaces::DeletingNamespaces;
+mod admin;
+mod regions;
+mod reports;
+mod watch;
+
 use crate::health::Health;
-use crate::maintenance::loader::BackgroundLoader;
-use crate::maintenance::refresh::PolicyRefresh;
+use crate::maintenance::Maintenance;
 use crate::ownership::Bundles;
-use crate::policy_sync::PolicySync;
-use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
+use crate::replication::policy_sync::PolicySync;
+use crate::replication::switchover::PrimaryState;
+use crate::router::{TopicRouter, router};
 use crate::schema::SchemaRegistry;
-use crate::schema_queries::SchemaQueries;
-use crate::sessions::Sessions;
+use crate::session::clients::Clients;
+use crate::session::env::SessionEnv;
+use crate::session::table::Sessions;
 use crate::topics::Topics;
-use api::admin_command::BrokerStats;
-use api::event::BrokerError;
-use api::io::{BrokerEffect, BrokerInput, ClientInput};
-use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
+use crate::topics::deleting_namespaces::DeletingNamespaces;
+use crate::usage::sweep::Sweeper;
+use api::admin_command::{BrokerStats, PrimaryStats};
+use api::io::{BrokerEffect, BrokerInput};
+use api::protocol::WireProtocol;
+use base::{Mono, NamespaceName, NodeId, Now, RequestId, Rng, earliest};
 use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
-use context::outbox::{Outbox, Protocol, TopicEvent};
-use context::owners::{ACCOUNTS, BUNDLES, NO_REPLY, OWNERSHIP_CHECKS, PARTITIONS, RECORDS, SCHEMAS};
+use context::outbox::{Outbox, TopicEvent};
+use context::owners::{Component, SWEEP_REQUEST};
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
-use topic::call::TopicCall;
-use topic::non_persistent::NonPersistentTopic;
-use topic::open::CreateTopic;
 use topic::settings::SharedSettings;
-use topic::{Topic, TopicEnv};
 
 /// One node's broker.
 pub struct Broker {
     pub(crate) core: BrokerContext,
     pub(crate) sessions: Sessions,
+    pub(crate) clients: Clients,
     pub(crate) topics: Topics,
     pub(crate) out: Outbox,
     pub(crate) ingress: Ingress,
     pub(crate) limits: Limits,
-    close_limiter: CloseLimiter,
+    pub(crate) close_limiter: CloseLimiter,
     pub(crate) deleting_namespaces: DeletingNamespaces,
     pub(crate) settings: SharedSettings,
     pub(crate) schemas: Registrar,
@@ -53,9 +57,8 @@ pub struct Broker {
     pub(crate) health: Health,
     pub(crate) policy_sync: PolicySync,
     pub(crate) primaries: PrimaryState,
-    pub(crate) refresh: PolicyRefresh,
-    pub(crate) rounds: BackgroundLoader,
-    pub(crate) schema_queries: SchemaQueries,
+    pub(crate) maintenance: Maintenance,
+    sweeper: Sweeper,
 }
 
 impl Broker {
@@ -64,7 +67,8 @@ impl Broker {
         let (region, pending) = (options.region, options.pending_bytes_max);
         Self {
             core,
-            sessions: Sessions::new(rng.fork("boot").next_u64() >> 32),
+            sessions: Sessions::default(),
+            clients: Clients::new(rng.fork("boot").next_u64() >> 32),
             out: Outbox::new(),
             ingress: Ingress::new(pending),
             limits: Limits::new(),
@@ -76,11 +80,17 @@ impl Broker {
             health: Health::new(),
             policy_sync: PolicySync::default(),
             primaries: PrimaryState::default(),
-            refresh: PolicyRefresh::default(),
-            rounds: BackgroundLoader::default(),
-            schema_queries: SchemaQueries::default(),
+            maintenance: Maintenance::default(),
+            sweeper: Sweeper::default(),
             topics: Topics::new(region, rng),
         }
+    }
+
+    /// Sets the protocol of the connections that arrive as [`ClientInput::Opened`]; required before the first one.
+    #[must_use]
+    pub fn with_protocol(mut self, protocol: &'static dyn WireProtocol) -> Self {
+        self.sessions.protocol = Some(protocol);
+        self
     }
 
     pub fn core(&self) -> &BrokerContext {
@@ -108,32 +118,19 @@ impl Broker {
         self.out.wall_ms = now.wall_ms;
         self.out.work.begin_step();
         if !matches!(input, BrokerInput::MetaEvents(_)) {
-            self.start_primary_tracking(now);
+            self.primaries.start(&mut router!(self, now));
         }
         match input {
-            BrokerInput::Client(ClientInput::Opened { conn, info }) => {
-                let protocol = Protocol::Pulsar { version: 0, tls: info.tls };
-                self.open_session(now, conn, info, protocol);
-            }
-            BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }) => {
-                self.open_session(now, conn, info, Protocol::Events)
-            }
-            BrokerInput::Client(ClientInput::Request { conn, request }) => self.handle_api_request(now, conn, request),
-            BrokerInput::Client(ClientInput::Frames { conn, frames }) => self.handle_frames(now, conn, frames),
-            BrokerInput::Client(ClientInput::Malformed { conn, reason }) => self.handle_malformed(conn, &reason),
-            BrokerInput::Client(ClientInput::Closed { conn }) => self.close_session(now, conn),
-            BrokerInput::Client(ClientInput::Written { conn, bytes }) => {
-                if self.out.handle_written(conn, bytes) {
-                    self.wake_connection(now, conn);
-                }
-            }
+            BrokerInput::Client(input) => self.handle_client(now, input),
             BrokerInput::Bookie { from, response } => self.handle_bookie_response(now, from, response),
             BrokerInput::Bookies(responses) => self.handle_bookie_responses(now, responses),
             BrokerInput::Meta { id, response } => self.handle_meta(now, id, response),
             BrokerInput::MetaEvents(events) => self.handle_meta_events(now, events),
             BrokerInput::Region(event) => self.handle_region(now, event),
             BrokerInput::Admin { id, command } => self.handle_admin(now, id, command),
-            BrokerInput::Keys { issuer, fetched } => self.handle_keys(now, &issuer, fetched),
+            BrokerInput::Keys { issuer, fetched } => {
+                self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
+            }
         }
         self.settle(now);
         self.resume_waiting_producers(now);
@@ -165,124 +162,92 @@ impl Broker {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        let clients = earliest(self.sessions.next_deadline(), self.sessions.throttled.next_deadline());
+        let clients = earliest(self.sessions.next_deadline(), self.clients.next_deadline());
         let clients = earliest(clients, self.limits.shares.next_deadline());
-        let clients = earliest(clients, self.sessions.delayed_errors.next_deadline());
-        let clients = earliest(clients, self.schema_queries.next_deadline());
         let clients = earliest(clients, self.schemas.next_deadline());
         let clients = earliest(clients, self.policy_sync.transfers.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
-        let rest = earliest(rest, earliest(self.maintenance_deadline(), self.usage_deadline()));
+        let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
+        let rest = earliest(rest, self.topics.accountant.next_deadline());
+        let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
         earliest(earliest(clients, self.primaries.next_deadline()), rest)
     }
 
     pub fn on_deadline(&mut self, now: Now) {
         self.limits.set_now(now.mono);
         self.out.work.begin_step();
-        self.continue_teardown(now);
+        self.with_clients(now, |clients, env| clients.handles.continue_teardown(env));
         self.out.work.begin_step(); // Each kind of job has its own budget, so that none starves another.
-        self.on_throttle_deadline(now);
-        self.send_delayed_errors(now);
-        if self.sessions.are_due(now) {
-            self.check_sessions(now);
-            self.warn_of_quotas(now);
-            let (topics, mut env) = self.topics_at(now);
-            topics.fail_overdue(&mut env);
+        for key in self.clients.handles.producers.throttled.due(now.mono) {
+            self.drain_throttle_queue(now, key);
         }
-        self.on_schemas_deadline(now);
-        self.run_rechecks(now);
-        self.close_unresponsive(now);
-        self.out.work.begin_step();
-        self.notify_watchers(now);
+        self.limits.shares.on_deadline(now.mono);
+        self.sessions.delayed_errors.send_due(now.mono, &mut self.out);
+        if self.sessions.are_due(now) {
+            self.with_clients(now, Clients::check_sessions);
+            crate::quotas::warn(now, &self.core, &mut self.limits, &mut self.sessions.usage, &mut self.out);
+            self.router(now).with_table(Topics::fail_overdue);
+        }
+        self.with_clients(now, Clients::run_due_checks);
         self.out.work.begin_step();
         self.policy_sync.transfers.advance(now.mono, &self.schemas.registry, &self.core, &mut self.out);
+        self.with_clients(now, Clients::continue_queries);
+        self.run_background_jobs(now);
         self.out.work.begin_step();
-        self.send_due_layouts(now);
-        self.out.work.begin_step();
-        self.continue_listings(now);
-        self.with_bundles(now, Bundles::on_deadline);
-        self.with_health(now, Health::on_deadline);
-        self.on_primary_deadline(now);
-        self.on_maintenance_deadline(now);
-        self.on_sweep_deadline(now);
-        self.out.work.begin_step();
-        let (topics, mut env) = self.topics_at(now);
-        topics.on_deadline(&mut env);
+        self.router(now).with_table(Topics::on_deadline);
         self.settle(now);
         self.resume_waiting_producers(now);
     }
 
-    /// The topics, and the environment in which they handle an input.
-    pub(crate) fn topics_at(&mut self, now: Now) -> (&mut Topics, TopicEnv<'_>) {
-        let Self { core, out, ingress, limits, settings, close_limiter, topics, .. } = self;
-        (topics, TopicEnv { now, core, out, ingress, limits, settings, close_limiter })
-    }
-
-    /// Runs `act` on a topic and marks it for settling.
-    pub(crate) fn with_topic<R>(
-        &mut self,
-        slot: OwnerId,
-        now: Now,
-        act: impl FnOnce(&mut Topic, &mut TopicEnv<'_>) -> R,
-    ) -> Option<R> {
-        let (topics, mut env) = self.topics_at(now);
-        topics.with(slot, &mut env, act)
-    }
-
-    /// Runs `act` on the loaded topics whose names match.
-    pub(crate) fn with_topics(
-        &mut self,
-        now: Now,
-        matches: impl Fn(&TopicName) -> bool,
-        mut act: impl FnMut(&mut Topic, &mut TopicEnv<'_>),
-    ) {
-        let matching = self.topics.by_name.iter().filter(|(name, _)| matches(name));
-        for slot in matching.map(|(_, slot)| *slot).collect::<Vec<_>>() {
-            self.with_topic(slot, now, &mut act);
+    fn run_background_jobs(&mut self, now: Now) {
+        self.router(now).with_bundles(Bundles::on_deadline);
+        self.router(now).with_health(Health::on_deadline);
+        for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
+            self.apply_primary(now, &namespace);
+        }
+        self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
+        self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
+        let router = &mut router!(self, now);
+        router.refresh_step();
+        self.maintenance.keys.on_deadline(now, router.core, router.out);
+        // The loader and the sweep may load topics before any input has started the tracking of primaries.
+        if self.maintenance.loader.is_due(now.mono) {
+            self.primaries.start(router);
+            self.maintenance.loader.step(router);
+        }
+        while self.maintenance.inactive.expire_next(&self.schemas.registry, &mut router!(self, now)) {
+            self.settle(now); // Sets the topic's next deadline.
+        }
+        if self.sweeper.next_deadline(&self.topics.sweep).is_some_and(|due| due <= now.mono) {
+            let router = &mut router!(self, now);
+            self.primaries.start(router);
+            self.sweeper.step(router);
         }
     }
 
-    /// Passes a call to a topic, loading it if necessary. Rejects the call if another node owns the topic.
-    pub(crate) fn call(&mut self, now: Now, name: &TopicName, create: CreateTopic, call: TopicCall) {
-        if let Err((code, text)) = self.check_call(now, name, &call) {
-            return call.reject(code, &text, &mut self.out);
-        }
-        self.refresh_early(now, name);
-        let (topics, mut env) = self.topics_at(now);
-        let slot = topics.slot_of(name).unwrap_or_else(|| topics.open(name, create, &mut env));
-        if name.is_persistent() {
-            topics.idle.record_call(slot, &call);
-            topics.with(slot, &mut env, |topic, env| topic.handle_call(call, env));
-        } else {
-            topics.with_non_persistent(slot, &mut env, |topic, env| topic.handle_call(call, env));
-        }
+    /// Runs `act` on the components that serve clients.
+    pub(crate) fn with_clients<R>(&mut self, now: Now, act: impl FnOnce(&mut Clients, &mut SessionEnv<'_>) -> R) -> R {
+        let mut env =
+            SessionEnv { now, sessions: &mut self.sessions, schemas: &mut self.schemas, router: router!(self, now) };
+        let done = act(&mut self.clients, &mut env);
+        self.clients.release_closing(&mut self.sessions);
+        done
     }
 
-    fn check_call(&self, now: Now, name: &TopicName, call: &TopicCall) -> Result<(), BrokerError> {
-        self.bundles.require_owned(&self.core, name)?;
-        self.core.require_bookies(name)?;
-        if !matches!(call, TopicCall::Admin { .. }) {
-            self.deleting_namespaces.require_open(now.mono, name.namespace())?;
-        }
-        // Other topics may have used up the limit while the client's schema was being stored.
-        let is_new = || !(self.topics.has(name) || self.core.directory.has_topic(name));
-        if matches!(call, TopicCall::Produce(_) | TopicCall::Subscribe(_)) && is_new() {
-            self.check_topic_limits(name, 1)?;
-        }
-        Ok(())
+    pub(crate) fn router(&mut self, now: Now) -> TopicRouter<'_> {
+        router!(self, now)
     }
 
     /// Settles every touched topic and delivers topic events until none are left (I1).
     pub(crate) fn settle(&mut self, now: Now) {
         loop {
-            let (topics, mut env) = self.topics_at(now);
-            topics.settle(&mut env);
+            self.router(now).with_table(Topics::settle);
             let events = self.out.take_topic_events();
             if events.is_empty() && self.topics.touched.is_empty() {
-                self.with_bundles(now, Bundles::release);
+                self.router(now).with_bundles(Bundles::release);
                 if self.topics.touched.is_empty() {
-                    return self.flush_usage(now);
+                    return self.topics.flush_usage(now, &self.core, &mut self.out);
                 }
             }
             for event in events {
@@ -295,44 +260,68 @@ impl Broker {
         match event {
             TopicEvent::TopicChanged { .. } => (),
             TopicEvent::ProducerGone { conn, producer_id } => {
-                self.sessions.forget_producer(conn, producer_id, self.core.options.keep_alive);
+                self.with_clients(now, |clients, env| clients.handles.producers.forget(conn, producer_id, env));
             }
-            TopicEvent::ConsumerGone { conn, consumer_id } => self.sessions.forget_consumer(conn, consumer_id),
+            TopicEvent::ConsumerGone { conn, consumer_id } => {
+                self.with_clients(now, |clients, env| clients.handles.consumers.forget(conn, consumer_id, env))
+            }
             TopicEvent::ConsumerRedirected { conn, consumer_id } => {
                 self.primaries.redirected_consumers += 1;
-                self.sessions.record_redirected(conn, consumer_id, self.core.options.keep_alive);
+                self.with_clients(now, |clients, env| {
+                    clients.handles.consumers.record_redirected(conn, consumer_id, env)
+                });
             }
-            TopicEvent::CheckLiveness { conn, slot } => self.check_liveness(now, conn, slot),
+            TopicEvent::CheckLiveness { conn, slot } => {
+                self.with_clients(now, |clients, env| clients.check_liveness(conn, slot, env))
+            }
             TopicEvent::LinkStarted { slot, number } => self.topics.links.add_sender(slot, number),
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
             TopicEvent::ReplicaIsNew { topic, region } => {
-                crate::policy_sync::send_topic(&topic, &region, &self.schemas.registry, &self.core, &mut self.out);
+                crate::replication::policy_sync::send_topic(
+                    &topic,
+                    &region,
+                    &self.schemas.registry,
+                    &self.core,
+                    &mut self.out,
+                );
             }
         }
     }
 
     fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
-        match id.owner {
-            PARTITIONS => self.handle_partitions_stored(now, id, &response),
-            SCHEMAS => {
+        match Component::of(id.owner) {
+            Some(Component::Partitions) => {
+                self.with_clients(now, |clients, env| clients.handle_partitions_stored(id, &response, env))
+            }
+            Some(Component::Schemas) => {
                 let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
-                self.resume_after_schema(now, registered);
+                self.with_clients(now, |clients, env| clients.resume_after_schema(registered, env));
             }
-            RECORDS => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
-            BUNDLES => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
-            OWNERSHIP_CHECKS => {
-                self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env))
+            Some(Component::PolicySync) => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
+            Some(Component::Bundles) => {
+                self.router(now).with_bundles(|bundles, env| bundles.handle_meta(id, response, env))
             }
-            ACCOUNTS => self.handle_usage_meta(now, id.seq, response),
-            NO_REPLY => (),
-            owner if self.health.owns(owner) => {
-                self.with_health(now, |health, env| health.handle_meta(id, response, env))
+            Some(Component::OwnershipChecks) => {
+                let checked =
+                    self.router(now).with_bundles(|bundles, env| bundles.handle_check_response(id, &response, env));
+                if let Some(held) = checked {
+                    self.with_clients(now, |clients, env| {
+                        clients.handles.create(held.conn, held.command, held.check, env)
+                    });
+                }
             }
-            _ => {
-                let (topics, mut env) = self.topics_at(now);
-                topics.handle_meta(id, response, &mut env);
+            Some(Component::Accounting) if id.seq & SWEEP_REQUEST != 0 => {
+                self.sweeper.handle_page(now.mono, id.seq, response, &mut self.topics, &self.core);
             }
+            Some(Component::Accounting) => {
+                self.router(now).with_table(|topics, env| topics.handle_usage_meta(id.seq, response, env))
+            }
+            Some(Component::NoReply) => (),
+            _ if self.health.owns(id.owner) => {
+                self.router(now).with_health(|health, env| health.handle_meta(id, response, env))
+            }
+            _ => self.router(now).with_table(|topics, env| topics.handle_meta(id, response, env)),
         }
     }
 
@@ -347,9 +336,18 @@ impl Broker {
             publish_latency_us_total: self.topics.totals.publishes.latency_us,
             cache: self.topics.totals.cache(now.mono),
             audit: self.core.audit,
-            primaries: self.primary_stats(),
+            primaries: PrimaryStats {
+                waiting_lookups: self.clients.lookups.parked.len() as u64,
+                redirected_total: self.clients.lookups.redirected,
+                ..self.primaries.stats(&self.core)
+            },
             balance: self.bundles.counts,
         }
+    }
+
+    /// Whether this node is creating a topic of the namespace that the directory does not show yet.
+    pub fn is_creating_in(&self, namespace: &NamespaceName) -> bool {
+        self.topics.creating.of_namespace(namespace) > 0
     }
 
     /// Stores the under-replication stats of this node's auditor.
@@ -359,9 +357,8 @@ impl Broker {
 
     /// Starts a graceful shutdown by closing every topic; finished when [`Broker::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now) {
-        self.with_topics(now, |_| true, |topic, env| topic.begin_close(env));
-        self.with_non_persistent_topics(now, |_| true, NonPersistentTopic::close);
-        self.with_bundles(now, Bundles::drain);
+        self.router(now).with_topics(|_| true, |topic, env| topic.begin_close(env));
+        self.router(now).with_bundles(Bundles::drain);
         self.topics.accountant.stop();
         self.settle(now);
     }
@@ -376,15 +373,15 @@ impl Broker {
         if !connected {
             self.sessions.usage.remote.forget_node(node);
         }
-        self.with_bundles(now, |bundles, env| bundles.set_peer(node, connected, env));
+        self.router(now).with_bundles(|bundles, env| bundles.set_peer(node, connected, env));
         self.settle(now);
     }
 
     /// Sets whether this node is partitioned from the majority of its region.
     pub fn set_isolated(&mut self, now: Now, isolated: bool) {
-        self.with_bundles(now, |bundles, env| bundles.set_isolated(isolated, env));
+        self.router(now).with_bundles(|bundles, env| bundles.set_isolated(isolated, env));
         if isolated {
-            self.with_health(now, Health::handle_isolated);
+            self.router(now).with_health(Health::handle_isolated);
         }
         self.settle(now);
     }

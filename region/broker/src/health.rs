@@ -14,7 +14,6 @@
 //!
 //! **Tests**  `health/tests.rs`.
 
-use crate::broker::Broker;
 use crate::pending_meta::PendingMeta;
 use crate::topics::Topics;
 use api::admin_command::{AdminReply, FailureKind};
@@ -24,7 +23,7 @@ use bytes::Bytes;
 use context::BrokerContext;
 use context::broker_context::LOG_FULL;
 use context::outbox::Outbox;
-use context::owners::{HEALTH, NO_REPLY};
+use context::owners::{Component, NO_REPLY};
 use managed::{
     Entry, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, ManagedRecord, OpenMode, Read, Retention,
 };
@@ -76,46 +75,44 @@ enum HealthRequest {
 }
 
 pub(crate) struct HealthEnv<'a> {
-    now: Now,
-    core: &'a BrokerContext,
-    out: &'a mut Outbox,
+    pub now: Now,
+    pub core: &'a BrokerContext,
+    pub out: &'a mut Outbox,
     /// Allocates the owner id for the log's requests.
-    topics: &'a mut Topics,
-}
-
-impl Broker {
-    pub(crate) fn check_health(&mut self, now: Now, id: AdminId) {
-        let reason = if self.bundles.is_stopping() {
-            "the server is stopping"
-        } else if self.core.cluster.view().is_some_and(membership::View::is_isolated) {
-            ISOLATED
-        } else if self.core.is_log_full() {
-            LOG_FULL
-        } else {
-            return self.with_health(now, |health, env| health.check(id, env));
-        };
-        respond(id, &Err(reason.to_owned()), &mut self.out);
-    }
-
-    /// Runs `act` on the health check, then executes its log's effects.
-    pub(crate) fn with_health(&mut self, now: Now, act: impl FnOnce(&mut Health, &mut HealthEnv<'_>)) {
-        let mut env = HealthEnv { now, core: &self.core, out: &mut self.out, topics: &mut self.topics };
-        act(&mut self.health, &mut env);
-        self.health.settle(&mut env);
-    }
+    pub topics: &'a mut Topics,
 }
 
 impl Health {
     pub(crate) fn new() -> Self {
-        Self { log: None, fx: Effects::new(), pending: PendingMeta::new(HEALTH, REQUESTS_MAX), probe: None, last: None }
+        Self {
+            log: None,
+            fx: Effects::new(),
+            pending: PendingMeta::new(Component::Health.id(), REQUESTS_MAX),
+            probe: None,
+            last: None,
+        }
     }
 
     /// Whether responses for this owner id belong to the health check.
     pub(crate) fn owns(&self, owner: OwnerId) -> bool {
-        owner == HEALTH || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
+        owner == Component::Health.id() || self.log.as_ref().is_some_and(|(slot, _)| *slot == owner)
     }
 
-    fn check(&mut self, id: AdminId, env: &mut HealthEnv<'_>) {
+    /// Handles a health check request; a node that cannot serve fails it without a probe.
+    pub(crate) fn check(&mut self, id: AdminId, is_stopping: bool, env: &mut HealthEnv<'_>) {
+        let reason = if is_stopping {
+            "the server is stopping"
+        } else if env.core.cluster.view().is_some_and(membership::View::is_isolated) {
+            ISOLATED
+        } else if env.core.is_log_full() {
+            LOG_FULL
+        } else {
+            return self.join_probe(id, env);
+        };
+        respond(id, &Err(reason.to_owned()), env.out);
+    }
+
+    fn join_probe(&mut self, id: AdminId, env: &mut HealthEnv<'_>) {
         let now = env.now.mono;
         match (&mut self.probe, &self.last) {
             (Some(probe), _) if probe.waiters.len() < WAITERS_MAX => probe.waiters.push(id), // I1, I2
@@ -251,7 +248,7 @@ impl Health {
         self.log = Some((slot, Box::new(log)));
     }
 
-    fn settle(&mut self, env: &mut HealthEnv<'_>) {
+    pub(crate) fn settle(&mut self, env: &mut HealthEnv<'_>) {
         while !self.fx.is_empty() {
             for effect in self.fx.take() {
                 match effect {

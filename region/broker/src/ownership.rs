@@ -2,7 +2,7 @@
 //!
 //! The topics of a lost bundle are dropped at once. A released bundle's topics are closed first; then it is handed over or left
 //! for the next lookup to assign. [`Bundles`] decides from the shared view of nodes and owners, and emits [`OwnershipAction`]s
-//! for topics and sessions.
+//! for topics.
 //!
 //! **States**  A bundle: not owned → owned → releasing (its topics close) → not owned, or split (`split`).
 //!
@@ -13,12 +13,12 @@
 //! and owners and the contents of transactions (`cluster`); node liveness (`node`).
 
 use crate::pending_meta::PendingMeta;
-pub(crate) use actions::{BundleEnv, OwnershipAction};
+pub(crate) use actions::{BundleEnv, OwnershipAction, slots_in};
 use api::event::{BrokerError, ErrorCode};
 use api::io::BrokerEffect;
 use base::{Domain, NamespaceName, NodeId, RequestId, TopicName};
 use context::BrokerContext;
-use context::owners::BUNDLES;
+use context::owners::Component;
 use membership::{BundleId, Owner, Ownership, ViewChange};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,7 @@ mod actions;
 pub(crate) mod check;
 pub(crate) mod load;
 mod lookups;
-mod placement;
+pub(crate) mod placement;
 mod release;
 mod split;
 mod stopping;
@@ -83,7 +83,7 @@ impl Default for Bundles {
             lookups: lookups::Lookups::default(),
             draining: false,
             stopping: None,
-            pending: PendingMeta::new(BUNDLES, REQUESTS_MAX),
+            pending: PendingMeta::new(Component::Bundles.id(), REQUESTS_MAX),
             checks: check::pending_checks(),
             watch: load::OverloadTracker::default(),
         }

@@ -1,11 +1,7 @@
 //! Admission control in a region of three, with limits of a few kilobytes.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod cluster;
-
+use crate::cluster::{Cluster, must_put, put, value};
 use base::NodeId;
-use cluster::{Cluster, must_put, put, value};
 use meta::Start;
 use meta_api::{Admission, MetaResponse};
 

@@ -1,0 +1,150 @@
+//! Background key maintenance: announces this node's master keys and, if all tenants are encrypted, creates their keys.
+//!
+//! Responses are ignored: a write is retried while the view does not show it. Several nodes may create a key for the same tenant;
+//! the first transaction wins.
+
+#[cfg(test)]
+mod tests;
+
+use api::io::BrokerEffect;
+use auth::{AuditCaller, AuditEvent, AuditKind, AuditResult};
+use base::{Mono, Now, RequestId, TenantName};
+use context::BrokerContext;
+use context::keyring::{EncryptionScope, Keyring, NodeKeys, TenantKey, json, unchanged};
+use context::outbox::Outbox;
+use context::owners::NO_REPLY;
+use crypt::KeyRecord;
+use meta_api::{Compare, MetaEvent, MetaRequest, Write};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tenancy::keys;
+use tenancy::keys::NODE_MASTER_KEYS;
+
+/// A transaction is retried if the view does not show its effect after this time.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// Maximum number of keys being created at once.
+const CREATING_MAX: usize = 64;
+
+/// Pending key writes and their retries.
+#[derive(Debug, Default)]
+pub(crate) struct KeyMaintenance {
+    due: Option<Mono>,
+    /// Earliest time to announce this node's master keys again.
+    announce_at: Mono,
+    /// The retry time and the proposed key of each tenant.
+    creating: BTreeMap<TenantName, (Mono, KeyRecord)>,
+}
+
+impl KeyMaintenance {
+    /// A record under [`keys::ENCRYPTION`] changed; returns the tenant whose topics must pick up its keys.
+    pub(crate) fn handle_record(
+        &mut self,
+        now: Now,
+        event: &MetaEvent,
+        keyring: &mut Keyring,
+        out: &mut Outbox,
+    ) -> Option<TenantName> {
+        self.schedule(now, keyring);
+        let Some(tenant) = keyring.apply(event) else {
+            // Keys proposed before the region had a master key have lost their transaction; retry now.
+            self.creating.values_mut().for_each(|(retry_at, _)| *retry_at = now.mono);
+            return None;
+        };
+        let (offered, key) = (self.creating.remove(&tenant), keyring.tenants.get(&tenant));
+        if offered.is_some_and(|(_, offered)| key.is_some_and(|key| key.record == offered)) {
+            out.effect(BrokerEffect::Audit(Box::new(key_created_event(&tenant))));
+        }
+        let is_first = || keyring.tenants.values().filter_map(TenantKey::error).nth(1).is_none();
+        if let Some(error) = key.and_then(TenantKey::error).filter(|_| is_first()) {
+            let text = format!(
+                "topics of tenant {tenant}, and perhaps of others, are not served here for lack of its key: {error}"
+            );
+            out.effect(BrokerEffect::Alarm { text });
+        }
+        Some(tenant)
+    }
+
+    /// Schedules maintenance after a change that may require it.
+    pub(crate) fn schedule(&mut self, now: Now, keyring: &Keyring) {
+        self.due = keyring.local.as_ref().map(|_| now.mono);
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.due
+    }
+
+    pub(crate) fn on_deadline(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) {
+        if self.due.is_some_and(|due| due <= now.mono) {
+            let is_pending = self.announce_masters(now, core, out) | self.create_keys(now, core, out);
+            self.due = is_pending.then_some(now.mono + RETRY_AFTER);
+        }
+    }
+
+    /// Returns whether the view still lacks this node's announcement.
+    fn announce_masters(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> bool {
+        let (options, keyring) = (&core.options, &core.keyring);
+        let stored = keyring.nodes.get(&options.node);
+        let announced = stored.and_then(|(_, announced)| announced.as_ref());
+        if !options.shared || announced.is_some_and(|announced| announced.incarnation >= options.incarnation) {
+            return false;
+        }
+        if self.announce_at <= now.mono {
+            let key = format!("{NODE_MASTER_KEYS}{}", options.node);
+            let compare = vec![unchanged(key.clone(), stored.map(|(version, _)| *version))];
+            let value = json(&NodeKeys { incarnation: options.incarnation, masters: keyring.master_ids() });
+            self.announce_at = now.mono + RETRY_AFTER;
+            out.effect(unawaited(compare, vec![Write::Put { key, value }]));
+        }
+        true
+    }
+
+    /// Returns whether any tenant still lacks its key.
+    fn create_keys(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> bool {
+        let (keyring, directory) = (&core.keyring, &core.directory);
+        if keyring.scope != EncryptionScope::All {
+            return false;
+        }
+        self.creating.retain(|tenant, _| directory.tenant(tenant).is_some());
+        let missing = directory.tenants().map(|(tenant, _)| tenant).filter(|tenant| keyring.tenant(tenant).is_none());
+        let missing: Vec<&TenantName> = missing.take(CREATING_MAX).collect();
+        for &tenant in &missing {
+            let offered = self.creating.get(tenant);
+            if offered.is_some_and(|(retry_at, _)| now.mono < *retry_at) {
+                continue;
+            }
+            // The error is reported to the clients that open a topic.
+            let fresh = keyring.rotate((tenant, &KeyRecord::default()), core.cluster.view(), now.wall_ms);
+            let Ok((fresh, master_unchanged, first)) = fresh else { break };
+            // Reuse the proposed key if possible: an earlier attempt may still commit, and is then recognized as ours.
+            let record =
+                offered.map(|(_, old)| old.clone()).filter(|old| old.master() == fresh.master()).unwrap_or(fresh);
+            let key = keys::tenant_keys_key(tenant);
+            let exists = Compare::Exists { key: keys::tenant_key(tenant) };
+            let compare = vec![Compare::Absent { key: key.clone() }, exists, master_unchanged];
+            out.effect(unawaited(
+                compare,
+                first.into_iter().chain([Write::Put { key, value: json(&record) }]).collect(),
+            ));
+            self.creating.insert(tenant.clone(), (now.mono + RETRY_AFTER, record));
+        }
+        !missing.is_empty()
+    }
+}
+
+fn unawaited(compare: Vec<Compare>, writes: Vec<Write>) -> BrokerEffect {
+    BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request: MetaRequest::Txn { compare, writes } }
+}
+
+fn key_created_event(tenant: &TenantName) -> AuditEvent {
+    AuditEvent {
+        kind: AuditKind::Change,
+        result: AuditResult::Allowed,
+        caller: AuditCaller::default(),
+        peer: String::new(),
+        operation: format!("{:?}", tenancy::Operation::WriteTenant),
+        object: tenancy::Object::Tenant(tenant).to_string(),
+        request: String::new(),
+        code: String::new(),
+        reason: "its key was made because of [encryption] all_tenants".to_owned(),
+    }
+}

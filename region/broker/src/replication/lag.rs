@@ -1,0 +1,108 @@
+//! Replication lag of this node's topics, and the connection state of other regions.
+//!
+//! **Invariants**
+//! - I1  one page of a survey covers at most [`PAGE_SIZE`] topics and namespaces, so that other requests do not wait for long.
+//! - I2  a survey lists every replicated topic that no other node owns: with its links, or as unknown.
+//!
+//! **Out of scope**  Sums and messages (`parity`), requesting the next page (`admin`), loading topics (`maintenance::loader`).
+
+use crate::maintenance::loader::BackgroundLoader;
+use crate::topics::Topics;
+use api::admin_command::{AdminReply, LagScope, SurveyCursor};
+use base::{Domain, NamespaceName, Now, OwnerId, TopicName};
+use context::BrokerContext;
+use membership::Owner;
+use parity::{TopicLink, Uncounted};
+use std::ops::Bound;
+use tenancy::EffectivePolicies;
+use topic::divergence;
+
+pub(crate) const PAGE_SIZE: usize = 500;
+/// Topics whose lag takes as long to collect as one weight unit of metrics.
+const LAGS_PER_WEIGHT: usize = 2;
+
+impl Topics {
+    /// The lag of the page of loaded topics that starts after `after`.
+    pub(crate) fn lags(&mut self, after: Option<OwnerId>, now: Now, core: &BrokerContext) -> AdminReply {
+        let limit = self.pacer.weight(now.mono, after, self.by_name.len()) * LAGS_PER_WEIGHT;
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        let mut rest = self.by_slot.range((from, Bound::Unbounded));
+        let (mut list, mut last) = (Vec::new(), None);
+        for (slot, topic) in rest.by_ref().take(limit) {
+            last = Some(*slot);
+            let links = divergence::links(topic, now, core);
+            if !links.is_empty() {
+                list.push((topic.name.clone(), links));
+            }
+        }
+        AdminReply::Lags { list, last: last.filter(|_| rest.next().is_some()) }
+    }
+}
+
+/// One page of the topics in the directory (I1, I2).
+pub(crate) fn page(
+    from: Option<SurveyCursor>,
+    scope: &LagScope,
+    now: Now,
+    topics: &Topics,
+    core: &BrokerContext,
+    loader: &mut BackgroundLoader,
+) -> AdminReply {
+    let directory = &core.directory;
+    let start = |namespace: &NamespaceName| SurveyCursor { namespace: namespace.clone(), after: None };
+    let is_replicated = |policies: Option<EffectivePolicies>| {
+        let regions = policies.map(|policies| policies.replication_clusters).unwrap_or_default();
+        regions.len() > 1 && regions.contains(&core.options.region_name)
+    };
+    let mut next = from.or_else(|| scope.first_namespace(directory).map(start));
+    let (mut list, mut budget) = (Vec::new(), PAGE_SIZE);
+    while budget > 0
+        && let Some(SurveyCursor { namespace, after }) = next.take()
+    {
+        let by_default = is_replicated(directory.effective_of_namespace(&namespace));
+        let limit = if by_default || directory.has_topic_policies(&namespace) { budget } else { 0 };
+        let names = directory.topics_of(&namespace, Domain::Persistent, after.as_ref().map(TopicName::local), limit);
+        next = if names.len() == budget {
+            Some(SurveyCursor { namespace, after: names.last().cloned() })
+        } else {
+            directory.namespace_after(Some(&namespace)).filter(|next| scope.covers_namespace(next)).map(start)
+        };
+        budget -= names.len().max(1);
+        for name in names.into_iter().filter(|name| scope.covers(name)) {
+            let has_policies = directory.topic_policies(&name).is_some();
+            let state = if (has_policies && is_replicated(directory.effective(&name))) || (!has_policies && by_default)
+            {
+                state_of(&name, now, topics, core)
+            } else {
+                by_default.then_some(Err(Uncounted::Unreplicated))
+            };
+            if matches!(state, Some(Err(Uncounted::Unloaded | Uncounted::Unowned))) {
+                loader.begin_by(now.mono);
+            }
+            list.extend(state.map(|state| (name, state)));
+        }
+    }
+    AdminReply::Survey { list, next }
+}
+
+/// The links of a replicated topic, or why they are not known; `None` if another node reports it.
+fn state_of(
+    name: &TopicName,
+    now: Now,
+    topics: &Topics,
+    core: &BrokerContext,
+) -> Option<Result<Vec<TopicLink>, Uncounted>> {
+    match core.owner_of(name) {
+        Owner::Remote(_) => None,
+        Owner::Unowned => Some(Err(Uncounted::Unowned)),
+        Owner::Local { .. } => {
+            let topic = topics.slot_of(name).and_then(|slot| topics.by_slot.get(&slot));
+            let links = topic.filter(|topic| topic.is_ready()).and_then(|topic| {
+                let links = divergence::links(topic, now, core);
+                // The topic may not have applied a new policy yet, or have failed to create a link.
+                (links.len() >= topic.settings.remote_regions.len().max(1)).then_some(links)
+            });
+            Some(links.ok_or(Uncounted::Unloaded))
+        }
+    }
+}

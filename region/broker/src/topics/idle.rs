@@ -1,0 +1,174 @@
+//! Inactivity tracking for subscription expiry and inactive topic deletion.
+//!
+//! Only loaded topics with such a policy are tracked; their state is updated whenever they settle.
+//!
+//! **States**  A replicated topic: used → unused → links suspended (other regions have all entries) → unlinked (their links are
+//! suspended too) → deleted. Any use returns it to the first state.
+//!
+//! **Invariants**
+//! - I1  nothing is deleted early: only time observed by this process counts, by the monotonic clock.
+//! - I2  each deletion is rechecked against the current policies in the step that performs it.
+//! - I3  a topic is kept while another region lacks some of its entries, has a link to it, or is unreachable; a region that has
+//!   declined the topic does not count.
+//!
+//! **Out of scope**  Executing the actions (`maintenance::inactive`), non-persistent topics (`non_persistent`).
+
+use api::admin_command::TopicOp;
+use api::client::Durability;
+use base::timers::Timers;
+use base::{FixedMap, Mono, OwnerId, Position, SubscriptionName, earliest};
+use context::BrokerContext;
+use std::time::Duration;
+use subscription::env::SubId;
+use topic::call::TopicCall;
+use topic::{Topic, TopicEnv};
+
+/// Inactive time before a topic is deleted, if its policy sets none.
+const INACTIVE_DEFAULT: Duration = Duration::from_secs(60);
+/// How long other regions must have no link to a topic before it counts as unused there; their replica may be moving or loading.
+const UNLINKED_MIN: Duration = Duration::from_secs(120);
+
+/// The inactivity state of one topic.
+#[derive(Debug, Default)]
+struct Inactivity {
+    /// Since when each subscription that may expire has had no consumer; `None` until the topic is seen with that policy.
+    subscriptions: Option<Timers<SubId>>,
+    /// Subscriptions that were used since the topic last settled.
+    used: Vec<SubscriptionName>,
+    /// Since when the topic is unused, and its last entry at that time.
+    topic: Option<(Mono, Position)>,
+    unlinked_since: Option<Mono>,
+}
+
+/// The next action on a topic or subscription that stays unused.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum IdleAction {
+    ExpireSubscription(SubId),
+    SuspendLinks,
+    Delete,
+}
+
+/// Tracks the inactivity of all topics.
+#[derive(Debug, Default)]
+pub(crate) struct IdleTracker {
+    by_slot: FixedMap<OwnerId, Inactivity>,
+    timers: Timers,
+}
+
+impl IdleTracker {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.timers.next()
+    }
+
+    /// Takes a topic that may have an action due. Its next deadline is set when it settles.
+    pub(crate) fn pop_due(&mut self, now: Mono) -> Option<OwnerId> {
+        self.timers.pop_due(now)
+    }
+
+    /// The action that is due under the topic's current policies (I2).
+    pub(crate) fn due_action(&mut self, now: Mono, topic: &Topic, core: &BrokerContext) -> Option<IdleAction> {
+        let unused = self.by_slot.get_mut(&topic.slot).filter(|_| topic.has_inactivity_policy())?;
+        if core.directory.namespace(topic.name.namespace()).is_none() {
+            *unused = Inactivity::default(); // The namespace's record is unreadable, so its policies are unknown.
+        }
+        unused.observe(topic, &topic.subs.index.changed, now, core);
+        let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now);
+        let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
+        if let Some(expired) = oldest.and_then(|since| since.due(now).next()) {
+            return Some(IdleAction::ExpireSubscription(expired));
+        }
+        unused.next_action(topic).filter(|(at, _)| *at <= now).map(|(_, action)| action)
+    }
+
+    /// Called after a topic has settled; true if its links were resumed and it must settle again.
+    pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
+        let changed = topic.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
+        if !topic.has_inactivity_policy() {
+            return self.forget(topic.slot) && topic.resume_links(env);
+        }
+        let unused = self.by_slot.entry(topic.slot).or_default();
+        unused.observe(topic, &changed, env.now.mono, env.core);
+        let first = unused.subscriptions.as_ref().and_then(Timers::next);
+        let expires = first.zip(topic.expiry()).map(|(since, after)| since + after);
+        self.timers.set(topic.slot, earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
+        unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.resume_links(env)
+    }
+
+    /// Counts a use that may be over before the topic settles.
+    pub(crate) fn record_call(&mut self, slot: OwnerId, call: &TopicCall) {
+        let Some(unused) = self.by_slot.get_mut(&slot) else { return };
+        let subscription = match call {
+            TopicCall::Subscribe(spec) => Some(&spec.name),
+            TopicCall::AckFor { subscription: name, .. }
+            | TopicCall::Admin {
+                op: TopicOp::Reset { name, .. } | TopicOp::Skip { name, .. } | TopicOp::SkipAll { name },
+                ..
+            } => Some(name),
+            TopicCall::Produce(_) | TopicCall::Admin { op: TopicOp::Drain | TopicOp::Heard, .. } => None,
+            // Read-only requests, such as a dashboard's, do not count as use.
+            _ => return,
+        };
+        unused.topic = None;
+        unused.used.extend(subscription.cloned());
+    }
+
+    fn forget(&mut self, slot: OwnerId) -> bool {
+        let is_known = self.by_slot.contains_key(&slot);
+        if is_known {
+            self.by_slot.remove(&slot);
+            self.timers.set(slot, None);
+        }
+        is_known
+    }
+}
+
+impl Inactivity {
+    fn observe(&mut self, topic: &Topic, changed: &[SubId], now: Mono, core: &BrokerContext) {
+        self.observe_subscriptions(topic, changed, now);
+        let last = topic.ledger.last_confirmed();
+        let before = self.topic.filter(|(_, then)| *then == last);
+        self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
+        let is_unlinked = self.topic.is_some() && topic.has_no_active_links(core);
+        self.unlinked_since = is_unlinked.then(|| self.unlinked_since.unwrap_or(now));
+    }
+
+    fn observe_subscriptions(&mut self, topic: &Topic, changed: &[SubId], now: Mono) {
+        let (subs, used) = (&topic.subs, std::mem::take(&mut self.used));
+        if topic.expiry().is_none() {
+            self.subscriptions = None;
+            return;
+        }
+        let unseen = subs.by_id.keys().take(if self.subscriptions.is_none() { usize::MAX } else { 0 });
+        let since = self.subscriptions.get_or_insert_default();
+        let used = used.iter().filter_map(|name| subs.by_name.get(name));
+        used.clone().for_each(|id| since.set(*id, None));
+        for id in unseen.chain(used).chain(changed) {
+            let may_expire = subs
+                .by_id
+                .get(id)
+                .is_some_and(|sub| sub.durability() == Durability::Durable && !sub.is_replicated() && !sub.is_active());
+            since.set(*id, may_expire.then(|| since.get(*id).unwrap_or(now))); // I1
+        }
+    }
+
+    /// When the topic will have been unused for as long as its policy and its retention require.
+    fn inactive_at(&self, topic: &Topic) -> Option<Mono> {
+        let (since, _) = self.topic?;
+        let policies = &topic.settings.policies;
+        let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
+        let unused = seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs);
+        let retained = if topic.ledger.total_entries() > 0 { topic.settings.retention().time? } else { Duration::ZERO };
+        Some(since + unused.max(retained))
+    }
+
+    fn next_action(&self, topic: &Topic) -> Option<(Mono, IdleAction)> {
+        let at = self.inactive_at(topic)?;
+        if topic.settings.remote_regions.is_empty() {
+            Some((at, IdleAction::Delete))
+        } else if topic.may_suspend_links() {
+            Some((at, IdleAction::SuspendLinks))
+        } else {
+            Some((at.max(self.unlinked_since? + UNLINKED_MIN), IdleAction::Delete)) // I3
+        }
+    }
+}
