@@ -2,7 +2,7 @@
 //!
 //! Used by the admin REST API and the CLI; independent of HTTP. The caller has already authorized the command.
 
-pub use crate::client::StartAt;
+pub use crate::position::{MessageIdView, StartAt};
 use crate::insight::{DispatchStatus, MessageTrace};
 use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
 use crate::stats::{BacklogAgeScope, BalanceCounts, InternalStats, TopicMetrics, TopicStats};
@@ -307,14 +307,6 @@ pub struct LocatedEntry {
     pub position: Position,
     pub head: StoredHead,
     pub body: Bytes,
-}
-
-/// A message id; `batch_index` −1 when the entry is no batch, `partition` −1 when the topic is no partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MessageIdView {
-    pub position: Position,
-    pub partition: i32,
-    pub batch_index: i32,
 }
 
 /// Broker-wide stats.

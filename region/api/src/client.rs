@@ -2,7 +2,6 @@
 
 use crate::event::{ClientEvent, ErrorCode};
 use crate::io::ConnId;
-use base::Position;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -121,16 +120,3 @@ pub const HANDLES_MAX: usize = 10_000;
 /// One client connection; never reused within the life of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
-
-/// Where a subscription starts or is moved to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum StartAt {
-    Earliest,
-    Latest,
-    /// This entry is the next one read.
-    Position(Position),
-    /// The entry after this one is the next one read.
-    After(Position),
-    /// The first entry published at or after this time, Unix milliseconds.
-    Time(u64),
-}

@@ -5,7 +5,7 @@
 //!
 //! **Out of scope**  Client requests ([`crate::request`]), wire formats.
 
-use crate::admin_command::MessageIdView;
+use crate::position::MessageIdView;
 use crate::stats::ConsumerStats;
 use base::{Position, RegionName, TopicName};
 use bytes::Bytes;

@@ -9,6 +9,7 @@ pub mod insight;
 pub mod io;
 pub mod log_command;
 pub mod message_size;
+pub mod position;
 pub mod properties;
 pub mod protocol;
 pub mod request;

@@ -1,6 +1,6 @@
 //! Admin operations on persistent topics, and their replies.
 
-use crate::client::StartAt;
+use crate::position::StartAt;
 use base::{LedgerId, Position, SubscriptionName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -5,7 +5,7 @@
 //! restart, can name that span as a parent.
 //!
 //! **Invariants**
-//! - I1  no message is inspected unless `BrokerOptions::traces` is set.
+//! - No message is inspected unless `BrokerOptions::traces` is set.
 //! - I2  one effect holds at most [`SPANS_MAX`] spans, and client-supplied names of at most [`NAME_CHARS_MAX`] characters.
 //!
 //! **Out of scope**  Parsing the properties (`w3c`); the OpenTelemetry protocol (`server`).

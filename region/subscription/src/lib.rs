@@ -20,7 +20,7 @@
 //! **Out of scope**  Creating and deleting cursors, start positions, permissions, the limits' values (`topic`); storage
 //! (`managed`).
 //!
-//! **Tests**  `tests_*.rs`: cases per type, and random runs against a reference model over a real managed ledger.
+//! **Tests**  The `tests_` modules: cases per type, and random runs against a reference model over a real managed ledger.
 
 mod acks;
 mod admission;

@@ -12,7 +12,7 @@ use wire::stored::StoredHead;
 
 /// Emits the spans of a delivery. `ack_set`: the messages of the batch that are sent; empty for all.
 pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, ack_set: &[i64], redeliveries: u32) {
-    let Some((topic, subscription)) = &env.traced else { return }; // I1
+    let Some((topic, subscription)) = &env.traced else { return };
     let (body, position) = (&entry.data.body, entry.position);
     let (Ok(hints), Ok(head)) = (EntryView::of(&entry.data), StoredHead::decode(&entry.data.head)) else { return };
     let sent = (!ack_set.is_empty()).then(|| AckSet::from_wire(ack_set));

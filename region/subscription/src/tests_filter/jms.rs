@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use wire::payload::{Labels, build_body};
 use wire::pulsar::MessageMetadata;
 
-/// `fixtures/README.md` describes how the messages and expected results were generated.
+/// `storage/entry/fixtures/README.md` describes how the messages and expected results were generated.
 #[test]
 fn results_match_the_datastax_filter() {
     let body = |hex: &str| {
