@@ -37,6 +37,26 @@ impl fmt::Debug for KeySource {
 }
 
 impl KeySource {
+    /// The content of a source. The caller supplies the file access: whether a path `exists`, and how to `read` it.
+    ///
+    /// # Errors
+    /// The reason, if the source is malformed or its file cannot be read.
+    pub fn load<E: std::fmt::Display>(
+        text: &str,
+        exists: impl Fn(&std::path::Path) -> bool,
+        read: impl FnOnce(&str) -> Result<Vec<u8>, E>,
+    ) -> Result<Vec<u8>, String> {
+        let has_existing_prefix =
+            |path: &str| std::path::Path::new(path).ancestors().any(|part| part.as_os_str().len() > 1 && exists(part));
+        let path = match Self::parse(text).map_err(|error| error.to_string())? {
+            Self::Inline(content) => return Ok(content),
+            // A random Base64 key does not start with an existing directory, but the path of a missing file does.
+            Self::FileOrInline { path, content } if !has_existing_prefix(&path) => return Ok(content),
+            Self::FileOrInline { path, .. } | Self::File(path) => path,
+        };
+        read(&path).map_err(|error| format!("cannot read the file {}: {error}", Self::display_path(&path)))
+    }
+
     /// Reads `file:///path`, `file:path`, `data:;base64,…` (any media type), `data:,…`, a PEM document, a plain path, or the
     /// base64 text of a key.
     ///

@@ -14,14 +14,14 @@
 
 mod files;
 
-use crate::access::{Caller, ClientConfig, Credentials};
-use crate::exit::Failure;
 use crate::geo;
-use crate::http::HttpClient;
 use axum::body::to_bytes;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use base::{NamespaceName, RegionName};
+use client::access::{Caller, ClientConfig, Credentials};
+use client::http::HttpClient;
+use exit::Failure;
 use futures_util::future::BoxFuture;
 use parity::{MoveKind, MovePlan};
 use serde::Deserialize;

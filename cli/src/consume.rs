@@ -1,13 +1,12 @@
 //! `meridian consume`: messages of a topic on standard output.
 
-use crate::access::ServiceArgs;
-use crate::client::{Consumer, ConsumerOptions, Received, full_topic};
-use crate::exit::Failure;
-use crate::runtime::block_on;
 use crate::template::rfc3339;
-use crate::term;
+use client::pulsar::{Consumer, ConsumerOptions, Received, full_topic};
+use client::runtime::block_on;
+use exit::Failure;
 use serde_json::{Map, Value, json};
 use std::time::Duration;
+use term::flags::ServiceArgs;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 
 #[derive(Debug, clap::Args)]

@@ -1,9 +1,9 @@
 //! `meridian context`: named connection settings for regions.
 
-use crate::access::{AuthSettings, ClientConfig, ClientSettings, Contexts};
-use crate::exit::Failure;
-use crate::term;
+use client::access::{AuthSettings, ClientConfig, ClientSettings, Contexts};
+use exit::Failure;
 use std::path::Path;
+use term::flags::AuthArgs;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ContextCommand {
@@ -39,7 +39,7 @@ pub(crate) struct AddArgs {
     #[arg(long, value_name = "URL")]
     admin_url: Option<String>,
     #[command(flatten)]
-    auth: AuthSettings,
+    auth: AuthArgs,
 }
 
 /// Runs one command.
@@ -57,8 +57,11 @@ pub(crate) fn run(command: ContextCommand) -> Result<(), Failure> {
             return Ok(());
         }
         ContextCommand::Add(args) => {
-            let settings =
-                ClientSettings { service_url: args.service_url, admin_url: args.admin_url, auth: absolute(args.auth)? };
+            let settings = ClientSettings {
+                service_url: args.service_url,
+                admin_url: args.admin_url,
+                auth: absolute(args.auth.into())?,
+            };
             ClientConfig::check(&settings)?;
             stored.current.get_or_insert_with(|| args.name.clone());
             stored.contexts.insert(args.name, settings);

@@ -9,15 +9,16 @@ mod start;
 
 pub(crate) use health::evaluate as judge_region;
 
-use crate::access::{AuthSettings, ConnectionArgs};
-use crate::exit::Failure;
 use crate::finding::{Finding, Level, print_json};
-use crate::node_client::{RegionArgs, TIMEOUT_S};
-use crate::runtime::block_on;
 use crate::server_cmd::ServerArgs;
-use crate::{clock, term};
+use client::access::AuthSettings;
+use client::clock;
+use client::runtime::block_on;
+use exit::Failure;
 use parity::pluralize;
 use serde_json::{Value, json};
+use term::flags::AuthArgs;
+use term::flags::{ConnectionArgs, RegionArgs, TIMEOUT_S};
 
 /// A day in seconds.
 const DAY_S: u64 = 24 * 3600;
@@ -78,14 +79,14 @@ impl DoctorArgs {
             &self.running;
         let given = [admin_url, context, auth_token, auth_plugin, auth_params, tls_trust_certs];
         (*running || timeout.is_some() || given.iter().any(|word| word.is_some())).then(|| {
-            let settings = AuthSettings {
+            let settings = AuthArgs {
                 auth_token: auth_token.clone(),
                 auth_plugin: auth_plugin.clone(),
                 auth_params: auth_params.clone(),
                 tls_trust_certs: tls_trust_certs.clone(),
                 tls_cert: self.server.tls_cert.clone(),
                 tls_key: self.server.tls_key.clone(),
-                ..AuthSettings::default()
+                ..AuthArgs::default()
             };
             let connection = ConnectionArgs::new(context.clone(), settings);
             RegionArgs { admin_url: admin_url.clone(), connection, timeout: timeout.unwrap_or(TIMEOUT_S) }

@@ -3,13 +3,14 @@
 mod causes;
 mod subscription;
 
-use crate::access::{ClientSettings, ConnectionArgs, WebUrl};
-use crate::admin::escape_controls;
-use crate::exit::Failure;
-use crate::http::{HttpClient, encode};
-use crate::runtime::block_on;
-use crate::{template, term};
+use crate::template;
+use client::access::{ClientSettings, WebUrl};
+use client::http::{HttpClient, encode};
+use client::runtime::block_on;
+use exit::Failure;
 use serde_json::{Value, json};
+use term::escape_controls;
+use term::flags::ConnectionArgs;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ExplainCommand {

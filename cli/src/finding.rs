@@ -1,10 +1,9 @@
 //! Findings of the diagnostic commands: severity, cause, remedy, and their display.
 
-use crate::admin::escape_controls;
-use crate::exit::Failure;
-use crate::term;
+use exit::Failure;
 use serde::Serialize;
 use serde_json::Value;
+use term::escape_controls;
 
 /// Severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -1,8 +1,7 @@
 //! `meridian identity`: the certificates that authenticate a region's nodes to each other and to other regions.
 
-use crate::exit::Failure;
-use crate::term;
 use base::RegionName;
+use exit::Failure;
 use std::path::PathBuf;
 
 #[derive(Debug, clap::Subcommand)]

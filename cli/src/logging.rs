@@ -5,11 +5,12 @@
 
 mod lines;
 
-use crate::exit::Failure;
+use exit::Failure;
 use lines::LogWriter;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fs::File;
-use std::io::{self, IsTerminal, Write};
+use std::io;
+use std::io::{IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::panic::PanicHookInfo;
 use std::sync::OnceLock;
@@ -44,6 +45,7 @@ fn begin() -> io::Result<()> {
         );
     })?;
     let lines = LINES.get_or_init(|| lines);
+    term::redirect_errors(line);
     std::panic::set_hook(Box::new(log_panic));
 
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(DEFAULT_FILTER));
@@ -58,10 +60,11 @@ fn begin() -> io::Result<()> {
     Ok(())
 }
 
-/// Writes a raw line to the log; returns false if logging has not started.
-pub(crate) fn line(text: &str) -> bool {
-    let lines = LINES.get();
-    lines.inspect(|lines| lines.push(format!("{text}\n").as_bytes())).is_some()
+/// Writes a raw line to the log, once logging has started.
+fn line(text: &str) {
+    if let Some(lines) = LINES.get() {
+        lines.push(format!("{text}\n").as_bytes());
+    }
 }
 
 /// Waits briefly for buffered lines; call before exiting.

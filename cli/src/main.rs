@@ -3,35 +3,26 @@
 //! Parses the command line, runs one command, and exits with one of the codes in `exit`. Nothing starts before parsing is done:
 //! `--version` needs no runtime, thread or file.
 //!
-//! **Out of scope**  The server itself (`server` and the crates below it).
+//! **Out of scope**  The server itself (`server` and the crates below it); the libraries behind the commands (`client`,
+//! `backup`, `bench`, `playground`).
 
-mod access;
 mod admin;
-mod backup;
-mod bench;
-mod client;
-mod clock;
+mod backup_cmd;
 mod console;
 mod consume;
 mod context;
 mod doctor;
-mod exit;
 mod explain;
 mod finding;
 mod geo;
-mod http;
 mod identity;
 mod logging;
 mod master_key;
-mod node_client;
-mod playground;
+mod playground_cmd;
 mod produce;
-mod runtime;
 mod server_cmd;
-mod stream;
 mod support_bundle;
 mod template;
-mod term;
 mod token;
 mod top;
 mod trace;
@@ -58,7 +49,7 @@ enum Command {
     /// Run one region on this machine: ready in under a second, data in ./data
     Server(server_cmd::ServerArgs),
     /// Run two local regions with a breakable link and a workload whose invariants are shown live
-    Playground(playground::PlaygroundArgs),
+    Playground(crate::playground_cmd::PlaygroundArgs),
     /// Administer a region with pulsar-admin's commands
     Admin(admin::AdminArgs),
     /// Publish messages
@@ -66,9 +57,9 @@ enum Command {
     /// Print messages of a topic
     Consume(consume::ConsumeArgs),
     /// Back up a region or a tenant to a directory or an S3 bucket; list, verify and prune backups
-    Backup(Box<backup::BackupArgs>),
+    Backup(Box<backup_cmd::BackupArgs>),
     /// Restore a backup into the same tenant or another
-    Restore(Box<backup::RestoreArgs>),
+    Restore(Box<backup_cmd::RestoreArgs>),
     /// Benchmark a server against disk and loopback baselines
     Bench(bench::BenchArgs),
     /// Geo-replication: status, verification, switchover and failover
@@ -115,13 +106,14 @@ enum Command {
 fn main() -> ExitCode {
     // On a usage error, clap exits here with code 2 and a hint.
     let cli = Cli::parse();
+    client::notice::set_handler(term::print_notice);
     let done = match cli.command {
         Command::Server(args) => server_cmd::run(&args),
-        Command::Playground(args) => playground::run(args),
+        Command::Playground(args) => playground_cmd::run(args),
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),
-        Command::Backup(args) => backup::run(&args),
-        Command::Restore(args) => backup::restore(&args),
+        Command::Backup(args) => backup_cmd::run(&args),
+        Command::Restore(args) => backup_cmd::restore(&args),
         Command::Bench(args) => bench::run(args),
         Command::Admin(args) => admin::run(args),
         Command::Completions { shell } => admin::completions(Cli::command(), shell),
@@ -140,5 +132,13 @@ fn main() -> ExitCode {
         Command::Top(args) => top::run(&args),
         Command::Bundle(args) => support_bundle::run(&args),
     };
-    exit::report(done)
+    let code = done.map_or_else(|failure| report(&failure), |()| ExitCode::SUCCESS);
+    logging::flush();
+    code
+}
+
+/// Prints a failure to standard error and returns its exit code.
+fn report(failure: &Failure) -> ExitCode {
+    term::error_line(&format!("meridian: {failure}"));
+    failure.exit_code()
 }

@@ -1,7 +1,6 @@
 //! `meridian master-key`: the key that wraps the keys of tenants whose messages are encrypted at rest.
 
-use crate::exit::Failure;
-use crate::term;
+use exit::Failure;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 

@@ -1,15 +1,16 @@
 //! `meridian produce`: messages from the command line, a template or standard input.
 
-use crate::access::ServiceArgs;
-use crate::client::{Batch, ClientError, Producer, full_topic};
-use crate::exit::Failure;
-use crate::runtime::block_on;
 use crate::template::Template;
-use crate::{clock, term};
 use base::Rng;
 use bytes::Bytes;
+use client::clock;
+use client::error::ClientError;
+use client::pulsar::{Batch, Producer, full_topic};
+use client::runtime::block_on;
+use exit::Failure;
 use serde_json::json;
 use std::time::Duration;
+use term::flags::ServiceArgs;
 use tokio::sync::mpsc;
 use wire::pulsar::KeyValue;
 

@@ -1,9 +1,9 @@
 //! `meridian server`: one region in this process.
 
 use crate::console::Console;
-use crate::exit::Failure;
-use crate::{logging, term};
+use crate::logging;
 use base::RegionName;
+use exit::Failure;
 use server::config::{ConfigError, Settings};
 use server::signals::Signals;
 use server::{Ports, Server, ServerConfig, init, limits, notify, stop};

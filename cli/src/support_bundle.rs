@@ -10,15 +10,17 @@ mod archive;
 mod files;
 mod secrets;
 
-use crate::doctor::region::{self, METRICS, STATUS};
-use crate::exit::Failure;
+use crate::doctor;
+use crate::doctor::region;
+use crate::doctor::region::{METRICS, STATUS};
 use crate::finding::{one_line, print_json};
-use crate::http::encode;
-use crate::node_client::{NodeClient, RegionArgs, parse_topic, topic_path};
-use crate::runtime::block_on;
 use crate::template::rfc3339;
-use crate::{clock, doctor, term};
 use base::TopicName;
+use client::clock;
+use client::http::encode;
+use client::node::{NodeClient, parse_topic, topic_path};
+use client::runtime::block_on;
+use exit::Failure;
 use futures_util::{StreamExt, stream};
 use secrets::Redactor;
 use serde_json::{Value, json};
@@ -26,6 +28,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use term::flags::RegionArgs;
 
 const REQUESTS_MAX: usize = 16;
 

@@ -5,16 +5,15 @@
 
 mod inspect;
 
-use crate::exit::Failure;
-use crate::{clock, term};
-use auth::{PublicAlg, SigningKey, TokenClaims, create_token, key_to_data_url, secret_from_entropy};
-use p256::pkcs8::{EncodePrivateKey, EncodePublicKey};
+use auth::{PublicAlg, SigningKey, TokenClaims, create_token, key_to_data_url};
+use client::clock;
+use client::secret::{entropy, new_secret, write_secret};
+use client::units::duration;
+use exit::Failure;
 use server::config::read_key;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Bytes of a new shared secret.
-const SECRET_BYTES: usize = 32;
 /// Bits of a new RSA key.
 const RSA_BITS: usize = 2048;
 
@@ -152,18 +151,6 @@ fn keygen(args: &KeygenArgs) -> Result<(), Failure> {
     }
 }
 
-/// A new shared secret from the system's entropy.
-pub(crate) fn new_secret() -> Result<Vec<u8>, Failure> {
-    let entropy: [u8; SECRET_BYTES] = entropy().map_err(|error| Failure::io("cannot read entropy", error))?;
-    secret_from_entropy(&entropy).map_err(Failure::config)
-}
-
-fn entropy<const N: usize>() -> std::io::Result<[u8; N]> {
-    let mut bytes = [0; N];
-    let read = rustix::rand::getrandom(&mut bytes[..], rustix::rand::GetRandomFlags::empty())?;
-    if read == N { Ok(bytes) } else { Err(std::io::Error::other("the system gave too little entropy")) }
-}
-
 fn p256_pair() -> Result<(Vec<u8>, Vec<u8>), String> {
     // A random number is an invalid scalar once in 2^32 draws.
     let key = (0..8).find_map(|_| p256::SecretKey::from_slice(&entropy::<32>().ok()?).ok()).ok_or("no entropy")?;
@@ -179,51 +166,14 @@ fn rsa_pair() -> Result<(Vec<u8>, Vec<u8>), String> {
     Ok((secret.as_bytes().to_vec(), public.as_bytes().to_vec()))
 }
 
-/// Writes a file that only its owner reads.
-pub(crate) fn write_secret(path: &Path, content: &[u8]) -> Result<(), Failure> {
-    use std::io::Write;
-    use std::os::unix::fs::OpenOptionsExt;
-    let file = std::fs::File::options().write(true).create(true).truncate(true).mode(0o600).open(path);
-    file.and_then(|mut file| file.write_all(content))
-        .map_err(|error| Failure::io(format!("cannot write {}", path.display()), error))
-}
-
 fn absolute(path: &Path) -> String {
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf()).display().to_string()
-}
-
-/// Parses `30s`, `15m`, `1h`, `7d`, `2w`, `1y`; a bare number is seconds.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
-    let bad = || format!("'{text}' is not a duration: write 30s, 15m, 1h, 7d or 1y");
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
-    let number: u64 = number.parse().map_err(|_| bad())?;
-    let seconds = match unit {
-        "" | "s" => 1,
-        "m" => 60,
-        "h" => 3600,
-        "d" => 86_400,
-        "w" => 7 * 86_400,
-        "y" => 365 * 86_400,
-        "ms" => return Ok(Duration::from_millis(number)),
-        _ => return Err(bad()),
-    };
-    number.checked_mul(seconds).map(Duration::from_secs).ok_or_else(bad)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use auth::{TokenKey, TokenVerifier, TokenVerifierConfig};
-
-    #[test]
-    fn durations_parse_with_units_and_malformed_ones_are_rejected() {
-        assert_eq!(duration("90"), Ok(Duration::from_secs(90)));
-        assert_eq!(duration("2h"), Ok(Duration::from_secs(7200)));
-        assert_eq!(duration("1y"), Ok(Duration::from_secs(31_536_000)));
-        for bad in ["", "h", "1 h", "1x", "-1s", "99999999999999999999y"] {
-            assert!(duration(bad).is_err(), "{bad}");
-        }
-    }
 
     #[test]
     fn a_token_signed_with_a_new_p256_pair_is_verified_by_its_public_half() {
@@ -233,14 +183,5 @@ mod tests {
         let key = TokenKey::Public { alg: PublicAlg::Es256, pem_or_der: public };
         let verifier = TokenVerifier::new(TokenVerifierConfig::new(vec![key])).unwrap();
         assert_eq!(verifier.verify(&token, clock::wall_ms()).unwrap().role, "acme");
-    }
-
-    #[test]
-    fn a_secret_file_is_readable_by_its_owner_only() {
-        use std::os::unix::fs::PermissionsExt;
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("secret.key");
-        write_secret(&path, &new_secret().unwrap()).unwrap();
-        assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
     }
 }

@@ -1,19 +1,20 @@
 //! `meridian top`: a live view of a region's nodes and busiest topics.
 
-use crate::exit::Failure;
 use crate::finding::{one_line, print_json};
-use crate::http::encode;
-use crate::node_client::{NodeClient, RegionArgs};
-use crate::runtime::block_on;
 use crate::template::rfc3339;
-use crate::{clock, term};
-use ::admin::{Activity, RankBy, TopTopics};
+use admin::{Activity, RankBy, TopTopics};
+use client::clock;
+use client::http::encode;
+use client::node::NodeClient;
+use client::runtime::block_on;
+use exit::Failure;
 use futures_util::future::join_all;
 use parity::format_bytes;
 use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use term::flags::RegionArgs;
 
 /// ANSI: move the cursor to the top left and clear the screen.
 const CLEAR: &str = "\x1b[H\x1b[J";

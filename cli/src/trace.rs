@@ -7,20 +7,20 @@
 mod id;
 mod render;
 
-use crate::access::Security;
-use crate::exit::Failure;
 use crate::finding::{one_line, print_json};
-use crate::http::encode;
-use crate::node_client::{NodeClient, RegionArgs, parse_topic, read, topic_path};
-use crate::runtime::block_on;
-use crate::term;
 use api::insight::ReplicationStatus;
 use base::{Position, TopicName};
+use client::access::Security;
+use client::http::encode;
+use client::node::{NodeClient, parse_topic, read, topic_path};
+use client::runtime::block_on;
+use exit::Failure;
 use futures_util::future::join_all;
 use id::MessageId;
 use render::RegionTrace;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use term::flags::RegionArgs;
 
 #[derive(Debug, clap::Args)]
 #[command(

@@ -1,14 +1,16 @@
 //! Execution of admin commands: the main request, and any extra steps that a command needs.
 
-use super::api::{Api, strings};
-use super::request::{Request, argument, merge};
-use super::show::{self, OutputFormat, scalar};
+use super::request::merge;
+use super::show::OutputFormat;
 use super::verbs::Action;
-use super::{manifest, messages, nodes, tenants, yaml};
-use crate::client::full_topic;
-use crate::exit::Failure;
-use crate::http::encode;
-use crate::term;
+use super::{messages, nodes, show, tenants};
+use client::admin::api::{Api, strings};
+use client::admin::request::{Request, argument};
+use client::admin::value::scalar;
+use client::admin::{manifest, yaml};
+use client::http::encode;
+use client::pulsar::full_topic;
+use exit::Failure;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -93,13 +95,13 @@ async fn delete_cluster(api: &Api, request: &Request) -> Result<Value, Failure> 
     }
     if !to_delete.is_empty() && !request.is("yes") {
         term::confirm(
-            &show::escape_controls(&format!("Delete the tenants {} with all their data?", to_delete.join(", "))),
+            &term::escape_controls(&format!("Delete the tenants {} with all their data?", to_delete.join(", "))),
             "--yes",
         )?;
     }
     for tenant in to_delete {
         api.send(&Request::new("DELETE", format!("{}?force=true", path(tenant)), None)).await?;
-        term::error_line(&show::escape_controls(&format!("deleted tenant {tenant}")));
+        term::error_line(&term::escape_controls(&format!("deleted tenant {tenant}")));
     }
     api.send(request).await
 }

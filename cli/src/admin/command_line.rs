@@ -1,12 +1,13 @@
 //! Command-line parsing: separates connection flags, noun and verb, and the verb's arguments.
 
-use super::help::{self, suggestion};
+use super::help;
 use super::show::OutputFormat;
 use super::verbs::{NOUNS, Noun, UNSUPPORTED_NOUNS, Verb, files, first, is_among};
-use crate::access::ConnectionArgs;
-use crate::exit::Failure;
 use clap::{Args, FromArgMatches};
+use client::admin::value::suggestion;
+use exit::Failure;
 use std::time::Duration;
+use term::flags::ConnectionArgs;
 
 #[derive(Debug, Default, clap::Args)]
 #[command(after_help = help::of_nouns())]
@@ -30,7 +31,7 @@ pub(super) struct CommonArgs {
     #[arg(short, long, value_name = "FORM")]
     output: Option<String>,
     /// Request timeout [default: 35s]
-    #[arg(long, value_name = "TIME", value_parser = crate::token::duration)]
+    #[arg(long, value_name = "TIME", value_parser = client::units::duration)]
     pub(super) request_timeout: Option<Duration>,
     /// Ignored; accepted for compatibility with pulsar-admin
     #[arg(long = "tls-provider", value_name = "NAME", hide_short_help = true)]

@@ -96,11 +96,3 @@ fn sample(noun: &str, verb: &Verb, name: &str) -> &'static str {
         _ => "default",
     }
 }
-
-/// ` (did you mean …?)` if one of `known` is similar.
-pub(super) fn suggestion<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
-    let word = word.chars().take(100).collect::<String>().to_lowercase();
-    let rated = known.map(|own| (strsim::jaro(&word, &own.to_lowercase()), own));
-    let nearest = rated.filter(|(similarity, _)| *similarity > 0.75).max_by(|a, b| a.0.total_cmp(&b.0));
-    nearest.map(|(_, own)| format!(" (did you mean {own}?)")).unwrap_or_default()
-}

@@ -1,14 +1,15 @@
 //! Per-message display of entries from the admin API, which sends them decompressed with metadata in headers.
 
-use super::api::{Api, ensure_success};
-use super::request::Request;
-use super::show::{self, OutputFormat};
-use crate::exit::Failure;
-use crate::http::HttpResponse;
+use super::show;
+use super::show::OutputFormat;
 use crate::template::rfc3339;
-use crate::term;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
+use client::admin::api::{Api, ensure_success};
+use client::admin::request::Request;
+use client::admin::value::scalar;
+use client::http::HttpResponse;
+use exit::Failure;
 use serde_json::{Value, json};
 use wire::payload::BatchView;
 
@@ -95,7 +96,7 @@ fn unpack(mut response: HttpResponse) -> Vec<Message> {
 
 fn of_batch(entry: &Value, index: usize, message: wire::payload::BatchMessage) -> Message {
     let (mut details, own) = (entry.clone(), message.metadata);
-    details["messageId"] = json!(format!("{}:{index}", show::scalar(&entry["messageId"])));
+    details["messageId"] = json!(format!("{}:{index}", scalar(&entry["messageId"])));
     details["key"] = json!(own.partition_key);
     details["eventTime"] = json!(own.event_time.filter(|time| *time > 0).map(rfc3339));
     details["properties"] = own.properties.into_iter().map(|pair| (pair.key, pair.value)).collect();

@@ -4,12 +4,11 @@
 //! `help` and `completions` use the same tables. `manifest` implements `export` and `apply`.
 
 mod actions;
-mod api;
 mod command_line;
 mod completions;
 mod field;
 mod help;
-mod manifest;
+pub mod manifest;
 mod messages;
 mod nodes;
 mod request;
@@ -19,25 +18,21 @@ mod tenants;
 mod tests;
 mod usage;
 mod verbs;
-mod yaml;
 
-pub(crate) use api::{Api, entries, strings};
 pub(crate) use command_line::AdminArgs;
 pub(crate) use completions::completions;
-pub(crate) use manifest::setup;
-pub(crate) use request::argument;
-pub(crate) use show::escape_controls;
 
-use crate::access::ClientSettings;
-use crate::exit::Failure;
-use crate::http::HttpClient;
-use crate::runtime::block_on;
-use crate::{clock, term};
+use client::access::ClientSettings;
+use client::admin::api::Api;
+use client::clock;
+use client::http::HttpClient;
+use client::runtime::block_on;
 use command_line::{CommandLine, Invocation};
+use exit::Failure;
 
 /// Runs one command.
 pub(crate) fn run(args: AdminArgs) -> Result<(), Failure> {
-    CommandLine::of(args).and_then(execute).map_err(|failure| failure.map_reason(show::escape_controls))
+    CommandLine::of(args).and_then(execute).map_err(|failure| failure.map_reason(term::escape_controls))
 }
 
 fn execute(CommandLine { common, format, invocation }: CommandLine) -> Result<(), Failure> {
@@ -50,6 +45,6 @@ fn execute(CommandLine { common, format, invocation }: CommandLine) -> Result<()
     let mut access =
         common.connection.access(ClientSettings { admin_url: common.admin_url, ..ClientSettings::default() })?;
     access.caller.timeout = common.request_timeout.filter(|time| !time.is_zero());
-    let api = api::Api::new(HttpClient::new(access.web, access.caller));
+    let api = Api::new(HttpClient::new(access.web, access.caller));
     block_on(actions::perform(&api, verb.action, request, format))
 }

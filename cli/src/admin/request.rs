@@ -1,40 +1,13 @@
 //! Conversion of a command's arguments to an HTTP request.
 
-use super::field::{Field, Kind, Presence, Target};
-use super::help::suggestion;
-use super::show::scalar;
+use super::field::{Field, Presence, Target};
 use super::verbs::{Verb, placeholders};
-use crate::client::full_topic;
-use crate::http::encode;
 use base::TopicName;
+use client::admin::request::{Request, argument};
+use client::admin::value::{Kind, scalar, suggestion};
+use client::http::encode;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-
-/// An admin API request.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Request {
-    pub(super) method: &'static str,
-    pub(super) path: String,
-    pub(super) body: Option<Value>,
-    /// A file with defaults for the body.
-    pub(super) file: Option<String>,
-    /// The arguments and the flags outside of the body, by their keys.
-    pub(super) local: Value,
-}
-
-impl Request {
-    pub(super) fn new(method: &'static str, path: String, body: Option<Value>) -> Self {
-        Self { method, path, body, ..Self::default() }
-    }
-
-    pub(super) fn is(&self, key: &str) -> bool {
-        self.local[key] == true
-    }
-
-    pub(super) fn text(&self, key: &str) -> &str {
-        self.local[key].as_str().unwrap_or_default()
-    }
-}
 
 /// A usage error message.
 pub(super) type UsageError = String;
@@ -159,27 +132,4 @@ fn path(verb: &Verb, parts: &BTreeMap<&str, String>) -> Result<String, UsageErro
     })?;
     let path = if path.starts_with('/') { path.to_owned() } else { format!("/admin/v2/{path}") };
     parts.iter().try_fold(path, |path, (name, text)| Ok(path.replace(&format!("{{{name}}}"), &argument(name, text)?)))
-}
-
-/// Encodes a path parameter. An empty one is rejected, since the path would then address the parent resource.
-pub(crate) fn argument(name: &str, text: &str) -> Result<String, UsageError> {
-    let joined = |parts: Vec<&str>, count: usize| {
-        let is_whole = parts.len() == count && !parts.contains(&"");
-        is_whole.then(|| parts.into_iter().map(encode).collect::<Vec<_>>().join("/"))
-    };
-    match name {
-        "ns" => joined(text.split('/').collect(), 2).ok_or_else(|| format!("'{text}' is not TENANT/NAMESPACE")),
-        "topic" | "subject" => {
-            let full = full_topic(text);
-            let (domain, rest) = full.split_once("://").unwrap_or(("persistent", &full));
-            let rest = joined(rest.splitn(3, '/').collect(), 3).filter(|_| base::Domain::parse(domain).is_some());
-            let rest =
-                rest.ok_or_else(|| format!("'{text}' is not a topic name: write persistent://tenant/namespace/topic"))?;
-            Ok(if name == "topic" { format!("{domain}/{rest}") } else { rest })
-        }
-        _ if text.is_empty() => Err(format!("{name} is empty")),
-        // Servers decode this one twice.
-        "sub" => Ok(encode(&text.replace('%', "%25").replace('+', "%2B"))),
-        _ => Ok(encode(text)),
-    }
 }

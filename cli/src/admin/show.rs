@@ -1,9 +1,10 @@
 //! Output formatting: tables, JSON and YAML. Control characters are always escaped.
 
-use super::yaml;
-use crate::exit::Failure;
-use crate::term;
+use client::admin::value::scalar;
+use client::admin::yaml;
+use exit::Failure;
 use serde_json::Value;
+use term::escape_controls;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OutputFormat {
@@ -26,19 +27,6 @@ pub(super) fn lines(lines: &[String]) -> Result<(), Failure> {
     if lines.is_empty() { Ok(()) } else { term::output(&escape_controls(&lines.join("\n"))) }
 }
 
-/// Escapes control characters as JSON does, except newlines and tabs.
-pub(crate) fn escape_controls(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for letter in text.chars() {
-        if letter.is_control() && !matches!(letter, '\n' | '\t') {
-            out.push_str(&format!("\\u{:04x}", u32::from(letter)));
-        } else {
-            out.push(letter);
-        }
-    }
-    out
-}
-
 /// A list is one item per line, an object one path per line.
 pub(super) fn rows(value: &Value) -> Vec<String> {
     match value {
@@ -51,10 +39,6 @@ pub(super) fn rows(value: &Value) -> Vec<String> {
         }
         other => vec![scalar(other)],
     }
-}
-
-pub(super) fn scalar(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
 fn flatten(prefix: &str, value: &Value, out: &mut Vec<(String, String)>) {
@@ -83,9 +67,17 @@ mod tests {
     }
 
     #[test]
-    fn control_characters_are_escaped_and_json_keeps_its_value() {
-        let text = "a\x1b[2J\r\u{9b}\x7f\n\tü";
-        assert_eq!(escape_controls(text), "a\\u001b[2J\\u000d\\u009b\\u007f\n\tü");
-        assert_eq!(serde_json::from_str::<String>(&escape_controls(&json!(text).to_string())).unwrap(), text);
+    fn yaml_strings_round_trip_as_keys_and_values() {
+        let texts = [
+            "", "~", "null", "no", "007", "1.10", "<<", "a: b", "#", " a ", "*a", "a\nb\n", "\x1b[0m", "\u{9b}",
+            "\x7f", "\u{2028}", "\u{feff}",
+        ];
+        for text in texts {
+            let value = json!({ text: [text] });
+            assert_eq!(
+                yaml::read(&escape_controls(&yaml::write(&value).unwrap()), std::marker::PhantomData),
+                Ok(value)
+            );
+        }
     }
 }

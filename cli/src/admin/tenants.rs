@@ -1,13 +1,15 @@
 //! Tenant creation and update: short quota names, and an optional first namespace and token.
 
-use super::api::{Api, entries};
-use super::field::{self, Kind};
-use super::help::suggestion;
-use super::request::{Request, merge};
-use super::show::scalar;
-use crate::exit::Failure;
-use crate::http::encode;
-use crate::token::{self, CreateArgs};
+use super::field;
+use super::request::merge;
+use crate::token;
+use crate::token::CreateArgs;
+use client::admin::api::{Api, entries};
+use client::admin::request::Request;
+use client::admin::value;
+use client::admin::value::{Kind, scalar, suggestion};
+use client::http::encode;
+use exit::Failure;
 use serde_json::{Value, json};
 
 pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. Per second: publish-messages, publish-bytes, dispatch-messages, dispatch-bytes, \
@@ -109,7 +111,7 @@ fn set_quotas(record: &mut Value, words: &Value) -> Result<(), String> {
         let value = if text.eq_ignore_ascii_case("none") {
             Value::Null
         } else {
-            field::read(*kind, text, 0).map_err(invalid)?
+            value::read(*kind, text, 0).map_err(invalid)?
         };
         // For the other quotas the server treats 0 as unlimited, the opposite of what the user would expect.
         let is_count = ["maxTopics", "maxProducers", "maxConsumers", "maxConnections"].contains(name);

@@ -1,10 +1,12 @@
 //! Tests of command-line parsing and the command tables.
 
 use super::command_line::{AdminArgs, CommandLine, Invocation};
-use super::request::{Request, read};
+use super::field::Target;
+use super::help;
+use super::request::read;
 use super::show::OutputFormat;
 use super::verbs::{NOUNS, files, first};
-use super::{field::Target, help};
+use client::admin::request::Request;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 

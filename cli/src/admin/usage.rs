@@ -1,9 +1,11 @@
 //! `meridian admin tenants usage`: one line for each tenant, or for a tenant and each of its namespaces; or the server's CSV.
 
-use super::api::{Api, ensure_success};
-use super::request::Request;
-use super::show::{self, OutputFormat, scalar};
-use crate::exit::Failure;
+use super::show;
+use super::show::OutputFormat;
+use client::admin::api::{Api, ensure_success};
+use client::admin::request::Request;
+use client::admin::value::scalar;
+use exit::Failure;
 use serde_json::Value;
 
 const COUNTERS: &str = "msgIn bytesIn msgOut bytesOut bytesReplicatedIn bytesReplicatedOut bytesEgress storedBytes";

@@ -1,14 +1,14 @@
 //! Inspection of the local machine. Leaves nothing behind: it creates no directory and removes its one file.
 
-use crate::clock;
+use client::clock;
 use rustix::process::{Resource, getrlimit};
-use server::ServerConfig;
-use server::preflight::{self, Certificate, Port};
-use std::fs::{self, File};
-use std::io;
+use server::preflight::{Certificate, Port};
+use server::{ServerConfig, preflight};
+use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
+use std::{fs, io};
 
 /// Number of fsyncs to time, and the limit on their total duration.
 const FSYNC_SAMPLES: usize = 5;

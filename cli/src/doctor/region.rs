@@ -1,9 +1,9 @@
 //! Collection of status from all nodes of a running region, concurrently; an unresponsive node does not hide the others.
 
-use crate::access::Security;
-use crate::clock;
-use crate::exit::Failure;
-use crate::node_client::NodeClient;
+use client::access::Security;
+use client::clock;
+use client::node::NodeClient;
+use exit::Failure;
 use futures_util::future::join_all;
 use parity::GeoStatus;
 use serde::Deserialize;

@@ -4,19 +4,20 @@
 
 use super::causes;
 use super::causes::{ConsumePermissions, DispatchState, Evidence};
-use crate::exit::Failure;
 use crate::finding::{Finding, Level, one_line, print_json};
-use crate::http::{HttpResponse, encode};
-use crate::node_client::{NodeClient, RegionArgs, parse_topic, read, topic_path};
-use crate::runtime::block_on;
-use crate::{clock, term};
 use api::stats::TopicStats;
 use base::{SubscriptionName, TopicName};
+use client::clock;
+use client::http::{HttpResponse, encode};
+use client::node::{NodeClient, parse_topic, read, topic_path};
+use client::runtime::block_on;
+use exit::Failure;
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use term::flags::RegionArgs;
 
 /// Partitions queried concurrently.
 const REQUESTS_MAX: usize = 16;

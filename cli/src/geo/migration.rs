@@ -1,29 +1,21 @@
-//! `meridian geo switchover`, `failover` and `failback`: many namespaces concurrently, each driven by a [`PrimaryMove`].
+//! `meridian geo switchover`, `failover` and `failback`: their flags.
 //!
-//! **Invariants**
-//! - V1  there is no local state: an interrupted command resumes from the regions' records when it is run again.
-//! - V2  a blocked namespace does not delay the others; the last line names the first one.
-//!
-//! **Out of scope**  Decisions and timeouts (`parity::PrimaryMove`), requests (`rpc`), output (`migration_report`).
+//! **Out of scope**  The moves (`client::geo::migration`), output (`migration_report`).
 
 use super::CommonArgs;
-use super::migration_report::{MoveReport, MoveTally, to_json};
-use super::policies;
-use super::regions::parse_region_arg;
-use super::rpc;
-use super::scope::Scope;
-use super::topology::Topology;
-use super::verify;
-use crate::access::ClientConfig;
-use crate::clock;
-use crate::exit::Failure;
-use crate::runtime::block_on;
-use base::{Mono, NamespaceName, Now, RegionName};
-use parity::{MoveKind, MoveOutcome, MovePlan, MoveProgress, PrimaryMove};
+use super::migration_report::{MoveTally, to_json};
+use base::{NamespaceName, RegionName};
+use client::access::ClientConfig;
+use client::clock;
+use client::geo::migration;
+use client::geo::regions::parse_region_arg;
+use client::geo::scope::Scope;
+use client::runtime::block_on;
+use exit::Failure;
+use parity::{MoveKind, MovePlan};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
 
 const SWITCHOVER_HELP: &str = "It may be interrupted at any moment and run again: it resumes where it stopped. The replication backlog is \
      sent before clients are paused; a namespace that is not ready in time stays where it is, and why is \
@@ -117,20 +109,7 @@ fn run(args: &MoveArgs, plan: MovePlan) -> Result<(), Failure> {
     let first = args.common.access()?;
     let began = clock::now();
     let mut tally = MoveTally::new(plan.clone(), args.common.json);
-    block_on(async {
-        let topology = Topology::discover(first, &scope.path(), &regions).await?;
-        if !topology.known.contains_key(&plan.to) {
-            let known: Vec<&str> = topology.known.keys().map(RegionName::as_str).collect();
-            let (to, own, known) = (&plan.to, &topology.regions.own, known.join(", "));
-            let reason =
-                format!("region {own} knows no region {to}, only {known}: see `meridian admin clusters create`");
-            return Err(Failure::refused(reason));
-        }
-        let namespaces = verify::namespaces(&topology.regions, &scope).await?;
-        let is_one = matches!(scope, Scope::Namespace(_));
-        let migration = Migration { topology, plan, is_one, began };
-        migration.run(namespaces.into_iter().collect(), usize::from(args.parallel), &mut tally).await
-    })?;
+    block_on(migration::move_all(first, &regions, &scope, plan, usize::from(args.parallel), &mut tally))?;
     tally.finish(clock::now() - began)
 }
 
@@ -143,108 +122,6 @@ pub(crate) async fn one(
     namespace: NamespaceName,
     plan: MovePlan,
 ) -> Result<serde_json::Value, Failure> {
-    let topology = Topology::discover(first, &Scope::Namespace(namespace.clone()).path(), &[]).await?;
-    let migration = Arc::new(Migration { topology, plan, is_one: true, began: clock::now() });
-    let (progress_tx, _) = mpsc::channel(1);
-    let report = migration.drive(&namespace, &progress_tx).await?;
+    let report = migration::move_one(first, &namespace, plan).await?;
     Ok(report.map(|report| to_json(&namespace, &report)).unwrap_or_default())
-}
-
-/// State shared by all moves of one command.
-struct Migration {
-    topology: Topology,
-    plan: MovePlan,
-    /// The user named the namespace, so it is reported even if it is not replicated to the target.
-    is_one: bool,
-    began: Instant,
-}
-
-type ProgressUpdate = (NamespaceName, MoveProgress);
-
-const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
-/// Capacity of the progress channel; further updates are dropped.
-const UPDATES_MAX: usize = 256;
-
-impl Migration {
-    async fn run(self, namespaces: Vec<NamespaceName>, parallel: usize, tally: &mut MoveTally) -> Result<(), Failure> {
-        let migration = Arc::new(self);
-        let (progress_tx, mut progress_rx) = mpsc::channel::<ProgressUpdate>(UPDATES_MAX);
-        let (mut running, mut queued) = (JoinSet::new(), namespaces.into_iter());
-        tally.expect(queued.len());
-        let mut ticks = tokio::time::interval(PROGRESS_INTERVAL);
-        loop {
-            while running.len() < parallel
-                && let Some(namespace) = queued.next()
-            {
-                let (migration, progress_tx) = (Arc::clone(&migration), progress_tx.clone());
-                running.spawn(async move { (namespace.clone(), migration.drive(&namespace, &progress_tx).await) });
-            }
-            tokio::select! {
-                done = running.join_next() => match done {
-                    Some(done) => {
-                        let (namespace, outcome) = done.map_err(|error| Failure::io("moving", error))?;
-                        tally.record_result(&namespace, outcome)?; // V2
-                    }
-                    None => return Ok(()),
-                },
-                Some((namespace, progress)) = progress_rx.recv() => tally.record_progress(namespace, progress),
-                _ = ticks.tick() => tally.show(),
-            }
-        }
-    }
-
-    fn now(&self) -> Now {
-        let mono = u64::try_from((clock::now() - self.began).as_nanos()).unwrap_or(u64::MAX);
-        Now { mono: Mono(mono), wall_ms: clock::wall_ms() }
-    }
-
-    /// What blocks publishing after a failover. It is read afterwards, so that it cannot delay or prevent one.
-    async fn warnings(&self, namespace: &NamespaceName, outcome: &MoveOutcome) -> Vec<String> {
-        let is_failover = self.plan.kind == MoveKind::Failover && !matches!(outcome, MoveOutcome::Rejected(_));
-        let (true, Ok(http)) = (is_failover, self.topology.http(&self.plan.to)) else { return Vec::new() };
-        match policies::read(http, namespace).await {
-            Ok(policies) => {
-                policies.failover_warnings(namespace, &self.plan.to, |region| self.topology.http(region).is_ok())
-            }
-            Err(failure) => vec![format!("cannot check whether geoDurability blocks publishing: {failure}")],
-        }
-    }
-
-    /// Moves one namespace; `None` if it is not replicated to the target.
-    async fn drive(
-        self: &Arc<Self>,
-        namespace: &NamespaceName,
-        progress_tx: &mpsc::Sender<ProgressUpdate>,
-    ) -> Result<Option<MoveReport>, Failure> {
-        let regions = self.topology.namespace_regions(namespace).await?;
-        let is_there = regions.len() > 1 && regions.iter().any(|place| place.name == self.plan.to);
-        if !self.is_one && !is_there {
-            return Ok(None);
-        }
-        // V1: starts from the regions' records.
-        let mut moving = PrimaryMove::new(self.now(), self.plan.clone(), regions);
-        loop {
-            if let Some(outcome) = moving.outcome().cloned() {
-                return Ok(Some(MoveReport { warnings: self.warnings(namespace, &outcome).await, outcome }));
-            }
-            // If the channel is full, the next update replaces this one.
-            let _ = progress_tx.try_send((namespace.clone(), moving.progress()));
-            let delay = moving.delay(self.now().mono);
-            if !delay.is_zero() {
-                tokio::time::sleep(delay).await;
-            }
-            let mut tasks = JoinSet::new();
-            for query in moving.requests() {
-                let (migration, namespace) = (Arc::clone(self), namespace.clone());
-                tasks.spawn(async move {
-                    let response = rpc::send(&migration.topology, &namespace, &query).await;
-                    (query.region, response)
-                });
-            }
-            while let Some(joined) = tasks.join_next().await {
-                let (region, response) = joined.map_err(|error| Failure::io("moving", error))?;
-                moving.handle_response(self.now(), &region, response);
-            }
-        }
-    }
 }

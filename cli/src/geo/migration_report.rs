@@ -1,25 +1,19 @@
 //! Text and JSON output of switchover, failover and failback.
 
-use crate::clock;
-use crate::exit::Failure;
 use crate::template::rfc3339;
-use crate::term::{self, paint};
 use base::{NamespaceName, RegionName};
+use client::clock;
+use client::geo::migration::MoveObserver;
+use client::geo::migration::MoveReport;
+use exit::Failure;
 use parity::{MoveBlocker, MoveKind, MoveOutcome, MovePlan, MoveProgress, PossibleLoss, format_duration, pluralize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use term::paint;
 
 /// Topics whose last entry the text output shows; JSON has all.
 const TOPICS_SHOWN: usize = 10;
-
-/// The result for one namespace.
-#[derive(Clone, Debug)]
-pub(super) struct MoveReport {
-    pub(super) outcome: MoveOutcome,
-    /// What does not prevent the move, but needs attention afterwards.
-    pub(super) warnings: Vec<String>,
-}
 
 /// The results of all namespaces so far.
 pub(super) struct MoveTally {
@@ -49,34 +43,17 @@ fn format_time(at_ms: u64) -> String {
     format!("{time} UTC, {} ago", format_duration(clock::wall_ms().saturating_sub(at_ms)))
 }
 
-impl MoveTally {
-    pub(super) fn new(plan: MovePlan, is_json: bool) -> Self {
-        Self {
-            plan,
-            is_json,
-            expected: 0,
-            moved: 0,
-            already_there: 0,
-            skipped: 0,
-            blocked: 0,
-            longest_pause: Duration::ZERO,
-            first: None,
-            in_progress: BTreeMap::new(),
-            missing: BTreeMap::new(),
-        }
-    }
-
-    pub(super) fn expect(&mut self, namespaces: usize) {
+impl MoveObserver for MoveTally {
+    fn expect(&mut self, namespaces: usize) {
         self.expected = namespaces;
     }
 
-    /// Records the progress of a running move.
-    pub(super) fn record_progress(&mut self, namespace: NamespaceName, progress: MoveProgress) {
+    fn record_progress(&mut self, namespace: NamespaceName, progress: MoveProgress) {
         self.in_progress.insert(namespace, progress);
     }
 
     /// Updates the status line on a terminal.
-    pub(super) fn show(&self) {
+    fn tick(&mut self) {
         if self.is_json || !term::is_terminal() {
             return;
         }
@@ -91,8 +68,7 @@ impl MoveTally {
         term::status_line(&line.chars().take(150).collect::<String>());
     }
 
-    /// Records a finished move; `None` if the namespace is not replicated to the target.
-    pub(super) fn record_result(
+    fn record_result(
         &mut self,
         namespace: &NamespaceName,
         report: Result<Option<MoveReport>, Failure>,
@@ -120,6 +96,24 @@ impl MoveTally {
         }
         let warnings = report.warnings.iter().map(|warning| format!("  {} {warning}", paint("33", "warning:")));
         self.lines(namespace, &report.outcome).into_iter().chain(warnings).try_for_each(|line| term::output(&line))
+    }
+}
+
+impl MoveTally {
+    pub(super) fn new(plan: MovePlan, is_json: bool) -> Self {
+        Self {
+            plan,
+            is_json,
+            expected: 0,
+            moved: 0,
+            already_there: 0,
+            skipped: 0,
+            blocked: 0,
+            longest_pause: Duration::ZERO,
+            first: None,
+            in_progress: BTreeMap::new(),
+            missing: BTreeMap::new(),
+        }
     }
 
     fn count(&mut self, namespace: &NamespaceName, outcome: &MoveOutcome) {

@@ -2,28 +2,22 @@
 //!
 //! `status` asks one region how far the others lag; `verify` compares digests from all of them; `switchover`, `failover` and
 //! `failback` move the primary regions of namespaces, and `set-primary` and `remove-primary` create and remove them. The
-//! decisions are made in `parity`; this module only sends the requests and displays the results.
+//! work is done in `client::geo`; this module parses the flags and displays the results.
 
-mod deleted;
-mod inventory;
 mod migration;
 mod migration_report;
-mod policies;
 mod primary;
-mod regions;
-mod rpc;
-mod scope;
 mod status;
-mod topology;
 mod verify;
 mod verify_report;
 
 pub(crate) use migration::one as move_one;
 
-use crate::access::{ClientConfig, ClientSettings, ConnectionArgs};
-use crate::exit::Failure;
 use clap::Subcommand;
+use client::access::{ClientConfig, ClientSettings};
+use exit::Failure;
 use parity::MoveKind;
+use term::flags::ConnectionArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GeoCommand {

@@ -1,19 +1,20 @@
 //! `meridian geo status`: replication lag and link health, summed over all nodes.
 
 use super::CommonArgs;
-use super::scope::Scope;
-use super::topology::{self, Primaries};
-use crate::access::{ClientConfig, Security, WebUrl};
-use crate::clock;
-use crate::exit::Failure;
-use crate::http::HttpClient;
-use crate::runtime::block_on;
-use crate::term::{self, paint};
 use base::RegionName;
+use client::access::{ClientConfig, Security, WebUrl};
+use client::clock;
+use client::geo::scope::Scope;
+use client::geo::topology;
+use client::geo::topology::Primaries;
+use client::http::HttpClient;
+use client::runtime::block_on;
+use exit::Failure;
 use parity::{GeoStatus, Lag, NodeAddress, RemoteStatus, format_bytes, format_duration, pluralize};
 use serde_json::json;
 use std::time::Duration;
 use tenancy::{PrimaryPhase, PrimaryRecord};
+use term::paint;
 
 const PATH: &str = "/admin/v2/meridian/geo/status";
 /// How long topics may take to load, which the first survey triggers, and the pause between surveys.

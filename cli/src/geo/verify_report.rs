@@ -1,67 +1,17 @@
 //! Output of `meridian geo verify`: a line for an equal topic, or its first difference and the remedy.
 
-use super::verify::{Comparison, TopicOutcome};
-use crate::exit::Failure;
-use crate::term::{self, paint};
 use base::{RegionId, RegionName, TopicName};
+use client::geo::difference::{Comparison, RegionNames, TopicOutcome, VerifyTally, entries};
+use exit::Failure;
 use parity::{
     AckCheckResult, AckDifference, AckMismatch, Difference, LogCheckResult, Mismatch, OriginSummary, pluralize,
 };
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use term::paint;
 
 /// Digits of a digest in the text output.
 const DIGEST_CHARS_SHOWN: usize = 12;
-
-/// What was found so far.
-#[derive(Debug, Default)]
-pub(super) struct VerifyTally {
-    pub(super) equal: u64,
-    pub(super) different: u64,
-    /// The first difference, with what to do.
-    pub(super) first: Option<String>,
-}
-
-impl VerifyTally {
-    /// Counts a topic; returns its difference and remedy, if any.
-    pub(super) fn record(&mut self, topic: &TopicName, finding: &TopicOutcome) -> Option<(String, String)> {
-        let difference = match finding {
-            TopicOutcome::Compared(proof) => {
-                let (verdict, acked) = &**proof;
-                let names = RegionNames::of_verdict(verdict);
-                let of_log = verdict.difference.map(|found| explain(&found, topic, &names));
-                let of_acked = acked.as_ref().and_then(|acked| acked.difference.as_ref());
-                of_log.or_else(|| Some(explain_acked(of_acked?, topic, &names)))
-            }
-            TopicOutcome::Diverged(what, advice) => Some((what.clone(), advice.clone())),
-        };
-        match &difference {
-            Some((what, advice)) => {
-                self.different += 1;
-                self.first.get_or_insert_with(|| format!("{what}\n  what to do: {advice}"));
-            }
-            None => self.equal += 1,
-        }
-        difference
-    }
-}
-
-/// Names of regions by their numbers.
-struct RegionNames<'a>(BTreeMap<RegionId, &'a RegionName>);
-
-impl<'a> RegionNames<'a> {
-    fn of_verdict(verdict: &'a LogCheckResult) -> Self {
-        Self(verdict.numbers.iter().map(|(name, number)| (*number, name)).collect())
-    }
-
-    fn of(&self, region: RegionId) -> String {
-        self.0.get(&region).map_or_else(|| format!("number {}", region.0), ToString::to_string)
-    }
-
-    fn counts(&self, counts: &BTreeMap<RegionId, u64>) -> Value {
-        counts.iter().map(|(region, count)| (self.of(*region), json!(count))).collect::<serde_json::Map<_, _>>().into()
-    }
-}
 
 /// Prints a topic's line, or its JSON.
 pub(super) fn print_result(
@@ -90,61 +40,6 @@ pub(super) fn print_result(
             )
         }
     })
-}
-
-/// Describes a difference between logs and its remedy.
-fn explain(difference: &Difference, topic: &TopicName, names: &RegionNames<'_>) -> (String, String) {
-    let Difference { mismatch, position, .. } = difference;
-    let (region, other) = (names.of(difference.region), names.of(difference.other));
-    let origin = names.of(difference.origin);
-    let entry = format!("{topic}: entry {position} of origin {origin}");
-    let again = format!(
-        "save what only {region} has, then delete the topic there and create it again: the others send what they still have"
-    );
-    match mismatch {
-        Mismatch::Missing => (format!("{entry} is missing in region {region}; {other} has it"), again),
-        Mismatch::LostAtOrigin => (
-            format!("{entry} is missing in region {region}, which published it; {other} has it"),
-            format!(
-                "the topic was deleted in {region} and recreated, or {region} runs on an older copy of its disk: \
-                 read in {other} what is still wanted; to realign them, delete the topic in every region"
-            ),
-        ),
-        Mismatch::Changed => (
-            format!("{entry} has another content in region {region} than in {other}"),
-            format!("find out by its content which one is right, and look for a bad disk; if it is {other}'s, {again}"),
-        ),
-        Mismatch::OutOfOrder => (format!("{entry} is stored after later ones in region {region}"), again),
-    }
-}
-
-/// Describes a difference between subscriptions and its remedy.
-fn explain_acked(difference: &AckDifference, topic: &TopicName, names: &RegionNames<'_>) -> (String, String) {
-    let AckDifference { subscription, region, other, mismatch } = difference;
-    match mismatch {
-        AckMismatch::Entries { count, first } => {
-            let more = if *count > 1 { format!(", with {} more", entries(count - 1)) } else { String::new() };
-            let entry = first.map_or_else(
-                || "an entry".to_owned(),
-                |(origin, position)| format!("entry {position} of origin {}", names.of(origin)),
-            );
-            (
-                format!(
-                    "{topic}: {entry} is acknowledged in region {other} and not in region {region}, subscription {subscription}{more}"
-                ),
-                format!(
-                    "nothing is lost: consumers in {region} would get it again; to realign them, reset the \
-                     subscription in one region, the others follow"
-                ),
-            )
-        }
-        AckMismatch::Seek => (
-            format!(
-                "{topic}: subscription {subscription} follows another seek in region {region} than in region {other}"
-            ),
-            "reset it once more in the region that is right: the others follow the last one".to_owned(),
-        ),
-    }
 }
 
 /// `; 2 subscriptions with the same acknowledgements, 3 entries under way to west`.
@@ -183,10 +78,6 @@ fn digests(verdict: &LogCheckResult, names: &RegionNames<'_>) -> String {
         text.push_str(&format!("; {} for some regions only", entries(verdict.excluded)));
     }
     text
-}
-
-fn entries(count: u64) -> String {
-    if count == 1 { "1 entry".to_owned() } else { format!("{count} entries") }
 }
 
 fn to_json(

@@ -1,10 +1,11 @@
 //! Local files for a support bundle. Configuration files are parsed, which drops comments that may hold old secrets.
 
 use super::{BundleArgs, Collected, Content};
-use crate::exit::Failure;
+use exit::Failure;
 use serde_json::{Map, Value, json};
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io;
+use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
 
 /// Maximum bytes read from the end of each file.

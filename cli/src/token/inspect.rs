@@ -1,9 +1,9 @@
 //! `meridian token show` and `meridian token validate`: decoding and verification of tokens.
 
-use crate::access::Credentials;
-use crate::exit::Failure;
-use crate::{clock, term};
 use auth::{PublicAlg, TokenKey, TokenVerifier, TokenVerifierConfig, token_parts};
+use client::access::Credentials;
+use client::clock;
+use exit::Failure;
 use server::config::read_key;
 use std::io::Read;
 

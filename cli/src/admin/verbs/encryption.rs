@@ -1,8 +1,8 @@
 //! Verbs for encryption at rest.
 
 use super::Verb;
-use crate::admin::field::Kind::Text;
 use crate::admin::field::query;
+use client::admin::value::Kind::Text;
 
 pub(super) fn of_tenants() -> Vec<Verb> {
     let confirm = query("--confirm", "confirm", Text, "The tenant's name again, as confirmation").required();

@@ -1,14 +1,8 @@
 //! Flags and choices shared by several tables.
 
-use crate::admin::field::Kind::{Choices, Is, List, Text};
-use crate::admin::field::{Field, Kind, body, local, path, query};
-
-pub(in crate::admin) const ACTION_WORDS: &str = "produce consume functions sources sinks packages";
-pub(in crate::admin) const SUBSCRIPTION_TYPES: &str = "Exclusive Shared Failover Key_Shared";
-pub(in crate::admin) const QUOTA_POLICIES: &str = "producer_request_hold producer_exception consumer_backlog_eviction";
-pub(in crate::admin) const DELETE_MODES: &str = "delete_when_no_subscriptions delete_when_subscriptions_caught_up";
-pub(in crate::admin) const STRATEGIES: &str = "FULL BACKWARD FORWARD FULL_TRANSITIVE BACKWARD_TRANSITIVE \
-    FORWARD_TRANSITIVE ALWAYS_COMPATIBLE ALWAYS_INCOMPATIBLE UNDEFINED";
+use crate::admin::field::{Field, body, local, path, query};
+use client::admin::value::Kind::{Choices, Is, List, Text};
+use client::admin::value::{ACTION_WORDS, Kind};
 
 pub(super) const ON: Kind = Is(true);
 pub(super) const FORCE: Field = query("--force -f", "force", ON, "Even if it is in use, including its contents");

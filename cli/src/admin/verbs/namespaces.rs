@@ -2,8 +2,8 @@
 
 use super::flags::{ACTIONS, BUNDLE, FORCE, ON, ROLE, SUB, SYSTEM, YES};
 use super::{Action, Verb, policies};
-use crate::admin::field::Kind::{Bytes, Choice, List, Number, Numbers, Pair, Seconds, Text};
 use crate::admin::field::{Field, body, key, local, path, query};
+use client::admin::value::Kind::{Bytes, Choice, List, Number, Numbers, Pair, Seconds, Text};
 
 const CREATE: [Field; 2] = [
     key("--clusters -c", "replication_clusters", List, "Regions that it is replicated to"),

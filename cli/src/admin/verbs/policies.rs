@@ -1,13 +1,12 @@
 //! Namespace and topic policies. One row generates `set-…`, `get-…` and `remove-…` at each level that has the policy.
 
-use super::flags::{
-    APPLIED, CLUSTERS, DELETE_MODES, DISABLE, ENABLE, ON, QUOTA_POLICIES, STRATEGIES, SUB, SUBSCRIPTION_TYPES,
-};
+use super::flags::{APPLIED, CLUSTERS, DISABLE, ENABLE, ON, SUB};
 use super::{Action, Permission, Verb};
-use crate::admin::field::Kind::{
+use crate::admin::field::{Field, Target, body, key, path, query};
+use client::admin::value::Kind::{
     Bytes, Choice, Choices, Fraction, Is, List, Means, Mebibytes, Millis, Minutes, Number, Seconds, Text,
 };
-use crate::admin::field::{Field, Target, body, key, path, query};
+use client::admin::value::{DELETE_MODES, QUOTA_POLICIES, STRATEGIES, SUBSCRIPTION_TYPES};
 
 struct Policy {
     /// Spellings after `get-`, separated by `|`.

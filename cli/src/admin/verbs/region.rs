@@ -2,8 +2,8 @@
 
 use super::flags::{BUNDLE, FORCE, ON, YES};
 use super::{Action, Verb};
-use crate::admin::field::Kind::{Ago, Ahead, Bytes, Choice, File, List, Number, Pairs, Text};
 use crate::admin::field::{Field, Target, body, key, local, path, query};
+use client::admin::value::Kind::{Ago, Ahead, Bytes, Choice, File, List, Number, Pairs, Text};
 
 const URL: Field = key("--url", "serviceUrl", Text, "Its admin API");
 const URL_TLS: Field = key("--url-secure", "serviceUrlTls", Text, "Its admin API over TLS");

@@ -2,8 +2,8 @@
 
 use super::flags::{ACTIONS, APPLIED, BUNDLE, DISABLE, ENABLE, FORCE, GLOBAL, ON, ROLE, SUB, SYSTEM};
 use super::{Action, Verb, policies};
-use crate::admin::field::Kind::{Ago, Bytes, Choice, File, MessageId, Number, Pair, Pairs, Seconds, Text};
 use crate::admin::field::{Field, Target, body, key, local, path, query};
+use client::admin::value::Kind::{Ago, Bytes, Choice, File, MessageId, Number, Pair, Pairs, Seconds, Text};
 
 const DOMAIN: Field = local("--topic-domain -td", "domain", Choice("persistent non-persistent"), "Only this kind");
 const PARTITIONS: Field = body("--partitions -p", Number, "How many partitions it has");

@@ -236,21 +236,7 @@ impl Settings {
 /// # Errors
 /// [`ConfigError`] naming `setting` when the source is malformed or its file cannot be read.
 pub fn read_key(setting: &str, source: &str) -> Result<Vec<u8>, ConfigError> {
-    let parsed = KeySource::parse(source).map_err(|error| ConfigError::new(setting, error.to_string()))?;
-    let path = match parsed {
-        KeySource::Inline(content) => return Ok(content),
-        // A random Base64 key does not start with an existing directory, but the path of a missing file does.
-        KeySource::FileOrInline { path, content } if !has_existing_prefix(Path::new(&path)) => return Ok(content),
-        KeySource::FileOrInline { path, .. } | KeySource::File(path) => path,
-    };
-    std::fs::read(&path).map_err(|error| {
-        ConfigError::new(setting, format!("cannot read the file {}: {error}", KeySource::display_path(&path)))
-    })
-}
-
-/// Whether a path or one of its parent directories exists.
-fn has_existing_prefix(path: &Path) -> bool {
-    path.ancestors().any(|part| part.as_os_str().len() > 1 && part.exists())
+    KeySource::load(source, Path::exists, |path| std::fs::read(path)).map_err(|rule| ConfigError::new(setting, rule))
 }
 
 /// Reads a configuration file, normalizing byte order marks and line endings.

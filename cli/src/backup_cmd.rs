@@ -1,0 +1,116 @@
+//! `meridian backup` and `meridian restore`: runs the operations of the `backup` crate and prints their reports.
+
+mod args;
+
+pub(crate) use args::{BackupArgs, RestoreArgs};
+
+use args::{BackupCommand, CreateArgs, ListArgs, PruneArgs, VerifyArgs};
+use backup::{
+    BackupId, BackupList, BackupState, PruneReport, RestoreOutcome, RestoreReport, Summary, first_lines, format_ms,
+};
+use client::clock;
+use client::runtime::block_on;
+use exit::Failure;
+use serde_json::{Value, json};
+use term::escape_controls;
+
+/// Runs `meridian backup`.
+pub(crate) fn run(args: &BackupArgs) -> Result<(), Failure> {
+    let done = match &args.command {
+        None => create(&args.create),
+        Some(BackupCommand::List(args)) => list(args),
+        Some(BackupCommand::Verify(args)) => verify(args),
+        Some(BackupCommand::Prune(args)) => prune(args),
+    };
+    done.map_err(|failure| failure.map_reason(escape_controls))
+}
+
+/// Runs `meridian restore`.
+pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
+    let (began, from) = (clock::now(), &args.source.from);
+    let report =
+        block_on(Box::pin(backup::restore(&args.source.repository(), &args.region.options(), &args.options())));
+    let RestoreReport { flags, namespaces, topics, subscriptions, outcome } =
+        report.map_err(|failure| failure.map_reason(escape_controls))?;
+    let what = format!("{from} {flags}: {namespaces} namespaces, {topics} topics, {subscriptions} subscriptions");
+    term::output(&escape_controls(&match outcome {
+        RestoreOutcome::Verified { messages } => format!("verified: matches {what}, {messages} messages"),
+        RestoreOutcome::Planned { steps, size } => {
+            let steps: String = steps.iter().map(|step| format!("{step}\n")).collect();
+            format!("{steps}would restore {what}, up to {size}")
+        }
+        RestoreOutcome::Restored { messages, is_resumed } => {
+            let (more, seconds) = (if is_resumed { " more" } else { "" }, (clock::now() - began).as_secs_f64());
+            format!("restored {what}, {messages} messages{more} in {seconds:.1} s")
+        }
+    }))
+}
+
+fn create(args: &CreateArgs) -> Result<(), Failure> {
+    let (began, repository) = (clock::now(), args.s3.repository(args.to.as_deref().unwrap_or_default()));
+    let Summary { id, scope, begun_ms, topics, size, added, .. } =
+        block_on(Box::pin(backup::create(&repository, &args.region.options(), &args.options())))?;
+    let seconds = (clock::now() - began).as_secs_f64();
+    term::output(&match args.json {
+        true => json!({ "id": id, "topics": topics, "size": size, "added": added, "seconds": seconds }).to_string(),
+        false => {
+            let moment = format_ms(begun_ms);
+            format!("backup {id} of {scope} as of {moment}: {topics} topics, {size}; copied {added} in {seconds:.1} s")
+        }
+    })
+}
+
+fn list(args: &ListArgs) -> Result<(), Failure> {
+    let BackupList { location, backups } = block_on(backup::list(&args.source.repository()))?;
+    let (value, lines): (Vec<Value>, Vec<String>) = backups.iter().map(|(id, state)| row(id, state)).unzip();
+    term::output(&escape_controls(&match args.json {
+        true => Value::from(value).to_string(),
+        false if lines.is_empty() => format!("no backups in {location}"),
+        false => lines.join("\n"),
+    }))
+}
+
+/// One backup of the list, as JSON and as text.
+fn row(id: &BackupId, state: &BackupState) -> (Value, String) {
+    match state {
+        BackupState::Finished(summary) => {
+            let Summary { id, region, tenant, scope, begun_ms, topics, size, added, notes } = &**summary;
+            let moment = format_ms(*begun_ms);
+            let value = json!({
+                "id": id, "state": "finished", "region": region, "tenant": tenant, "moment": moment, "topics": topics,
+                "size": size, "added": added, "notes": notes,
+            });
+            let line =
+                format!("{id}  {moment}  {scope}  {topics} topics, {size}; added {added}\n{}", first_lines(notes));
+            (value, line.trim_end().to_owned())
+        }
+        BackupState::Damaged(problem) => {
+            (json!({ "id": id, "state": "damaged", "reason": problem }), format!("{id}  damaged: {problem}"))
+        }
+        BackupState::Interrupted => {
+            (json!({ "id": id, "state": "interrupted" }), format!("{id}  interrupted: the next backup resumes it"))
+        }
+        BackupState::Unfinished { heartbeat_ms } => {
+            let alive = format_ms(*heartbeat_ms);
+            let line = format!("{id}  unfinished: running or killed, last heartbeat at {alive}");
+            (json!({ "id": id, "state": "unfinished", "alive": alive }), line)
+        }
+    }
+}
+
+fn verify(args: &VerifyArgs) -> Result<(), Failure> {
+    block_on(backup::verify(&args.source.repository(), args.backup.as_ref(), |id, size, problems| {
+        let result =
+            if problems.is_empty() { format!("whole: {size}") } else { format!("DAMAGED\n{}", first_lines(problems)) };
+        term::output(escape_controls(&format!("{id}  {result}")).trim_end())
+    }))
+}
+
+fn prune(args: &PruneArgs) -> Result<(), Failure> {
+    let PruneReport { backups, files, bytes, kept } =
+        block_on(backup::prune(&args.source.repository(), &args.options()))?;
+    let verb = if args.dry_run { "would delete" } else { "deleted" };
+    let lines: String = backups.iter().map(|id| format!("{verb} {id}\n")).collect();
+    let megabytes = bytes as f64 / 1e6;
+    term::output(&format!("{lines}{verb} {files} files with {megabytes:.1} MB; {kept} backups stay"))
+}

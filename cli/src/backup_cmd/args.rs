@@ -1,0 +1,285 @@
+//! The command lines of `meridian backup` and `meridian restore`.
+
+use backup::{BackupId, CreateOptions, PruneOptions, RegionOptions, Repository, RestoreOptions, S3Options, Selector};
+use base::TenantName;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use client::access::ClientSettings;
+use client::units::duration;
+use object::{Addressing, Checksum};
+use std::path::PathBuf;
+use std::time::Duration;
+use term::flags::ConnectionArgs;
+
+#[derive(Debug, clap::Args)]
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+pub(crate) struct BackupArgs {
+    #[command(subcommand)]
+    pub(super) command: Option<BackupCommand>,
+    #[command(flatten)]
+    pub(super) create: CreateArgs,
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum BackupCommand {
+    /// List the backups in a repository, oldest first
+    List(ListArgs),
+    /// Read a whole backup and verify every checksum; no region is contacted
+    Verify(VerifyArgs),
+    /// Delete old backups, and the segments that no other backup needs
+    Prune(PruneArgs),
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct CreateArgs {
+    /// Backup repository: a directory, or s3://BUCKET/PREFIX
+    #[arg(long, value_name = "REPOSITORY", required = true)]
+    pub(super) to: Option<String>,
+    /// One tenant [default: the whole region]
+    #[arg(long, value_parser = TenantName::parse)]
+    pub(super) tenant: Option<TenantName>,
+    /// Back up only the settings of TENANT, TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC; may be repeated
+    #[arg(long, value_name = "NAME", value_parser = Selector::parse)]
+    pub(super) without: Vec<Selector>,
+    /// Copy every message, including those already in the last backup
+    #[arg(long)]
+    pub(super) full: bool,
+    /// Print JSON
+    #[arg(long)]
+    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) region: RegionArgs,
+    #[command(flatten)]
+    pub(super) s3: S3Args,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ListArgs {
+    /// Print JSON
+    #[arg(long)]
+    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct VerifyArgs {
+    /// One backup [default: all]
+    #[arg(long, value_name = "ID", value_parser = BackupId::parse)]
+    pub(super) backup: Option<BackupId>,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct PruneArgs {
+    /// Number of newest backups to keep, for the region and for each tenant
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(super) keep: u32,
+    /// Also keep backups younger than this: 12h, 30d
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "0s", hide_default_value = true)]
+    pub(super) keep_within: Duration,
+    /// Treat a running backup as dead after this long without a heartbeat
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10m")]
+    pub(super) dead_after: Duration,
+    /// Show what would be deleted, and delete nothing
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct RestoreArgs {
+    /// This backup [default: the newest]
+    #[arg(long, value_name = "ID", value_parser = BackupId::parse, conflicts_with = "at")]
+    pub(super) backup: Option<BackupId>,
+    /// Restore to a point in time: 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for two hours ago
+    #[arg(long, value_name = "TIME", value_parser = backup::parse_time)]
+    pub(super) at: Option<u64>,
+    /// One tenant of the backup [default: all]
+    #[arg(long, value_parser = TenantName::parse)]
+    pub(super) tenant: Option<TenantName>,
+    /// Only TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC, as named in the backup; may be repeated
+    #[arg(long, value_name = "NAME", value_parser = Selector::parse)]
+    pub(super) only: Vec<Selector>,
+    /// Restore the tenant under this name
+    #[arg(long, value_name = "TENANT", value_parser = TenantName::parse)]
+    pub(super) into: Option<TenantName>,
+    /// Which settings win if a tenant, namespace or resource group exists with different ones [default: nothing is restored]
+    #[arg(long, value_name = "WHICH", ignore_case = true)]
+    pub(super) existing: Option<Existing>,
+    /// Keep replication enabled: other regions receive the restored messages as new ones
+    #[arg(long)]
+    pub(super) replicate: bool,
+    /// Allow restoring a tenant that was encrypted at rest without encryption
+    #[arg(long)]
+    pub(super) in_clear: bool,
+    /// Show what would be restored, and change nothing
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// Change nothing, and compare the region with what these flags restore
+    #[arg(long, conflicts_with = "dry_run")]
+    pub(super) verify: bool,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+    #[command(flatten)]
+    pub(super) region: RegionArgs,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Existing {
+    /// The region's settings
+    Keep,
+    /// The backup's settings
+    Replace,
+}
+
+/// The repository to read backups from.
+#[derive(Debug, clap::Args)]
+pub(super) struct SourceArgs {
+    /// Backup repository: a directory, or s3://BUCKET/PREFIX
+    #[arg(long, value_name = "REPOSITORY")]
+    pub(super) from: String,
+    #[command(flatten)]
+    pub(super) s3: S3Args,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Region")]
+pub(super) struct RegionArgs {
+    /// Address of the admin API, http://host:port[,host:port] [default: http://127.0.0.1:8080]
+    #[arg(long, value_name = "URL")]
+    pub(super) admin_url: Option<String>,
+    /// Service URL of a proxy for message traffic [default: the owner of each topic, by lookup]
+    #[arg(long, value_name = "URL")]
+    pub(super) service_url: Option<String>,
+    /// Number of topics processed concurrently
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
+    pub(super) jobs: u8,
+    /// Read as an ordinary consumer: the tenants' dispatch rates and limits apply, and they are billed
+    #[arg(long)]
+    pub(super) apply_tenant_limits: bool,
+    #[command(flatten)]
+    pub(super) connection: ConnectionArgs,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "S3")]
+pub(super) struct S3Args {
+    /// http(s)://host:port [default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, else Amazon's for the region]
+    #[arg(long, value_name = "URL")]
+    pub(super) s3_endpoint: Option<String>,
+    /// The bucket's region [default: AWS_REGION, AWS_DEFAULT_REGION]
+    #[arg(long, value_name = "NAME")]
+    pub(super) s3_region: Option<String>,
+    /// The id of an access key [default: AWS_ACCESS_KEY_ID, with AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN]
+    #[arg(long, value_name = "ID", requires = "s3_secret_file")]
+    pub(super) s3_access_key_id: Option<String>,
+    /// File with the secret of that key
+    #[arg(long, value_name = "FILE", requires = "s3_access_key_id")]
+    pub(super) s3_secret_file: Option<PathBuf>,
+    /// CA certificates for verifying the endpoint [default: AWS_CA_BUNDLE, else the system trust store]
+    #[arg(long, value_name = "FILE")]
+    pub(super) s3_trust_certs: Option<PathBuf>,
+    /// Without a key or web identity, get credentials from the metadata service of this EC2 instance, ECS task or EKS pod
+    #[arg(long)]
+    pub(super) s3_instance_credentials: bool,
+    /// Whether the bucket's name is in the path or the host name [default: virtual at Amazon, path with an endpoint]
+    #[arg(long, value_name = "STYLE", value_parser = addressing())]
+    pub(super) s3_addressing: Option<Addressing>,
+    /// The checksum header of uploads
+    #[arg(long, value_name = "KIND", value_parser = checksum(), default_value = "sha256")]
+    pub(super) s3_checksum: Checksum,
+    /// Server-side encryption of uploads [default: the bucket's]
+    #[arg(long, value_name = "KIND", value_parser = ["AES256", "aws:kms", "aws:kms:dsse"])]
+    pub(super) s3_sse: Option<String>,
+    /// The KMS key for server-side encryption; implies --s3-sse aws:kms
+    #[arg(long, value_name = "ID")]
+    pub(super) s3_sse_kms_key_id: Option<String>,
+    /// How long a request is retried after timeouts, throttling and server errors
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "5m")]
+    pub(super) s3_retry_for: Duration,
+}
+
+impl CreateArgs {
+    pub(super) fn options(&self) -> CreateOptions {
+        CreateOptions { tenant: self.tenant.clone(), without: self.without.clone(), full: self.full }
+    }
+}
+
+impl PruneArgs {
+    pub(super) fn options(&self) -> PruneOptions {
+        let Self { keep, keep_within, dead_after, dry_run, source: _ } = *self;
+        PruneOptions { keep, keep_within, dead_after, dry_run }
+    }
+}
+
+impl RestoreArgs {
+    pub(super) fn options(&self) -> RestoreOptions {
+        RestoreOptions {
+            backup: self.backup.clone(),
+            at: self.at,
+            tenant: self.tenant.clone(),
+            only: self.only.clone(),
+            into: self.into.clone(),
+            existing: self.existing.map(|existing| match existing {
+                Existing::Keep => backup::Existing::Keep,
+                Existing::Replace => backup::Existing::Replace,
+            }),
+            replicate: self.replicate,
+            unencrypted: self.in_clear,
+            dry_run: self.dry_run,
+            verify: self.verify,
+        }
+    }
+}
+
+impl SourceArgs {
+    pub(super) fn repository(&self) -> Repository {
+        self.s3.repository(&self.from)
+    }
+}
+
+impl RegionArgs {
+    pub(super) fn options(&self) -> RegionOptions {
+        let flags = ClientSettings { admin_url: self.admin_url.clone(), ..ClientSettings::default() };
+        RegionOptions {
+            connection: self.connection.overrides(flags),
+            proxy_url: self.service_url.clone(),
+            jobs: self.jobs,
+            apply_tenant_limits: self.apply_tenant_limits,
+        }
+    }
+}
+
+impl S3Args {
+    pub(super) fn repository(&self, location: &str) -> Repository {
+        let s3 = S3Options {
+            endpoint: self.s3_endpoint.clone(),
+            region: self.s3_region.clone(),
+            access_key_id: self.s3_access_key_id.clone(),
+            secret_file: self.s3_secret_file.clone(),
+            trust_certs: self.s3_trust_certs.clone(),
+            instance_credentials: self.s3_instance_credentials,
+            addressing: self.s3_addressing,
+            checksum: self.s3_checksum,
+            sse: self.s3_sse.clone(),
+            sse_kms_key_id: self.s3_sse_kms_key_id.clone(),
+            retry_for: self.s3_retry_for,
+        };
+        Repository { location: location.to_owned(), s3 }
+    }
+}
+
+fn addressing() -> impl TypedValueParser<Value = Addressing> {
+    PossibleValuesParser::new(["path", "virtual"])
+        .map(|style| if style == "path" { Addressing::Path } else { Addressing::VirtualHosted })
+}
+
+fn checksum() -> impl TypedValueParser<Value = Checksum> {
+    PossibleValuesParser::new(["sha256", "crc64nvme", "off"]).map(|kind| match kind.as_str() {
+        "sha256" => Checksum::Sha256,
+        "crc64nvme" => Checksum::Crc64Nvme,
+        _ => Checksum::Off,
+    })
+}

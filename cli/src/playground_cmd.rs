@@ -1,0 +1,62 @@
+//! `meridian playground`: starts a playground, or sends a command to a running one.
+
+mod remote;
+
+use crate::logging;
+use exit::Failure;
+use playground::Options;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Flags of `meridian playground`.
+#[derive(Debug, clap::Args)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(crate) struct PlaygroundArgs {
+    #[command(subcommand)]
+    command: Option<remote::ControlCommand>,
+    /// Directory for tokens, logs and data
+    #[arg(long, value_name = "DIR", default_value = "./playground")]
+    data: PathBuf,
+    /// Regions: east, west, south, north
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..=4))]
+    regions: u8,
+    /// Nodes per region: with 3, any one of them may be lost
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=3))]
+    nodes: u8,
+    /// Port of the control API [default: 7070]
+    #[arg(long, value_name = "PORT")]
+    control_port: Option<u16>,
+    /// Base for all ports: for node n of region k pulsar N+100k+10n, http N+30+…, quic N+60+…; control N+90
+    #[arg(long, value_name = "N")]
+    port_base: Option<u16>,
+    /// Do not run the steady load
+    #[arg(long)]
+    no_load: bool,
+    /// Messages per second that the load publishes in every region
+    #[arg(long, value_name = "N", default_value_t = 100)]
+    load_rate: u32,
+    /// Add TLS ports to every node, and use them for the load
+    #[arg(long)]
+    tls: bool,
+    /// Keep the data at the end, and use what an earlier run kept
+    #[arg(long)]
+    keep: bool,
+}
+
+/// Runs a playground until Ctrl-C, or sends a command to a running one.
+pub(crate) fn run(args: PlaygroundArgs) -> Result<(), Failure> {
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+        .map_err(|error| Failure::io("cannot start threads", error))?;
+    let PlaygroundArgs { command, data, regions, nodes, control_port, port_base, no_load, load_rate, tls, keep } = args;
+    if let Some(command) = command {
+        return runtime.block_on(remote::run(command));
+    }
+    logging::start()?;
+    let options = Options { data, regions, nodes, control_port, port_base, no_load, load_rate, tls, keep };
+    let done = runtime.block_on(playground::run(&options));
+    runtime.shutdown_timeout(Duration::from_secs(1));
+    done
+}

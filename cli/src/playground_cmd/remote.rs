@@ -1,0 +1,178 @@
+//! Subcommands of `meridian playground`: clients of a running playground's control port.
+
+use client::http::{HttpClient, encode};
+use exit::Failure;
+use playground::{LinkChange, NodeAction};
+use serde::Serialize;
+
+/// What to do to a running playground.
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum ControlCommand {
+    /// Show nodes, links and invariants
+    Status {
+        #[command(flatten)]
+        control: Control,
+        /// table or json
+        #[arg(short, long, default_value = "table")]
+        output: String,
+    },
+    /// Cut a link: nothing passes
+    Cut(Link),
+    /// Heal a link: not cut, no delay, no loss, no limit
+    Heal(Link),
+    /// Delay a link by milliseconds
+    Delay {
+        #[command(flatten)]
+        link: Link,
+        /// Milliseconds one way
+        ms: u64,
+    },
+    /// Drop a fraction of the packets
+    Loss {
+        #[command(flatten)]
+        link: Link,
+        /// 0.0 to 1.0
+        share: f64,
+    },
+    /// Limit a link to megabits per second; 0 removes the limit
+    Rate {
+        #[command(flatten)]
+        link: Link,
+        /// Megabits per second
+        mbit: f64,
+    },
+    /// SIGKILL a node, or a whole region
+    Kill(Node),
+    /// Start a node again on its data
+    Start(Node),
+    /// SIGSTOP a node
+    Freeze(Node),
+    /// SIGCONT a node
+    Thaw(Node),
+    /// SIGTERM a node
+    Stop(Node),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Control {
+    /// Control port of the playground
+    #[arg(long = "control", value_name = "URL", default_value = "http://127.0.0.1:7070")]
+    url: String,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Link {
+    #[command(flatten)]
+    control: Control,
+    /// The region that sends
+    from: String,
+    /// The region that receives
+    to: String,
+    /// Both directions
+    #[arg(long)]
+    both: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Node {
+    #[command(flatten)]
+    control: Control,
+    /// east-0, west-0, … or east, west, … for all nodes of a region
+    id: String,
+}
+
+/// Sends one command.
+pub(super) async fn run(command: ControlCommand) -> Result<(), Failure> {
+    match command {
+        ControlCommand::Status { control, output } => status(&control, &output).await,
+        ControlCommand::Cut(link) => change(&link, "cut", |change| change.cut = Some(true)).await,
+        ControlCommand::Heal(link) => {
+            let heal = |change: &mut LinkChange| {
+                (change.cut, change.delay_ms) = (Some(false), Some(0));
+                (change.loss, change.rate_mbit) = (Some(0.0), Some(0.0));
+            };
+            change(&link, "healed", heal).await
+        }
+        ControlCommand::Delay { link, ms } => {
+            change(&link, &format!("delayed by {ms} ms"), |change| change.delay_ms = Some(ms)).await
+        }
+        ControlCommand::Loss { link, share } => {
+            change(&link, &format!("loses {share}"), |change| change.loss = Some(share)).await
+        }
+        ControlCommand::Rate { link, mbit } => {
+            change(&link, &format!("limited to {mbit} Mbit/s"), |change| change.rate_mbit = Some(mbit)).await
+        }
+        ControlCommand::Kill(node) => act(&node, NodeAction::Kill, "killed").await,
+        ControlCommand::Start(node) => act(&node, NodeAction::Start, "running").await,
+        ControlCommand::Freeze(node) => act(&node, NodeAction::Freeze, "frozen").await,
+        ControlCommand::Thaw(node) => act(&node, NodeAction::Thaw, "running").await,
+        ControlCommand::Stop(node) => act(&node, NodeAction::Stop, "stopped").await,
+    }
+}
+
+async fn status(control: &Control, output: &str) -> Result<(), Failure> {
+    let response = HttpClient::anonymous(&control.url)?.send("GET", "/status", None).await?;
+    if !response.is_success() {
+        return Err(Failure::refused(response.reason()));
+    }
+    if output == "json" {
+        term::print_lossy(String::from_utf8_lossy(&response.body).trim());
+    } else {
+        table(&response.json()).iter().for_each(|line| term::print_lossy(line));
+    }
+    Ok(())
+}
+
+async fn change(link: &Link, done: &str, fill: impl FnOnce(&mut LinkChange)) -> Result<(), Failure> {
+    let (from, to, both) = (link.from.clone(), link.to.clone(), link.both);
+    let mut change = LinkChange { from, to, both, ..LinkChange::default() };
+    fill(&mut change);
+    post(&link.control, "/link", &change).await?;
+    let arrow = if link.both { "↔" } else { "→" };
+    term::print_lossy(&format!("{} {arrow} {}: {done}", link.from, link.to));
+    Ok(())
+}
+
+async fn act(node: &Node, action: NodeAction, done: &str) -> Result<(), Failure> {
+    post(&node.control, &format!("/node/{}", encode(&node.id)), &serde_json::json!({ "action": action })).await?;
+    term::print_lossy(&format!("{}: {done}", node.id));
+    Ok(())
+}
+
+async fn post(control: &Control, path: &str, body: &impl Serialize) -> Result<(), Failure> {
+    let body = serde_json::to_value(body).map_err(Failure::usage)?;
+    let response = HttpClient::anonymous(&control.url)?.send("POST", path, Some(&body)).await?;
+    if response.is_success() { Ok(()) } else { Err(Failure::refused(response.reason())) }
+}
+
+/// The whole status, for `meridian playground status`.
+fn table(status: &serde_json::Value) -> Vec<String> {
+    let text = |value: &serde_json::Value, key: &str| match value.get(key) {
+        Some(serde_json::Value::String(text)) => text.clone(),
+        Some(serde_json::Value::Null) | None => "-".to_owned(),
+        Some(other) => other.to_string(),
+    };
+    let rows = |key: &str| status.get(key).and_then(|rows| rows.as_array()).cloned().unwrap_or_default();
+    let mut lines = Vec::new();
+    for node in rows("nodes") {
+        let (id, state, pid) = (text(&node, "id"), text(&node, "state"), text(&node, "pid"));
+        lines.push(format!("{id:<9} {state:<8} pid {pid:<8} {}  {}", text(&node, "pulsar"), text(&node, "http")));
+    }
+    for link in rows("links") {
+        let cut = if link.get("cut") == Some(&serde_json::Value::Bool(true)) { "cut " } else { "open" };
+        lines.push(format!(
+            "{:<5} → {:<6} {cut}  delay {} ms  loss {}  rate {} Mbit/s  lag {} ms",
+            text(&link, "from"),
+            text(&link, "to"),
+            text(&link, "delay_ms"),
+            text(&link, "loss"),
+            text(&link, "rate_mbit"),
+            text(&link, "lag_ms"),
+        ));
+    }
+    if let Some(totals) = status.get("invariants") {
+        let words = ["published", "delivered", "missing", "duplicated", "reordered", "lag_ms"];
+        lines.push(words.map(|word| format!("{word} {}", text(totals, word))).join("  "));
+    }
+    lines
+}

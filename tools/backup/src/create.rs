@@ -1,0 +1,393 @@
+//! Backup creation.
+//!
+//! A round snapshots all logs twice (`cut`) and copies entries that no segment has yet. If the region trimmed entries that the
+//! backup's subscriptions still needed, another round follows, with newer acknowledgements and less to copy. Stored segments are
+//! recorded in a checkpoint (`progress`), from which the next backup resumes if this one fails.
+
+use super::catalog::{Catalog, is_present, tier};
+use super::cut::{Cut, LogSnapshot, Span};
+use super::manifest::{Contents, Log, Manifest, Schema, Segment, Subscription};
+use super::names::BackupId;
+use super::progress::Progress;
+use super::reader::{Entry, Reader};
+use super::region::{COMPACTION, REQUESTS_MAX, Region, in_topic};
+use super::segment::SegmentBuilder;
+use super::settings::topic_of;
+use super::store::{Listing, ObjectStore};
+use super::note;
+use crate::manifest::Summary;
+use crate::options::CreateOptions;
+use crate::options::{RegionOptions, Repository};
+use base::TopicName;
+use bytes::Bytes;
+use client::admin::api::entries;
+use client::clock;
+use exit::Failure;
+use futures_util::future::try_join;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use object::Tier;
+use serde_json::Value;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+const ROUNDS_MAX: u32 = 3;
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
+/// The checkpoint interval doubles from this up to [`HEARTBEAT_INTERVAL`].
+const FIRST_CHECKPOINT: Duration = Duration::from_secs(1);
+/// Timeout of each cleanup step after a failure, since the store itself may be down.
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(15);
+
+struct BackupJob<'a> {
+    options: &'a CreateOptions,
+    region: Region,
+    catalog: Catalog,
+    id: BackupId,
+    next_segment: Cell<u64>,
+    progress: RefCell<Progress>,
+    /// The checkpoints that this backup's manifest makes obsolete.
+    superseded: RefCell<Vec<BackupId>>,
+    /// The backups that had finished when this one began.
+    finished_before: Vec<BackupId>,
+}
+
+/// Makes a backup, or resumes an interrupted one.
+///
+/// # Errors
+/// If the region or the repository fails. Earlier backups stay intact.
+pub async fn create(
+    repository: &Repository,
+    region: &RegionOptions,
+    options: &CreateOptions,
+) -> Result<Summary, Failure> {
+    let catalog = Catalog { store: ObjectStore::of(repository)? };
+    let region = Region::discover(region, options.tenant.as_ref()).await?;
+    let mut random = [0; 4];
+    rustix::rand::getrandom(&mut random[..], rustix::rand::GetRandomFlags::empty())
+        .map_err(|error| Failure::io("cannot generate an id", error))?;
+    let id = BackupId::new(clock::wall_ms(), u32::from_le_bytes(random));
+    let progress =
+        Progress { region: region.name.clone(), tenant: options.tenant.clone(), ..Progress::default() }.into();
+    let (superseded, finished_before) = (vec![id.clone()].into(), catalog.ids().await?);
+    let job =
+        BackupJob { options, region, catalog, id, next_segment: Cell::new(0), progress, superseded, finished_before };
+    // Before reading any manifest, so that a prune that starts later deletes nothing.
+    job.catalog.heartbeat(&job.id).await?;
+    let copied = tokio::select! {
+        copied = Box::pin(job.copy()) => copied,
+        failure = job.send_heartbeats() => Err(failure),
+        failure = job.write_checkpoints() => Err(failure),
+    };
+    let manifest = match copied {
+        Ok(manifest) => manifest,
+        Err(failure) => return Err(job.abort(failure).await),
+    };
+    // A failed write may still have succeeded, so the segments are kept.
+    let published = job.catalog.publish(&manifest).await;
+    if published.is_ok()
+        && let Err(failure) = job.catalog.delete_progress(&job.superseded.take()).await
+    {
+        note(failure.reason());
+    }
+    if let Err(failure) = job.catalog.delete_heartbeat(&job.id).await {
+        note(failure.reason());
+    }
+    published.map_err(|failure| failure.hint("`meridian backup list` shows whether the backup was made"))?;
+    manifest.notes.iter().for_each(|text| note(text));
+    if !manifest.contents.encrypted.is_empty() {
+        note("the backup contains unencrypted messages that the region encrypts at rest");
+    }
+    Ok(manifest.into_summary())
+}
+
+impl BackupJob<'_> {
+    async fn send_heartbeats(&self) -> Failure {
+        loop {
+            tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+            if let Err(failure) = self.catalog.heartbeat(&self.id).await {
+                return failure;
+            }
+        }
+    }
+
+    /// Returns only when a checkpoint cannot be written.
+    async fn write_checkpoints(&self) -> Failure {
+        let (mut pause, mut saved) = (FIRST_CHECKPOINT, 0);
+        loop {
+            tokio::time::sleep(pause).await;
+            let revision = self.progress.borrow().revision;
+            if revision != saved {
+                if let Err(failure) = self.save_progress().await {
+                    return failure;
+                }
+                (pause, saved) = (HEARTBEAT_INTERVAL.min(pause * 2), revision);
+            }
+        }
+    }
+
+    async fn save_progress(&self) -> Result<(), Failure> {
+        let file = self.progress.borrow().encode();
+        self.catalog.save_progress(&self.id, file).await
+    }
+
+    /// Keeps the segments for the next backup, unless the disk is full.
+    async fn abort(&self, failure: Failure) -> Failure {
+        let mut failure = failure.hint("No backup was made; the earlier ones are as they were");
+        if self.catalog.store.is_full() {
+            drop(self.delete_segments().await);
+        } else if self.progress.borrow().revision > 0 {
+            drop(tokio::time::timeout(CLEANUP_TIMEOUT, self.save_progress()).await);
+            failure = failure.hint("What was copied is kept: run the backup again, without --full, to resume it");
+        }
+        drop(tokio::time::timeout(CLEANUP_TIMEOUT, self.catalog.delete_heartbeat(&self.id)).await);
+        failure
+    }
+
+    /// An overlapping backup may have resumed from this one's checkpoint; then the segments are left for a prune.
+    async fn delete_segments(&self) -> Result<(), Failure> {
+        let had_checkpoint = self.progress.borrow().revision > 0;
+        self.catalog.delete_progress(std::slice::from_ref(&self.id)).await?;
+        let others = self.catalog.all_ids().await?;
+        if had_checkpoint && others.iter().any(|id| *id != self.id && !self.finished_before.contains(id)) {
+            return Ok(());
+        }
+        self.catalog.delete_all(self.catalog.store.list(&format!("pieces/{}", self.id)).await?.keys()).await
+    }
+
+    /// All steps except writing the manifest.
+    async fn copy(&self) -> Result<Manifest, Failure> {
+        let mut before = self.base().await?;
+        let mut round = 1;
+        loop {
+            let (mut manifest, trimmed_early) = self.round(&before).await?;
+            if trimmed_early.is_empty() || round == ROUNDS_MAX {
+                manifest.notes.extend(trimmed_early.iter().map(|topic| {
+                    format!(
+                        "{topic} trimmed messages before they were copied: by then they were acknowledged, expired \
+                         or deleted"
+                    )
+                }));
+                self.catalog.check_presence(&manifest.contents, |_| false).await?;
+                return Ok(manifest);
+            }
+            (before, round) = (manifest.contents.logs, round + 1);
+        }
+    }
+
+    /// The logs whose segments may be reused: those of the last backup and of later interrupted ones.
+    async fn base(&self) -> Result<BTreeMap<TopicName, Log>, Failure> {
+        let (last_id, mut logs) =
+            self.last().await?.map(|last| (Some(last.id), last.contents.logs)).unwrap_or_default();
+        for id in self.catalog.checkpoints().await? {
+            let is_same = |other: &Progress| other.region == self.region.name && other.tenant == self.options.tenant;
+            let Some(progress) = self.catalog.progress(&id).await?.filter(is_same) else { continue };
+            if !self.options.full && Some(&id) > last_id.as_ref() {
+                note(&format!("resuming from the segments of the unfinished backup {id}"));
+                logs.extend(progress.logs);
+            }
+            self.superseded.borrow_mut().push(id);
+        }
+        Ok(if self.options.full { BTreeMap::new() } else { logs })
+    }
+
+    /// The newest backup with the same scope.
+    async fn last(&self) -> Result<Option<Manifest>, Failure> {
+        for id in self.catalog.ids().await?.iter().rev() {
+            match self.catalog.manifest(id).await? {
+                Ok(other) if other.region != self.region.name => {
+                    let (place, own) = (&self.catalog.store, &self.region.name);
+                    let message =
+                        format!("{place} holds backups of region {}: give {own} its own repository", other.region);
+                    return Err(Failure::refused(message));
+                }
+                Ok(last) if last.tenant == self.options.tenant => return Ok(Some(last)),
+                Ok(_) => (),
+                Err(problem) => note(&problem),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Also returns the topics that were trimmed before they were copied.
+    async fn round(&self, before: &BTreeMap<TopicName, Log>) -> Result<(Manifest, Vec<TopicName>), Failure> {
+        let stored = self.catalog.store.list("pieces").await?;
+        let archived =
+            before.values().flat_map(|log| &log.pieces).filter(|segment| tier(segment, &stored) == Tier::Archive);
+        if let count @ 1.. = archived.count() {
+            note(&format!(
+                "{count} segments of the last backup are in an archive storage class: their messages are copied again"
+            ));
+        }
+        let begun_ms = clock::wall_ms();
+        let mut first = self.snapshots(self.logs().await?).await?;
+        // Listed before the settings are read, so that each log has its topic in them.
+        let mut names = self.logs().await?;
+        let (settings, file) = self.region.settings(self.options.tenant.as_ref().map(|tenant| vec![tenant])).await?;
+        if let Some(tenant) = self.options.tenant.as_ref().filter(|tenant| !settings.tenants.contains_key(tenant)) {
+            return Err(Failure::refused(format!("Tenant does not exist: {tenant}")));
+        }
+        names.retain(|name| settings.namespaces.contains_key(name.namespace()));
+        let second = self.snapshots(names).await?;
+        let cut_ms = clock::wall_ms();
+
+        let mut notes: Vec<String> =
+            self.options.without.iter().map(|part| format!("of {part} only the settings are kept")).collect();
+        if second.values().any(|snapshot| !snapshot.has_all_acks) {
+            notes.push(
+                "a server of an earlier version reported no acknowledgements after a hole: those messages are \
+                 redelivered"
+                    .to_owned(),
+            );
+        }
+        let cuts: Vec<(TopicName, Cut)> =
+            second.into_iter().map(|(name, snapshot)| (name.clone(), Cut::of(first.remove(&name), snapshot))).collect();
+        let copies = stream::iter(&cuts).map(async |(name, cut)| {
+            let log = Box::pin(self.log(name, cut, before.get(name), &stored)).await.map_err(in_topic(name))?;
+            Ok::<_, Failure>((name.clone(), log))
+        });
+        let logs: BTreeMap<_, _> = copies.buffer_unordered(self.region.jobs).try_collect().await?;
+        let is_overtaken = |(name, cut): &&(TopicName, Cut)| logs.get(name).is_some_and(|log| cut.lost_backlog(log));
+        let trimmed_early = cuts.iter().filter(is_overtaken).map(|(name, _)| name.clone()).collect();
+
+        let mut contents = Contents { settings, logs, ..Contents::default() };
+        contents.schemas = self.schemas(&contents, &file).await?;
+        for tenant in contents.settings.tenants.keys() {
+            if self.region.is_encrypted(tenant).await? {
+                contents.encrypted.insert(tenant.clone());
+            }
+        }
+        let (id, region, tenant) = (self.id.clone(), self.region.name.clone(), self.options.tenant.clone());
+        Ok((Manifest { id, region, tenant, begun_ms, cut_ms, notes, contents }, trimmed_early))
+    }
+
+    async fn logs(&self) -> Result<Vec<TopicName>, Failure> {
+        let mut names = self.region.logs(self.options.tenant.as_ref()).await?;
+        names.retain(|name| !self.options.without.iter().any(|part| part.covers(name)));
+        Ok(names)
+    }
+
+    async fn snapshots(&self, names: Vec<TopicName>) -> Result<BTreeMap<TopicName, LogSnapshot>, Failure> {
+        let shapes = stream::iter(&names).map(|name| self.region.snapshot(name)).buffered(REQUESTS_MAX);
+        let shapes: Vec<Option<LogSnapshot>> = shapes.try_collect().await.map_err(unreadable)?;
+        Ok(names.into_iter().zip(shapes).filter_map(|(name, snapshot)| Some((name, snapshot?))).collect())
+    }
+
+    async fn log(&self, name: &TopicName, cut: &Cut, before: Option<&Log>, stored: &Listing) -> Result<Log, Failure> {
+        let snapshot = &cut.shape;
+        let infos = if snapshot.cursors.is_empty() { BTreeMap::new() } else { self.region.subscriptions(name).await? };
+        let subscriptions = infos.into_iter().filter_map(|(name, (properties, replicated))| {
+            let acknowledged = snapshot.cursors.get(name.as_str())?.clone();
+            Some((name, Subscription { properties, replicated, acknowledged }))
+        });
+        let mut segments =
+            cut.reusable(before, |segment| is_present(segment, stored) && tier(segment, stored) != Tier::Archive);
+        if let Some(last) = segments.last()
+            && !self.continues_after(name, snapshot, last).await?
+        {
+            segments.clear();
+        }
+        let wanted = snapshot.spans_after(segments.last().map(Segment::end));
+        let mut reader = Reader::new(&self.region, name, snapshot.created_ms, wanted);
+        let record = |earlier: &[Segment], segment: &Segment| {
+            self.progress.borrow_mut().record(name, snapshot.created_ms, earlier, segment);
+        };
+        self.copy_entries(&mut reader, &mut segments, record).await?;
+        Ok(Log {
+            created_ms: snapshot.created_ms,
+            properties: snapshot.properties.clone(),
+            terminated: snapshot.terminated,
+            compacted: snapshot.cursors.contains_key(COMPACTION),
+            pieces: segments,
+            subscriptions: subscriptions.collect(),
+        })
+    }
+
+    /// Whether the log still continues from this segment: a server restored from a disk copy reuses positions for other entries.
+    /// A log with nothing new is not read, since that would count as topic activity.
+    async fn continues_after(
+        &self,
+        name: &TopicName,
+        snapshot: &LogSnapshot,
+        segment: &Segment,
+    ) -> Result<bool, Failure> {
+        if snapshot.end() == Some(segment.end()) {
+            return Ok(true);
+        }
+        let wanted = [Span { next: segment.end(), last: segment.end() }].into();
+        let entry = Reader::new(&self.region, name, snapshot.created_ms, wanted).next().await.map_err(unreadable)?;
+        Ok(entry.is_none_or(|entry| crc32c::crc32c(&entry.body) == segment.last_crc32c))
+    }
+
+    /// Fills one segment while the previous one is being stored.
+    async fn copy_entries(
+        &self,
+        reader: &mut Reader<'_>,
+        segments: &mut Vec<Segment>,
+        on_stored: impl Fn(&[Segment], &Segment),
+    ) -> Result<(), Failure> {
+        let mut next = reader.next().await.map_err(unreadable)?;
+        let (mut full, mut spare): (Option<(Segment, Bytes)>, _) = (None, None);
+        while next.is_some() || full.is_some() {
+            let store = async {
+                let Some((segment, file)) = &full else { return Ok(()) };
+                self.catalog.store.put(&segment.key(), file.clone()).await.map(|()| on_stored(segments, segment))
+            };
+            let ((), filled) = try_join(store, self.fill(reader, &mut next, spare.take())).await?;
+            if let Some((segment, file)) = std::mem::replace(&mut full, filled) {
+                segments.push(segment);
+                spare = Some(file);
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts a segment with `next`, and leaves the first entry of the following segment in `next`.
+    async fn fill(
+        &self,
+        reader: &mut Reader<'_>,
+        next: &mut Option<Entry>,
+        spare: Option<Bytes>,
+    ) -> Result<Option<(Segment, Bytes)>, Failure> {
+        let Some(start) = next.as_ref().map(|entry| entry.position) else { return Ok(None) };
+        let mut builder =
+            SegmentBuilder::new(self.id.clone(), self.next_segment.replace(self.next_segment.get() + 1), start, spare);
+        // Drop each entry before reading the next, so that the socket buffer is reused.
+        while next
+            .take_if(|entry| builder.accepts(entry.position))
+            .map(|entry| builder.push(&entry.body, &entry.summary))
+            .is_some()
+        {
+            *next = reader.next().await.map_err(unreadable)?;
+        }
+        Ok(Some(builder.finish()))
+    }
+
+    /// Active schemas, and deleted ones that messages refer to. `file` shows which topics have schemas.
+    async fn schemas(&self, contents: &Contents, file: &Value) -> Result<BTreeMap<TopicName, Vec<Schema>>, Failure> {
+        let mut named = contents.referenced_versions();
+        for name in contents.settings.namespaces.keys() {
+            let topics = entries(&file["tenants"][name.tenant().as_str()]["namespaces"][name.local()]["topics"]);
+            for (key, _) in topics.filter(|(_, topic)| !topic["schemas"].is_null()) {
+                named.extend(
+                    topic_of(name, key)
+                        .filter(|topic| !named.contains_key(topic))
+                        .map(|topic| (topic, BTreeSet::new())),
+                );
+            }
+        }
+        let read = stream::iter(named).map(async |(topic, mut versions)| {
+            let mut schemas = self.region.schemas(&topic).await?;
+            versions.retain(|version| schemas.iter().all(|schema| schema.version != *version));
+            for version in versions {
+                schemas.extend(self.region.schema(&topic, version).await?);
+            }
+            schemas.sort_by_key(|schema| schema.version);
+            Ok((topic, schemas))
+        });
+        read.buffer_unordered(REQUESTS_MAX).try_collect().await
+    }
+}
+
+fn unreadable(failure: Failure) -> Failure {
+    failure.hint("--without leaves the messages of a topic, a namespace or a tenant out")
+}

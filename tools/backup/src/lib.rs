@@ -1,0 +1,53 @@
+//! Backup and restore of a region or a tenant, to and from a directory or an S3 bucket. Each operation takes `options` and
+//! returns a report; remarks along the way are `client::notice`s. Nothing is printed.
+//!
+//! A *backup* is a `manifest` and the `segment`s that it lists, in a `store`; the `catalog` lists a store's backups. `create`
+//! makes one: `region` and `reader` act as ordinary clients, and `cut` decides what is copied. `maintenance` lists, verifies and
+//! prunes; `progress` lets a backup resume an interrupted one. `restore` restores one.
+//!
+//! A manifest is written after all of its segments and deleted before any of them. Keys consist of ids and numbers, never of
+//! user-chosen names. A backup leaves nothing behind in the region, even if it fails.
+//!
+//! **Tests**  unit tests beside the pure parts; `chaos/live/python/backup_restore.py` and the scenarios beside it.
+
+mod catalog;
+mod create;
+mod cut;
+mod maintenance;
+mod manifest;
+mod names;
+mod options;
+mod progress;
+mod reader;
+mod region;
+mod restore;
+#[cfg(test)]
+mod samples;
+mod segment;
+mod settings;
+mod store;
+mod time;
+
+pub use create::create;
+pub use maintenance::{BackupList, BackupState, PruneReport, list, prune, verify};
+pub use manifest::{Size, Summary};
+pub use names::{BackupId, Selector};
+pub use options::{CreateOptions, Existing, PruneOptions, RegionOptions, Repository, RestoreOptions, S3Options};
+pub use restore::{RestoreOutcome, RestoreReport, restore};
+pub use time::{format_ms, parse_time};
+
+use client::notice::Notice;
+
+fn note(text: &str) {
+    Notice::Note(text).emit();
+}
+
+/// The first lines of a list, and a count of the rest.
+pub fn first_lines(lines: &[String]) -> String {
+    const SHOWN_MAX: usize = 20;
+    let shown: String = lines.iter().take(SHOWN_MAX).map(|line| format!("  {line:.1000}\n")).collect();
+    match lines.len().saturating_sub(SHOWN_MAX) {
+        0 => shown,
+        more => format!("{shown}  and {more} more\n"),
+    }
+}

@@ -1,0 +1,322 @@
+//! Backup manifest. docs/backup.md describes the format for other tools.
+//!
+//! A header line with the format version and a checksum, then JSON. Each manifest is self-contained: it lists every segment that
+//! its backup needs, including those written by earlier backups.
+
+use super::names::BackupId;
+use super::settings::Settings;
+use base::{LedgerId, Position, SubscriptionName, TenantName, TopicName};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+const MAGIC: &str = "meridian-backup";
+const FORMAT: u32 = 1;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Manifest {
+    pub(super) id: BackupId,
+    pub(super) region: String,
+    /// `None`: the whole region.
+    pub(super) tenant: Option<TenantName>,
+    /// Every publish acknowledged by this time lies before the end of its log.
+    pub(super) begun_ms: u64,
+    /// Nothing in the backup is later than this.
+    pub(super) cut_ms: u64,
+    /// Warnings for the user.
+    pub(super) notes: Vec<String>,
+    #[serde(flatten)]
+    pub(super) contents: Contents,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Contents {
+    pub(super) settings: Settings,
+    /// The tenants that the region encrypts at rest.
+    pub(super) encrypted: BTreeSet<TenantName>,
+    /// By topic (not by partition), in version order.
+    pub(super) schemas: BTreeMap<TopicName, Vec<Schema>>,
+    /// By non-partitioned topic or partition.
+    pub(super) logs: BTreeMap<TopicName, Log>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Schema {
+    pub(super) version: u64,
+    pub(super) registered_ms: u64,
+    /// False if it was deleted but messages still refer to it.
+    pub(super) in_force: bool,
+    /// In the admin API's format.
+    pub(super) definition: Value,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Log {
+    /// Distinguishes it from a deleted topic of the same name.
+    pub(super) created_ms: u64,
+    pub(super) properties: BTreeMap<String, String>,
+    pub(super) terminated: bool,
+    pub(super) compacted: bool,
+    /// In the order of the log.
+    pub(super) pieces: Vec<Segment>,
+    pub(super) subscriptions: BTreeMap<SubscriptionName, Subscription>,
+}
+
+/// A file with consecutive entries of one ledger.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Segment {
+    /// The backup that wrote it.
+    pub(super) backup: BackupId,
+    pub(super) number: u64,
+    pub(super) ledger: LedgerId,
+    pub(super) first: i64,
+    pub(super) entries: u32,
+    pub(super) messages: u32,
+    pub(super) bytes: u32,
+    pub(super) crc32c: u32,
+    /// Checksum of the last entry alone.
+    pub(super) last_crc32c: u32,
+    /// The lowest publish time.
+    pub(super) earliest_ms: u64,
+    pub(super) schema_versions: BTreeSet<u64>,
+    /// In a point-in-time restore, entries with a later publish time are skipped.
+    #[serde(skip)]
+    pub(super) until_ms: Option<u64>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Subscription {
+    pub(super) properties: BTreeMap<String, String>,
+    pub(super) replicated: bool,
+    pub(super) acknowledged: Acks,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Acks {
+    /// The mark-delete position.
+    pub(super) up_to: Option<Position>,
+    /// Individually acknowledged ranges: ledger, first and last entry.
+    pub(super) ranges: Vec<(LedgerId, i64, i64)>,
+    /// Ledger, entry, and a bit for each unacknowledged message of that batch.
+    pub(super) batches: Vec<(LedgerId, i64, Vec<i64>)>,
+}
+
+/// Totals over segments.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Size {
+    pub(super) messages: u64,
+    pub(super) bytes: u64,
+}
+
+/// A line with `magic`, the format and a checksum, then `value` as JSON.
+pub(super) fn seal(magic: &str, value: &impl Serialize) -> Vec<u8> {
+    // Strings, numbers and maps with string keys always serialize.
+    let json = serde_json::to_vec(value).unwrap_or_default();
+    let mut file = format!("{magic} {FORMAT} {:08x}\n", crc32c::crc32c(&json)).into_bytes();
+    file.extend(json);
+    file
+}
+
+/// Reads what [`seal`] wrote.
+pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T, String> {
+    let (line, json) = file.split_at(file.iter().position(|byte| *byte == b'\n').map_or(0, |at| at + 1));
+    let line = String::from_utf8_lossy(line);
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let (format, checksum) = match words[..] {
+        [first, format, checksum, ..] if first == magic => (format, checksum),
+        _ => return Err("has no manifest header".to_owned()),
+    };
+    if format != FORMAT.to_string() {
+        return Err(format!("has format {format:.10}, and this binary reads {FORMAT}: use a newer one"));
+    }
+    if checksum != format!("{:08x}", crc32c::crc32c(json)) {
+        return Err("is damaged: its checksum is wrong".to_owned());
+    }
+    serde_json::from_slice(json).map_err(|error| format!("cannot be read: {error}"))
+}
+
+impl Log {
+    /// Checks that the segments are in order.
+    pub(super) fn check(&self, topic: &TopicName) -> Result<(), String> {
+        let is_valid = |segment: &Segment| segment.entries > 0 && (0..1 << 48).contains(&segment.first);
+        if !self.pieces.iter().all(is_valid) || !self.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
+            return Err(format!("has the segments of {topic} out of order"));
+        }
+        Ok(())
+    }
+}
+
+/// A finished backup, for reports.
+#[derive(Clone, Debug)]
+pub struct Summary {
+    pub id: BackupId,
+    pub region: String,
+    /// `None`: the whole region.
+    pub tenant: Option<TenantName>,
+    /// The region or tenant, in words.
+    pub scope: String,
+    pub begun_ms: u64,
+    pub topics: usize,
+    pub size: Size,
+    /// The part of `size` that this backup copied itself.
+    pub added: Size,
+    pub notes: Vec<String>,
+}
+
+impl Manifest {
+    pub(super) fn into_summary(self) -> Summary {
+        let (scope, size, added) = (self.scope(), self.contents.size(), self.added());
+        let Self { id, region, tenant, begun_ms, notes, contents, .. } = self;
+        Summary { id, region, tenant, scope, begun_ms, topics: contents.settings.topics.len(), size, added, notes }
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        seal(MAGIC, self)
+    }
+
+    /// # Errors
+    /// The problem, phrased to follow the file's name.
+    pub(super) fn decode(file: &[u8]) -> Result<Self, String> {
+        let manifest: Self = unseal(MAGIC, file)?;
+        manifest.check().map(|()| manifest)
+    }
+
+    /// Checks that nothing lies outside the backup's scope and that segments are in order.
+    fn check(&self) -> Result<(), String> {
+        let Contents { settings, schemas, logs, .. } = &self.contents;
+        let foreign = settings.tenants.keys().find(|name| self.tenant.as_ref().is_some_and(|own| own != *name));
+        let orphan = settings.namespaces.keys().find(|name| !settings.tenants.contains_key(name.tenant()));
+        if let Some(tenant) = foreign.or_else(|| orphan.map(base::NamespaceName::tenant)) {
+            return Err(format!("names tenant {tenant}, which is outside its scope"));
+        }
+        let mut topics = settings.topics.keys().chain(schemas.keys()).chain(logs.keys());
+        if let Some(topic) = topics.find(|topic| !settings.namespaces.contains_key(topic.namespace())) {
+            return Err(format!("names {topic} without its namespace"));
+        }
+        logs.iter().try_for_each(|(topic, log)| log.check(topic))
+    }
+
+    /// The region or tenant that is backed up, for display.
+    pub(super) fn scope(&self) -> String {
+        self.tenant.as_ref().map_or_else(|| format!("region {}", self.region), |tenant| format!("tenant {tenant}"))
+    }
+
+    /// The size of the segments that this backup wrote itself.
+    pub(super) fn added(&self) -> Size {
+        Size::of(self.contents.pieces().map(|(_, segment)| segment).filter(|segment| segment.backup == self.id))
+    }
+}
+
+impl Contents {
+    pub(super) fn pieces(&self) -> impl Iterator<Item = (&TopicName, &Segment)> {
+        self.logs.iter().flat_map(|(topic, log)| log.pieces.iter().map(move |segment| (topic, segment)))
+    }
+
+    pub(super) fn size(&self) -> Size {
+        Size::of(self.pieces().map(|(_, segment)| segment))
+    }
+
+    /// The schema versions that each topic's messages refer to.
+    pub(super) fn referenced_versions(&self) -> BTreeMap<TopicName, BTreeSet<u64>> {
+        let mut named = BTreeMap::<_, BTreeSet<u64>>::new();
+        for (topic, segment) in self.pieces().filter(|(_, segment)| !segment.schema_versions.is_empty()) {
+            named.entry(topic.partitioned()).or_default().extend(&segment.schema_versions);
+        }
+        named
+    }
+}
+
+impl Segment {
+    pub(super) fn key(&self) -> String {
+        format!("pieces/{}/{}", self.backup, self.number)
+    }
+
+    pub(super) fn start(&self) -> Position {
+        Position::new(self.ledger, self.first)
+    }
+
+    /// Position of the last entry.
+    pub(super) fn end(&self) -> Position {
+        Position::new(self.ledger, self.first + i64::from(self.entries) - 1)
+    }
+}
+
+impl Size {
+    pub(super) fn of<'a>(segments: impl Iterator<Item = &'a Segment>) -> Self {
+        segments.fold(Self::default(), |sum, segment| Self {
+            messages: sum.messages + u64::from(segment.messages),
+            bytes: sum.bytes + u64::from(segment.bytes),
+        })
+    }
+}
+
+impl std::fmt::Display for Size {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} messages in {:.1} MB", self.messages, self.bytes as f64 / 1e6)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::samples::{log, manifest, segment, topic};
+    use super::*;
+
+    fn sample() -> Manifest {
+        manifest(1_000, [("new", log(5, [segment(7, 0, 3), segment(7, 3, 2)]))])
+    }
+
+    #[test]
+    fn manifest_round_trips_and_corruption_or_truncation_is_detected() {
+        let file = sample().encode();
+        assert_eq!(Manifest::decode(&file), Ok(sample()));
+        for at in 0..file.len() {
+            let mut changed = file.clone();
+            changed[at] ^= 4;
+            assert!(Manifest::decode(&changed).is_err() && Manifest::decode(&file[..at]).is_err(), "{at}");
+        }
+        assert!(Manifest::decode(b"meridian-backup 2 0\n{}").unwrap_err().contains("use a newer one"));
+    }
+
+    #[test]
+    fn format_1_stays_readable() {
+        let json = r#"{"id":"19700101T000001Z-00000000","region":"east","tenant":"acme","begunMs":1000,"cutMs":1010,"notes":[],
+            "settings":{"tenants":{"acme":{}},"namespaces":{"acme/orders":{}},"topics":{"persistent://acme/orders/new":{}}},
+            "encrypted":[],"schemas":{},"logs":{"persistent://acme/orders/new":{"createdMs":5,"properties":{},"terminated":false,"compacted":false,
+            "pieces":[{"backup":"19700101T000000Z-00000000","number":0,"ledger":7,"first":0,"entries":3,"messages":3,"bytes":0,
+            "crc32c":0,"lastCrc32c":0,"earliestMs":0,"schemaVersions":[]}],"subscriptions":{"s":{"properties":{},"replicated":false,
+            "acknowledged":{"upTo":{"ledger":7,"entry":0},"ranges":[[7,2,2]],"batches":[[7,1,[6]]]}}}}}}"#;
+        let file = format!("meridian-backup 1 {:08x}\n{json}", crc32c::crc32c(json.as_bytes()));
+        let mut log = log(5, [segment(7, 0, 3)]);
+        let ledger = LedgerId(7);
+        let acknowledged = Acks {
+            up_to: Some(Position::new(ledger, 0)),
+            ranges: vec![(ledger, 2, 2)],
+            batches: vec![(ledger, 1, vec![6])],
+        };
+        log.subscriptions
+            .insert(SubscriptionName::parse("s").unwrap(), Subscription { acknowledged, ..Default::default() });
+        assert_eq!(Manifest::decode(file.as_bytes()), Ok(manifest(1_000, [("new", log)])));
+    }
+
+    #[test]
+    fn a_manifest_of_one_tenant_names_nothing_of_another_and_no_path() {
+        let mut stray = sample();
+        stray.contents.logs.insert(TopicName::parse("other/orders/new").unwrap(), Log::default());
+        assert!(Manifest::decode(&stray.encode()).unwrap_err().contains("without its namespace"));
+        let mut foreign = sample();
+        foreign.contents.settings.tenants.insert(TenantName::parse("other").unwrap(), Default::default());
+        assert!(Manifest::decode(&foreign.encode()).unwrap_err().contains("tenant other"));
+        let mut twice = sample();
+        twice.contents.logs.insert(topic("new"), log(5, [segment(7, 0, 3), segment(7, 2, 2)]));
+        assert!(Manifest::decode(&twice.encode()).unwrap_err().contains("out of order"));
+        let json = serde_json::to_string(&sample()).unwrap().replace("19700101T000000Z-00000000", "../..");
+        let file = format!("meridian-backup 1 {:08x}\n{json}", crc32c::crc32c(json.as_bytes()));
+        assert!(Manifest::decode(file.as_bytes()).unwrap_err().contains("not a backup id"));
+    }
+}

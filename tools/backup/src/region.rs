@@ -1,0 +1,303 @@
+//! Region client for backup and restore. Uses the caller's permissions and retries when a node is lost.
+
+use super::cut::LogSnapshot;
+use super::manifest::{Acks, Schema};
+use super::settings::{Keys, Settings};
+use super::time;
+use crate::options::RegionOptions;
+use base::{LedgerId, NamespaceName, Position, SubscriptionName, TenantName, TopicName};
+use client::access::{Caller, Security, ServiceUrl};
+use client::admin::api::{Api, entries, strings};
+use client::admin::manifest::setup;
+use client::admin::request::argument;
+use client::clock;
+use client::error::ClientError;
+use client::http::{HttpClient, HttpResponse, encode};
+use client::pulsar::Connection;
+use exit::Failure;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// How long to retry without progress.
+pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+pub(super) const RETRY_DELAY: Duration = Duration::from_millis(250);
+/// Maximum concurrent small requests.
+pub(super) const REQUESTS_MAX: usize = 16;
+
+#[derive(Debug)]
+pub(super) struct Region {
+    pub(super) name: String,
+    pub(super) api: Api,
+    /// Topics copied concurrently.
+    pub(super) jobs: usize,
+    /// Readers do not request the super user's backup exemption from tenant limits.
+    pub(super) apply_tenant_limits: bool,
+    proxy: Option<ServiceUrl>,
+    security: Security,
+    caller: Caller,
+}
+
+impl Region {
+    /// No retries, so that a wrong address or credential fails at once. `tenant` is one that the caller may administer.
+    pub(super) async fn discover(options: &RegionOptions, tenant: Option<&TenantName>) -> Result<Self, Failure> {
+        let access = options.connection.resolve()?;
+        let (security, caller) = (access.web.security, access.caller.clone().with_timeout(RETRY_TIMEOUT / 2));
+        let api = Api::new(HttpClient::new(access.web, access.caller));
+        let path = |scope: &str| format!("/admin/v2/meridian/geo/status{scope}?topics=0");
+        let scope = tenant.map(|tenant| format!("/{}", encode(tenant.as_str()))).unwrap_or_default();
+        let mut response = api.request("GET", &path(&scope), None).await?;
+        if response.status == 404 && tenant.is_some() {
+            response = api.request("GET", &path(""), None).await?;
+        }
+        let Some(name) = response.json()["region"].as_str().map(str::to_owned) else {
+            let needs = "a tenant needs one of its admins; a whole region and a new tenant need a super user";
+            return Err(Failure::refused(response.reason()).hint(needs));
+        };
+        let proxy = options.proxy_url.as_deref().map(ServiceUrl::parse).transpose()?;
+        let (jobs, apply_tenant_limits) = (options.jobs.into(), options.apply_tenant_limits);
+        Ok(Self { name, api: api.with_retries(RETRY_TIMEOUT), jobs, apply_tenant_limits, proxy, security, caller })
+    }
+
+    /// Settings of all tenants and groups, or of those given tenants that exist and the groups that they use.
+    pub(super) async fn settings(&self, tenants: Option<Vec<&TenantName>>) -> Result<(Settings, Value), Failure> {
+        let scope = tenants.map(|names| names.iter().map(|name| (name.to_string(), Value::Null)).collect::<Keys>());
+        let groups = json!(scope.as_ref().map(|_| Keys::new()));
+        let file = setup::read(&self.api, &groups, &json!(scope)).await?;
+        let mut settings = Settings::of_file(file.clone())?;
+        if scope.is_some() {
+            for (name, _) in settings.groups_in_use() {
+                // A tenant admin may not read resource groups.
+                if let Some(response) = Some(self.group(&name).await?).filter(HttpResponse::is_success) {
+                    settings.resource_groups.insert(name, response.json());
+                }
+            }
+        }
+        Ok((settings, file))
+    }
+
+    pub(super) async fn group(&self, name: &str) -> Result<HttpResponse, Failure> {
+        self.api.request("GET", &format!("/admin/v2/resourcegroups/{}", encode(name)), None).await
+    }
+
+    /// Whether a tenant's new messages are always encrypted at rest.
+    pub(super) async fn is_encrypted(&self, tenant: &TenantName) -> Result<bool, Failure> {
+        Ok(self.api.find(&encryption_of(tenant)).await?["state"].as_str().is_some_and(|state| state != "off"))
+    }
+
+    /// The non-partitioned persistent topics and the partitions, of one tenant or of all.
+    pub(super) async fn logs(&self, tenant: Option<&TenantName>) -> Result<Vec<TopicName>, Failure> {
+        let tenants = match tenant {
+            Some(tenant) => vec![tenant.clone()],
+            None => self.list(vec!["/admin/v2/tenants".to_owned()]).await?,
+        };
+        let paths = tenants.iter().map(|tenant| format!("/admin/v2/namespaces/{}", encode(tenant.as_str())));
+        let namespaces: Vec<NamespaceName> = self.list(paths.collect()).await?;
+        let path = |name: &NamespaceName| {
+            format!("/admin/v2/persistent/{}/{}", encode(name.tenant().as_str()), encode(name.local()))
+        };
+        self.list(namespaces.iter().filter(|name| name.to_string() != "pulsar/system").map(path).collect()).await
+    }
+
+    async fn list<T: DeserializeOwned>(&self, paths: Vec<String>) -> Result<Vec<T>, Failure> {
+        let lists: Vec<Value> =
+            stream::iter(&paths).map(|path| self.api.find(path)).buffered(REQUESTS_MAX).try_collect().await?;
+        lists.iter().flat_map(strings).map(|name| read(&json!(name), "a listing")).collect()
+    }
+
+    /// `None`: there is no such topic.
+    pub(super) async fn snapshot(&self, topic: &TopicName) -> Result<Option<LogSnapshot>, Failure> {
+        let (mut shape, mut page) = (None::<LogSnapshot>, "0:0".to_owned());
+        loop {
+            let info = self.api.find(&format!("{}/internal-info?whole=true&page={page}", path_of(topic))).await?;
+            if info.is_null() {
+                return Ok(None);
+            }
+            let unexpected = || Failure::refused(format!("{topic} is partitioned now, or its server is not Meridian"));
+            let part = parse_snapshot(&info).ok_or_else(unexpected)?;
+            match &mut shape {
+                // A topic that was deleted and created again meanwhile has other acknowledgements.
+                Some(shape) if shape.created_ms == part.created_ms => add_page(&mut shape.cursors, part.cursors),
+                Some(_) => return Ok(None),
+                None => shape = Some(part),
+            }
+            let Some(next) = info["nextPage"].as_str() else { return Ok(shape) };
+            page = encode(next);
+        }
+    }
+
+    /// The properties of each durable subscription, and whether it is replicated.
+    pub(super) async fn subscriptions(
+        &self,
+        topic: &TopicName,
+    ) -> Result<BTreeMap<SubscriptionName, SubscriptionInfo>, Failure> {
+        let stats =
+            self.api.find(&format!("{}/stats?excludePublishers=true&excludeConsumers=true", path_of(topic))).await?;
+        let durable =
+            entries(&stats["subscriptions"]).filter(|(name, one)| one["isDurable"] == true && *name != COMPACTION);
+        let info = |(name, one): (&String, &Value)| {
+            let properties: Option<_> = read(&one["subscriptionProperties"], "stats")?;
+            Ok((read(&json!(name), "stats")?, (properties.unwrap_or_default(), one["isReplicated"] == true)))
+        };
+        durable.map(info).collect()
+    }
+
+    /// The active schema versions, oldest first.
+    pub(super) async fn schemas(&self, topic: &TopicName) -> Result<Vec<Schema>, Failure> {
+        let all = self.api.find(&format!("{}/schemas", schemas_of(topic))).await?;
+        let all = all["getSchemaResponses"].as_array().into_iter().flatten().filter_map(schema_of);
+        Ok(all.map(|schema| Schema { in_force: true, ..schema }).collect())
+    }
+
+    /// One schema version, even if it was deleted.
+    pub(super) async fn schema(&self, topic: &TopicName, version: u64) -> Result<Option<Schema>, Failure> {
+        if i64::try_from(version).is_err() {
+            return Ok(None);
+        }
+        Ok(schema_of(&self.api.find(&format!("{}/schema/{version}", schemas_of(topic))).await?))
+    }
+
+    /// Sends a modifying request. `None` if the object already exists.
+    pub(super) async fn change(
+        &self,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Option<Value>, Failure> {
+        let response = self.api.request(method, path, body).await?;
+        let message = || format!("{method} {path}: {}", response.reason());
+        match response.status {
+            200..300 => Ok(Some(response.json())),
+            409 if method == "PUT" => Ok(None),
+            // A node may not yet see an object that another node just created.
+            404 | 503 => Err(Failure::unreachable(message())),
+            _ => Err(Failure::refused(message())),
+        }
+    }
+
+    /// Connects to the topic's owner. The lookup uses the admin API, so that both connections go to the same region.
+    pub(super) async fn connect(&self, topic: &TopicName) -> Result<Connection, Failure> {
+        if let Some(proxy) = &self.proxy {
+            return Box::pin(Connection::open_for_topic(proxy, &self.caller, &topic.to_string()))
+                .await
+                .map_err(classify_error);
+        }
+        let path = format!("/lookup/v2/topic/{}?local=true", argument("topic", &topic.to_string()).unwrap_or_default());
+        let owner = self.api.find(&path).await?;
+        // Never downgrade from TLS to plaintext.
+        let url = owner["brokerUrl"]
+            .as_str()
+            .filter(|_| self.security == Security::Plaintext)
+            .or_else(|| owner["brokerUrlTls"].as_str());
+        match url {
+            Some(url) => {
+                Box::pin(Connection::open(&ServiceUrl::parse(url)?, &self.caller)).await.map_err(classify_error)
+            }
+            None if owner.is_null() => Err(Failure::unreachable("no server owns it")),
+            None => Err(Failure::config("its server has no TLS port: give a plaintext one with --service-url")),
+        }
+    }
+}
+
+/// The name of the compaction cursor.
+pub(super) const COMPACTION: &str = "__compaction";
+
+pub(super) type SubscriptionInfo = (BTreeMap<String, String>, bool);
+
+/// Retries while the region is unreachable or not ready.
+pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
+    let mut since = None;
+    loop {
+        let began = clock::now();
+        let failure = match Box::pin(work()).await {
+            Err(failure) if failure.is_unreachable() => failure,
+            done => return done,
+        };
+        let now = clock::now();
+        // An attempt that lasted much longer than any of its timeouts has made progress.
+        let first = since.filter(|_| now - began < 3 * RETRY_TIMEOUT).unwrap_or(now);
+        if now - first >= RETRY_TIMEOUT {
+            return Err(failure);
+        }
+        since = Some(first);
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+}
+
+/// The usual conversion, except that a transient rejection counts as unreachable and is thus retried.
+pub(super) fn classify_error(error: ClientError) -> Failure {
+    match &error {
+        ClientError::Refused { code, .. } if matches!(code.as_str(), "ServiceNotReady" | "TooManyRequests") => {
+            Failure::unreachable(error)
+        }
+        _ => error.into(),
+    }
+}
+
+/// Prefixes a failure with the topic's name.
+pub(super) fn in_topic(topic: &TopicName) -> impl FnOnce(Failure) -> Failure {
+    move |failure| failure.map_reason(|message| format!("{topic}: {message}"))
+}
+
+pub(super) fn path_of(topic: &TopicName) -> String {
+    format!("/admin/v2/{}", argument("topic", &topic.to_string()).unwrap_or_default())
+}
+
+pub(super) fn encryption_of(tenant: &TenantName) -> String {
+    format!("/admin/v2/tenants/{}/encryption", encode(tenant.as_str()))
+}
+
+pub(super) fn schemas_of(topic: &TopicName) -> String {
+    format!("/admin/v2/schemas/{}", argument("subject", &topic.to_string()).unwrap_or_default())
+}
+
+fn read<T: DeserializeOwned>(value: &Value, what: &str) -> Result<T, Failure> {
+    T::deserialize(value).map_err(|error| Failure::refused(format!("unexpected server response in {what}: {error}")))
+}
+
+fn schema_of(shown: &Value) -> Option<Schema> {
+    let definition = json!({ "type": shown["type"], "schema": shown["data"], "properties": shown["properties"] });
+    Some(Schema {
+        version: shown["version"].as_u64()?,
+        registered_ms: shown["timestamp"].as_u64()?,
+        in_force: false,
+        definition,
+    })
+}
+
+/// Adds a later page of acknowledgements. Ranges that the mark-delete position has passed since the first page are in no page, so
+/// the later position is used.
+fn add_page(cursors: &mut BTreeMap<String, Acks>, page: BTreeMap<String, Acks>) {
+    for (name, more) in page {
+        if let Some(acks) = cursors.get_mut(&name) {
+            acks.up_to = acks.up_to.max(more.up_to);
+            acks.ranges.extend(more.ranges);
+            acks.batches.extend(more.batches);
+        }
+    }
+}
+
+fn parse_snapshot(info: &Value) -> Option<LogSnapshot> {
+    let position = |at: &Value| Some(Position::new(LedgerId(at["ledgerId"].as_u64()?), at["entryId"].as_i64()?));
+    let ledger = |one: &Value| Some((LedgerId(one["ledgerId"].as_u64()?), one["entries"].as_i64()?));
+    let mut ledgers: BTreeMap<_, _> = info["ledgers"].as_array()?.iter().map(ledger).collect::<Option<_>>()?;
+    ledgers.retain(|_, entries| *entries > 0);
+    fn or_none<T: DeserializeOwned + Default>(value: &Value) -> Option<T> {
+        read::<Option<T>>(value, "").ok().map(Option::unwrap_or_default)
+    }
+    let cursor = |(name, one): (&String, &Value)| {
+        let (ranges, batches) = (or_none(&one["acknowledgedRanges"])?, or_none(&one["partlyAcknowledged"])?);
+        Some((name.clone(), Acks { up_to: position(&one["markDelete"]), ranges, batches }))
+    };
+    Some(LogSnapshot {
+        created_ms: time::date(info["creationDate"].as_str()?)?,
+        properties: or_none(&info["properties"])?,
+        terminated: !info["terminatedPosition"].is_null(),
+        ledgers,
+        trimmed: position(&info["trimmedPosition"]),
+        cursors: entries(&info["cursors"]).map(cursor).collect::<Option<_>>()?,
+        has_all_acks: !info["trimmedPosition"].is_null(),
+    })
+}

@@ -1,0 +1,207 @@
+//! Restore: recreates tenants, topics, messages and subscriptions from a backup.
+//!
+//! `selection` picks the backups, `point_in_time` and `image` derive the desired state, `claim` checks it against the region.
+//! `keys`, `schemas` and `fill` write, `compare` verifies.
+//!
+//! **States**  of each namespace, kept in a property: unmarked → filling → filled → unmarked. During filling, temporary policies
+//! disable everything that could drop or reject a message; the backup's own policies are set last.
+//!
+//! **Invariants**
+//! - I1  nothing changes until all segments are known to be present and the region has no conflict.
+//! - I2  no message, topic or schema is ever deleted; a topic is appended to only if it holds a prefix of the backup.
+//! - I3  rerunning the same command resumes an interrupted restore.
+
+mod claim;
+mod compare;
+mod entry_stream;
+mod fill;
+mod image;
+mod keys;
+mod ordinals;
+mod point_in_time;
+mod schemas;
+mod selection;
+mod surplus;
+mod writer;
+
+use super::catalog::Catalog;
+use super::manifest::{Contents, Schema};
+use super::region::{REQUESTS_MAX, Region, in_topic, with_retry};
+use super::settings::Settings;
+use super::{first_lines, maintenance, note};
+use crate::manifest::Size;
+use crate::options::{Existing, RestoreOptions};
+use crate::options::{RegionOptions, Repository};
+use base::TopicName;
+use claim::{Claim, Stage};
+use client::admin::api::strings;
+use client::admin::manifest::setup;
+use exit::Failure;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use image::Image;
+use schemas::Versions;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// State shared by all steps.
+struct Restorer {
+    region: Region,
+    catalog: Catalog,
+    contents: Contents,
+}
+
+/// The result of [`restore`].
+#[derive(Clone, Debug)]
+pub struct RestoreReport {
+    /// The flags of `meridian restore` that select exactly this data.
+    pub flags: String,
+    pub namespaces: usize,
+    pub topics: usize,
+    pub subscriptions: usize,
+    pub outcome: RestoreOutcome,
+}
+
+#[derive(Clone, Debug)]
+pub enum RestoreOutcome {
+    /// With `verify`: the region matches the backup.
+    Verified { messages: u64 },
+    /// With `dry_run`: the changes of settings, and the most data that would be published.
+    Planned { steps: Vec<String>, size: Size },
+    /// `messages` counts only those that this run published.
+    Restored { messages: u64, is_resumed: bool },
+}
+
+/// Restores a backup, or resumes an interrupted restore.
+///
+/// # Errors
+/// If the backup is incomplete, conflicts with the region or differs from it under `verify`, or if a request fails.
+pub async fn restore(
+    repository: &Repository,
+    region: &RegionOptions,
+    options: &RestoreOptions,
+) -> Result<RestoreReport, Failure> {
+    let catalog = maintenance::catalog(repository)?;
+    let mut image = selection::image(&catalog, options).await?;
+    catalog.check_presence(&image.contents, |tier| tier != object::Tier::Online).await?;
+    let tenants = &image.contents.settings.tenants;
+    let region = Region::discover(region, tenants.keys().next().filter(|_| tenants.len() == 1)).await?;
+    let found = existing_settings(&region, &mut image).await?;
+    let known = region.api.clusters().await?;
+    image.adapt_to_region(&region.name, &strings(&known).collect(), &found);
+    image.notes.iter().for_each(|text| note(text));
+    let Image { contents, flags, .. } = image;
+    let restoring = Restorer { region, catalog, contents };
+    let Contents { settings, logs, .. } = &restoring.contents;
+    let subscriptions: usize = logs.values().map(|log| log.subscriptions.len()).sum();
+    let (namespaces, topics) = (settings.namespaces.len(), settings.topics.len());
+    let report = |outcome| RestoreReport { flags: flags.clone(), namespaces, topics, subscriptions, outcome };
+    if options.verify {
+        let messages = compare::all(&restoring, &found, options.existing).await?;
+        return Ok(report(RestoreOutcome::Verified { messages }));
+    }
+    let claim = restoring.claim(&found, &flags, options).await?;
+    if options.dry_run {
+        let steps = setup::differences(&restoring.region.api, &restoring.finished(&claim, options).file()).await?;
+        return Ok(report(RestoreOutcome::Planned { steps, size: restoring.contents.size() }));
+    }
+    let unfinished = format!("The restore is not finished: run it again, with {flags}");
+    let messages = restoring.execute(&claim, options).await.map_err(|failure| failure.hint(&unfinished))?;
+    Ok(report(RestoreOutcome::Restored { messages, is_resumed: claim.stage != Stage::Unmarked }))
+}
+
+/// The region's settings for the image's tenants and groups. Groups that the caller may not read are not restored.
+async fn existing_settings(region: &Region, image: &mut Image) -> Result<Settings, Failure> {
+    let wanted = &mut image.contents.settings;
+    let (mut found, _) = region.settings(Some(wanted.tenants.keys().collect())).await?;
+    for name in wanted.resource_groups.keys().cloned().collect::<Vec<_>>() {
+        match region.group(&name).await? {
+            response if response.is_success() => drop(found.resource_groups.insert(name, response.json())),
+            response if response.status == 404 => (),
+            response if matches!(response.status, 401 | 403) => drop(wanted.resource_groups.remove(&name)),
+            response => return Err(Failure::refused(format!("resource group {name}: {}", response.reason()))),
+        }
+    }
+    Ok(found)
+}
+
+impl Restorer {
+    /// I1.
+    async fn claim(&self, found: &Settings, flags: &str, options: &RestoreOptions) -> Result<Claim, Failure> {
+        let mut taken: BTreeSet<TopicName> = found.topics.keys().cloned().collect();
+        for tenant in found.tenants.keys() {
+            taken.extend(self.region.logs(Some(tenant)).await?.iter().map(TopicName::partitioned));
+        }
+        let reject = |head: &str, lines: &[String], remedy: &str| {
+            Failure::refused(format!("{head}:\n{}{remedy}. Nothing was changed", first_lines(lines)))
+        };
+        let claim = Claim::of(&self.contents, found, &taken, flags).map_err(|obstacles| {
+            reject(
+                "a restore overwrites nothing",
+                &obstacles,
+                "Restore --into another tenant, or --only what is missing",
+            )
+        })?;
+        let wanted = &self.contents.settings;
+        let replicated = claim::replicated(wanted, found);
+        if !options.replicate && !replicated.is_empty() {
+            let remedy =
+                "Restore --into another tenant, or pass --replicate: other regions then get the messages as new ones";
+            return Err(reject("these namespaces are replicated", &replicated, remedy));
+        }
+        if options.existing.is_none() && claim.stage != Stage::Filled {
+            let differences = setup::differences(&self.region.api, &claim.of_others(wanted).file()).await?;
+            if !differences.is_empty() {
+                let remedy =
+                    "Choose which settings win: --existing keep for the region's, --existing replace for the backup's";
+                return Err(reject("the backup would change settings that the region has", &differences, remedy));
+            }
+        }
+        keys::check(&self.region, &claim, &self.contents.encrypted).await?;
+        // Report settings that cannot be applied now rather than at the end.
+        setup::differences(&self.region.api, &self.finished(&claim, options).file()).await?;
+        Ok(claim)
+    }
+
+    /// Returns the number of messages published.
+    async fn execute(&self, claim: &Claim, options: &RestoreOptions) -> Result<u64, Failure> {
+        let (wanted, mut sent) = (&self.contents.settings, 0);
+        // I3: each step first checks what already exists.
+        if claim.stage != Stage::Filled {
+            self.set(claim.marked(wanted, Stage::Filling)).await?;
+            keys::create(&self.region, claim, &self.contents.encrypted).await?;
+            self.set(claim.held(wanted)).await?;
+            let versions = self.versions(schemas::register).await?;
+            let fills = stream::iter(&self.contents.logs).map(async |(topic, log)| {
+                let versions = versions.get(&topic.partitioned());
+                // I2
+                with_retry(async || fill::log(self, topic, log, versions).await).await.map_err(in_topic(topic))
+            });
+            sent = fills.buffer_unordered(self.region.jobs).try_fold(0, async |sum, sent| Ok(sum + sent)).await?;
+            self.set(claim.marked(wanted, Stage::Filled)).await?;
+        }
+        self.set(claim.topics_first(wanted)).await?;
+        self.set(self.finished(claim, options)).await?;
+        self.set(claim.marked(wanted, Stage::Unmarked)).await?;
+        Ok(sent)
+    }
+
+    fn finished(&self, claim: &Claim, options: &RestoreOptions) -> Settings {
+        claim.finished(&self.contents.settings, options.existing.unwrap_or(Existing::Keep))
+    }
+
+    async fn set(&self, settings: Settings) -> Result<(), Failure> {
+        let file = settings.file();
+        with_retry(async || setup::apply(&self.region.api, &file).await).await
+    }
+
+    /// Maps each schema version of the backup to the region's, using `find`.
+    async fn versions(
+        &self,
+        find: impl AsyncFn(&Region, &TopicName, &[Schema]) -> Result<Versions, Failure>,
+    ) -> Result<BTreeMap<&TopicName, Versions>, Failure> {
+        let found = stream::iter(&self.contents.schemas).map(async |(topic, schemas)| {
+            let versions = with_retry(async || find(&self.region, topic, schemas).await).await;
+            Ok((topic, versions.map_err(in_topic(topic))?))
+        });
+        found.buffer_unordered(REQUESTS_MAX).try_collect().await
+    }
+}

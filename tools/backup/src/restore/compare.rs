@@ -1,0 +1,178 @@
+//! `meridian restore --verify`: read-only, byte-by-byte comparison of a region with a backup.
+
+use super::claim::MARK;
+use super::entry_stream::EntryStream;
+use super::ordinals::PositionMap;
+use super::schemas::Versions;
+use super::surplus::unset_surplus;
+use super::{Restorer, schemas};
+use crate::cut::LogSnapshot;
+use crate::manifest::Log;
+use crate::options::Existing;
+use crate::reader::Reader;
+use crate::region::{COMPACTION, Region, in_topic};
+use crate::settings::Settings;
+use crate::{first_lines, note};
+use base::TopicName;
+use bytes::Bytes;
+use client::admin::manifest::setup;
+use exit::Failure;
+use futures_util::{StreamExt, TryStreamExt, stream};
+
+/// The result for one log.
+#[derive(Debug, Default)]
+struct LogComparison {
+    differences: Vec<String>,
+    messages: u64,
+    /// Leading entries that the region has trimmed.
+    trimmed: u64,
+}
+
+/// Returns the number of identical messages.
+///
+/// # Errors
+/// The differences.
+pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option<Existing>) -> Result<u64, Failure> {
+    let Restorer { region, contents, .. } = restoring;
+    let mut wanted = contents.settings.clone();
+    let is_marked =
+        |name: &&_| found.namespaces.get(*name).is_some_and(|namespace| namespace.properties.contains_key(MARK));
+    if let Some(name) = wanted.namespaces.keys().find(is_marked) {
+        return Err(Failure::refused(format!("a restore is unfinished in {name}: run it again, and verify then")));
+    }
+    unset_surplus(&mut wanted, found, existing);
+    if existing == Some(Existing::Keep) {
+        wanted = Settings { topics: wanted.topics, ..Settings::default() };
+    }
+    let mut differences = setup::differences(&region.api, &wanted.file()).await?;
+    for tenant in &contents.encrypted {
+        if !region.is_encrypted(tenant).await? {
+            differences.push(format!("tenant {tenant} is not encrypted at rest"));
+        }
+    }
+    let versions = restoring.versions(schemas::find).await?;
+    for (topic, schemas) in &contents.schemas {
+        let missing = schemas
+            .iter()
+            .filter(|schema| versions.get(topic).is_none_or(|found| !found.contains_key(&schema.version)));
+        differences
+            .extend(missing.map(|schema| format!("{topic}: the schema of version {} is missing", schema.version)));
+    }
+    let comparisons = stream::iter(&contents.logs).map(async |(topic, own)| {
+        let comparison = Box::pin(log(restoring, topic, own, versions.get(&topic.partitioned()))).await;
+        Ok::<_, Failure>((topic, comparison.map_err(in_topic(topic))?))
+    });
+    let comparisons: Vec<(&TopicName, LogComparison)> = comparisons.buffered(region.jobs).try_collect().await?;
+    for (topic, comparison) in &comparisons {
+        differences.extend(comparison.differences.iter().map(|how| format!("{topic}: {how}")));
+        if comparison.trimmed > 0 {
+            note(&format!(
+                "{topic} no longer has its first {} entries: they were trimmed, and are not compared",
+                comparison.trimmed
+            ));
+        }
+    }
+    if differences.is_empty() {
+        return Ok(comparisons.iter().map(|(_, comparison)| comparison.messages).sum());
+    }
+    let cause = "This includes changes made by clients and policies since the restore";
+    Err(Failure::refused(format!("the region differs from the backup:\n{}{cause}", first_lines(&differences))))
+}
+
+/// Starts over if the log is trimmed meanwhile.
+async fn log(
+    restoring: &Restorer,
+    topic: &TopicName,
+    log: &Log,
+    versions: Option<&Versions>,
+) -> Result<LogComparison, Failure> {
+    let region = &restoring.region;
+    loop {
+        let Some(snapshot) = region.snapshot(topic).await? else {
+            return Ok(LogComparison { differences: vec!["it does not exist".to_owned()], ..LogComparison::default() });
+        };
+        let comparison =
+            compare_log(region, topic, &snapshot, log, EntryStream::new(&restoring.catalog, topic, log, versions))
+                .await?;
+        if comparison.differences.is_empty()
+            || region.snapshot(topic).await?.is_none_or(|now| now.trimmed == snapshot.trimmed)
+        {
+            return Ok(comparison);
+        }
+    }
+}
+
+async fn compare_log(
+    region: &Region,
+    topic: &TopicName,
+    snapshot: &LogSnapshot,
+    log: &Log,
+    mut walk: EntryStream<'_>,
+) -> Result<LogComparison, Failure> {
+    let mut comparison = LogComparison::default();
+    let positions =
+        match read_back(region, topic, snapshot, &mut walk, |_, messages| comparison.messages += u64::from(messages))
+            .await?
+        {
+            Ok(positions) => positions,
+            Err(how) => return Ok(LogComparison { differences: vec![how], ..comparison }),
+        };
+    if walk.next().await?.is_some() {
+        comparison
+            .differences
+            .push(format!("it ends after {} entries, and the backup has more", positions.ordinals.end));
+    }
+    comparison.trimmed = positions.ordinals.start;
+    let mut infos = region.subscriptions(topic).await?;
+    for (name, wanted) in &log.subscriptions {
+        let marks = walk.positions.marks(&wanted.acknowledged, 0);
+        let how = match snapshot.cursors.get(name.as_str()).zip(infos.remove(name)) {
+            None => "is missing",
+            Some((acks, _)) if positions.marks(acks, positions.ordinals.start) != marks => {
+                "has acknowledged other messages"
+            }
+            Some((_, infos)) if infos != (wanted.properties.clone(), wanted.replicated) => "has other properties",
+            Some(_) => continue,
+        };
+        comparison.differences.push(format!("subscription {name} {how}"));
+    }
+    comparison.differences.extend(infos.keys().map(|name| format!("subscription {name} is not in the backup")));
+    if log.terminated != snapshot.terminated {
+        comparison.differences.push(format!("it is {}terminated", if snapshot.terminated { "" } else { "not " }));
+    }
+    if log.compacted && !positions.ordinals.is_empty() && !snapshot.cursors.contains_key(COMPACTION) {
+        comparison.differences.push("it is not compacted".to_owned());
+    }
+    Ok(comparison)
+}
+
+/// Reads a whole log, which must match `walk`, and returns the entries' positions or the first difference. For a trimmed log,
+/// first searches for its start. `seen` gets each entry and its message count.
+pub(super) async fn read_back(
+    region: &Region,
+    topic: &TopicName,
+    snapshot: &LogSnapshot,
+    walk: &mut EntryStream<'_>,
+    mut seen: impl FnMut(&Bytes, u32),
+) -> Result<Result<PositionMap, String>, Failure> {
+    let mut reader = Reader::new(region, topic, snapshot.created_ms, snapshot.spans_after(None));
+    let mut positions: Option<PositionMap> = None;
+    while let Some(entry) = reader.next().await? {
+        let mut own = walk.next().await?;
+        while positions.is_none() && snapshot.trimmed.is_some() && own.as_ref().is_some_and(|own| *own != entry.body) {
+            own = walk.next().await?;
+        }
+        match own {
+            Some(own) if own == entry.body => seen(&own, walk.messages),
+            Some(_) => return Ok(Err(format!("its entry {} is not that of the backup", entry.position))),
+            None => return Ok(Err(format!("its entries from {} on are not in the backup", entry.position))),
+        }
+        positions
+            .get_or_insert_with(|| PositionMap::beginning_at(walk.positions.ordinals.end - 1))
+            .push(entry.position);
+    }
+    if positions.is_none() && snapshot.trimmed.is_some() {
+        while walk.next().await?.is_some() {}
+    }
+    Ok(Ok(positions.unwrap_or_else(|| PositionMap::beginning_at(walk.positions.ordinals.end))))
+}

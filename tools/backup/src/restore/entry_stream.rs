@@ -1,0 +1,82 @@
+//! Stream of the entries of one backed-up log, in order and in the form to be published.
+
+use super::ordinals::PositionMap;
+use super::schemas::Versions;
+use crate::catalog::Catalog;
+use crate::manifest::{Log, Segment};
+use crate::segment::EntrySummary;
+use base::{Position, TopicName};
+use bytes::Bytes;
+use exit::Failure;
+use wire::payload::{PayloadView, build_body};
+
+pub(super) struct EntryStream<'a> {
+    /// The original positions of the entries returned so far.
+    pub(super) positions: PositionMap,
+    /// Message count of the last entry returned.
+    pub(super) messages: u32,
+    catalog: &'a Catalog,
+    topic: &'a TopicName,
+    versions: Option<&'a Versions>,
+    segments: std::slice::Iter<'a, Segment>,
+    /// The remaining entries of the current segment; `next` is the position of the first.
+    bodies: std::vec::IntoIter<Bytes>,
+    next: Position,
+    until_ms: Option<u64>,
+}
+
+impl<'a> EntryStream<'a> {
+    pub(super) fn new(
+        catalog: &'a Catalog,
+        topic: &'a TopicName,
+        log: &'a Log,
+        versions: Option<&'a Versions>,
+    ) -> Self {
+        let (positions, segments, bodies) = (PositionMap::default(), log.pieces.iter(), Vec::new().into_iter());
+        Self {
+            positions,
+            messages: 0,
+            catalog,
+            topic,
+            versions,
+            segments,
+            bodies,
+            next: Position::EARLIEST,
+            until_ms: None,
+        }
+    }
+
+    /// # Errors
+    /// A damaged segment, before any of its entries is returned.
+    pub(super) async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
+        loop {
+            let Some(body) = self.bodies.next() else {
+                let Some(segment) = self.segments.next() else { return Ok(None) };
+                let bodies = Box::pin(self.catalog.entries(self.topic, segment)).await?;
+                let bodies = bodies.map_err(|problem| {
+                    Failure::refused(problem).hint("`meridian backup verify` shows which backups are intact")
+                })?;
+                (self.bodies, self.next, self.until_ms) = (bodies.into_iter(), segment.start(), segment.until_ms);
+                continue;
+            };
+            let (position, summary) = (self.next, EntrySummary::of(&body));
+            self.next = position.next();
+            // Segments of two backups may overlap.
+            if self.positions.is_before(position) && self.until_ms.is_none_or(|until_ms| summary.publish_ms <= until_ms)
+            {
+                self.positions.push(position);
+                self.messages = summary.messages();
+                return self.renumbered(body, &summary).map(Some);
+            }
+        }
+    }
+
+    fn renumbered(&self, body: Bytes, summary: &EntrySummary) -> Result<Bytes, Failure> {
+        let other = |old| self.versions?.get(&old).filter(|new| **new != old);
+        let Some(version) = summary.schema_version().and_then(other) else { return Ok(body) };
+        let mut view =
+            PayloadView::parse(&body).map_err(|error| Failure::refused(format!("a message of the backup: {error}")))?;
+        view.metadata.schema_version = Some(Bytes::copy_from_slice(&version.to_be_bytes()));
+        Ok(build_body(&view.metadata, &view.payload))
+    }
+}

@@ -1,0 +1,203 @@
+//! Restore of one log: entries, then subscriptions, compaction and termination.
+//!
+//! It first reads back what the topic already has, so it can be rerun at any point.
+
+use super::Restorer;
+use super::compare::read_back;
+use super::entry_stream::EntryStream;
+use super::ordinals::{OrdinalAcks, PositionMap};
+use super::schemas::Versions;
+use super::writer::Writer;
+use crate::cut::LogSnapshot;
+use crate::manifest::{Log, Subscription};
+use crate::note;
+use crate::reader::join;
+use crate::region::{RETRY_DELAY, Region, classify_error, path_of};
+use base::{SubscriptionName, TopicName};
+use client::admin::request::argument;
+use client::pulsar::{Connection, server_error};
+use exit::Failure;
+use serde_json::json;
+use wire::commands;
+use wire::pulsar::base_command::Command;
+use wire::pulsar::command_ack::AckType;
+use wire::pulsar::{CommandAck, CommandSubscribe, MessageIdData};
+
+/// Maximum message ids plus ack-set words per command, well below the frame size limit.
+const ACK_WEIGHT_MAX: usize = 2_000;
+
+/// Returns the number of messages published.
+pub(super) async fn log(
+    restoring: &Restorer,
+    topic: &TopicName,
+    log: &Log,
+    versions: Option<&Versions>,
+) -> Result<u64, Failure> {
+    let (region, path) = (&restoring.region, path_of(topic));
+    let found = region.snapshot(topic).await?;
+    if found.is_none() {
+        region.change("PUT", &path, Some(&json!(log.properties))).await?;
+    }
+    let is_terminated = found.is_some_and(|shape| shape.terminated);
+    let mut walk = EntryStream::new(&restoring.catalog, topic, log, versions);
+    // Stays open until the end, which keeps other producers out.
+    let mut writer = if is_terminated || log.pieces.is_empty() { None } else { Some(writer(region, topic).await?) };
+    let (positions, sent) = entries(region, topic, &mut walk, writer.as_mut()).await?;
+    let filled = snapshot(region, topic).await?;
+    if filled.entries() != positions.ordinals.end {
+        return Err(foreign("another client has published to it, or has truncated it"));
+    }
+    for (name, subscription) in &log.subscriptions {
+        let marks = walk.positions.marks(&subscription.acknowledged, 0);
+        if marks != OrdinalAcks::default()
+            && filled.cursors.get(name.as_str()).is_some_and(|acks| positions.marks(acks, 0) == marks)
+        {
+            continue;
+        }
+        create(region, topic, name, subscription).await?;
+        acknowledge(region, topic, name, &positions, marks)
+            .await
+            .map_err(|failure| failure.map_reason(|message| format!("{name}: {message}")))?;
+    }
+    if log.compacted && !positions.ordinals.is_empty() {
+        compact(region, topic).await?;
+    }
+    if log.terminated && !is_terminated {
+        region.change("POST", &format!("{path}/terminate"), None).await?;
+    }
+    Ok(sent)
+}
+
+async fn snapshot(region: &Region, topic: &TopicName) -> Result<LogSnapshot, Failure> {
+    region.snapshot(topic).await?.ok_or_else(|| Failure::unreachable("it was created, and is not found"))
+}
+
+fn foreign(how: &str) -> Failure {
+    Failure::refused(format!("{how}: stop its clients and delete it"))
+}
+
+async fn writer(region: &Region, topic: &TopicName) -> Result<Writer, Failure> {
+    let deduplicates =
+        region.api.find(&format!("{}/deduplicationEnabled?applied=true", path_of(&topic.partitioned()))).await?;
+    let writer = Writer::open(region, topic, deduplicates == true).await?;
+    // Messages from an interrupted run may still be in flight to the disk.
+    let stats = region.api.find(&format!("{}/internalStats", path_of(topic))).await?;
+    if stats["pendingAddEntriesCount"].as_u64().is_some_and(|pending| pending > 0) {
+        return Err(Failure::unreachable("messages of another producer are being stored"));
+    }
+    Ok(writer)
+}
+
+/// Publishes the missing entries. Returns the positions of all entries and the number of messages published.
+async fn entries(
+    region: &Region,
+    topic: &TopicName,
+    walk: &mut EntryStream<'_>,
+    mut writer: Option<&mut Writer>,
+) -> Result<(PositionMap, u64), Failure> {
+    let shape = snapshot(region, topic).await?;
+    if shape.trimmed.is_some() {
+        return Err(foreign("it has lost its first messages while it was restored"));
+    }
+    let seen = |body: &_, _| writer.iter_mut().for_each(|writer| _ = writer.record(body));
+    let positions = read_back(region, topic, &shape, walk, seen).await?.map_err(|how| foreign(&how))?;
+    let Some(writer) = writer else {
+        return if walk.next().await?.is_some() {
+            Err(foreign("it was terminated too early"))
+        } else {
+            Ok((positions, 0))
+        };
+    };
+    writer.positions = positions;
+    let mut sent = 0;
+    while let Some(body) = walk.next().await? {
+        writer.send(&body).await?;
+        sent += u64::from(walk.messages);
+    }
+    writer.drain().await?;
+    Ok((std::mem::take(&mut writer.positions), sent))
+}
+
+/// Creates or resets the subscription at the first message.
+async fn create(
+    region: &Region,
+    topic: &TopicName,
+    name: &SubscriptionName,
+    wanted: &Subscription,
+) -> Result<(), Failure> {
+    let path = format!("{}/subscription/{}", path_of(topic), argument("sub", name.as_str()).map_err(Failure::refused)?);
+    let start = json!({ "ledgerId": -1, "entryId": -1, "properties": wanted.properties });
+    if region.change("PUT", &format!("{path}?replicated={}", wanted.replicated), Some(&start)).await?.is_none() {
+        region.change("POST", &format!("{path}/resetcursor"), Some(&json!({ "ledgerId": -1, "entryId": -1 }))).await?;
+        region.change("PUT", &format!("{path}/properties"), Some(&json!(wanted.properties))).await?;
+    }
+    Ok(())
+}
+
+/// Uses a consumer that sends no permits.
+async fn acknowledge(
+    region: &Region,
+    topic: &TopicName,
+    name: &SubscriptionName,
+    positions: &PositionMap,
+    marks: OrdinalAcks,
+) -> Result<(), Failure> {
+    if marks == OrdinalAcks::default() {
+        return Ok(());
+    }
+    let mut connection = region.connect(topic).await?;
+    let command =
+        CommandSubscribe { topic: topic.to_string(), subscription: name.to_string(), ..CommandSubscribe::default() };
+    join(&mut connection, command).await?;
+    let id = |ordinal, ack_set| Some(MessageIdData { ack_set, ..commands::message_id(positions.position(ordinal)?) });
+    if let Some(last) = marks.below.checked_sub(1).and_then(|last| id(last, Vec::new())) {
+        ack(&mut connection, AckType::Cumulative, vec![last]).await?;
+    }
+    let whole = marks.ranges.into_iter().flatten().map(|ordinal| (ordinal, Vec::new()));
+    let (mut ids, mut weight) = (Vec::new(), 0);
+    for one in whole.chain(marks.batches).filter_map(|(ordinal, left)| id(ordinal, left)) {
+        weight += 1 + one.ack_set.len();
+        ids.push(one);
+        if weight >= ACK_WEIGHT_MAX {
+            ack(&mut connection, AckType::Individual, std::mem::take(&mut ids)).await?;
+            weight = 0;
+        }
+    }
+    if ids.is_empty() { Ok(()) } else { ack(&mut connection, AckType::Individual, ids).await }
+}
+
+/// Waits until the acknowledgement is durable.
+async fn ack(connection: &mut Connection, kind: AckType, message_id: Vec<MessageIdData>) -> Result<(), Failure> {
+    let request_id = connection.next_request();
+    let ack = CommandAck {
+        consumer_id: 1,
+        ack_type: kind as i32,
+        message_id,
+        request_id: Some(request_id),
+        ..CommandAck::default()
+    };
+    match connection.call(&ack.into(), request_id).await.map_err(classify_error)? {
+        Command::AckResponse(response) => response
+            .error
+            .map_or(Ok(()), |code| Err(classify_error(server_error(code, response.message.unwrap_or_default())))),
+        _ => Err(Failure::refused("unexpected response to an acknowledgement")),
+    }
+}
+
+/// Waits for completion: only compaction protects the newest values from retention.
+async fn compact(region: &Region, topic: &TopicName) -> Result<(), Failure> {
+    let path = format!("{}/compaction", path_of(topic));
+    region.change("PUT", &path, None).await?;
+    loop {
+        let response = region.api.find(&path).await?;
+        match response["status"].as_str() {
+            Some("RUNNING") => tokio::time::sleep(RETRY_DELAY / 5).await,
+            Some("SUCCESS") => return Ok(()),
+            Some("ERROR") => {
+                note(&format!("{topic} has all its messages, and could not be compacted: {}", response["lastError"]));
+                return Ok(());
+            }
+            _ => return Err(Failure::unreachable("its compaction was interrupted")),
+        }
+    }
+}

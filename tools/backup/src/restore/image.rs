@@ -1,0 +1,153 @@
+//! Desired state of a restore: part of a backup, with its target names and regions.
+
+use super::claim::MARK;
+use crate::manifest::{Contents, Manifest};
+use crate::names::Selector;
+use crate::settings::{Settings, topic_of};
+use base::{NamespaceName, TenantName, TopicName};
+use client::admin::api::strings;
+use exit::Failure;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The policies that name other regions, or wait for them.
+pub(super) const GEO_POLICIES: [&str; 3] = ["replication", "allowedClusters", "geoDurability"];
+
+#[derive(Debug)]
+pub(super) struct Image {
+    pub(super) contents: Contents,
+    /// Where the backup was made.
+    pub(super) region: String,
+    pub(super) replicates: bool,
+    /// Flags that select the same image at any later time.
+    pub(super) flags: String,
+    pub(super) notes: Vec<String>,
+}
+
+impl Image {
+    pub(super) fn of(manifest: Manifest) -> Self {
+        let Manifest { id, region, notes, contents, .. } = manifest;
+        Self { contents, region, replicates: false, flags: format!("--backup {id}"), notes }
+    }
+
+    /// Keeps only the selected parts and their parents.
+    pub(super) fn narrow(&mut self, parts: &[Selector]) -> Result<(), Failure> {
+        let Contents { settings, encrypted, schemas, logs } = &mut self.contents;
+        let is_present = |part: &&Selector| match part {
+            Selector::Tenant(tenant) => settings.tenants.contains_key(tenant),
+            Selector::Namespace(namespace) => settings.namespaces.contains_key(namespace),
+            Selector::Topic(topic) => settings.topics.contains_key(topic),
+        };
+        if let Some(part) = parts.iter().find(|part| !is_present(part)) {
+            let message =
+                format!("{part} is not in {}: an older backup may have it, see `meridian backup list`", self.flags);
+            return Err(Failure::refused(message));
+        }
+        let is_wanted = |topic: &TopicName| parts.iter().any(|part| part.covers(topic));
+        settings.tenants.retain(|name, _| parts.iter().any(|part| part.tenant() == name));
+        encrypted.retain(|name| settings.tenants.contains_key(name));
+        settings.namespaces.retain(|name, _| parts.iter().any(|part| part.overlaps(name)));
+        for (name, namespace) in &mut settings.namespaces {
+            namespace.topic_permissions.retain(|key, _| topic_of(name, key).is_some_and(|topic| is_wanted(&topic)));
+        }
+        settings.topics.retain(|name, _| is_wanted(name));
+        schemas.retain(|name, _| is_wanted(name));
+        logs.retain(|name, _| is_wanted(name));
+        let used = settings.groups_in_use();
+        settings.resource_groups.retain(|name, _| used.contains_key(name));
+        Ok(())
+    }
+
+    /// Renames the only tenant.
+    pub(super) fn rename(&mut self, tenant: &TenantName) -> Result<(), Failure> {
+        let Contents { settings, encrypted, schemas, logs } = &mut self.contents;
+        if settings.tenants.len() != 1 {
+            let count = settings.tenants.len();
+            return Err(Failure::usage(format!("--into takes one tenant, and these are {count}: add --tenant")));
+        }
+        let namespace = |name: &NamespaceName| NamespaceName::new(tenant.as_str(), name.local());
+        let topic = |name: &TopicName| {
+            TopicName::parse(&format!("{}://{}/{}", name.domain().as_str(), namespace(name.namespace())?, name.local()))
+        };
+        *encrypted = encrypted.iter().map(|_| tenant.clone()).collect();
+        rekey(&mut settings.tenants, |_| Ok(tenant.clone()))?;
+        rekey(&mut settings.namespaces, namespace)?;
+        rekey(&mut settings.topics, topic)?;
+        rekey(schemas, topic)?;
+        rekey(logs, topic)
+    }
+
+    /// Adapts the image to region `own`, which knows the regions `known` and has the settings `found`.
+    pub(super) fn adapt_to_region(&mut self, own: &str, known: &BTreeSet<&str>, found: &Settings) {
+        let settings = &mut self.contents.settings;
+        // The backup's region maps to this one, unless it is a known peer.
+        let here = |name: &str| if name == self.region && !known.contains(name) { own } else { name }.to_owned();
+        for (name, record) in &mut settings.tenants {
+            let had = found.tenants.get(name).and_then(|record| record.get("allowedClusters")).unwrap_or(&Value::Null);
+            let named = strings(record.get("allowedClusters").unwrap_or(&Value::Null)).chain(strings(had)).chain([own]);
+            let allowed: BTreeSet<&str> = named.filter(|name| known.contains(name)).collect();
+            let allowed = json!(allowed);
+            record.insert("allowedClusters".to_owned(), allowed);
+        }
+        let mut was_replicated = false;
+        for policies in settings.policies() {
+            was_replicated |= policies.get("replication").is_some_and(|regions| strings(regions).count() > 1);
+            if !self.replicates {
+                policies.retain(|key, _| !GEO_POLICIES.contains(&key.as_str()));
+            }
+            for (_, regions) in
+                policies.iter_mut().filter(|(key, value)| GEO_POLICIES.contains(&key.as_str()) && value.is_array())
+            {
+                *regions = json!(strings(regions).map(here).collect::<BTreeSet<_>>());
+            }
+        }
+        settings.namespaces.values_mut().for_each(|namespace| drop(namespace.properties.remove(MARK)));
+        if was_replicated && !self.replicates {
+            self.notes
+                .push("what was replicated stays in this region: --replicate sends it to the others too".to_owned());
+        }
+    }
+}
+
+fn rekey<K: Ord, V>(map: &mut BTreeMap<K, V>, name: impl Fn(&K) -> Result<K, base::NameError>) -> Result<(), Failure> {
+    let renamed = std::mem::take(map).into_iter().map(|(key, value)| Ok((name(&key).map_err(Failure::usage)?, value)));
+    *map = renamed.collect::<Result<_, Failure>>()?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::samples::{log, manifest, namespace};
+    use crate::settings::keys;
+
+    fn image() -> Image {
+        let mut image = Image::of(manifest(1_000, [("a", log(5, [])), ("b-partition-0", log(5, []))]));
+        let own = image.contents.settings.namespaces.get_mut(&namespace()).unwrap();
+        own.policies = keys(json!({ "replication": ["east", "west"], "messageTTL": 5 }));
+        own.topic_permissions = keys(json!({ "a": { "x": ["consume"] }, "b": { "x": ["produce"] } }));
+        image
+    }
+
+    #[test]
+    fn one_topic_goes_into_another_tenant_and_nothing_keeps_the_old_name() {
+        let mut image = image();
+        assert!(image.narrow(&[Selector::parse("acme/orders/c").unwrap()]).is_err());
+        image.narrow(&[Selector::parse("acme/orders/b").unwrap()]).unwrap();
+        image.rename(&TenantName::parse("copy").unwrap()).unwrap();
+        let text = json!(image.contents).to_string();
+        assert!(!text.contains("acme") && !text.contains("consume") && !text.contains("orders/a"), "{text}");
+        assert!(text.contains("persistent://copy/orders/b-partition-0") && text.contains("produce"), "{text}");
+    }
+
+    #[test]
+    fn replication_comes_back_only_when_asked_and_under_the_name_of_the_new_region() {
+        let policies = |replicates| {
+            let mut image = Image { replicates, ..image() };
+            image.adapt_to_region("north", &["north", "west"].into(), &Settings::default());
+            json!(image.contents.settings.namespaces[&namespace()].policies)
+        };
+        assert_eq!(policies(false), json!({ "messageTTL": 5 }));
+        assert_eq!(policies(true), json!({ "replication": ["north", "west"], "messageTTL": 5 }));
+    }
+}

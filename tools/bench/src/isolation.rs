@@ -1,0 +1,187 @@
+//! `meridian bench isolation`: a quiet tenant's latency next to a noisy neighbor.
+//!
+//! Each round has a new server and four runs: the victim alone; alone again, to show the noise; with the aggressor under its
+//! quota; and the *control*, without quota and shares. An aggressor that does no harm in the control proves nothing, and the
+//! table says so.
+
+mod aggressor;
+mod chart;
+mod fixture;
+mod victim;
+
+use crate::args::Aggressor;
+
+use super::args::IsolationArgs;
+use super::harness::Harness;
+use super::local_region::LocalRegion;
+use super::process::wait_until_idle;
+use super::report::{emit_report, machine, median, to_f64};
+use super::row::{Measure, Metric, Row};
+use super::sides::{Servers, Side, Target};
+use super::table::Measured;
+use super::{series, table};
+use clap::ValueEnum;
+use client::http::HttpClient;
+use client::{clock, runtime};
+use exit::Failure;
+use fixture::{Fixture, Limits};
+use serde_json::{Map, Value, json};
+use std::time::Duration;
+use victim::VictimStats;
+
+/// The aggressor runs this long before the victim is measured, or for one run's duration if that is shorter.
+const WARMUP: Duration = Duration::from_secs(1);
+const CONTROL_MIN: f64 = 3.0;
+/// The aggressor's clients simulate other machines, so their threads yield to the victim's and the server's.
+const NICENESS: i32 = 19;
+
+const fn metrics(ratio_max: f64) -> [Metric; 7] {
+    [
+        Metric::new("receipt p99 alone, µs", "/alone/receipt/p99"),
+        Metric::new("alone again ÷ alone", "/noise_receipt"),
+        Metric::new("receipt p99 ÷ alone", "/ratio_receipt").at_most(ratio_max),
+        Metric::new("delivery p99 ÷ alone", "/ratio_delivery").at_most(ratio_max),
+        Metric::new("throughput kept", "/throughput_kept").at_least(0.98),
+        Metric::new("control: receipt p99 ÷ alone", "/control_ratio_receipt").at_least(CONTROL_MIN),
+        Metric::new("control: delivery p99 ÷ alone", "/control_ratio_delivery"),
+    ]
+}
+
+const METRICS: &[Metric] = &metrics(1.5);
+const ON_ONE_CONNECTION: &[Metric] = &metrics(2.0);
+
+/// Measures each aggressor and reports all results at the end.
+///
+/// # Errors
+/// If a server, an aggressor or the report fails.
+pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
+    let (side, rows) = match (args.common.service.names_a_server(), &args.admin_url) {
+        (false, None) => {
+            let all = Aggressor::value_variants().iter();
+            let wanted = all.filter(|one| args.aggressors.is_empty() || args.aggressors.contains(one));
+            (Side::of_this_binary()?, wanted.map(|aggressor| own_row(*aggressor, args)).collect())
+        }
+        (true, Some(url)) if args.aggressors == [Aggressor::PublishFlood] => {
+            let servers = Servers::Running(Target::from_args(&args.common)?);
+            (Side { name: "server".to_owned(), servers }, vec![flood_row(url.clone(), args)])
+        }
+        _ => {
+            return Err(Failure::usage(
+                "isolation changes tenants and settings, and so starts its own servers: name none, or give --service-url, \
+                 --admin-url and --aggressors publish-flood",
+            ));
+        }
+    };
+    let (mut harness, sides) = (Harness::new(&args.common)?, [side]);
+    let mut measured = Vec::new();
+    for row in &rows {
+        measured.push(series::measure(&mut harness, row, &sides, args.rounds)?);
+    }
+    let raw: Map<String, Value> = measured.iter().map(|one| (one.row.name.to_owned(), one.json())).collect();
+    let caveat = "An aggressor whose control is not met does no harm even without limits here: its row proves nothing.";
+    let report = json!({ "scenario": "isolation", "machine": machine(), "rows": raw });
+    emit_report(&format!("{}\n{caveat}", table::render(&measured)), &args.common.out, &report)?;
+    let Some(path) = &args.chart else { return Ok(()) };
+    let chart = chart::svg(&measured.iter().map(bars).collect::<Vec<_>>());
+    std::fs::write(path, chart).map_err(|error| Failure::io(format!("cannot write {}", path.display()), error))?;
+    term::print_lossy(&format!("chart: {}", path.display()));
+    Ok(())
+}
+
+fn bars(measured: &Measured<'_>) -> chart::Bars {
+    let rounds = || measured.sides.iter().flat_map(|(_, rounds)| rounds);
+    let middle = |field: &str| median(&rounds().filter_map(|round| round[field].as_f64()).collect::<Vec<_>>());
+    chart::Bars {
+        aggressor: measured.row.name,
+        limited: middle("ratio_receipt"),
+        control: middle("control_ratio_receipt"),
+    }
+}
+
+/// Parameters shared by all runs of one aggressor.
+#[derive(Clone, Copy)]
+struct RunSpec {
+    aggressor: Aggressor,
+    duration: Duration,
+    backlog_mib: u64,
+}
+
+fn own_row(aggressor: Aggressor, args: &IsolationArgs) -> Row {
+    let spec = RunSpec { aggressor, duration: args.seconds, backlog_mib: args.backlog_mib };
+    let round = move |harness: &Harness, region: &mut LocalRegion| {
+        let mut fixture = harness.block_on(Fixture::set_up(region.target()?, region.admin()?, Limits::OfTenant))?;
+        let remote = (aggressor == Aggressor::ReplicationBacklog).then(|| region.start_remote(harness)).transpose()?;
+        if let Some(remote) = &remote {
+            harness.block_on(fixture.join(remote))?;
+        }
+        spec.round(harness, &fixture)
+    };
+    spec.row(aggressor.quota(), Measure::OwnNode(Box::new(round)))
+}
+
+fn flood_row(admin_url: String, args: &IsolationArgs) -> Row {
+    let spec = RunSpec { aggressor: Aggressor::PublishFlood, duration: args.seconds, backlog_mib: args.backlog_mib };
+    let round = move |harness: &mut Harness, target: &Target| {
+        let admin = HttpClient::anonymous(&admin_url)?;
+        spec.round(harness, &harness.block_on(Fixture::set_up(target.clone(), admin, Limits::OfTopics))?)
+    };
+    spec.row(spec.aggressor.rate_of_each_topic(), Measure::AnyServer(Box::new(round)))
+}
+
+impl RunSpec {
+    fn row(self, quota: Value, measure: Measure) -> Row {
+        let settings = json!({
+            "seconds": self.duration.as_secs_f64(), "victim_rate": victim::RATE, "quota": quota, "backlog_mib": self.backlog_mib,
+        });
+        let metrics = if self.aggressor == Aggressor::OneConnection { ON_ONE_CONNECTION } else { METRICS };
+        Row { name: self.aggressor.name(), settings, metrics, measure }
+    }
+
+    fn round(self, harness: &Harness, fixture: &Fixture) -> Result<Value, Failure> {
+        harness.block_on(self.aggressor.prepare(&fixture.target, self.backlog_mib))?;
+        wait_until_idle(&fixture.target.pids)?;
+        let alone = self.measure_victim(fixture, &run_name("alone"), None)?;
+        let again = self.measure_victim(fixture, &run_name("again"), None)?;
+        harness.block_on(fixture.limit(self.aggressor))?;
+        let beside = self.measure_under_load(fixture, &run_name("limited"))?;
+        harness.block_on(fixture.lift_limits())?;
+        let control = self.measure_under_load(fixture, &run_name("control"))?;
+        Ok(json!({
+            "alone": alone.json(), "again": again.json(), "beside": beside.json(), "control": control.json(),
+            "noise_receipt": again.receipt.ratio_to(&alone.receipt, 0.99),
+            "ratio_receipt": beside.receipt.ratio_to(&alone.receipt, 0.99),
+            "ratio_delivery": beside.delivery.ratio_to(&alone.delivery, 0.99),
+            "throughput_kept": to_f64(beside.in_time) / to_f64(alone.in_time.max(1)),
+            "control_ratio_receipt": control.receipt.ratio_to(&alone.receipt, 0.99),
+            "control_ratio_delivery": control.delivery.ratio_to(&alone.delivery, 0.99),
+            "backlog_left": harness.block_on(fixture.backlog_left())?,
+        }))
+    }
+
+    /// The victim has this thread to itself, so that the aggressor never delays a receipt.
+    fn measure_victim(self, fixture: &Fixture, run: &str, companion: Option<&str>) -> Result<VictimStats, Failure> {
+        runtime::block_on(victim::measure(fixture, run, self.duration, companion))
+    }
+
+    fn measure_under_load(self, fixture: &Fixture, run: &str) -> Result<VictimStats, Failure> {
+        let mut threads = tokio::runtime::Builder::new_multi_thread();
+        // On Linux, niceness is per thread. If this fails, the victim only sees more interference.
+        threads.worker_threads(2).enable_all().on_thread_start(|| _ = rustix::process::nice(NICENESS));
+        let threads = threads.build().map_err(|error| Failure::io("cannot start threads", error))?;
+        let mut attackers = threads.block_on(async { self.aggressor.attack(&fixture.target, run, self.backlog_mib) });
+        clock::sleep(WARMUP.min(self.duration));
+        let companion = (self.aggressor == Aggressor::OneConnection).then(|| aggressor::topic(run));
+        let stats = self.measure_victim(fixture, run, companion.as_deref())?;
+        if let Some(ended) = attackers.try_join_next() {
+            ended.map_err(|error| Failure::io("an aggressor failed", error))??;
+            return Err(Failure::refused(format!("the aggressor {} ended before the victim", self.aggressor.name())));
+        }
+        threads.block_on(attackers.shutdown());
+        Ok(stats)
+    }
+}
+
+/// A name that no earlier round used.
+fn run_name(name: &str) -> String {
+    format!("{name}-{}", clock::wall_us())
+}

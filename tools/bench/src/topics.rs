@@ -1,0 +1,232 @@
+//! `topics` benchmark: topic creation rate, using producers on topics that do not exist yet.
+
+use super::args::TopicsArgs;
+use super::harness::Harness;
+use super::probe::{PROBE_TIME, SYNC_BYTES, disk_probe};
+use super::process::measure_usage;
+use super::report::{Latencies, emit_report, machine, to_f64};
+use super::sides::Target;
+use client::access::{Caller, ServiceUrl};
+use client::clock;
+use client::error::ClientError;
+use client::pulsar::{Connection, Incoming, producer_command, server_error};
+use exit::Failure;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use wire::pulsar::base_command::Command;
+use wire::pulsar::{CommandCloseProducer, ServerError};
+
+/// Maximum lookup rounds; each extra round is caused by a bundle move.
+const ROUNDS_MAX: u32 = 100;
+
+/// What to create.
+#[derive(Clone, Copy, Debug)]
+struct Plan<'a> {
+    caller: &'a Caller,
+    /// Topics are named `{prefix}-{n}`.
+    prefix: &'a str,
+    count: u64,
+    /// Maximum concurrent requests.
+    in_flight: usize,
+    /// A durable subscription for each.
+    subscription: Option<&'a str>,
+}
+
+/// The result of one run.
+#[derive(Debug)]
+struct Created {
+    nodes: usize,
+    took: Duration,
+    latencies: Latencies,
+}
+
+/// What happens to the producer that created a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Producers {
+    KeepOpen,
+    Close,
+}
+
+/// `meridian bench topics`. Each run is compared with small raw fsyncs on the same disk, just before and after it.
+pub(super) fn run(args: &TopicsArgs) -> Result<(), Failure> {
+    let (mut harness, target) = (Harness::new(&args.common)?, Target::from_args(&args.common)?);
+    harness.block_on(target.reach())?;
+    let (mut lines, mut runs) = (Vec::new(), Vec::new());
+    for in_flight in [1, args.in_flight] {
+        let (prefix, count, subscription) = (harness.fresh_topic(), args.count, args.subscription.as_deref());
+        let plan = Plan { caller: &target.caller, prefix: &prefix, count, in_flight, subscription };
+        let before = raw_syncs(&mut harness)?;
+        let (leg, used) = measure_usage(&target.pids, || {
+            harness
+                .block_on(create(&target.url, &plan))
+                .map_err(|error| target.failed("while topics were created", error))
+        })?;
+        let syncs = f64::midpoint(before, raw_syncs(&mut harness)?);
+        let seconds = leg.took.as_secs_f64();
+        let per_sync = to_f64(count) / seconds / syncs;
+        lines.push(format!(
+            "{count} topics on {} nodes with {in_flight} in flight: {seconds:.2} s  {per_sync:.1} of {syncs:.0} raw syncs/s  {}",
+            leg.nodes,
+            leg.latencies.line()
+        ));
+        runs.push(json!({
+            "in_flight": in_flight, "count": count, "nodes": leg.nodes, "seconds": seconds, "raw_syncs_per_s": syncs,
+            "creates_per_raw_sync": per_sync, "latency": leg.latencies.json(),
+            "server": used.map(|used| used.json(0, count)), "machine": machine(),
+        }));
+    }
+    emit_report(&lines.join("\n"), &args.common.out, &json!({ "scenario": "topics", "legs": runs }))
+}
+
+/// Creates topics with one subscription each on a single-node region, and leaves them without clients.
+pub(super) async fn create_subscribed(
+    target: &Target,
+    topics: Vec<String>,
+    in_flight: usize,
+    subscription: &str,
+) -> Result<Latencies, Failure> {
+    let failed = |error| target.failed("while topics were created", error);
+    let connection = Connection::open(&target.url, &target.caller).await.map_err(failed)?;
+    let created = create_at(connection, topics, in_flight, Some(subscription.to_owned()), Producers::Close).await;
+    let (latencies, unserved) = created.map_err(failed)?;
+    match unserved.first() {
+        None => Ok(latencies),
+        Some(topic) => Err(failed(server_error(ServerError::ServiceNotReady.into(), format!("{topic} is not served")))),
+    }
+}
+
+/// Sequential small fsynced writes per second.
+fn raw_syncs(harness: &mut Harness) -> Result<f64, Failure> {
+    let probe = harness.probe(|file| disk_probe(file, SYNC_BYTES, PROBE_TIME))?;
+    Ok(probe.mb_per_s * 1e6 / to_f64(SYNC_BYTES as u64))
+}
+
+/// Creates topics, with one connection per owning node. The initial lookups are not timed; repeated lookups of topics that move
+/// meanwhile are.
+///
+/// # Errors
+/// If a topic is rejected or keeps moving.
+async fn create(url: &ServiceUrl, plan: &Plan<'_>) -> Result<Created, ClientError> {
+    let mut lookup = Connection::open(url, plan.caller).await?;
+    let topics = (0..plan.count).map(|number| format!("{}-{number}", plan.prefix)).collect();
+    let mut owners = find(&mut lookup, plan, topics).await?;
+    let nodes = owners.len();
+    let mut latencies = Latencies::new();
+    let start = clock::now();
+    for _ in 0..ROUNDS_MAX {
+        let moved = create_round(owners, plan, &mut latencies).await?;
+        if moved.is_empty() {
+            return Ok(Created { nodes, took: start.elapsed(), latencies });
+        }
+        owners = find(&mut lookup, plan, moved).await?;
+    }
+    Err(server_error(
+        ServerError::ServiceNotReady.into(),
+        format!("topics moved while they were created, {ROUNDS_MAX} times"),
+    ))
+}
+
+/// A connection to each owning node, with its topics.
+async fn find(
+    lookup: &mut Connection,
+    plan: &Plan<'_>,
+    topics: Vec<String>,
+) -> Result<Vec<(Connection, Vec<String>)>, ClientError> {
+    let mut owners: BTreeMap<String, (ServiceUrl, Vec<String>)> = BTreeMap::new();
+    for topic in topics {
+        let server = lookup.server_of(&topic).await?;
+        owners.entry(server.authority()).or_insert_with(|| (server, Vec::new())).1.push(topic);
+    }
+    let mut connections = Vec::new();
+    for (server, topics) in owners.into_values() {
+        connections.push((Connection::open(&server, plan.caller).await?, topics));
+    }
+    Ok(connections)
+}
+
+/// Creates topics on their owners; returns those that have moved.
+async fn create_round(
+    owners: Vec<(Connection, Vec<String>)>,
+    plan: &Plan<'_>,
+    latencies: &mut Latencies,
+) -> Result<Vec<String>, ClientError> {
+    let in_flight = plan.in_flight / owners.len().max(1);
+    let mut moved = Vec::new();
+    let mut tasks = JoinSet::new();
+    for (connection, topics) in owners {
+        tasks.spawn(create_at(
+            connection,
+            topics,
+            in_flight.max(1),
+            plan.subscription.map(str::to_owned),
+            Producers::KeepOpen,
+        ));
+        if in_flight == 0 {
+            gather(&mut tasks, latencies, &mut moved).await?; // Less than one request per node: one node at a time.
+        }
+    }
+    gather(&mut tasks, latencies, &mut moved).await?;
+    Ok(moved)
+}
+
+async fn gather(
+    tasks: &mut JoinSet<Result<(Latencies, Vec<String>), ClientError>>,
+    latencies: &mut Latencies,
+    moved: &mut Vec<String>,
+) -> Result<(), ClientError> {
+    while let Some(created) = tasks.join_next().await {
+        let (created, gone) = created.map_err(std::io::Error::from)??;
+        latencies.add(&created);
+        moved.extend(gone);
+    }
+    Ok(())
+}
+
+/// Creates topics on one server; returns those that it no longer owns.
+async fn create_at(
+    mut connection: Connection,
+    topics: Vec<String>,
+    in_flight: usize,
+    subscription: Option<String>,
+    producers: Producers,
+) -> Result<(Latencies, Vec<String>), ClientError> {
+    let count = topics.len() as u64;
+    let mut numbered = (0..).zip(topics);
+    let (mut pending, mut moved) = (BTreeMap::new(), Vec::new());
+    let mut latencies = Latencies::new();
+    let mut last_response = clock::now();
+    while latencies.count() + (moved.len() as u64) < count {
+        while pending.len() < in_flight
+            && let Some((number, topic)) = numbered.next()
+        {
+            let request_id = connection.next_request();
+            let mut command = producer_command(number, request_id, &topic, None);
+            if let (Some(Command::Producer(producer)), Some(name)) = (&mut command.command, &subscription) {
+                producer.initial_subscription_name = Some(name.clone());
+            }
+            pending.insert(request_id, (clock::now(), number, topic));
+            connection.send(&command).await?;
+        }
+        match connection.next_with_timeout(last_response).await? {
+            Incoming::Other(Command::ProducerSuccess(created)) => {
+                if let Some((sent, producer_id, _)) = pending.remove(&created.request_id) {
+                    last_response = clock::now();
+                    latencies.record(last_response.duration_since(sent));
+                    if producers == Producers::Close {
+                        let request_id = connection.next_request();
+                        let close = CommandCloseProducer { producer_id, request_id, ..CommandCloseProducer::default() };
+                        connection.send(&close.into()).await?;
+                    }
+                }
+            }
+            Incoming::Other(Command::Error(error)) if error.error == i32::from(ServerError::ServiceNotReady) => {
+                moved.extend(pending.remove(&error.request_id).map(|(_, _, topic)| topic));
+            }
+            Incoming::Other(Command::Error(error)) => return Err(server_error(error.error, error.message)),
+            _ => (),
+        }
+    }
+    Ok((latencies, moved))
+}

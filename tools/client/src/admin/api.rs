@@ -1,0 +1,99 @@
+//! Admin API client: JSON values and errors over keep-alive connections.
+
+use crate::admin::request::Request;
+use crate::clock;
+use crate::http::{HttpClient, HttpResponse};
+use crate::notice::Notice;
+use exit::Failure;
+use serde_json::Value;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+
+/// Maximum concurrent requests.
+pub const REQUESTS_MAX: usize = 16;
+const RETRY_DELAY: Duration = Duration::from_millis(250);
+
+#[derive(Debug)]
+pub struct Api {
+    http: HttpClient,
+    permits: Semaphore,
+    /// How long a request is retried.
+    retry_for: Duration,
+}
+
+impl Api {
+    pub fn new(http: HttpClient) -> Self {
+        Self { http: http.with_keep_alive(), permits: Semaphore::new(REQUESTS_MAX), retry_for: Duration::ZERO }
+    }
+
+    /// Retries for this long on 429, and for GET requests also on 503 or an unreachable server.
+    pub fn with_retries(self, retry_for: Duration) -> Self {
+        Self { retry_for, ..self }
+    }
+
+    /// Returns the response whatever its status. Emits its `Warning` headers as notices.
+    pub async fn request(&self, method: &str, path: &str, body: Option<&Value>) -> Result<HttpResponse, Failure> {
+        let _permit = self.permits.acquire().await;
+        let until = clock::now() + self.retry_for;
+        loop {
+            let response = Box::pin(self.http.send(method, path, body)).await;
+            let is_transient = match &response {
+                Ok(response) => response.status == 429 || (response.status == 503 && method == "GET"),
+                Err(failure) => failure.is_unreachable() && method == "GET",
+            };
+            if !is_transient || clock::now() >= until {
+                for warning in response.iter().flat_map(HttpResponse::warnings) {
+                    Notice::ServerWarning(&warning).emit();
+                }
+                return response;
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+    }
+
+    pub async fn send(&self, request: &Request) -> Result<Value, Failure> {
+        Ok(value(&ensure_success(self.request(request.method, &request.path, request.body.as_ref()).await?)?))
+    }
+
+    pub async fn get(&self, path: &str) -> Result<Value, Failure> {
+        Ok(value(&ensure_success(self.request("GET", path, None).await?)?))
+    }
+
+    /// Returns null for 404. Errors include the path, since the caller makes many requests.
+    pub async fn find(&self, path: &str) -> Result<Value, Failure> {
+        match self.request("GET", path, None).await? {
+            response if response.status == 404 => Ok(Value::Null),
+            response if response.is_success() => Ok(value(&response)),
+            response => Err(Failure::refused(format!("GET {path}: {}", response.reason()))),
+        }
+    }
+
+    /// The regions that can be assigned to a tenant.
+    pub async fn clusters(&self) -> Result<Value, Failure> {
+        Ok(strings(&self.get("/admin/v2/clusters").await?).filter(|name| *name != "global").collect())
+    }
+}
+
+pub fn ensure_success(response: HttpResponse) -> Result<HttpResponse, Failure> {
+    if response.is_success() { Ok(response) } else { Err(Failure::refused(response.reason())) }
+}
+
+/// A body that is not JSON becomes a string. So does a bare `1.10`, which parsing as a number would change.
+fn value(response: &HttpResponse) -> Value {
+    let text = String::from_utf8_lossy(&response.body);
+    match serde_json::from_str::<Value>(&text) {
+        _ if text.is_empty() => Value::Null,
+        Ok(value) if !value.is_f64() => value,
+        _ => Value::from(text),
+    }
+}
+
+/// The strings of a JSON array.
+pub fn strings(list: &Value) -> impl Iterator<Item = &str> {
+    list.as_array().into_iter().flatten().filter_map(Value::as_str)
+}
+
+/// The keys and values of an object.
+pub fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    object.as_object().into_iter().flatten()
+}

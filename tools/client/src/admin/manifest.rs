@@ -1,0 +1,106 @@
+//! A region's declarative configuration as one file, for `meridian admin export` and `apply`.
+//!
+//! `layout` and `stored` define the file format and `shape` parses it. `fetch` reads a region into the same form, `plan` turns
+//! the difference into steps, and `steps` executes them. `setup` offers this to backups.
+//!
+//! **Invariants**
+//! - I1  nothing changes until the whole file is parsed and compared with the region: only [`execute`] writes.
+//! - I2  anything the file omits is unchanged; no step deletes a tenant, a namespace, a topic or a schema.
+//! - I3  applying a file again produces no steps.
+
+mod fetch;
+mod layout;
+mod plan;
+pub mod setup;
+mod shape;
+mod steps;
+mod stored;
+#[cfg(test)]
+mod tests;
+
+pub use steps::{Outcome, Step};
+
+use super::api::{Api, entries};
+use super::yaml;
+use crate::admin::request::Request;
+use crate::http::encode;
+use exit::Failure;
+use serde_json::json;
+use serde_json::{Map, Value};
+use std::time::Duration;
+
+/// The backoff for a lagging node doubles up to this: five seconds in total.
+const BACKOFF_MAX: Duration = Duration::from_secs(3);
+const ERRORS_SHOWN_MAX: usize = 20;
+
+/// Reads the tenants and namespaces that `scope` names (see `fetch`); with null, the whole region and its resource groups.
+///
+/// # Errors
+/// If one of them does not exist, or a request fails.
+pub async fn export(api: &Api, scope: &Value) -> Result<Value, Failure> {
+    let groups = if scope.is_null() { Value::Null } else { json!({}) };
+    let region = fetch::region(api, &groups, scope).await?;
+    for (name, namespaces) in entries(scope) {
+        let tenant =
+            region["tenants"].get(name).ok_or_else(|| Failure::refused(format!("Tenant does not exist: {name}")))?;
+        if let Some((local, _)) = entries(namespaces).find(|(local, _)| tenant["namespaces"].get(local).is_none()) {
+            return Err(Failure::refused(format!("Namespace does not exist: {name}/{local}")));
+        }
+    }
+    Ok(layout::FILE.normalize(&region))
+}
+
+/// Reads and validates a manifest file; `-` is standard input.
+///
+/// # Errors
+/// If the file cannot be read, or with its first validation errors.
+pub fn load(file: &str) -> Result<Value, Failure> {
+    shape::read(&layout::FILE, &yaml::read_text(file)?).map_err(|errors| invalid_file(file, &errors))
+}
+
+/// Executes a complete plan (I1) and records the outcome in each step.
+pub async fn execute(api: &Api, steps: &mut [Step]) {
+    steps::execute(steps, &async |request| send(api, request).await).await;
+}
+
+/// Retries on 404, which changes nothing: a node may not yet see an object that another node just created.
+async fn send(api: &Api, request: &Request) -> Outcome {
+    let mut backoff = Duration::from_millis(5);
+    loop {
+        match api.request(request.method, &request.path, request.body.as_ref()).await {
+            Ok(response) if response.status == 404 && backoff < BACKOFF_MAX => tokio::time::sleep(backoff).await,
+            response => return Outcome::of(response),
+        }
+        backoff *= 2;
+    }
+}
+
+/// The steps that bring the region to the `wanted` state. `file` names the source in errors.
+///
+/// # Errors
+/// If the manifest conflicts with the region, or a request fails.
+pub async fn plan_steps(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Step>, Failure> {
+    let each = |of: &Value, inner: &dyn Fn(&Value) -> Value| {
+        Value::Object(entries(of).map(|(name, one)| (name.clone(), inner(one))).collect::<Map<_, _>>())
+    };
+    let names = |of: &Value| each(of, &|_| Value::Null);
+    let scope =
+        each(&wanted["tenants"], &|tenant| each(&tenant["namespaces"], &|namespace| names(&namespace["topics"])));
+    let actual = fetch::region(api, &names(&wanted["resourceGroups"]), &scope).await?;
+    let mut plan = plan::plan(wanted, &actual, api.clusters().await?);
+    for group in plan.groups.iter().filter(|group| wanted["resourceGroups"].get(group).is_none()) {
+        // If the caller may not read groups, the step reports the error instead.
+        if api.request("GET", &format!("/admin/v2/resourcegroups/{}", encode(group)), None).await?.status == 404 {
+            plan.errors.push(format!("there is no resource group {group}: add it to resourceGroups"));
+        }
+    }
+    if plan.errors.is_empty() { Ok(plan.steps) } else { Err(invalid_file(file, &plan.errors)) }
+}
+
+fn invalid_file(file: &str, errors: &[String]) -> Failure {
+    let lines: String = errors.iter().take(ERRORS_SHOWN_MAX).map(|error| format!("{file}: {error:.1000}\n")).collect();
+    match errors.len().saturating_sub(ERRORS_SHOWN_MAX) {
+        0 => Failure::config(format!("{lines}Nothing was changed")),
+        more => Failure::config(format!("{lines}and {more} more. Nothing was changed")),
+    }
+}

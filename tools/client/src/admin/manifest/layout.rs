@@ -1,0 +1,232 @@
+//! The manifest file format. A policy is named after the last segment of its admin API path and has the API's keys.
+
+use super::shape::Absence::{Blank, Fault, Means, Stays};
+use super::shape::Shape::{Any, Checked, Derived, Flag, Fraction, List, Named, Number, Record, Set, Text, Word};
+use super::shape::{Key, Shape, Validation};
+use super::stored::tenant_keys;
+use crate::admin::value::{ACTION_WORDS, DELETE_MODES, Kind, QUOTA_POLICIES, STRATEGIES, SUBSCRIPTION_TYPES};
+use base::{NamespaceName, SubscriptionName, TenantName, TopicName};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::fmt::Display;
+use tenancy::{AutoTopicCreation, BacklogQuotas, GeoDurability, Persistence, Retention};
+use wire::pulsar::Schema;
+use wire::pulsar::schema::Type;
+
+macro_rules! keys {
+    ($($name:literal $shape:expr $(=> $absence:expr)?;)*) => {
+        &[$(Key { name: $name, shape: &$shape, absence: keys!(@ $($absence)?) }),*]
+    };
+    (@) => { Stays };
+    (@ $absence:expr) => { $absence };
+}
+
+macro_rules! record {
+    ($($keys:tt)*) => { Record(&[keys!($($keys)*)]) };
+}
+
+const INT: i64 = i32::MAX as i64;
+const COUNT: Shape = Number(Kind::Number, 0, INT);
+const SECONDS: Shape = Number(Kind::Seconds, 0, INT);
+// The server stores any negative number in these, and treats it like -1.
+const MILLIS: Shape = Number(Kind::Millis, i64::MIN, i64::MAX);
+const MESSAGES: Shape = Number(Kind::Number, -INT - 1, INT);
+const BYTES: Shape = Number(Kind::Bytes, i64::MIN, i64::MAX);
+const TIME: Shape = Number(Kind::Seconds, -INT - 1, INT);
+const FREE_FORM: Shape = Named(|_| Ok(()), &Any);
+const NAME: Shape = Checked(|name| non_empty(name.as_str().unwrap_or_default()), &Text);
+pub(super) const NAMES: Shape = Set(&NAME);
+const PROPERTIES: Shape = Named(|_| Ok(()), &Text);
+const GRANTS: Shape = Named(non_empty, &Set(&Word(ACTION_WORDS)));
+
+pub(super) const FILE: Shape = record! {
+    "version" Number(Kind::Number, 1, 1) => Means("1");
+    "resourceGroups" Named(non_empty, &GROUP);
+    "tenants" Named(|name| to_validation(TenantName::parse(name)), &Derived(tenant_keys, keys! { "namespaces" NAMESPACES; }));
+};
+pub(super) const GROUP: Shape = record! {
+    "publishRateInMsgs" Number(Kind::Number, -1, INT) => Means("-1");
+    "publishRateInBytes" Number(Kind::Bytes, -1, i64::MAX) => Means("-1");
+    "dispatchRateInMsgs" Number(Kind::Number, -1, INT) => Means("-1");
+    "dispatchRateInBytes" Number(Kind::Bytes, -1, i64::MAX) => Means("-1");
+};
+pub(super) const TENANT: Shape = Derived(tenant_keys, &[]);
+const NAMESPACES: Shape = Named(|name| to_validation(NamespaceName::new("tenant", name)), &NAMESPACE);
+const NAMESPACE: Shape = record! {
+    "bundles" Number(Kind::Number, 1, tenancy::BUNDLES_MAX as i64);
+    "policies" Checked(retention_covers_quotas, &NAMESPACE_POLICIES);
+    "properties" PROPERTIES;
+    "permissions" GRANTS;
+    "subscriptionPermissions" Named(subscription, &NAMES);
+    "topicPermissions" Named(|key| topic(key).map(drop), &GRANTS);
+    "topics" Named(non_partition_topic, &TOPIC);
+};
+const TOPIC: Shape = record! {
+    "partitions" COUNT => Blank("0");
+    "properties" PROPERTIES;
+    "policies" Checked(retention_covers_quotas, &TOPIC_POLICIES);
+    "globalPolicies" Checked(retention_covers_quotas, &Record(&[OF_BOTH, OF_TOPIC]));
+    "schemas" List(&Checked(|given| schema(given).map(drop), &SCHEMA));
+};
+pub(super) const SCHEMA: Shape =
+    record! { "type" Text => Fault; "schema" Text => Means("\"\""); "properties" PROPERTIES; };
+
+pub(super) const PUBLISH: Shape = record! {
+    "publishThrottlingRateInMsg" MESSAGES => Means("-1");
+    "publishThrottlingRateInByte" BYTES => Means("-1");
+};
+pub(super) const DISPATCH: Shape = record! {
+    "dispatchThrottlingRateInMsg" MESSAGES => Means("-1");
+    "dispatchThrottlingRateInByte" BYTES => Means("-1");
+    "ratePeriodInSecond" TIME => Means("1");
+    "relativeToPublishRate" Flag => Blank("false");
+};
+pub(super) const QUOTA: Shape = record! {
+    "limitSize" BYTES => Means("-1");
+    "limitTime" TIME => Means("-1");
+    "policy" Word(QUOTA_POLICIES) => Fault;
+};
+
+pub(super) const NAMESPACE_POLICIES: Shape = Record(&[OF_NAMESPACE, OF_BOTH, DURABILITY]);
+pub(super) const TOPIC_POLICIES: Shape = Record(&[OF_BOTH, OF_TOPIC, DURABILITY]);
+
+/// Identical in all regions, so neither local nor global.
+const DURABILITY: &[Key] = keys! {
+    "geoDurability" Checked(|value| typed::<GeoDurability>(value).map(drop), &record! {
+        "mode" Word("async bounded sync") => Fault; "seconds" SECONDS; "regions" COUNT;
+    });
+};
+const OF_BOTH: &[Key] = keys! {
+    "replication" NAMES;
+    "retention" Checked(|value| to_validation(typed::<Retention>(value)?.check()), &record! {
+        "retentionTimeInMinutes" Number(Kind::Minutes, -1, INT) => Fault;
+        "retentionSizeInMB" Number(Kind::Mebibytes, -1, i64::MAX) => Fault;
+    });
+    "backlogQuota" record! { "destination_storage" QUOTA; "message_age" QUOTA; };
+    "messageTTL" SECONDS;
+    "subscriptionExpirationTime" Number(Kind::Minutes, 0, INT);
+    "persistence" Checked(|value| to_validation(typed::<Persistence>(value)?.check()), &record! {
+        "bookkeeperEnsemble" COUNT => Fault; "bookkeeperWriteQuorum" COUNT => Fault; "bookkeeperAckQuorum" COUNT => Fault;
+        "managedLedgerMaxMarkDeleteRate" Fraction => Blank("0.0"); "managedLedgerStorageClassName" Text;
+    });
+    "publishRate" PUBLISH;
+    "dispatchRate" DISPATCH;
+    "subscriptionDispatchRate" DISPATCH;
+    "replicatorDispatchRate" DISPATCH;
+    "subscribeRate" record! { "subscribeThrottlingRatePerConsumer" MESSAGES => Means("-1"); "ratePeriodInSecond" TIME => Means("30"); };
+    "delayedDelivery" record! { "active" Flag => Means("true"); "tickTime" MILLIS => Means("1000"); "maxDeliveryDelayInMillis" MILLIS => Means("0"); };
+    "inactiveTopicPolicies" record! {
+        "deleteWhileInactive" Flag => Fault; "maxInactiveDurationSeconds" TIME => Fault; "inactiveTopicDeleteMode" Word(DELETE_MODES) => Fault;
+    };
+    "autoSubscriptionCreation" record! { "allowAutoSubscriptionCreation" Flag => Fault; };
+    "subscriptionTypesEnabled" Set(&Word(SUBSCRIPTION_TYPES));
+    "maxConsumersPerSubscription" COUNT;
+    "maxSubscriptionsPerTopic" COUNT;
+    "compactionThreshold" Number(Kind::Bytes, 0, i64::MAX);
+    "deduplicationSnapshotInterval" SECONDS;
+    "schemaCompatibilityStrategy" Word(STRATEGIES) => Blank("\"UNDEFINED\"");
+    "entryFilters" record! { "entryFilterNames" Text => Fault; };
+    "replicateSubscriptionState" Flag;
+    "resourceGroup" NAME;
+    "offloadPolicies" FREE_FORM;
+    "dispatcherPauseOnAckStatePersistent" Flag;
+};
+const OF_NAMESPACE: &[Key] = keys! {
+    "allowedClusters" NAMES;
+    "deduplication" Flag;
+    "autoTopicCreation" Checked(|value| to_validation(typed::<AutoTopicCreation>(value)?.check()), &record! {
+        "allowAutoTopicCreation" Flag => Fault;
+        "topicType" Word("non-partitioned partitioned") => Blank("\"\"");
+        "defaultNumPartitions" COUNT;
+    });
+    "namespacePublishRate" PUBLISH;
+    "namespaceDispatchRate" DISPATCH;
+    "namespaceReplicationRate" DISPATCH;
+    "maxProducersPerTopic" COUNT;
+    "maxConsumersPerTopic" COUNT;
+    "maxUnackedMessagesPerConsumer" COUNT;
+    "maxUnackedMessagesPerSubscription" COUNT;
+    "maxTopicsPerNamespace" COUNT;
+    "encryptionRequired" Flag => Blank("false");
+    "subscriptionAuthMode" Word("None Prefix") => Blank("\"None\"");
+    "schemaAutoUpdateCompatibilityStrategy" Word("Full Backward Forward FullTransitive BackwardTransitive ForwardTransitive AlwaysCompatible AutoUpdateDisabled");
+    "schemaValidationEnforced" Flag => Blank("false");
+    "isAllowAutoUpdateSchema" Flag => Blank("true");
+    "antiAffinity" NAME => Blank("\"\"");
+    "bookieAffinity" record! { "bookkeeperAffinityGroupPrimary" Text; "bookkeeperAffinityGroupSecondary" Text; };
+    "offloadThreshold" BYTES => Blank("-1");
+    "offloadThresholdInSeconds" Number(Kind::Seconds, i64::MIN, i64::MAX) => Blank("-1");
+    "offloadDeletionLagMs" MILLIS;
+    "migration" Flag => Blank("false");
+    "allowedTopicPropertyKeysForMetrics" Set(&Text);
+    "scalableTopicAutoScalePolicy" FREE_FORM;
+    "latencyStatsSampleRate" Named(|_| Ok(()), &MESSAGES);
+    "allowAutoUpdateSchemaWithReplicator" Flag;
+};
+const OF_TOPIC: &[Key] = keys! {
+    "deduplicationEnabled" Flag;
+    "maxProducers" COUNT;
+    "maxConsumers" COUNT;
+    "maxMessageSize" Number(Kind::Bytes, 0, INT);
+    "maxUnackedMessagesOnConsumer" COUNT;
+    "maxUnackedMessagesOnSubscription" COUNT;
+    "schemaValidationEnforced" Flag;
+    "dispatchRateOfSubscription" Named(subscription, &DISPATCH);
+};
+
+/// The full name of a topic whose key in the file is `new` or `non-persistent://new`.
+pub(super) fn full_name(namespace: &str, key: &str) -> String {
+    let (domain, local) = key.split_once("://").unwrap_or(("persistent", key));
+    format!("{domain}://{namespace}/{local}")
+}
+
+/// A topic's key in the file.
+pub(super) fn key_of(topic: &TopicName) -> String {
+    if topic.is_persistent() { topic.local().to_owned() } else { format!("non-persistent://{}", topic.local()) }
+}
+
+fn topic(key: &str) -> Result<TopicName, String> {
+    let form = "write only the last part of a topic's name, or non-persistent://NAME";
+    let topic = TopicName::parse(&full_name("tenant/namespace", key)).map_err(|error| format!("{error}; {form}"))?;
+    if key_of(&topic) == key { Ok(topic) } else { Err(form.to_owned()) }
+}
+
+fn non_partition_topic(key: &str) -> Validation {
+    topic(key)?.partition().map_or(Ok(()), |_| Err("it is a partition: name its topic, with `partitions`".to_owned()))
+}
+
+fn subscription(name: &str) -> Validation {
+    to_validation(SubscriptionName::parse(name))
+}
+
+fn non_empty(name: &str) -> Validation {
+    if name.is_empty() { Err("a name cannot be empty".to_owned()) } else { Ok(()) }
+}
+
+fn to_validation<T>(result: Result<T, impl Display>) -> Validation {
+    result.map(drop).map_err(|error| error.to_string())
+}
+
+fn typed<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
+    T::deserialize(value).map_err(|error| error.to_string())
+}
+
+fn retention_covers_quotas(policies: &Value) -> Validation {
+    let (Some(retention), Some(quotas)) = (policies.get("retention"), policies.get("backlogQuota")) else {
+        return Ok(());
+    };
+    to_validation(typed::<Retention>(retention)?.check_against(&typed::<BacklogQuotas>(quotas)?))
+}
+
+/// Type and definition of a valid schema. The parts of a key-value schema are left to the server.
+pub(super) fn schema(given: &Value) -> Result<Schema, String> {
+    let [kind, text] = ["type", "schema"].map(|key| given[key].as_str().unwrap_or_default());
+    let kind = schemas::type_named(kind)
+        .ok_or_else(|| format!("'{kind}' is not a schema type: use AVRO, JSON, STRING, KEY_VALUE, …"))?;
+    let schema = Schema { r#type: kind as i32, schema_data: text.to_owned().into(), ..Schema::default() };
+    match kind {
+        Type::KeyValue => to_validation(serde_json::from_str::<Value>(text))?,
+        _ => to_validation(schemas::validate(&schema))?,
+    }
+    Ok(schema)
+}

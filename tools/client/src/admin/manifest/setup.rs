@@ -1,0 +1,36 @@
+//! `export` and `apply` as functions for other commands: values in manifest form, nothing printed.
+
+pub use super::plan::is_same_schema;
+
+use super::steps::{Outcome, Step};
+use super::{fetch, layout, plan_steps};
+use crate::admin::api::Api;
+use exit::Failure;
+use serde_json::Value;
+
+/// The source name used in validation errors.
+const SOURCE: &str = "the backup";
+
+/// Reads the resource groups and tenants in the two scopes (see `fetch`).
+pub async fn read(api: &Api, groups: &Value, tenants: &Value) -> Result<Value, Failure> {
+    Ok(layout::FILE.normalize(&fetch::region(api, groups, tenants).await?))
+}
+
+/// The changes needed to reach the desired state, one per line.
+pub async fn differences(api: &Api, wanted: &Value) -> Result<Vec<String>, Failure> {
+    Ok(plan_steps(api, SOURCE, wanted).await?.iter().map(Step::to_string).collect())
+}
+
+/// Applies those changes.
+///
+/// # Errors
+/// The first rejected change; exit code 69 if its outcome is unknown.
+pub async fn apply(api: &Api, wanted: &Value) -> Result<(), Failure> {
+    let mut steps = plan_steps(api, SOURCE, wanted).await?;
+    super::execute(api, &mut steps).await;
+    steps.iter().try_for_each(|step| match &step.outcome {
+        Outcome::Rejected(reason) => Err(Failure::refused(format!("{}: {reason}", step.description))),
+        Outcome::Unknown(reason) => Err(Failure::unreachable(format!("{}: {reason}", step.description))),
+        Outcome::Applied | Outcome::NotApplied => Ok(()),
+    })
+}

@@ -1,0 +1,121 @@
+//! Tests of manifest parsing, planning and execution.
+
+use super::layout::FILE;
+use super::plan::{Plan, plan};
+use super::shape::read;
+use super::steps::{Outcome, Step, execute};
+use serde_json::{Value, json};
+use std::cell::Cell;
+
+/// A file with one namespace, whose keys begin in line 5.
+fn file(namespace: &str) -> String {
+    let inner: String = namespace.lines().map(|line| format!("        {line}\n")).collect();
+    format!("tenants:\n  a:\n    namespaces:\n      b:\n{inner}    allowedClusters: [east]\n")
+}
+
+fn between(found: &str, wanted: &str) -> Plan {
+    let found = FILE.normalize(&read(&FILE, &file(found)).unwrap());
+    plan(&read(&FILE, &file(wanted)).unwrap(), &found, json!(["east"]))
+}
+
+fn diff(found: &str, wanted: &str) -> Vec<String> {
+    let plan = between(found, wanted);
+    assert!(plan.errors.is_empty(), "{:?}", plan.errors);
+    plan.steps.iter().map(Step::to_string).collect()
+}
+
+#[test]
+fn every_error_has_its_line_number() {
+    let text = "policies:\n  retension: {}\n  messageTTL: -5\n  retention: {retentionSizeInMB: 1}\n\
+        topics:\n  t-partition-1: {}\n  u: {schemas: [{type: AVRO, schema: x}]}\npermissions: {app: [read]}";
+    let errors = read(&FILE, &file(text)).unwrap_err();
+    let starts = [
+        "line 6: retension: unknown key (did you mean retention?)",
+        "line 7: messageTTL: '-5': it must be from 0",
+        "line 8: retention: retentionTimeInMinutes is missing",
+        "line 10: t-partition-1: it is a partition",
+        "line 11: schemas: ",
+        "line 12: app: 'read': use one of produce",
+    ];
+    assert!(
+        errors.len() == starts.len() && errors.iter().zip(starts).all(|(all, start)| all.starts_with(start)),
+        "{errors:#?}"
+    );
+    for text in [file("topics: [a]"), file("bundles: 1\nbundles: 2"), file("") + "---\n" + &file("")] {
+        let errors = read(&FILE, &text).unwrap_err();
+        assert!(errors[0].contains("line "), "{errors:?}");
+    }
+    assert!(read(&FILE, "# nothing").unwrap_err()[0].contains("empty"));
+}
+
+#[test]
+fn equivalent_spellings_produce_no_steps() {
+    let found = "policies: {messageTTL: 3600, publishRate: {publishThrottlingRateInByte: 1024, publishThrottlingRateInMsg: -1}}\n\
+        permissions: {app: [consume, produce]}\nproperties: {'007': '1.10', b: 'no'}\n\
+        topics: {t: {partitions: 2, policies: {messageTTL: 3600}}, u: {}}";
+    let wanted = "topics: {t: {policies: &hour {messageTTL: 1h}}}\nproperties: {007: 1.10, b: no, c: null}\n\
+        policies: {<<: *hour, publishRate: {publishThrottlingRateInByte: 1K}, encryptionRequired: False, retention: null}\n\
+        permissions: {app: [Produce, consume, consume], other: []}";
+    assert_eq!(diff(found, wanted), [""; 0]); // I3
+}
+
+#[test]
+fn null_unsets_a_policy_and_deletes_no_topic_and_a_limit_comes_after_the_topics() {
+    let steps = diff(
+        "policies: {messageTTL: 5, deduplication: true}\ntopics: {t: {schemas: [{type: STRING}]}}",
+        "policies: {messageTTL: null, deduplication: false, maxTopicsPerNamespace: 1}\ntopics: {t: null, u: null}",
+    );
+    let expected = [
+        "~ namespace a/b deduplication: true -> false",
+        "- namespace a/b messageTTL: 5",
+        "+ topic persistent://a/b/u",
+        "+ namespace a/b maxTopicsPerNamespace: 1",
+    ];
+    assert_eq!(steps, expected); // I2
+}
+
+#[test]
+fn impossible_changes_are_found_before_any_step() {
+    let plan = between(
+        "topics: {t: {partitions: 3}, u: {}}",
+        "policies: {replication: [west]}\ntopics: {t: {partitions: 2}, u: {partitions: 1}}",
+    );
+    let parts = ["there is no cluster west", "has 3 partitions and cannot get 2", "has 0 partitions"];
+    assert!(
+        plan.errors.len() == 3 && plan.errors.iter().zip(parts).all(|(all, part)| all.contains(part)),
+        "{:?}",
+        plan.errors
+    );
+}
+
+#[tokio::test]
+async fn a_rejected_or_unknown_step_stops_the_rest() {
+    for bad in [Outcome::Rejected("no".to_owned()), Outcome::Unknown("silence".to_owned())] {
+        let mut steps = between("{}", "topics: {t: {}, u: {}, v: {}}").steps;
+        execute(&mut steps, &async |request| if request.path.ends_with("/u") { bad.clone() } else { Outcome::Applied })
+            .await;
+        let outcomes: Vec<_> = steps.into_iter().map(|step| step.outcome).collect();
+        assert_eq!(outcomes, [Outcome::Applied, bad, Outcome::NotApplied]);
+    }
+}
+
+#[tokio::test]
+async fn a_retention_that_the_old_quota_forbids_is_set_after_the_new_quota() {
+    let wanted = "policies:\n  retention: {retentionTimeInMinutes: 1, retentionSizeInMB: 2}\n  \
+        backlogQuota: {destination_storage: {limitSize: 1M, policy: producer_exception}}";
+    let (mut steps, is_lowered) = (between("{}", wanted).steps, Cell::new(false));
+    execute(&mut steps, &async |request| {
+        is_lowered.set(is_lowered.get() || request.path.contains("backlogQuota"));
+        if is_lowered.get() { Outcome::Applied } else { Outcome::Rejected("the quota exceeds it".to_owned()) }
+    })
+    .await;
+    assert_eq!(steps.iter().map(|step| step.outcome.label()).collect::<Vec<_>>(), ["applied"; 2]);
+}
+
+#[test]
+fn the_file_in_the_docs_can_be_applied() {
+    let page = include_str!("../../../../../docs/admin-cli.md");
+    let text = page.split("```yaml").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
+    let plan = plan(&read(&FILE, text).unwrap(), &Value::Null, json!(["standalone"]));
+    assert!(plan.errors.is_empty() && plan.steps.len() > 5, "{plan:?}");
+}

@@ -1,0 +1,192 @@
+//! Conversion of user-written values, from flags or manifests, to the JSON that the admin API takes.
+
+use serde_json::{Value, json};
+
+/// The type of a flag's value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Text,
+    /// Comma-separated, becomes a list.
+    List,
+    /// One of these choices, case-insensitive; `choice=value` where the server uses another name.
+    Choice(&'static str),
+    /// Any number of these choices.
+    Choices(&'static str),
+    /// `key=value`, repeatable.
+    Pair,
+    /// `key=value,key=value`.
+    Pairs,
+    /// A file with an object in JSON or YAML.
+    File,
+    Number,
+    Numbers,
+    Fraction,
+    /// Takes no value; stands for this boolean.
+    Is(bool),
+    /// Takes no value; stands for this string.
+    Means(&'static str),
+    /// `30s`, `10m`, `7d`; a bare number is seconds; −1 is unlimited.
+    Seconds,
+    /// Like `Seconds`, sent as milliseconds.
+    Millis,
+    /// Like `Seconds`, sent as whole minutes; a bare number is minutes.
+    Minutes,
+    /// `10K`, `5M`, `2G`, `1T`; −1 is unlimited.
+    Bytes,
+    /// Like `Bytes`, sent as whole MiB; a bare number is MiB.
+    Mebibytes,
+    /// A duration before now, or a date with an offset; sent as Unix milliseconds.
+    Ago,
+    /// A duration after now; sent as Unix milliseconds.
+    Ahead,
+    /// `ledger:entry`, `earliest` or `latest`.
+    MessageId,
+}
+
+impl Kind {
+    /// The allowed values; empty for kinds without a fixed set.
+    pub fn choices(self) -> Vec<&'static str> {
+        let (Self::Choice(words) | Self::Choices(words)) = self else { return Vec::new() };
+        words.split(' ').filter_map(|word| word.split('=').next()).collect()
+    }
+}
+
+/// The server's spelling of one of `words`.
+pub fn choose(words: &'static str, text: &str) -> Result<Value, String> {
+    let plain = |word: &str| word.trim().to_ascii_lowercase().replace('-', "_");
+    let mut pairs = words.split(' ').map(|word| word.split_once('=').unwrap_or((word, word)));
+    let found = pairs.find(|(word, _)| plain(word) == plain(text)).map(|(_, value)| json!(value));
+    found.ok_or_else(|| format!("use one of {}", Kind::Choice(words).choices().join(", ")))
+}
+
+fn duration(text: &str) -> Result<std::time::Duration, String> {
+    crate::units::duration(&text.to_ascii_lowercase())
+}
+
+fn millis(text: &str) -> Result<u64, String> {
+    duration(text).map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
+}
+
+fn pair(text: &str) -> Result<(&str, &str), String> {
+    text.split_once('=').filter(|(key, _)| !key.is_empty()).ok_or_else(|| "write KEY=VALUE".to_owned())
+}
+
+pub fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
+    let integer = |text: &str| text.parse::<i64>().map_err(|_| "it is not a whole number".to_owned());
+    if text == "-1" && matches!(kind, Kind::Seconds | Kind::Millis | Kind::Minutes | Kind::Bytes | Kind::Mebibytes) {
+        return Ok(json!(-1));
+    }
+    let items = || text.split(',').map(str::trim).filter(|item| !item.is_empty());
+    match kind {
+        Kind::Text | Kind::File => Ok(json!(text)),
+        Kind::List => Ok(items().collect()),
+        Kind::Choice(words) => choose(words, text),
+        Kind::Choices(words) => items().map(|item| choose(words, item)).collect(),
+        Kind::Pair => pair(text).map(|(key, value)| json!({ key: value })),
+        Kind::Pairs => items().map(pair).collect(),
+        Kind::Number => integer(text).map(Value::from),
+        Kind::Numbers => items().map(integer).collect(),
+        Kind::Fraction => match text.parse::<f64>() {
+            Ok(number) if number.is_finite() => Ok(json!(number)),
+            _ => Err("it is not a number".to_owned()),
+        },
+        Kind::Is(value) if text.is_empty() => Ok(json!(value)),
+        Kind::Is(value) => Ok(json!((choose("true false", text)? == "true") == value)),
+        Kind::Means(word) if text.is_empty() => Ok(json!(word)),
+        Kind::Means(_) => Err("it takes no value".to_owned()),
+        Kind::Millis => millis(text).map(Value::from),
+        Kind::Seconds => duration(text).map(|time| json!(time.as_secs())),
+        Kind::Minutes => match integer(text) {
+            Ok(minutes) => Ok(json!(minutes)),
+            Err(_) => duration(text).map(|time| json!(time.as_secs().div_ceil(60))),
+        },
+        Kind::Bytes => size(text).map(|bytes| json!(bytes)),
+        Kind::Mebibytes => match integer(text) {
+            Ok(mebibytes) => Ok(json!(mebibytes)),
+            Err(_) => size(text).map(|bytes| json!(bytes.div_ceil(1 << 20))),
+        },
+        Kind::Ago => match (chrono::DateTime::parse_from_rfc3339(text), millis(text)) {
+            (Ok(date), _) => Ok(json!(date.timestamp_millis())),
+            (_, Ok(ago)) => Ok(json!(now_ms.saturating_sub(ago))),
+            (_, Err(rule)) => Err(format!("{rule}, or a date like 2026-06-28T16:53:08Z")),
+        },
+        Kind::Ahead => Ok(json!(now_ms.saturating_add(millis(text)?))),
+        Kind::MessageId => message_id(text),
+    }
+}
+
+fn size(text: &str) -> Result<u64, String> {
+    let bad = || "write a size like 10K, 5M, 2G or 1T".to_owned();
+    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let shift = match unit.to_ascii_uppercase().trim_end_matches('B') {
+        "" => 0,
+        "K" => 10,
+        "M" => 20,
+        "G" => 30,
+        "T" => 40,
+        _ => return Err(bad()),
+    };
+    number.parse::<u64>().ok().and_then(|number| number.checked_mul(1 << shift)).ok_or_else(bad)
+}
+
+fn message_id(text: &str) -> Result<Value, String> {
+    let id = |ledger: Value, entry: Value| Ok(json!({ "ledgerId": ledger, "entryId": entry, "partitionIndex": -1 }));
+    match text {
+        "earliest" | "-1:-1" => id(json!(-1), json!(-1)),
+        "latest" => id(json!(i64::MAX), json!(i64::MAX)),
+        _ => match text.split_once(':').map(|(ledger, entry)| (ledger.parse::<u64>(), entry.parse::<u64>())) {
+            Some((Ok(ledger), Ok(entry))) => id(json!(ledger), json!(entry)),
+            _ => Err("write LEDGER:ENTRY, earliest or latest".to_owned()),
+        },
+    }
+}
+
+// The choices that flags and manifests share.
+pub const ACTION_WORDS: &str = "produce consume functions sources sinks packages";
+pub const SUBSCRIPTION_TYPES: &str = "Exclusive Shared Failover Key_Shared";
+pub const QUOTA_POLICIES: &str = "producer_request_hold producer_exception consumer_backlog_eviction";
+pub const DELETE_MODES: &str = "delete_when_no_subscriptions delete_when_subscriptions_caught_up";
+pub const STRATEGIES: &str = "FULL BACKWARD FORWARD FULL_TRANSITIVE BACKWARD_TRANSITIVE \
+    FORWARD_TRANSITIVE ALWAYS_COMPATIBLE ALWAYS_INCOMPATIBLE UNDEFINED";
+
+/// ` (did you mean …?)` if one of `known` is similar.
+pub fn suggestion<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
+    let word = word.chars().take(100).collect::<String>().to_lowercase();
+    let rated = known.map(|own| (strsim::jaro(&word, &own.to_lowercase()), own));
+    let nearest = rated.filter(|(similarity, _)| *similarity > 0.75).max_by(|a, b| a.0.total_cmp(&b.0));
+    nearest.map(|(_, own)| format!(" (did you mean {own}?)")).unwrap_or_default()
+}
+
+pub fn scalar(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn value(kind: Kind, text: &str) -> Result<Value, String> {
+        read(kind, text, 10_000_000)
+    }
+
+    #[test]
+    fn flag_values_convert_to_api_values() {
+        assert_eq!(value(Kind::List, "a, b,"), Ok(json!(["a", "b"])));
+        assert_eq!(value(Kind::Minutes, "3h"), Ok(json!(180)));
+        assert_eq!(value(Kind::Minutes, "5"), Ok(json!(5)));
+        assert_eq!(value(Kind::Minutes, "-1"), Ok(json!(-1)));
+        assert_eq!(value(Kind::Bytes, "2G"), Ok(json!(2_147_483_648_u64)));
+        assert_eq!(value(Kind::Mebibytes, "1G"), Ok(json!(1024)));
+        assert_eq!(value(Kind::Ago, "1h"), Ok(json!(6_400_000)));
+        assert_eq!(value(Kind::Ahead, "1h"), Ok(json!(13_600_000)));
+        assert_eq!(value(Kind::MessageId, "3:4"), Ok(json!({ "ledgerId": 3, "entryId": 4, "partitionIndex": -1 })));
+    }
+
+    #[test]
+    fn malformed_flag_values_are_rejected() {
+        for (kind, text) in [(Kind::Number, "x"), (Kind::Bytes, "1X"), (Kind::MessageId, "3"), (Kind::Seconds, "soon")]
+        {
+            assert!(value(kind, text).is_err(), "{text}");
+        }
+    }
+}

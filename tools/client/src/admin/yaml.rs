@@ -1,0 +1,79 @@
+//! Reading of user-written files, and YAML parsing and output. JSON is valid YAML.
+
+use exit::Failure;
+use serde::de::DeserializeSeed;
+use serde_json::Value;
+use std::io;
+use std::io::Read;
+
+/// Maximum size of a file, also after alias expansion.
+const FILE_BYTES_MAX: usize = 64 << 20;
+/// Maximum nesting depth.
+const DEPTH_MAX: usize = 32;
+/// Maximum keys and values: enough for several hundred thousand topics with policies.
+const NODES_MAX: usize = 4_000_000;
+/// Maximum keys and values under all anchors; stops nested alias expansion early.
+const ANCHORED_MAX: usize = 50_000;
+/// Maximum keys and values that all aliases expand to.
+const REPEATED_MAX: usize = 1_000_000;
+
+/// The text of a file, or of standard input for `-`.
+pub fn read_text(file: &str) -> Result<String, Failure> {
+    let failed = |error| Failure::io(format!("cannot read {file}"), error);
+    let source: Box<dyn Read> = match file {
+        "-" => Box::new(io::stdin()),
+        _ => Box::new(std::fs::File::open(file).map_err(failed)?),
+    };
+    let mut bytes = Vec::new();
+    if source.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(failed)? > FILE_BYTES_MAX {
+        return Err(Failure::config(format!("{file} has more than {} MiB: split it", FILE_BYTES_MAX >> 20)));
+    }
+    let text = tls::plain_text(&bytes).filter(|text| !text.contains('\0'));
+    text.ok_or_else(|| {
+        Failure::config(format!("{file} is neither UTF-8 nor UTF-16 with a byte-order mark: save it as UTF-8"))
+    })
+}
+
+/// Reads one document.
+pub fn read<'a, S: DeserializeSeed<'a>>(text: &'a str, seed: S) -> Result<S::Value, String> {
+    let options = serde_saphyr::options! {
+        budget: serde_saphyr::budget! {
+            max_depth: DEPTH_MAX,
+            max_nodes: NODES_MAX,
+            max_events: 2 * NODES_MAX,
+            max_total_scalar_bytes: FILE_BYTES_MAX,
+            max_recorded_anchor_events: ANCHORED_MAX,
+            max_aliases: REPEATED_MAX,
+            max_merge_keys: REPEATED_MAX,
+            // Using one anchor for a thousand namespaces is legitimate.
+            enforce_alias_anchor_ratio: false,
+        },
+        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: REPEATED_MAX },
+        strict_booleans: true,
+        with_snippet: false,
+    };
+    serde_saphyr::with_deserializer_from_str_with_options(text, options, |from| seed.deserialize(from))
+        .map_err(|error| error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
+}
+
+/// One document without a trailing newline. Each string stays on one line, so that files diff well.
+pub fn write(value: &Value) -> Result<String, Failure> {
+    let text = serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false });
+    text.map(|text| text.trim_end_matches('\n').to_owned()).map_err(|error| Failure::io("cannot write YAML", error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::marker::PhantomData;
+
+    #[test]
+    fn nesting_and_aliases_have_bounds() {
+        let error = |text: &str| read(text, PhantomData::<Value>).map(drop).unwrap_err();
+        assert!(error(&format!("{}{}", "[".repeat(40), "]".repeat(40))).contains("line 1"));
+        let doubled: String = (1..20).map(|n| format!("- &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
+        assert!(error(&format!("- &a0 x\n{doubled}")).contains("too large"));
+        let large = format!("a: &a {}\nb: [{}]", "x".repeat(1 << 16), "*a,".repeat(2000));
+        assert!(error(&large).contains("line"));
+    }
+}

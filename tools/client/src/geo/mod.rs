@@ -1,0 +1,16 @@
+//! Geo-replication operations across regions: verification, switchover and failover.
+//!
+//! `regions` and `topology` find the regions. `verify` compares their topics, `migration` moves the primary regions of
+//! namespaces, and `primary` sets or removes one. The decisions are made in `parity`; this module sends its requests.
+
+mod deleted;
+pub mod difference;
+pub mod inventory;
+pub mod migration;
+pub mod policies;
+pub mod primary;
+pub mod regions;
+mod rpc;
+pub mod scope;
+pub mod topology;
+pub mod verify;

@@ -1,0 +1,213 @@
+//! HTTP client for the admin API and the playground's control port: authentication, server failover, redirects.
+//!
+//! Requests never go through a proxy: `HTTP_PROXY` is usually set to reach the internet, not a region's nodes.
+
+mod warning;
+
+use crate::access::{Caller, Security, WebUrl};
+use crate::stream::explain_tls;
+use bytes::Bytes;
+use exit::Failure;
+use http_client::http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http_client::http::uri::PathAndQuery;
+use http_client::http::{Request, Response};
+use http_client::{Client, Config, ErrorKind, Proxies, Tls};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::Duration;
+
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
+/// Default response timeout.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(35);
+const REDIRECTS_MAX: usize = 5;
+/// Well below the time after which servers and load balancers close an idle connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Everything but RFC 3986's unreserved characters.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+
+/// A complete HTTP response.
+#[derive(Debug)]
+pub struct HttpResponse {
+    pub status: u16,
+    pub body: Vec<u8>,
+    pub headers: Vec<(String, String)>,
+}
+
+impl HttpResponse {
+    pub fn header(&self, wanted: &str) -> Option<&str> {
+        self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, value)| value.as_str())
+    }
+
+    /// The texts of all `Warning` headers.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        let headers = self.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case("warning"));
+        headers.flat_map(|(_, value)| warning::texts(value))
+    }
+
+    pub fn is_success(&self) -> bool {
+        (200..300).contains(&self.status)
+    }
+
+    /// The body as JSON; null when it is empty or something else.
+    pub fn json(&self) -> Value {
+        serde_json::from_slice(&self.body).unwrap_or(Value::Null)
+    }
+
+    /// The error message of a failed response.
+    pub fn reason(&self) -> String {
+        match self.json().get("reason").and_then(Value::as_str) {
+            Some(reason) => format!("{} (HTTP {})", reason, self.status),
+            None => format!("HTTP {} {}", self.status, String::from_utf8_lossy(&self.body)),
+        }
+    }
+}
+
+impl From<Response<Bytes>> for HttpResponse {
+    fn from(response: Response<Bytes>) -> Self {
+        let (head, body) = response.into_parts();
+        let headers = head.headers.iter();
+        let headers = headers.map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into()));
+        Self { status: head.status.as_u16(), body: body.into(), headers: headers.collect() }
+    }
+}
+
+/// A client for one admin URL and one set of credentials.
+#[derive(Clone, Debug)]
+pub struct HttpClient {
+    url: WebUrl,
+    caller: Caller,
+    client: Client,
+}
+
+/// The parts of a request that stay the same across redirects.
+#[derive(Clone, Copy)]
+struct RequestParts<'a> {
+    method: &'a str,
+    body: &'a str,
+}
+
+impl HttpClient {
+    pub fn new(url: WebUrl, caller: Caller) -> Self {
+        let (timeout, owner) = (caller.timeout.unwrap_or(REQUEST_TIMEOUT), caller.clone());
+        let client = Client::new(Config {
+            tls: Tls { config: Arc::new(move || owner.tls()), explain: explain_tls },
+            proxies: Proxies::default(),
+            connect_timeout: timeout,
+            response_timeout: timeout,
+            idle_timeout: None,
+            response_bytes_max: RESPONSE_BYTES_MAX,
+        });
+        Self { url, caller, client }
+    }
+
+    /// Keeps connections for further requests.
+    pub fn with_keep_alive(self) -> Self {
+        Self {
+            client: Client::new(Config { idle_timeout: Some(IDLE_TIMEOUT), ..self.client.config().clone() }),
+            ..self
+        }
+    }
+
+    /// A client without credentials, e.g. for a playground's control port.
+    ///
+    /// # Errors
+    /// If `url` is invalid.
+    pub fn anonymous(url: &str) -> Result<Self, Failure> {
+        Ok(Self::new(WebUrl::parse(url)?, Caller::anonymous()))
+    }
+
+    /// Sends one request to the first reachable server, and follows redirects. `path` starts with `/` and is already encoded.
+    ///
+    /// # Errors
+    /// Exit code 69 if no server is reachable or the response cannot be read.
+    pub async fn send(&self, method: &str, path: &str, body: Option<&Value>) -> Result<HttpResponse, Failure> {
+        let body = body.map(Value::to_string).unwrap_or_default();
+        let parts = RequestParts { method, body: &body };
+        let (mut url, mut path) = (self.url.clone(), path.to_owned());
+        for _ in 0..REDIRECTS_MAX {
+            let response = self.send_once(&url, &path, parts).await?;
+            let Some(location) =
+                response.header("location").filter(|_| matches!(response.status, 301 | 302 | 307 | 308))
+            else {
+                return Ok(response);
+            };
+            if location.starts_with('/') {
+                location.clone_into(&mut path);
+                continue;
+            }
+            let (server, rest) =
+                split(location).ok_or_else(|| Failure::refused(format!("a redirect to '{location}'")))?;
+            let next = WebUrl::parse(server)?;
+            if url.security == Security::Tls && next.security == Security::Plaintext {
+                let reason = format!(
+                    "the server redirects this request to {location}, in plaintext: use that address directly \
+                         if that is intended"
+                );
+                return Err(Failure::refused(reason));
+            }
+            (url, path) = (next, rest.to_owned());
+        }
+        Err(Failure::refused(format!("{method} {path}: more than {REDIRECTS_MAX} redirects")))
+    }
+
+    async fn send_once(
+        &self,
+        url: &WebUrl,
+        path: &str,
+        RequestParts { method, body }: RequestParts<'_>,
+    ) -> Result<HttpResponse, Failure> {
+        if let Err(error) = path.parse::<PathAndQuery>() {
+            return Err(Failure::refused(format!("{method} {path}: {error}")));
+        }
+        let mut last = Failure::unreachable("no server is named");
+        for server in &url.servers {
+            let target = format!("{}://{server}{path}", url.scheme());
+            let unreachable =
+                |error: &dyn std::fmt::Display| Failure::unreachable(format!("{method} {target}: {error}"));
+            let mut request = Request::builder().method(method).uri(&target);
+            if let Some(header) = self.caller.auth.header().map_err(Failure::config)? {
+                request = request.header(AUTHORIZATION, header);
+            }
+            if !body.is_empty() || matches!(method, "PUT" | "POST") {
+                request = request.header(CONTENT_TYPE, "application/json");
+            }
+            let sent = match request.body(Bytes::copy_from_slice(body.as_bytes())) {
+                Ok(request) => self.client.send(request).await,
+                Err(error) => {
+                    last = unreachable(&error);
+                    continue;
+                }
+            };
+            last = match sent {
+                Ok(response) => return Ok(response.into()),
+                Err(error) => match error.kind() {
+                    // A local configuration error would recur with every server.
+                    ErrorKind::Config => return Err(Failure::config(error)),
+                    ErrorKind::Connect => unreachable(&format!("{error}; is the server running there?")),
+                    ErrorKind::Handshake => unreachable(&error),
+                    // The request may have been executed, so no other server gets it.
+                    ErrorKind::Timeout | ErrorKind::Interrupted | ErrorKind::TooLarge => {
+                        return Err(unreachable(&error));
+                    }
+                },
+            };
+        }
+        Err(last)
+    }
+}
+
+/// Splits `https://host:port/path` into origin and path.
+fn split(url: &str) -> Option<(&str, &str)> {
+    let host = url.find("://")? + 3;
+    let path = url[host..].find('/').map_or(url.len(), |at| host + at);
+    Some((&url[..path], if path == url.len() { "/" } else { &url[path..] }))
+}
+
+/// Encodes one segment of a path or a value of a query.
+pub fn encode(text: &str) -> String {
+    utf8_percent_encode(text, RESERVED).to_string()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,37 @@
+//! A small Pulsar client for the playground's load, `produce`, `consume` and `bench`.
+//!
+//! [`Connection`] is one socket after the handshake; [`Producer`] and [`Consumer`] use one each. A single task drives each: there
+//! is no background work, no shared state and no automatic resend.
+//!
+//! **Out of scope**  Compression, encryption, chunking, partitioned topics, schemas: this is not a client library.
+
+mod connection;
+mod consumer;
+mod producer;
+
+pub use connection::{Connection, Incoming, producer_command, server_error};
+pub use consumer::{Consumer, ConsumerOptions, Received};
+pub use producer::{Batch, Producer};
+
+/// Expands a short topic name: `orders` is `persistent://public/default/orders`.
+pub fn full_topic(text: &str) -> String {
+    if text.contains("://") {
+        text.to_owned()
+    } else if text.matches('/').count() == 2 {
+        format!("persistent://{text}")
+    } else {
+        format!("persistent://public/default/{text}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::full_topic;
+
+    #[test]
+    fn short_topic_names_are_completed() {
+        assert_eq!(full_topic("orders"), "persistent://public/default/orders");
+        assert_eq!(full_topic("a/b/c"), "persistent://a/b/c");
+        assert_eq!(full_topic("non-persistent://a/b/c"), "non-persistent://a/b/c");
+    }
+}

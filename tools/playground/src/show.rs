@@ -1,0 +1,181 @@
+//! Terminal output of the playground: addresses, suggested commands, and a live status line.
+
+use super::node::NodeState;
+use super::setup::{FAILOVER_NAMESPACE, LOAD_TOPIC, ROLES, token_file, trust_file};
+use super::world::{Status, World};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use term::paint;
+
+/// The introduction.
+pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: bool) -> Vec<String> {
+    let bold = |text: &str| paint("1", text);
+    let mut lines = vec![
+        String::new(),
+        bold("A world of regions, each a real server process, joined by a link that you may break."),
+    ];
+    lines.push(String::new());
+    for spec in world.specs() {
+        lines.push(format!("  {:<7} {}   {}", bold(&spec.id), spec.client_url(), spec.admin_url()));
+    }
+    lines.push(String::new());
+    lines.push("  namespaces  acme/orders     replicated everywhere".to_owned());
+    lines.push(format!(
+        "              {FAILOVER_NAMESPACE}   the same; what is acknowledged in one region counts in all"
+    ));
+    lines.push("              globex/events   at most 100 messages/s".to_owned());
+    lines.push("              public/default  for every role with a token".to_owned());
+    for role in ROLES {
+        lines.push(format!("  token       {role:<7} {}", token_file(data, role).display()));
+    }
+    if !no_load {
+        lines.push(format!("  load        numbered messages from every region on {LOAD_TOPIC}"));
+    }
+    lines.push(String::new());
+    lines.push(bold("Try, in another terminal:"));
+    lines.extend(suggestions(world, data, control));
+    let steps = tutorial(world, data, control);
+    if !steps.is_empty() {
+        lines.push(String::new());
+        lines.push(bold("Lose a region and get it back, in five minutes:"));
+        lines.extend(steps);
+    }
+    lines.push(String::new());
+    lines
+}
+
+/// The `--control` flag, if the port is not the default.
+fn control_flag(control: SocketAddr) -> String {
+    if control.port() == super::CONTROL_PORT { String::new() } else { format!(" --control http://{control}") }
+}
+
+/// Copy-and-paste commands for a failover and failback.
+fn tutorial(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
+    let regions = world.regions();
+    let [lost, other, ..] = regions.as_slice() else { return Vec::new() };
+    let (Some(here), Some(there)) = (world.specs_of(lost).next(), world.specs_of(other).next()) else {
+        return Vec::new();
+    };
+    let port = control_flag(control);
+    let trust = match here.tls_ports {
+        Some(_) => format!(" --tls-trust-certs {}", trust_file(data).display()),
+        None => String::new(),
+    };
+    let auth_flags = |role: &str| format!("--auth-token {}{trust}", token_file(data, role).display());
+    let (user, admin) = (auth_flags("acme"), format!("--admin-url {} {}", there.admin_url(), auth_flags("admin")));
+    let topic = format!("{FAILOVER_NAMESPACE}/new");
+    let read = |count: u8, url: String| {
+        format!("meridian consume {topic} -s till --from earliest -n {count} --service-url {url} {user}")
+    };
+    let steps = [
+        (
+            "five payments in one region",
+            format!("meridian produce {topic} -n 5 -m 'payment {{{{n}}}}' --service-url {} {user}", here.client_url()),
+        ),
+        ("two of them are done", read(2, here.client_url())),
+        ("the region is gone", format!("meridian playground kill {lost}{port}")),
+        (
+            "the other one takes over",
+            format!("meridian geo failover --to {other} --namespace {FAILOVER_NAMESPACE} {admin}"),
+        ),
+        ("consuming resumes with the third", read(3, there.client_url())),
+        ("the region is back", format!("meridian playground start {lost}{port}")),
+        (
+            "it catches up, is verified, and becomes the primary again",
+            format!("meridian geo failback --to {lost} --namespace {FAILOVER_NAMESPACE} {admin}"),
+        ),
+    ];
+    let lines = steps
+        .iter()
+        .enumerate()
+        .flat_map(|(at, (reason, command))| [format!("  {}. {reason}", at + 1), format!("     {command}")]);
+    lines.collect()
+}
+
+fn suggestions(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
+    let mut lines = Vec::new();
+    let port = control_flag(control);
+    let specs: Vec<_> = world.specs().collect();
+    let has_tls = specs.iter().any(|spec| spec.tls_ports.is_some());
+    let trust = if has_tls { format!(" --tls-trust-certs {}", trust_file(data).display()) } else { String::new() };
+    let auth_flags_of = |role: &str| format!("--auth-token {}{trust}", token_file(data, role).display());
+    let auth_flags = auth_flags_of("acme");
+    if let [first, .., last] = specs.as_slice() {
+        let consume = format!("meridian consume acme/orders/hello -s me --service-url {}", last.client_url());
+        let produce = format!("meridian produce acme/orders/hello -m hi --service-url {}", first.client_url());
+        lines.push(format!("  1. {consume} {auth_flags}"));
+        lines.push(format!("     {produce} {auth_flags}"));
+        lines.push(format!(
+            "  2. meridian playground cut {0} {1} --both{port}   … wait …   meridian playground heal {0} {1} --both{port}",
+            first.region, last.region
+        ));
+        lines.push(format!(
+            "  3. meridian playground kill {0}{port}   … then …   meridian playground start {0}{port}",
+            last.id
+        ));
+        lines.push(format!(
+            "  4. meridian geo status --admin-url {} {}   … and `geo verify`, which proves that nothing is missing",
+            first.admin_url(),
+            auth_flags_of("admin")
+        ));
+    } else if let [only] = specs.as_slice() {
+        lines.push(format!(
+            "  1. meridian produce acme/orders/hello -m hi --service-url {} {auth_flags}",
+            only.client_url()
+        ));
+        lines.push(format!(
+            "  2. meridian playground kill {0}{port}   … then …   meridian playground start {0}{port}",
+            only.id
+        ));
+    }
+    lines.push(format!(
+        "  Everything at a glance: meridian playground status{port}   (or curl http://{control}/status)"
+    ));
+    lines
+}
+
+/// Updates the status line on a terminal. Otherwise only checks for exited children.
+pub(super) async fn live(world: Arc<World>) {
+    let mut seconds = tokio::time::interval(Duration::from_secs(1));
+    loop {
+        seconds.tick().await;
+        let status = world.status();
+        if term::is_terminal() {
+            term::status_line(&summary(&status));
+        }
+    }
+}
+
+/// One line of at most a terminal's width.
+pub(super) fn summary(status: &Status) -> String {
+    let node = |id: &str, state: NodeState| match state {
+        NodeState::Running => format!("{id} {}", paint("32", "up")),
+        NodeState::Frozen => format!("{id} {}", paint("36", "frozen")),
+        NodeState::Killed | NodeState::Stopped | NodeState::Crashed => format!("{id} {}", paint("31", state.label())),
+    };
+    let nodes: Vec<String> = status.nodes.iter().map(|shown| node(&shown.region, shown.state)).collect();
+    let links = status.links.iter().map(|link| {
+        let lag = if link.settings.cut { paint("31", "cut") } else { paint_lag(link.lag_ms) };
+        format!("{}→{} {lag}", link.from, link.to)
+    });
+    let links: Vec<String> = links.take(4).collect();
+    let totals = status.invariants;
+    let bad = |count: u64, word: &str| paint(if count == 0 { "32" } else { "1;31" }, &format!("{count} {word}"));
+    format!(
+        "{} │ {} │ {} out {} in │ {} · {} · {}",
+        nodes.join(" "),
+        links.join(" "),
+        totals.published,
+        totals.delivered,
+        bad(totals.missing, "missing"),
+        bad(totals.duplicated, "twice"),
+        bad(totals.reordered, "reordered"),
+    )
+}
+
+fn paint_lag(lag_ms: u64) -> String {
+    let text = if lag_ms < 10_000 { format!("{lag_ms} ms") } else { format!("{} s", lag_ms / 1000) };
+    paint(if lag_ms < 1_000 { "32" } else { "33" }, &text)
+}

@@ -1,0 +1,135 @@
+//! Connection flags shared by the client commands.
+
+use client::access::{AuthSettings, ClientConfig, ClientSettings, Overrides};
+use client::node::NodeClient;
+use exit::Failure;
+use std::time::Duration;
+
+/// Authentication and TLS settings, unparsed.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub struct AuthArgs {
+    /// File with a token (or token:… for the token itself)
+    #[arg(long, value_name = "FILE")]
+    pub auth_token: Option<String>,
+    /// Authentication plugin: token, basic, tls, or the Pulsar class name of one of these
+    #[arg(long, value_name = "NAME", hide_short_help = true)]
+    pub auth_plugin: Option<String>,
+    /// Parameters of the authentication plugin: token:…, file:…, key:value,… or JSON
+    #[arg(long, value_name = "TEXT", hide_short_help = true)]
+    pub auth_params: Option<String>,
+    /// CA certificates for verifying servers [default: the system trust store]
+    #[arg(long, value_name = "FILE", alias = "tls-trust-cert-path", alias = "tlsTrustCertsFilePath")]
+    pub tls_trust_certs: Option<String>,
+    /// Client certificate for TLS authentication
+    #[arg(long, value_name = "FILE")]
+    pub tls_cert: Option<String>,
+    /// Private key of the client certificate [default: in the same file]
+    #[arg(long, value_name = "FILE")]
+    pub tls_key: Option<String>,
+    /// Accept any server certificate; allows man-in-the-middle attacks
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true",
+          hide_short_help = true)]
+    pub tls_allow_insecure: Option<bool>,
+    /// Verify the host name in the server certificate [default: true]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true",
+          alias = "tls-enable-hostname-verification", hide_short_help = true)]
+    pub tls_hostname_verification: Option<bool>,
+}
+
+impl From<AuthArgs> for AuthSettings {
+    fn from(args: AuthArgs) -> Self {
+        Self {
+            auth_token: args.auth_token,
+            auth_plugin: args.auth_plugin,
+            auth_params: args.auth_params,
+            tls_trust_certs: args.tls_trust_certs,
+            tls_cert: args.tls_cert,
+            tls_key: args.tls_key,
+            tls_allow_insecure: args.tls_allow_insecure,
+            tls_hostname_verification: args.tls_hostname_verification,
+        }
+    }
+}
+
+/// Connection flags shared by all client commands, except the address.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub struct ConnectionArgs {
+    /// Take unspecified settings from this context (see `meridian context`)
+    #[arg(long, value_name = "NAME")]
+    context: Option<String>,
+    #[command(flatten)]
+    auth: AuthArgs,
+}
+
+/// Flags of commands that use the Pulsar protocol.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub struct ServiceArgs {
+    /// Address of a server, pulsar://host:port or pulsar+ssl://host:port [default: pulsar://127.0.0.1:6650]
+    #[arg(long, value_name = "URL")]
+    service_url: Option<String>,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+}
+
+impl ServiceArgs {
+    /// Whether a flag selects the server.
+    pub fn names_a_server(&self) -> bool {
+        self.service_url.is_some() || self.connection.context.is_some()
+    }
+
+    /// Merges all configuration sources.
+    ///
+    /// # Errors
+    /// If a source cannot be read.
+    pub fn access(&self) -> Result<ClientConfig, Failure> {
+        self.connection.access(ClientSettings { service_url: self.service_url.clone(), ..ClientSettings::default() })
+    }
+}
+
+impl ConnectionArgs {
+    /// For a command whose own flag names conflict with these.
+    pub fn new(context: Option<String>, auth: AuthArgs) -> Self {
+        Self { context, auth }
+    }
+
+    /// These flags, unresolved; `flags` holds the command's other flags.
+    pub fn overrides(&self, flags: ClientSettings) -> Overrides {
+        Overrides {
+            context: self.context.clone(),
+            settings: ClientSettings { auth: self.auth.clone().into(), ..flags },
+        }
+    }
+
+    /// Merges all configuration sources; `flags` holds the command's other flags.
+    ///
+    /// # Errors
+    /// If a source cannot be read.
+    pub fn access(&self, flags: ClientSettings) -> Result<ClientConfig, Failure> {
+        self.overrides(flags).resolve()
+    }
+}
+
+/// Default request timeout, in seconds.
+pub const TIMEOUT_S: u64 = 5;
+
+/// The region's address and the credentials.
+#[derive(Debug, clap::Args)]
+pub struct RegionArgs {
+    /// Address of the admin API of any node, http://host:port or https://host:port [default: http://127.0.0.1:8080]
+    #[arg(long, value_name = "URL")]
+    pub admin_url: Option<String>,
+    #[command(flatten)]
+    pub connection: ConnectionArgs,
+    /// Timeout of each request, in seconds
+    #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT_S, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    pub timeout: u64,
+}
+
+impl RegionArgs {
+    pub fn node(&self) -> Result<NodeClient, Failure> {
+        let ClientConfig { web, caller, .. } = self
+            .connection
+            .access(ClientSettings { admin_url: self.admin_url.clone(), ..ClientSettings::default() })?;
+        Ok(NodeClient::new(web, caller.with_timeout(Duration::from_secs(self.timeout))))
+    }
+}
