@@ -11,7 +11,6 @@ pub(crate) use health::evaluate as judge_region;
 
 use crate::finding::{Finding, Level, print_json};
 use crate::server_cmd::ServerArgs;
-use client::access::AuthSettings;
 use client::clock;
 use client::runtime::block_on;
 use exit::Failure;

@@ -10,9 +10,9 @@ use client::clock;
 use client::secret::{entropy, new_secret, write_secret};
 use client::units::duration;
 use exit::Failure;
+use p256::pkcs8::{EncodePrivateKey, EncodePublicKey};
 use server::config::read_key;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 /// Bits of a new RSA key.
 const RSA_BITS: usize = 2048;

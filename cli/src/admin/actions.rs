@@ -1,5 +1,6 @@
 //! Execution of admin commands: the main request, and any extra steps that a command needs.
 
+use super::manifest;
 use super::request::merge;
 use super::show::OutputFormat;
 use super::verbs::Action;
@@ -7,7 +8,7 @@ use super::{messages, nodes, show, tenants};
 use client::admin::api::{Api, strings};
 use client::admin::request::{Request, argument};
 use client::admin::value::scalar;
-use client::admin::{manifest, yaml};
+use client::admin::yaml;
 use client::http::encode;
 use client::pulsar::full_topic;
 use exit::Failure;

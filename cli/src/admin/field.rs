@@ -1,7 +1,7 @@
 //! Flags of admin commands: their syntax and their mapping to a request.
 
 use client::admin::value::{Kind, read};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// The part of the request that receives the value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

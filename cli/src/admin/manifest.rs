@@ -5,7 +5,6 @@ use crate::admin::show::OutputFormat;
 use client::admin::api::{Api, entries, strings};
 use client::admin::manifest::{self, Outcome, Step, plan_steps};
 use client::admin::request::Request;
-use client::admin::yaml;
 use exit::Failure;
 use serde_json::{Value, json};
 

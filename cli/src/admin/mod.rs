@@ -8,7 +8,7 @@ mod command_line;
 mod completions;
 mod field;
 mod help;
-pub mod manifest;
+pub(crate) mod manifest;
 mod messages;
 mod nodes;
 mod request;

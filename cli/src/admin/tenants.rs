@@ -1,6 +1,5 @@
 //! Tenant creation and update: short quota names, and an optional first namespace and token.
 
-use super::field;
 use super::request::merge;
 use crate::token;
 use crate::token::CreateArgs;

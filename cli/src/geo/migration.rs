@@ -13,9 +13,7 @@ use client::geo::scope::Scope;
 use client::runtime::block_on;
 use exit::Failure;
 use parity::{MoveKind, MovePlan};
-use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc;
 
 const SWITCHOVER_HELP: &str = "It may be interrupted at any moment and run again: it resumes where it stopped. The replication backlog is \
      sent before clients are paused; a namespace that is not ready in time stays where it is, and why is \

@@ -6,10 +6,8 @@ use super::CommonArgs;
 use base::{NamespaceName, RegionName};
 use client::geo::primary;
 use client::geo::regions::parse_region_arg;
-use client::geo::scope::Scope;
 use client::runtime::block_on;
 use exit::Failure;
-use parity::{MoveQuery, MoveRequest};
 use serde_json::json;
 use tenancy::Publishers;
 

@@ -1,11 +1,9 @@
 //! Output of `meridian geo verify`: a line for an equal topic, or its first difference and the remedy.
 
-use base::{RegionId, RegionName, TopicName};
+use base::{RegionId, TopicName};
 use client::geo::difference::{Comparison, RegionNames, TopicOutcome, VerifyTally, entries};
 use exit::Failure;
-use parity::{
-    AckCheckResult, AckDifference, AckMismatch, Difference, LogCheckResult, Mismatch, OriginSummary, pluralize,
-};
+use parity::{AckCheckResult, AckDifference, AckMismatch, LogCheckResult, OriginSummary, pluralize};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use term::paint;
@@ -141,7 +139,8 @@ fn to_json(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::{LedgerId, Position};
+    use base::{LedgerId, Position, RegionName};
+    use parity::{Difference, Mismatch};
 
     fn verdict(difference: Option<Mismatch>) -> LogCheckResult {
         let (east, west) = (RegionId(1), RegionId(2));

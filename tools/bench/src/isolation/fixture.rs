@@ -1,7 +1,7 @@
 //! Fixture of one round: a server, its two tenants, and the limits on the aggressor.
 
-use crate::args::Aggressor;
 use super::{aggressor, victim};
+use crate::args::Aggressor;
 use crate::local_region::{LocalRegion, REGION, REMOTE_REGION};
 use crate::sides::Target;
 use client::http::HttpClient;
