@@ -207,3 +207,39 @@ fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
         failed(error)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bundle(stats: Value, log: &str) -> BTreeMap<String, String> {
+        let found = vec![
+            ("log.txt".to_owned(), Ok(Content::Text(log.to_owned()))),
+            ("stats.json".to_owned(), Ok(Content::Json(stats))),
+        ];
+        redact(found, &mut Redactor::new().unwrap(), 0).0
+    }
+
+    #[test]
+    fn client_supplied_values_are_removed_from_logs() {
+        let stats = json!({
+            "consumers": [{ "metadata": { "note": "canary-1", "nested": { "list": ["canary-2"] } } }],
+            "properties": { "db": "login=canary-3", "quoted": "can\"ary-4" },
+            "subscriptionProperties": { "short": "abc" },
+        });
+        let log = r#"canary-1 canary-2 canary-3 can"ary-4 can\"ary-4 abc"#;
+        let files = bundle(stats, log);
+        assert_eq!(files["log.txt"], "[removed] [removed] [removed] [removed] [removed] abc");
+        assert!(!files["stats.json"].contains("ary"), "{}", files["stats.json"]);
+    }
+
+    #[test]
+    fn names_in_json_stay_unless_a_client_supplied_them_as_a_secret() {
+        let stats = json!({
+            "metadata": { "app": "billing", "api-key": "canary-1" },
+            "subscriptions": { "billing": { "lastError": "rejected canary-1" } },
+        });
+        let stats: Value = serde_json::from_str(&bundle(stats, "")["stats.json"]).unwrap();
+        assert_eq!(stats["subscriptions"], json!({ "billing": { "lastError": "rejected [removed]" } }));
+    }
+}

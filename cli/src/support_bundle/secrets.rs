@@ -1,7 +1,7 @@
 //! Secret redaction for support bundles.
 //!
-//! Removes three things: values of keys with secret-like names and of client-supplied maps; named secrets wherever else they
-//! occur; and anything matching a secret pattern. If in doubt, it redacts.
+//! Removes values of keys with secret-like names, wherever else they occur; values of client-supplied maps, also from logs and
+//! other text files; and anything matching a secret pattern. If in doubt, it redacts.
 
 use regex::Regex;
 use serde_json::Value;
@@ -45,7 +45,10 @@ const PATTERNS: [(&str, &str); 7] = [
 
 #[derive(Debug)]
 pub(super) struct Redactor {
+    /// Secrets, which are removed from every file.
     known: BTreeSet<String>,
+    /// Values of client-supplied maps. They often equal the name of a topic or subscription, so other fields of JSON files keep them.
+    attached: BTreeSet<String>,
     patterns: Vec<(Regex, &'static str)>,
 }
 
@@ -57,26 +60,30 @@ fn is_secret(name: &str) -> bool {
     NAME_PARTS.iter().any(|part| name.contains(part)) || NAME_SUFFIXES.iter().any(|end| name.ends_with(end))
 }
 
+/// The texts to search for: a value, the part after its `token:`, `user:` or `name=`, and their escaped forms in JSON logs.
+fn search_terms(secret: &str) -> impl Iterator<Item = String> {
+    let ends = secret.split([',', '\n']).filter_map(|part| part.trim_end_matches('=').rsplit([':', '=', ' ']).next());
+    let parts = ends.chain([secret]).map(|part| part.trim_matches(['"', '{', '}', ' ']));
+    // A key file's path is not secret, and log messages about it are useful.
+    let parts = parts.filter(|part| part.len() >= KNOWN_BYTES_MIN && !std::path::Path::new(part).is_file());
+    parts.flat_map(|part| {
+        let quoted = Value::from(part).to_string();
+        [part.to_owned(), quoted[1..quoted.len() - 1].to_owned()]
+    })
+}
+
 impl Redactor {
     pub(super) fn new() -> Result<Self, regex::Error> {
         let patterns = PATTERNS.iter().map(|(pattern, left)| Ok((Regex::new(pattern)?, *left)));
-        Ok(Self { known: BTreeSet::new(), patterns: patterns.collect::<Result<_, _>>()? })
+        Ok(Self { known: BTreeSet::new(), attached: BTreeSet::new(), patterns: patterns.collect::<Result<_, _>>()? })
     }
 
     /// Registers a value to redact everywhere, along with the part after its `token:`, `user:` or `name=`.
     pub(super) fn learn(&mut self, secret: &str) {
-        let ends =
-            secret.split([',', '\n']).filter_map(|part| part.trim_end_matches('=').rsplit([':', '=', ' ']).next());
-        let parts = ends.chain([secret]).map(|part| part.trim_matches(['"', '{', '}', ' ']));
-        // A key file's path is not secret, and log messages about it are useful.
-        self.known.extend(
-            parts
-                .filter(|part| part.len() >= KNOWN_BYTES_MIN && !std::path::Path::new(part).is_file())
-                .map(str::to_owned),
-        );
+        self.known.extend(search_terms(secret));
     }
 
-    /// Redacts the values of keys with secret-like names, and registers them.
+    /// Redacts the values of keys with secret-like names and of client-supplied maps, and registers them.
     pub(super) fn remove_named(&mut self, value: &mut Value) {
         match value {
             Value::Array(items) => items.iter_mut().for_each(|item| self.remove_named(item)),
@@ -84,10 +91,10 @@ impl Redactor {
                 for (name, field) in fields {
                     match (normalize(name), field) {
                         (name, Value::Object(attached)) if ATTACHED.contains(&name.as_str()) => {
-                            attached
-                                .values_mut()
-                                .filter(|value| !value.is_number())
-                                .for_each(|value| *value = REMOVED.into());
+                            for (key, value) in attached.iter_mut().filter(|(_, value)| !value.is_number()) {
+                                self.learn_attached(key, value);
+                                *value = REMOVED.into();
+                            }
                         }
                         // Subscriptions, roles and topics can have any name.
                         (_, field @ Value::Object(_)) => self.remove_named(field),
@@ -97,6 +104,16 @@ impl Redactor {
                 }
             }
             Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => (),
+        }
+    }
+
+    fn learn_attached(&mut self, key: &str, value: &Value) {
+        match value {
+            Value::String(text) if is_secret(&normalize(key)) => self.learn(text),
+            Value::String(text) => self.attached.extend(search_terms(text)),
+            Value::Array(items) => items.iter().for_each(|item| self.learn_attached(key, item)),
+            Value::Object(fields) => fields.iter().for_each(|(key, field)| self.learn_attached(key, field)),
+            Value::Null | Value::Bool(_) | Value::Number(_) => (),
         }
     }
 
@@ -112,12 +129,20 @@ impl Redactor {
         }
     }
 
+    /// Redacts a text file.
     pub(super) fn scrub(&self, text: &str) -> String {
+        self.scrub_terms(text, self.known.union(&self.attached).collect())
+    }
+
+    fn scrub_json_string(&self, text: &str) -> String {
+        self.scrub_terms(text, self.known.iter().collect())
+    }
+
+    fn scrub_terms(&self, text: &str, mut known: Vec<&String>) -> String {
         let mut text = text.to_owned();
         for (pattern, left) in &self.patterns {
             text = pattern.replace_all(&text, *left).into_owned();
         }
-        let mut known: Vec<&String> = self.known.iter().collect();
         // Longest first, so that a short secret does not split a longer one.
         known.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
         known.into_iter().fold(text, |text, secret| text.replace(secret, REMOVED))
@@ -126,11 +151,12 @@ impl Redactor {
     /// Redacts string by string, so that the result stays valid JSON.
     pub(super) fn scrub_json(&self, value: Value) -> Value {
         match value {
-            Value::String(text) => self.scrub(&text).into(),
+            Value::String(text) => self.scrub_json_string(&text).into(),
             Value::Array(items) => items.into_iter().map(|item| self.scrub_json(item)).collect(),
-            Value::Object(fields) => {
-                fields.into_iter().map(|(name, field)| (self.scrub(&name), self.scrub_json(field))).collect()
-            }
+            Value::Object(fields) => fields
+                .into_iter()
+                .map(|(name, field)| (self.scrub_json_string(&name), self.scrub_json(field)))
+                .collect(),
             Value::Null | Value::Bool(_) | Value::Number(_) => value,
         }
     }
