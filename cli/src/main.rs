@@ -76,7 +76,8 @@ enum Command {
     /// Watch the nodes of a region and its busiest topics
     Top(top::TopArgs),
     /// Write a support bundle, with secrets redacted
-    Bundle(support_bundle::BundleArgs),
+    #[command(alias = "bundle")]
+    SupportBundle(support_bundle::BundleArgs),
     /// Manage named connection settings: addresses, credentials, TLS trust
     #[command(subcommand)]
     Context(context::ContextCommand),
@@ -130,7 +131,7 @@ fn main() -> ExitCode {
         Command::Trace(args) => trace::run(&args),
         Command::Doctor(args) => doctor::run(&args),
         Command::Top(args) => top::run(&args),
-        Command::Bundle(args) => support_bundle::run(&args),
+        Command::SupportBundle(args) => support_bundle::run(&args),
     };
     let code = done.map_or_else(|failure| report(&failure), |()| ExitCode::SUCCESS);
     logging::flush();
@@ -141,4 +142,17 @@ fn main() -> ExitCode {
 fn report(failure: &Failure) -> ExitCode {
     term::error_line(&format!("meridian: {failure}"));
     failure.exit_code()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn support_bundle_keeps_its_earlier_name() {
+        for name in ["support-bundle", "bundle"] {
+            let parsed = Cli::try_parse_from(["meridian", name, "--out", "a.tar.gz"]).unwrap();
+            assert!(matches!(parsed.command, Command::SupportBundle(_)), "{name}");
+        }
+    }
 }

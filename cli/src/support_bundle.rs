@@ -54,8 +54,8 @@ const OF_NODE: [(&str, &str); 8] = [
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "For super users. It holds names of tenants, topics, roles and hosts; no messages, and no keys, tokens or \
-         passwords.\nExit code 0: written; 1: written, but incomplete.\n\nExamples:\n  meridian bundle\n  journalctl \
-         -u meridian > node.log; meridian bundle --config node.toml --log node.log --topic acme/orders/paid"
+         passwords.\nExit code 0: written; 1: written, but incomplete.\n\nExamples:\n  meridian support-bundle\n  journalctl \
+         -u meridian > node.log; meridian support-bundle --config node.toml --log node.log --topic acme/orders/paid"
 )]
 pub(crate) struct BundleArgs {
     /// The archive, which must not exist [default: meridian-bundle-TIME.tar.gz]
