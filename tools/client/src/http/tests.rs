@@ -111,7 +111,7 @@ async fn a_server_that_is_not_trusted_or_speaks_no_tls_is_named_with_the_remedy(
         TlsAcceptor::from(tls.config()).accept(listener.accept().await.unwrap().0).await.unwrap_err()
     });
     let reason = result.unwrap_err().reason().to_owned();
-    assert!(reason.contains("nobody whom this client trusts vouches for the server's certificate"), "{reason}");
+    assert!(reason.contains("the server's certificate is signed by an unknown CA"), "{reason}");
     let (result, ()) = tokio::join!(client.send("GET", "/", None), async {
         let mut stream = listener.accept().await.unwrap().0;
         stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n").await.unwrap();
