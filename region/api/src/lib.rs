@@ -3,13 +3,14 @@
 pub mod admin_command;
 pub mod budget;
 pub mod client;
-pub mod compression;
+pub mod client_library;
 pub mod event;
 pub mod insight;
 pub mod io;
 pub mod log_command;
 pub mod message_size;
 pub mod properties;
+pub mod protocol;
 pub mod request;
 pub mod spans;
 pub mod stats;

@@ -7,7 +7,7 @@
 use super::cut::Span;
 use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region, classify_error};
 use super::segment::EntrySummary;
-use api::request::BACKUP_READER;
+use api::request::{BACKUP_READER, STORED_FORMAT};
 use base::{Position, TopicName};
 use bytes::Bytes;
 use client::clock;
@@ -129,9 +129,9 @@ impl<'a> Reader<'a> {
 
 async fn subscribe(region: &Region, topic: &TopicName, from: Position) -> Result<Connection, Failure> {
     let mut connection = region.connect(topic).await?;
-    let exemption = KeyValue { key: BACKUP_READER.to_owned(), value: "true".to_owned() };
+    let keys = [STORED_FORMAT].into_iter().chain((!region.apply_tenant_limits).then_some(BACKUP_READER));
     let command = CommandSubscribe {
-        metadata: if region.apply_tenant_limits { Vec::new() } else { vec![exemption] },
+        metadata: keys.map(|key| KeyValue { key: key.to_owned(), value: "true".to_owned() }).collect(),
         topic: topic.to_string(),
         subscription: format!("meridian-backup-{}-{}", std::process::id(), clock::wall_us()),
         durable: Some(false),

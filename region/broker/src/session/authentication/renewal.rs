@@ -1,0 +1,77 @@
+//! Expiry and renewal of a connection's credentials.
+//!
+//! Credentials are checked every `authenticationRefreshCheckSeconds` after authentication. Once they expire, a client that
+//! supports refresh is challenged once; if it has not responded by the next check, the connection is closed, as in Pulsar.
+
+use crate::session::authentication::identity::{ConnIdentity, audit_caller};
+use crate::session::authentication::issuer_keys::PendingAuth;
+use crate::session::authentication::{Authentication, auth_error_code};
+use crate::session::env::SessionEnv;
+use crate::session::handles::revocation::RecheckQueue;
+use crate::session::table::{Phase, Session};
+use api::event::{ClientEvent, ErrorCode};
+use api::io::ConnId;
+use api::request::Credentials;
+use auth::{AuthError, SessionCheck};
+use tenancy::Interface;
+
+impl Authentication {
+    /// The periodic check of a connection's credentials.
+    pub(crate) fn check_credentials(conn: ConnId, rechecks: &mut RecheckQueue, env: &mut SessionEnv<'_>) {
+        let Some(Session { phase: Phase::Active(identity), .. }) = env.sessions.get_mut(&conn) else {
+            return;
+        };
+        match identity.expiring_session().check(env.now.wall_ms) {
+            SessionCheck::StillValid => rechecks.add(env.now, [conn]),
+            SessionCheck::SendChallenge => {
+                let method = identity.expiring_session().principal().method.as_str().to_owned();
+                let server_version = env.router.core.options.server_version.clone();
+                env.router.out.emit(conn, ClientEvent::AuthChallenge { server_version, method });
+            }
+            SessionCheck::Disconnect => {
+                let text = match **identity {
+                    ConnIdentity::Direct(_) | ConnIdentity::ProxiedVerified { .. } => {
+                        "the credentials of this connection have expired; connect again with fresh ones"
+                    }
+                    ConnIdentity::Proxied { .. } => {
+                        "the credentials of the proxy have expired, and it does not pass on those of its client; connect \
+                         again, or let the proxy forward them (forwardAuthorizationCredentials)"
+                    }
+                };
+                let caller = audit_caller(Some(identity.caller()));
+                env.audit_auth_failure(conn, caller, text);
+                env.reject_connection(conn, ErrorCode::Unauthenticated, text);
+            }
+        }
+    }
+
+    /// Handles a challenge response; called again when the keys for its token arrive.
+    pub(crate) fn on_auth_response(
+        &mut self,
+        conn: ConnId,
+        response: Box<Credentials>,
+        rechecks: &mut RecheckQueue,
+        env: &mut SessionEnv<'_>,
+    ) {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
+        let Phase::Active(identity) = &mut session.phase else { return };
+        let renewed = identity.renew(&env.router.core.authenticator, &response.data, &session.info, env.now.wall_ms);
+        let outcome = match renewed {
+            Err(AuthError::KeysNeeded { issuer }) => {
+                return self.fetch_keys(conn, issuer, PendingAuth::AuthResponse(response), env);
+            }
+            Err(error) => Err((auth_error_code(&error), error.to_string())),
+            Ok(()) => {
+                let admitted = env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms);
+                admitted.map_err(|error| (ErrorCode::Unauthenticated, error.to_string()))
+            }
+        };
+        if let Err((code, text)) = outcome {
+            let caller = audit_caller(Some(identity.caller()));
+            env.audit_auth_failure(conn, caller, &text);
+            return env.reject_connection(conn, code, &text);
+        }
+        // The new token may lack a role that open producers and consumers depend on.
+        rechecks.add(env.now, [conn]);
+    }
+}
