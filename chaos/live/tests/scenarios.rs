@@ -246,6 +246,11 @@ fn over_http_any_node_serves_any_topic() -> anyhow::Result<()> {
 }
 
 #[test]
+fn a_certificate_login_reaches_any_owner_without_plaintext_ports() -> anyhow::Result<()> {
+    live::run("web/any_owner.py")
+}
+
+#[test]
 fn one_websocket_reads_topics_of_three_nodes_under_permissions_and_quotas() -> anyhow::Result<()> {
     live::run("web/several_topics.py")
 }

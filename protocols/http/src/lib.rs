@@ -31,6 +31,7 @@ mod text;
 mod time;
 mod unpack;
 
+pub use lookup::Route;
 pub use relay::Relay;
 pub use response::JsonResponse;
 pub use route::{Request, RequestParams, Verb, route};

@@ -6,7 +6,7 @@ use crate::session::{HandlerAction, LOCAL_NODE};
 use crate::target::{Target, check_count};
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::request::{ClientRequest, Credentials};
-use base::{Effects, Mono, TopicName};
+use base::{Effects, Mono, NodeId, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -26,6 +26,15 @@ pub(crate) enum LookupProgress {
     Redirect(String),
 }
 
+/// How another node of the region is reached.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Route {
+    /// By a remote session (`api::remote`).
+    Peer(NodeId),
+    /// For a node of an older version: by a [`crate::Relay`] that logs in at this `pulsar://host:port`.
+    Legacy(String),
+}
+
 /// The topic or its partitions, and their owners.
 #[derive(Debug, Default)]
 pub(crate) struct Placement {
@@ -33,10 +42,28 @@ pub(crate) struct Placement {
     pub topics: BTreeMap<u64, TopicName>,
     /// Each one's node index: [`LOCAL_NODE`], or higher for other nodes. A missing entry means this node.
     pub owners: BTreeMap<u64, usize>,
-    /// URLs of the other nodes.
-    pub remote_urls: Vec<String>,
-    /// Whether requests may be relayed to other nodes on the client's behalf, in plaintext.
-    pub may_relay: bool,
+    /// The routes to the other nodes; `None` once that connection is lost.
+    pub routes: Vec<Option<Route>>,
+    /// Whether the client's credentials may be sent to an older node, in plaintext.
+    pub may_log_in: bool,
+}
+
+impl Placement {
+    /// The node index for an owner, assigned at first use; `None` if requests cannot be relayed to it.
+    pub(crate) fn index_of(&mut self, owner: &LookupResult) -> Option<usize> {
+        if owner.is_local {
+            return Some(LOCAL_NODE);
+        }
+        // Never relay to another region: it is far away, and the credentials would travel in plaintext.
+        let url = owner.urls.plain.as_ref().filter(|_| self.may_log_in && owner.region.is_none());
+        let peer = owner.relay_to.map(|target| Route::Peer(target.node()));
+        let route = Some(peer.or_else(|| url.cloned().map(Route::Legacy))?);
+        let known = self.routes.iter().position(|other| *other == route).unwrap_or_else(|| {
+            self.routes.push(route);
+            self.routes.len() - 1
+        });
+        Some(LOCAL_NODE + 1 + known)
+    }
 }
 
 /// The lookup of a client's topics.
@@ -50,8 +77,8 @@ pub(crate) struct TopicLookup {
     /// Whether the client presented credentials.
     has_credentials: bool,
     is_socket: bool,
-    /// Whether requests may be relayed to other nodes on the client's behalf, in plaintext.
-    may_relay: bool,
+    /// See [`Placement::may_log_in`].
+    may_log_in: bool,
     /// The partitions of each named topic whose response has come.
     counts: BTreeMap<u64, u32>,
     topics: Vec<TopicName>,
@@ -73,7 +100,7 @@ impl TopicLookup {
             tls: request.tls,
             has_credentials: !credentials.method.is_empty(),
             is_socket: params.is_socket(),
-            may_relay: credentials.method != "tls" && !(request.tls && has_secret),
+            may_log_in: credentials.method != "tls" && !(request.tls && has_secret),
             topics: Vec::new(),
             owners: BTreeMap::new(),
             counts: BTreeMap::new(),
@@ -214,13 +241,12 @@ impl TopicLookup {
         let Some(other) = self.owners.values().find(|owner| !owner.is_local) else {
             return Ok(LookupProgress::Resolved(Placement {
                 topics,
-                may_relay: self.may_relay,
+                may_log_in: self.may_log_in,
                 ..Placement::default()
             }));
         };
-        // Never relay to another region: it is far away, and the credentials would travel in plaintext.
         let region = self.owners.values().find_map(|owner| owner.region.as_ref());
-        let placement = self.placement(topics).filter(|_| self.may_relay && region.is_none());
+        let placement = self.placement(topics);
         let is_one = self.owners.values().all(|owner| !owner.is_local && owner.urls == other.urls);
         // Browsers follow no redirect of a WebSocket.
         match (placement, is_one) {
@@ -233,8 +259,8 @@ impl TopicLookup {
                         format!("region {region} serves some of these topics: read those with another WebSocket")
                     }
                     None => format!(
-                        "several nodes serve the partitions of {}, and these credentials are not passed on between them: \
-                         name one partition, or use a Pulsar client",
+                        "several nodes serve the partitions of {}, and these credentials are not passed on between them \
+                         until all are upgraded: name one partition, or use a Pulsar client",
                         self.subject()
                     ),
                 };
@@ -243,19 +269,14 @@ impl TopicLookup {
         }
     }
 
-    /// Maps each partition to its node; `None` if a node has no plaintext port.
+    /// Maps each partition to its node; `None` if requests cannot be relayed to one of them.
     fn placement(&self, topics: BTreeMap<u64, TopicName>) -> Option<Placement> {
-        let mut remote_urls: Vec<String> = Vec::new();
-        let mut owners = BTreeMap::new();
+        let mut placement = Placement { topics, may_log_in: self.may_log_in, ..Placement::default() };
         for (id, owner) in self.owners.iter().filter(|(_, owner)| !owner.is_local) {
-            let url = owner.urls.plain.as_ref()?;
-            let index = remote_urls.iter().position(|other| other == url).unwrap_or_else(|| {
-                remote_urls.push(url.clone());
-                remote_urls.len() - 1
-            });
-            owners.insert(*id, LOCAL_NODE + 1 + index);
+            let node = placement.index_of(owner)?;
+            placement.owners.insert(*id, node);
         }
-        Some(Placement { topics, owners, remote_urls, may_relay: self.may_relay })
+        Some(placement)
     }
 
     fn redirect(&self, other: &LookupResult) -> Result<LookupProgress, WebError> {

@@ -1,4 +1,6 @@
-//! Translation of requests and events to and from Pulsar's protocol, for topics that another node owns.
+//! Translation of requests and events to and from Pulsar's protocol, for topics that a node of an older version owns.
+//!
+//! Such a node has no remote sessions (`api::remote`), so the client's credentials log in on its plaintext Pulsar port.
 //!
 //! **States**  connecting (requests are queued) → connected.
 //!

@@ -8,7 +8,7 @@
 //!
 //! **Out of scope**  The handlers themselves (`socket`, `post`, `stream`, `ack`).
 
-use crate::lookup::{LookupProgress, Placement, TopicLookup};
+use crate::lookup::{LookupProgress, Placement, Route, TopicLookup};
 use crate::reconnect::Reconnects;
 use crate::response::{CLOSE_DONE, JsonResponse, WebError};
 use crate::route::{Request, RequestParams};
@@ -29,11 +29,10 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// An effect of a session.
 #[derive(Debug)]
 pub enum Effect {
-    /// Opens a [`crate::Relay`] connection to another node, which has this index from now on.
+    /// Connects to another node, which has this index from now on.
     Connect {
         node: usize,
-        /// `pulsar://host:port`.
-        url: String,
+        route: Route,
     },
     Request {
         node: usize,
@@ -275,13 +274,17 @@ impl Session {
         self.serve(now, &topics, fx)
     }
 
-    /// Connects and authenticates to another node, before the first request to it.
+    /// Connects to another node, before the first request to it.
     fn connect(&mut self, node: usize, fx: &mut Effects<Effect>) {
         if node == LOCAL_NODE || !self.connected.insert(node) {
             return;
         }
-        fx.push(Effect::Connect { node, url: self.placement.remote_urls[node - LOCAL_NODE - 1].clone() });
-        fx.push(Effect::Request { node, request: ClientRequest::Authenticate(Box::new(self.credentials.clone())) });
+        let Some(route) = self.placement.routes[node - LOCAL_NODE - 1].clone() else { return };
+        let needs_login = matches!(route, Route::Legacy(_));
+        fx.push(Effect::Connect { node, route });
+        if needs_login {
+            fx.push(Effect::Request { node, request: ClientRequest::Authenticate(Box::new(self.credentials.clone())) });
+        }
     }
 
     fn serve(&mut self, now: Now, topics: &[TopicName], fx: &mut Effects<Effect>) -> HandlerResult {

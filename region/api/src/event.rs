@@ -6,6 +6,7 @@
 //! **Out of scope**  Client requests ([`crate::request`]), wire formats.
 
 use crate::admin_command::MessageIdView;
+use crate::remote::RelayTarget;
 use base::{Position, RegionName};
 use bytes::Bytes;
 use managed::Entry;
@@ -179,6 +180,8 @@ pub struct LookupResult {
     /// `http://host:port` and `https://host:port`, where they are open.
     pub http_url: Option<String>,
     pub https_url: Option<String>,
+    /// The owner, if it is another node of this region that accepts remote sessions ([`crate::remote`]).
+    pub relay_to: Option<RelayTarget>,
 }
 
 /// A producer may send.

@@ -41,6 +41,11 @@ pub enum ClientInput {
         conn: ConnId,
         info: ConnInfo,
     },
+    /// Like `ApiClientOpened`, for a client that another node has authenticated.
+    RelayedClientOpened {
+        conn: ConnId,
+        client: Box<crate::remote::AuthenticatedClient>,
+    },
     /// Frames that arrived together, in order.
     Frames {
         conn: ConnId,
@@ -95,6 +100,19 @@ pub enum ClientEffect {
     ResumeReads {
         conn: ConnId,
     },
+}
+
+impl ClientEffect {
+    pub fn conn(&self) -> ConnId {
+        match *self {
+            Self::Send { conn, .. }
+            | Self::Emit { conn, .. }
+            | Self::Authenticated { conn }
+            | Self::Close { conn, .. }
+            | Self::PauseReads { conn }
+            | Self::ResumeReads { conn } => conn,
+        }
+    }
 }
 
 /// An event concerning a remote region.

@@ -10,6 +10,7 @@ pub mod io;
 pub mod log_command;
 pub mod message_size;
 pub mod properties;
+pub mod remote;
 pub mod request;
 pub mod spans;
 pub mod stats;

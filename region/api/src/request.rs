@@ -136,8 +136,8 @@ pub struct PublishRequest {
     pub body: Bytes,
 }
 
-/// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which nodes use between each
-/// other, has no field for this.
+/// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which relays HTTP clients
+/// to and from older nodes, has no field for this.
 pub const ONLY_EXISTING: &str = "meridian.only-existing";
 
 /// In the metadata of a non-durable Exclusive consumer: it reads for a backup. If its role is a super user, it is exempt from the

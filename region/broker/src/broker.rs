@@ -118,6 +118,9 @@ impl Broker {
             BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }) => {
                 self.open_session(now, conn, info, Protocol::Events)
             }
+            BrokerInput::Client(ClientInput::RelayedClientOpened { conn, client }) => {
+                self.open_relayed_session(now, conn, *client)
+            }
             BrokerInput::Client(ClientInput::Request { conn, request }) => self.handle_api_request(now, conn, request),
             BrokerInput::Client(ClientInput::Frames { conn, frames }) => self.handle_frames(now, conn, frames),
             BrokerInput::Client(ClientInput::Malformed { conn, reason }) => self.handle_malformed(conn, &reason),

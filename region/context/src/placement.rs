@@ -34,7 +34,7 @@ impl BrokerContext {
         let options = &self.options;
         let http_url = Some(options.http_url.clone()).filter(|url| url.starts_with("http://"));
         let (urls, https_url) = (options.urls.clone(), options.https_url.clone());
-        LookupResult { is_local: true, keep_address: false, region: None, urls, http_url, https_url }
+        LookupResult { is_local: true, keep_address: false, region: None, urls, http_url, https_url, relay_to: None }
     }
 
     /// The lookup result for a topic that another node owns.
@@ -49,6 +49,7 @@ impl BrokerContext {
             urls: self.urls_of(node),
             http_url,
             https_url,
+            relay_to: api::remote::RelayTarget::new(node),
         }
     }
 

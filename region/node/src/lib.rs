@@ -1,14 +1,16 @@
 //! One process: its state machines and the only routing table.
 //!
-//! [`Node`] owns the broker, the bookie, the controller, the gateway and the admin API of one process. It routes each input to
-//! its state machine. Effects of one state machine that are inputs of another are routed here and nowhere else; the rest leave as
-//! [`Output`], for a server or a simulator to execute.
+//! [`Node`] owns the broker, the bookie, the controller, the gateway, the relay and the admin API of one process. It routes each
+//! input to its state machine. Effects of one state machine that are inputs of another are routed here and nowhere else; the rest
+//! leave as [`Output`], for a server or a simulator to execute.
 //!
 //! **Out of scope**  Protocol decisions; sockets, files, clocks.
 
 mod fair_limiter;
 mod gateway;
 mod peer_requests;
+mod relay;
 mod route;
 
+pub use relay::{RELAY_VERSION, RelayInput, RelayOutput};
 pub use route::{ADMIN_OWNER, CONTROLLER_OWNER, Input, Node, Output};

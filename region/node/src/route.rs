@@ -9,10 +9,12 @@ mod balance;
 mod bookies;
 mod limiters;
 mod peers;
+mod remote;
 mod transit;
 
 use crate::gateway::{Gateway, GatewayEffect};
 use crate::peer_requests::PeerRequests;
+use crate::relay::{Relay, RelayEffect, RelayInput, RelayOutput};
 use admin::{AdminApi, AdminEffect, HttpId, HttpRequest, HttpResponse};
 use api::io::{BrokerEffect, BrokerInput, ClientEffect, ClientInput, RegionEvent};
 use auth::{AuditEvent, FetchedKeys};
@@ -48,6 +50,8 @@ pub(crate) const BALANCER_OWNER: OwnerId = OwnerId(12);
 pub enum Input {
     /// For the broker.
     Client(ClientInput),
+    /// For remote sessions.
+    Relay(RelayInput),
     Disk(DiskEvent),
     Meta {
         id: RequestId,
@@ -123,6 +127,7 @@ pub enum Input {
 #[derive(Debug)]
 pub enum Output {
     Client(ClientEffect),
+    Relay(RelayOutput),
     Disk(DiskOp),
     Meta {
         id: RequestId,
@@ -183,6 +188,7 @@ enum Step {
     Controller(ControllerEffect),
     Auditor(AuditorEffect),
     Gateway(GatewayEffect),
+    Relay(RelayEffect),
 }
 
 /// The state machines of one process.
@@ -195,6 +201,7 @@ pub struct Node {
     auditor: Auditor,
     balancer: Balancer,
     gateway: Gateway,
+    relay: Relay,
     transit: RelayRouter,
     /// The auditor's view in a single-node region.
     sole_view: Option<View>,
@@ -218,6 +225,7 @@ impl Node {
         out: &mut Vec<Output>,
     ) -> Self {
         let region = broker.core().options.region_name.clone();
+        let relay = Relay::new(broker.core().options.incarnation);
         let mut node = Self {
             id,
             broker,
@@ -227,6 +235,7 @@ impl Node {
             auditor: Auditor::new(AUDITOR_OWNER, AuditorOptions::standard()),
             balancer: Balancer::new(BALANCER_OWNER, BalanceOptions::standard()),
             gateway: Gateway::new(id),
+            relay,
             transit: RelayRouter::new(region),
             sole_view: None,
             requests: PeerRequests::default(),
@@ -267,7 +276,10 @@ impl Node {
     /// Handles one input to completion.
     pub fn handle(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
         match input {
-            Input::Client(input) => self.send_to_broker(now, BrokerInput::Client(input)),
+            Input::Client(input) => self.handle_client(now, input),
+            Input::Relay(input) => self.with_relay(|relay, broker, fx| {
+                relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx);
+            }),
             Input::Disk(DiskEvent::Appended { done }) => self.handle_appended(now, &done, out),
             Input::Disk(event) => self.with_bookie(|bookie, fx| bookie.handle_disk(now, event, fx)),
             Input::Meta { id, response } => match id.owner {
@@ -315,7 +327,7 @@ impl Node {
         let leader = earliest(self.controller.next_deadline(), self.auditor.next_deadline());
         let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
         let broker = earliest(self.broker.next_deadline(), self.broker.usage_report_due());
-        let broker = earliest(broker, self.limiters.next_deadline());
+        let broker = earliest(broker, earliest(self.limiters.next_deadline(), self.relay.next_deadline()));
         earliest(leader, earliest(broker, self.bookie.next_deadline()))
     }
 
@@ -329,6 +341,9 @@ impl Node {
         }
         if self.admin.next_deadline().is_some_and(|at| at <= now.mono) {
             self.with_admin(|admin, broker, fx| admin.on_deadline(now, broker, fx));
+        }
+        if self.relay.next_deadline().is_some_and(|at| at <= now.mono) {
+            self.with_relay(|relay, _, fx| relay.on_deadline(now.mono, fx));
         }
         self.control_deadline(now);
         self.report_load(now, out);
@@ -398,6 +413,7 @@ impl Node {
                 Step::Auditor(AuditorEffect::Alarm { text }) => out.push(Output::Alarm { text }),
                 Step::Auditor(AuditorEffect::Bookie { to, request }) => self.send_to_bookie(now, to, request, out),
                 Step::Gateway(pass) => self.route_gateway(now, pass, out),
+                Step::Relay(effect) => self.route_relay(now, effect, out),
                 Step::Admin(effect) => self.route_admin(now, effect, out),
             }
         }
@@ -405,7 +421,7 @@ impl Node {
 
     fn route_broker(&mut self, now: Now, effect: BrokerEffect, out: &mut Vec<Output>) {
         match effect {
-            BrokerEffect::Client(effect) => out.push(Output::Client(effect)),
+            BrokerEffect::Client(effect) => self.route_client(effect, out),
             BrokerEffect::Bookie { to, request } => self.schedule_bookie(now, to, request, out),
             BrokerEffect::Meta { id, request } => self.schedule_meta(now, id, request, out),
             BrokerEffect::Region { to, group, frame } if self.view().is_none() => {

@@ -5,6 +5,7 @@
 //! thread also reads low-traffic connections between batches (`conn`, `peer::bulk`). Tenants are scheduled fairly (`fair_queue`),
 //! and every step is timed (`steps`).
 
+mod api_clients;
 mod fair_queue;
 mod steps;
 
@@ -19,15 +20,18 @@ use crate::task;
 use crate::write_buffer::WriteBuffer;
 use admin::{HttpId, HttpRequest, HttpResponse};
 use api::io::{ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
+use api::remote::RemoteId;
 use api::request::ClientRequest;
+use api_clients::ApiClients;
 use base::{FixedMap, NodeId, Now, RequestId};
 use bookie::disk::DiskOp;
 use bytes::Bytes;
 use disk::LogDevice;
 use fair_queue::FairQueue;
+use http_protocol::LOCAL_NODE;
 use meta::MetaHandle;
 use meta_api::MetaResponse;
-use node::{ADMIN_OWNER, Input, Node, Output};
+use node::{ADMIN_OWNER, Input, Node, Output, RelayOutput};
 use peer::{FrameKind, FramePermit as PeerPermit, PeerEndpoint, SendOutcome};
 use quic::FramePermit;
 use std::collections::BTreeSet;
@@ -72,6 +76,12 @@ pub(crate) enum ShardInput {
         conn: ConnId,
         info: ConnInfo,
         inbox: Arc<Inbox>,
+    },
+    /// Opens a remote session on `owner`. `guard` is dropped when the session has ended.
+    RemoteOpened {
+        id: RemoteId,
+        owner: NodeId,
+        guard: mpsc::Sender<()>,
     },
     Requests {
         conn: ConnId,
@@ -140,7 +150,7 @@ pub(crate) struct Shard {
     node: Node,
     executors: Executors,
     write_buffers: FixedMap<ConnId, Arc<WriteBuffer>>,
-    inboxes: FixedMap<ConnId, Arc<Inbox>>,
+    api_clients: ApiClients,
     replies: FixedMap<HttpId, oneshot::Sender<HttpResponse>>,
     http_ids: u64,
     outputs: Vec<Output>,
@@ -169,7 +179,7 @@ impl Shard {
             node,
             executors,
             write_buffers: FixedMap::default(),
-            inboxes: FixedMap::default(),
+            api_clients: ApiClients::default(),
             replies: FixedMap::default(),
             http_ids: 0,
             outputs: first,
@@ -230,9 +240,7 @@ impl Shard {
             }
             self.execute();
             if self.stopping && self.node.is_idle() {
-                for inbox in self.inboxes.values() {
-                    inbox.push(InboxItem::Closed("the server is stopping: connect again".to_owned()));
-                }
+                self.api_clients.close_all("the server is stopping: connect again");
                 return self.executors.device;
             }
         }
@@ -297,22 +305,19 @@ impl Shard {
             }
             ShardInput::Frames { conn, frames, permit: _permit } => Input::Client(ClientInput::Frames { conn, frames }),
             ShardInput::ApiClientOpened { conn, info, inbox } => {
-                self.inboxes.insert(conn, inbox);
+                self.api_clients.insert(conn, inbox);
                 Input::Client(ClientInput::ApiClientOpened { conn, info })
             }
+            ShardInput::RemoteOpened { id, owner, guard } => self.api_clients.open_remote(id, owner, guard),
             ShardInput::Requests { conn, requests } => {
-                for ask in requests {
-                    self.node.handle(
-                        now,
-                        Input::Client(ClientInput::Request { conn, request: ask }),
-                        &mut self.outputs,
-                    );
+                for request in requests {
+                    self.node.handle(now, Input::Client(ClientInput::Request { conn, request }), &mut self.outputs);
                 }
                 return;
             }
             ShardInput::ConnClosed { conn } => {
                 self.write_buffers.remove(&conn);
-                self.inboxes.remove(&conn);
+                self.api_clients.remove(conn);
                 Input::Client(ClientInput::Closed { conn })
             }
             ShardInput::Http { request, reply } => {
@@ -359,6 +364,9 @@ impl Shard {
     fn execute_one(&mut self, output: Output) {
         match output {
             Output::Client(effect) => self.execute_client_effect(effect),
+            // The receiver detects a frame that is not sent.
+            Output::Relay(RelayOutput::Frame { to, chunks }) => _ = self.send_to_node(to, FrameKind::Relay, chunks),
+            Output::Relay(RelayOutput::Client { id, event }) => self.api_clients.push_remote(id, event),
             Output::Disk(op) => self.disk_ops.push(op),
             Output::Meta { id, request } => {
                 self.spawn_meta_request(id, |meta| async move { meta.request(request).await })
@@ -422,23 +430,21 @@ impl Shard {
                 }
                 items.push(bytes);
             }
-            ClientEffect::Emit { conn, event } => {
-                self.push_to_inbox(conn, InboxItem::Event(http_protocol::LOCAL_NODE, event))
-            }
+            ClientEffect::Emit { conn, event } => self.api_clients.push(conn, InboxItem::Event(LOCAL_NODE, event)),
             ClientEffect::Authenticated { conn } => self.with_write_buffer(conn, WriteBuffer::set_authenticated),
             ClientEffect::Close { conn, reason } => {
                 tracing::debug!(conn = conn.0, "closing connection: {reason}");
                 self.flush(conn);
                 self.with_write_buffer(conn, WriteBuffer::close);
-                self.push_to_inbox(conn, InboxItem::Closed(reason));
+                self.api_clients.push(conn, InboxItem::Closed(reason));
             }
             ClientEffect::PauseReads { conn } => {
                 self.with_write_buffer(conn, WriteBuffer::pause);
-                self.push_to_inbox(conn, InboxItem::Paused);
+                self.api_clients.push(conn, InboxItem::Paused(LOCAL_NODE));
             }
             ClientEffect::ResumeReads { conn } => {
                 self.with_write_buffer(conn, WriteBuffer::resume);
-                self.push_to_inbox(conn, InboxItem::Resumed);
+                self.api_clients.push(conn, InboxItem::Resumed(LOCAL_NODE));
             }
         }
     }
@@ -481,13 +487,6 @@ impl Shard {
             if bytes > 0 {
                 self.written.push((conn, bytes));
             }
-        }
-    }
-
-    /// Pushes an item to an HTTP client's inbox; does nothing for other connections.
-    fn push_to_inbox(&self, conn: ConnId, item: InboxItem) {
-        if let Some(inbox) = self.inboxes.get(&conn) {
-            inbox.push(item);
         }
     }
 

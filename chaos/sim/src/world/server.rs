@@ -200,6 +200,7 @@ impl World {
             }
             Output::Alarm { text } => self.alarms.push(format!("node {index}: {text}")),
             Output::Stop => self.alarms.push(format!("node {index} stops without a request")),
+            Output::Relay(output) => unreachable!("every simulated client speaks Pulsar: {output:?}"),
             Output::Spans(spans) => unreachable!("no simulated node has a collector: {spans:?}"),
             Output::Audit(event) => {
                 if self.trace.is_kept() {

@@ -61,19 +61,10 @@ impl Session {
 
     /// The node index for an owner.
     fn node_of(&mut self, owner: &LookupResult) -> Result<usize, WebError> {
-        if owner.is_local {
-            return Ok(LOCAL_NODE);
-        }
-        if let Some(region) = &owner.region {
-            return Err(WebError::new(503, format!("region {region} serves the topic now: connect again")));
-        }
-        let url = owner.urls.plain.as_ref().filter(|_| self.placement.may_relay);
-        let url = url.ok_or_else(|| WebError::new(503, "another node serves the topic now: connect again"))?;
-        if let Some(known) = self.placement.remote_urls.iter().position(|other| other == url) {
-            return Ok(LOCAL_NODE + 1 + known);
-        }
-        self.placement.remote_urls.push(url.clone());
-        Ok(LOCAL_NODE + self.placement.remote_urls.len())
+        self.placement.index_of(owner).ok_or_else(|| match &owner.region {
+            Some(region) => WebError::new(503, format!("region {region} serves the topic now: connect again")),
+            None => WebError::new(503, "another node serves the topic now: connect again"),
+        })
     }
 
     /// Looks up the lost partitions whose retry is due.
@@ -100,8 +91,8 @@ impl Session {
             self.reconnects.mark_lost(now.mono, id);
         }
         // Retire this index, so that the node gets a new connection.
-        if let Some(url) = self.placement.remote_urls.get_mut(node - LOCAL_NODE - 1) {
-            url.clear();
+        if let Some(route) = self.placement.routes.get_mut(node - LOCAL_NODE - 1) {
+            *route = None;
         }
         self.dispatch(actions, fx);
     }

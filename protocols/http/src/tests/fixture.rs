@@ -2,7 +2,7 @@
 
 use crate::route::{Request, Verb, route};
 use crate::session::{Effect, LOCAL_NODE, Session, SessionEnd};
-use crate::{JsonResponse, RequestParams};
+use crate::{JsonResponse, RequestParams, Route};
 use api::event::{ClientEvent, LookupResult, OwnedDelivery, ProducerReady};
 use api::request::{ClientRequest, PublishRequest};
 use base::{Effects, LedgerId, Mono, Now, Position};
@@ -41,6 +41,7 @@ pub(super) fn local_owner() -> LookupResult {
         urls: Default::default(),
         http_url: None,
         https_url: None,
+        relay_to: None,
     }
 }
 
@@ -125,7 +126,11 @@ impl Client {
         let mut wants_body = false;
         for effect in fx.take() {
             match effect {
-                Effect::Connect { node, url } => {
+                Effect::Connect { node, route } => {
+                    let url = match route {
+                        Route::Peer(node) => format!("peer {}", node.0),
+                        Route::Legacy(url) => url,
+                    };
                     self.remote_urls.resize(self.remote_urls.len().max(node), String::new());
                     assert_eq!(std::mem::replace(&mut self.remote_urls[node - 1], url), "", "connected once");
                 }

@@ -3,13 +3,15 @@
 use super::fixture::{Client, local_owner, request};
 use crate::route::{Request, Verb, route};
 use api::event::{ClientEvent, ErrorCode, LookupResult};
+use api::remote::RelayTarget;
 use api::request::ClientRequest;
-use base::{Effects, RegionName};
+use base::{Effects, NodeId, RegionName};
 use std::time::Duration;
 use wire::commands::BrokerUrls;
 
 const CONSUMER: &str = "/ws/v2/consumer/persistent/public/default/orders/audit";
 
+/// An owner of an older version, without remote sessions.
 fn owner(node: u8) -> LookupResult {
     let url = |scheme: &str, port: u16| Some(format!("{scheme}://node-{node}:{port}"));
     let urls = BrokerUrls { plain: url("pulsar", 6650), tls: None };
@@ -20,7 +22,14 @@ fn owner(node: u8) -> LookupResult {
         urls,
         http_url: url("http", 8080),
         https_url: url("https", 8443),
+        relay_to: None,
     }
+}
+
+/// An owner that accepts remote sessions, and has no plaintext Pulsar port.
+fn peer(node: u8) -> LookupResult {
+    let urls = BrokerUrls { plain: None, tls: Some(format!("pulsar+ssl://node-{node}:6651")) };
+    LookupResult { urls, relay_to: RelayTarget::new(NodeId(node.into())), ..owner(node) }
 }
 
 /// A client whose partitions these nodes serve.
@@ -68,6 +77,28 @@ fn a_websocket_is_relayed_unless_its_secret_would_travel_in_plaintext() {
     let secret = Request { tls: true, ..request(Verb::Get, &format!("{CONSUMER}?token=a%2Bb")) };
     assert_eq!(ended(&secret, &[owner(2)]), (307, Some(format!("wss://node-2:8443{CONSUMER}?token=a%2Bb"))));
     assert_eq!(ended(&secret, &[local_owner(), owner(3)]).0, 501);
+}
+
+#[test]
+fn a_certificate_or_a_secret_reaches_any_owner_without_a_second_login() {
+    let certificate = Request { tls: true, has_certificate: true, ..request(Verb::Get, CONSUMER) };
+    let secret = Request { tls: true, ..request(Verb::Get, &format!("{CONSUMER}?token=abc")) };
+    for request in [certificate, secret] {
+        let client = served(&request, &[peer(2), local_owner(), peer(3), peer(2)]);
+        assert_eq!((client.end, client.remote_urls), (None, vec!["peer 2".to_owned(), "peer 3".to_owned()]));
+        assert!(client.remote_requests.iter().all(|(_, request)| matches!(request, ClientRequest::Subscribe(_))));
+        assert_eq!(ended(&request, &[peer(2), owner(3)]).0, 501, "an older node would need the credentials");
+    }
+}
+
+#[test]
+fn during_an_upgrade_only_older_owners_get_a_second_login() {
+    let client = served(&request(Verb::Get, CONSUMER), &[peer(2), owner(3)]);
+    assert_eq!(client.remote_urls, ["peer 2", "pulsar://node-3:6650"]);
+    assert!(matches!(
+        client.remote_requests[..],
+        [(1, ClientRequest::Subscribe(_)), (2, ClientRequest::Authenticate(_)), (2, ClientRequest::Subscribe(_))]
+    ));
 }
 
 #[test]

@@ -124,6 +124,7 @@ impl Broker {
             urls,
             http_url,
             https_url,
+            relay_to: None,
         })
     }
 

@@ -75,15 +75,19 @@ impl Broker {
     /// Like `on_connect`, for a non-Pulsar client.
     pub(crate) fn on_authenticate(&mut self, now: Now, conn: ConnId, credentials: Box<Credentials>) {
         match self.authenticate(now, conn, &credentials, RefreshSupport::Unsupported) {
-            AuthOutcome::Authenticated(identity) => match self.check_admission(now, &identity) {
-                Ok(()) => {
-                    self.activate_session(now, conn, identity);
-                    self.out.emit(conn, ClientEvent::Connected);
-                }
-                Err((code, text)) => self.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
-            },
+            AuthOutcome::Authenticated(identity) => self.accept_api_client(now, conn, identity),
             AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials)),
             AuthOutcome::Rejected => (),
+        }
+    }
+
+    pub(super) fn accept_api_client(&mut self, now: Now, conn: ConnId, identity: ConnIdentity) {
+        match self.check_admission(now, &identity) {
+            Ok(()) => {
+                self.activate_session(now, conn, identity);
+                self.out.emit(conn, ClientEvent::Connected);
+            }
+            Err((code, text)) => self.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
         }
     }
 

@@ -24,6 +24,7 @@ pub(crate) mod pattern;
 mod produce;
 mod pulsar;
 mod queries;
+mod relayed;
 mod renewal;
 pub(crate) mod revocation;
 mod scalable;

@@ -45,6 +45,7 @@ fn open(identity: &Identity, number: u64) -> Result<(PeerEndpoint, mpsc::Receive
         incarnation: 1,
         cookie: number,
         address: "127.0.0.1".to_owned(),
+        relay_version: 0,
     };
     let limits = PeerLimits::standard();
     let config = PeerConfig {

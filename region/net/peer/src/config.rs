@@ -34,6 +34,9 @@ pub struct Hello {
     pub cookie: u64,
     /// The advertised `host:port`.
     pub address: String,
+    /// The version of [`crate::FrameKind::Relay`] frames that the node reads; 0 if it does not know that kind.
+    #[serde(default)]
+    pub relay_version: u32,
 }
 
 /// Limits and timeouts of an endpoint.

@@ -37,6 +37,8 @@ pub enum FrameKind {
     BookieResponse,
     /// Frames of other regions, between the gateway and the other nodes.
     Cluster,
+    /// Client sessions that one node relays to another; only for a node whose [`Hello`] has a relay version.
+    Relay,
 }
 
 /// Holds part of a sender's inbound byte budget until dropped.

@@ -19,6 +19,7 @@ mod kind {
     pub(super) const BOOKIE_REQUEST: u8 = 16;
     pub(super) const BOOKIE_RESPONSE: u8 = 17;
     pub(super) const CLUSTER: u8 = 18;
+    pub(super) const RELAY: u8 = 19;
 }
 
 /// The length field.
@@ -60,6 +61,7 @@ impl Header {
             Self::Data(FrameKind::BookieRequest) => (kind::BOOKIE_REQUEST, None),
             Self::Data(FrameKind::BookieResponse) => (kind::BOOKIE_RESPONSE, None),
             Self::Data(FrameKind::Cluster) => (kind::CLUSTER, None),
+            Self::Data(FrameKind::Relay) => (kind::RELAY, None),
         }
     }
 
@@ -95,6 +97,7 @@ impl Header {
             kind::BOOKIE_REQUEST => Self::Data(FrameKind::BookieRequest),
             kind::BOOKIE_RESPONSE => Self::Data(FrameKind::BookieResponse),
             kind::CLUSTER => Self::Data(FrameKind::Cluster),
+            kind::RELAY => Self::Data(FrameKind::Relay),
             other => return Err(format!("frame kind {other} is unknown to this build: run one version on all nodes")),
         };
         Ok((head, frame))
@@ -109,7 +112,8 @@ mod tests {
 
     #[test]
     fn every_header_round_trips() {
-        let data = [FrameKind::BookieRequest, FrameKind::BookieResponse, FrameKind::Cluster].map(Header::Data);
+        let data = [FrameKind::BookieRequest, FrameKind::BookieResponse, FrameKind::Cluster, FrameKind::Relay]
+            .map(Header::Data);
         let numbered =
             [Header::Ping(1), Header::Pong(2), Header::Call(u64::MAX), Header::Response(4), Header::Failed(5)];
         for head in [Header::Handshake, Header::Accepted, Header::Rejected].into_iter().chain(data).chain(numbered) {

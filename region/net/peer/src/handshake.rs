@@ -201,7 +201,14 @@ mod tests {
 
     fn hello(region: &str, node: Option<u64>, cookie: u64) -> Hello {
         let region = RegionName::parse(region).unwrap();
-        Hello { region, node: node.map(NodeId), incarnation: 1, cookie, address: "10.0.0.1:6650".to_owned() }
+        Hello {
+            region,
+            node: node.map(NodeId),
+            incarnation: 1,
+            cookie,
+            address: "10.0.0.1:6650".to_owned(),
+            relay_version: 0,
+        }
     }
 
     #[test]

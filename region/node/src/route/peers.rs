@@ -57,6 +57,7 @@ impl Node {
                     self.route_bookie_response(now, node, response);
                 }
                 self.with_gateway(|gateway, effects| gateway.handle_node_down(node, effects));
+                self.with_relay(|relay, _, fx| relay.handle_peer_down(node, fx));
                 self.control(now, ControllerInput::PeerDown { node, refused });
                 self.broker.set_peer(now, node, false);
                 self.collect();

@@ -4,7 +4,7 @@ use crate::shard::{NodeHandle, ShardInput};
 use base::NodeId;
 use bytes::{Buf, Bytes};
 use meta::{Connectivity, MetaHandle};
-use node::Input;
+use node::{Input, RelayInput};
 use peer::{FrameKind, FramePermit, PeerEvent};
 use tokio::sync::mpsc;
 use wire::PeerFrameError;
@@ -18,7 +18,7 @@ const EVENTS_MAX: usize = 1 << 18;
 
 /// A decoded peer event.
 pub(crate) enum DecodedEvent {
-    Up { node: NodeId, incarnation: u64 },
+    Up { node: NodeId, incarnation: u64, relay_version: u32 },
     Down { node: NodeId, reason: String, refused: bool },
     Input(Box<ShardInput>),
 }
@@ -31,7 +31,9 @@ pub(crate) fn channel() -> (mpsc::Sender<DecodedEvent>, mpsc::Receiver<DecodedEv
 /// Decodes an endpoint event on the thread that read it, and queues it without blocking.
 pub(crate) fn enqueue(events: &mpsc::Sender<DecodedEvent>, event: PeerEvent) {
     let decoded = match event {
-        PeerEvent::Up { node, hello } => DecodedEvent::Up { node, incarnation: hello.incarnation },
+        PeerEvent::Up { node, hello } => {
+            DecodedEvent::Up { node, incarnation: hello.incarnation, relay_version: hello.relay_version }
+        }
         PeerEvent::Down { node, reason, refused } => DecodedEvent::Down { node, reason, refused },
         PeerEvent::Activity { node } => DecodedEvent::Input(Box::new(ShardInput::Node(Input::PeerActivity { node }))),
         PeerEvent::Frame { from, kind, bytes, permit } => match decode_frame(from, kind, bytes, permit) {
@@ -50,12 +52,14 @@ pub(crate) async fn forward(mut events: mpsc::Receiver<DecodedEvent>, node: Node
     let mut reached = Connectivity::default();
     while let Some(event) = events.recv().await {
         let input = match event {
-            DecodedEvent::Up { node, incarnation } => {
-                tracing::info!("node {} is connected", node.0);
-                reached.connected.insert(node);
-                reached.exited.remove(&node);
+            DecodedEvent::Up { node: peer, incarnation, relay_version: version } => {
+                tracing::info!("node {} is connected", peer.0);
+                reached.connected.insert(peer);
+                reached.exited.remove(&peer);
                 meta.set_connectivity(reached.clone());
-                ShardInput::Node(Input::PeerUp { node, incarnation })
+                // If the node thread has exited, the next send fails too.
+                let _ = node.send(ShardInput::Node(Input::Relay(RelayInput::PeerUp { node: peer, version }))).await;
+                ShardInput::Node(Input::PeerUp { node: peer, incarnation })
             }
             DecodedEvent::Down { node, reason, refused } => {
                 tracing::info!("node {} is disconnected: {reason}", node.0);
@@ -90,6 +94,7 @@ fn decode_frame(
             inner(&mut bytes);
             Input::PeerResponse { from, response: wire::bookie::decode_response(&bytes)? }
         }
+        FrameKind::Relay => Input::Relay(RelayInput::Frame { from, bytes }),
         FrameKind::Cluster => Input::ClusterFrame { from, frame: wire::cluster::decode(&bytes)? },
     };
     Ok(ShardInput::Peer(input, permit))

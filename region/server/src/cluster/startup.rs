@@ -102,8 +102,14 @@ impl ClusterStartup {
     ) -> Result<Self, BootError> {
         let handler = Arc::new(ClusterHandler::new(config.region.clone()));
         let (sender, events) = events::channel();
-        let hello =
-            Hello { region: config.region.clone(), node: None, incarnation: 0, cookie, address: config.peer_address() };
+        let hello = Hello {
+            region: config.region.clone(),
+            node: None,
+            incarnation: 0,
+            cookie,
+            address: config.peer_address(),
+            relay_version: node::RELAY_VERSION,
+        };
         let peers = PeerConfig {
             bind: SocketAddr::new(config.bind, config.node.peer_port),
             region: config.region.clone(),

@@ -1,7 +1,8 @@
 //! Driver for one HTTP or WebSocket client: runs its session and connects it to the node.
 
 use super::inbox::{Inbox, InboxItem};
-use super::relay::{RelayCommand, Relays};
+use super::legacy_relay::RelayCommand;
+use super::remotes::Remotes;
 use crate::clock::Clock;
 use crate::shard::{NodeGone, NodeHandle, ShardInput};
 use api::io::{ClientInput, ConnId, ConnInfo};
@@ -10,6 +11,7 @@ use base::Effects;
 use bytes::Bytes;
 use http_protocol::{Effect, Request, RequestParams, Session, SessionEnd};
 use node::Input;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -63,8 +65,9 @@ pub(super) struct Client {
     /// Requests for this node, held back while the client is paused.
     requests: Vec<ClientRequest>,
     consumed_bytes: u64,
-    relays: Relays,
-    is_paused: bool,
+    remotes: Remotes,
+    /// The nodes that have paused the client, by index.
+    paused_by: BTreeSet<usize>,
     event: Option<SessionEvent>,
     /// `ConnClosed` was sent to the node.
     is_disconnected: bool,
@@ -83,8 +86,8 @@ impl Client {
         node.send(ShardInput::ApiClientOpened { conn, info, inbox: Arc::clone(&inbox) }).await?;
         let mut fx = Effects::new();
         let session = Session::open(clock.now(), request, params, &mut fx);
-        let (requests, relays) = (Vec::new(), Relays::new(Arc::clone(&inbox), limits));
-        let (consumed_bytes, is_paused, event, is_disconnected) = (0, false, None, false);
+        let (requests, remotes) = (Vec::new(), Remotes::new(conn, node.clone(), Arc::clone(&inbox), limits));
+        let (consumed_bytes, paused_by, event, is_disconnected) = (0, BTreeSet::new(), None, false);
         Ok(Self {
             conn,
             node,
@@ -94,8 +97,8 @@ impl Client {
             fx,
             requests,
             consumed_bytes,
-            relays,
-            is_paused,
+            remotes,
+            paused_by,
             event,
             is_disconnected,
         })
@@ -118,7 +121,7 @@ impl Client {
             let _ = self.node.send(ShardInput::ConnClosed { conn: self.conn }).await;
             self.is_disconnected = true;
         }
-        self.relays.finish().await;
+        self.remotes.finish().await;
     }
 
     pub(super) fn handle_body(&mut self, body: Bytes) {
@@ -182,7 +185,7 @@ impl Client {
                     // A fast client must not starve other tasks.
                     tokio::task::consume_budget().await;
                 }
-                incoming = incoming.recv(), if !self.is_paused && self.session.may_read() => match incoming {
+                incoming = incoming.recv(), if self.paused_by.is_empty() && self.session.may_read() => match incoming {
                     Some(InMessage::Message(message)) => self.session.handle_message(clock.now(), &message, &mut self.fx),
                     Some(InMessage::Invalid(reason)) => break Some((TOO_LARGE, reason)),
                     None => break None,
@@ -204,14 +207,14 @@ impl Client {
             self.flush().await?;
             // Discard responses, which makes room for more input.
             while self.session.has_text() && self.session.next_text(self.clock.now(), &mut self.fx).is_some() {}
-            let is_done = incoming.is_none() && !self.is_paused && self.session.is_drained();
+            let is_done = incoming.is_none() && self.paused_by.is_empty() && self.session.is_drained();
             if self.event.is_some() || is_done {
                 return self.flush().await;
             }
             let (inbox, clock, deadline) = (Arc::clone(&self.inbox), self.clock, self.session.next_deadline());
             tokio::select! {
                 item = inbox.next() => self.handle_inbox_item(item),
-                received = next_incoming(&mut incoming), if !self.is_paused && self.session.may_read() => match received {
+                received = next_incoming(&mut incoming), if self.paused_by.is_empty() && self.session.may_read() => match received {
                     Some(InMessage::Message(message)) => self.session.handle_message(clock.now(), &message, &mut self.fx),
                     Some(InMessage::Invalid(_)) | None => incoming = None,
                 },
@@ -223,9 +226,11 @@ impl Client {
     fn handle_inbox_item(&mut self, item: InboxItem) {
         match item {
             InboxItem::Event(node, event) => self.session.handle_event(self.clock.now(), node, event, &mut self.fx),
-            InboxItem::Paused => self.is_paused = true,
-            InboxItem::Resumed => self.is_paused = false,
+            InboxItem::Paused(node) => _ = self.paused_by.insert(node),
+            InboxItem::Resumed(node) => _ = self.paused_by.remove(&node),
             InboxItem::NodeLost(node, reason) => {
+                self.paused_by.remove(&node);
+                self.remotes.remove(node);
                 self.session.handle_node_lost(self.clock.now(), node, &reason, &mut self.fx)
             }
             InboxItem::Closed(reason) => self.session.abort(&reason, &mut self.fx),
@@ -236,18 +241,18 @@ impl Client {
     async fn flush(&mut self) -> Result<(), NodeGone> {
         for effect in self.fx.take() {
             match effect {
-                Effect::Connect { node, url } => self.relays.connect(node, url),
+                Effect::Connect { node, route } => self.remotes.connect(node, route).await?,
                 Effect::Request { node: http_protocol::LOCAL_NODE, request } => self.requests.push(request),
-                Effect::Request { node, request } => self.relays.send(node, RelayCommand::Request(request)).await,
+                Effect::Request { node, request } => self.remotes.send(node, RelayCommand::Request(request)).await?,
                 Effect::Consumed { node: http_protocol::LOCAL_NODE, bytes } => self.consumed_bytes += bytes,
-                Effect::Consumed { node, bytes } => self.relays.send(node, RelayCommand::Consumed(bytes)).await,
+                Effect::Consumed { node, bytes } => self.remotes.send(node, RelayCommand::Consumed(bytes)).await?,
                 Effect::Begin => self.event = Some(SessionEvent::Begin),
                 Effect::ReadBody => self.event = Some(SessionEvent::Fetch),
                 Effect::SessionEnd(end) => self.event = Some(SessionEvent::End(end)),
             }
         }
         let conn = self.conn;
-        if !self.requests.is_empty() && !self.is_paused {
+        if !self.requests.is_empty() && !self.paused_by.contains(&http_protocol::LOCAL_NODE) {
             let requests = std::mem::take(&mut self.requests);
             self.node.send(ShardInput::Requests { conn, requests }).await?;
         }

@@ -1,11 +1,12 @@
 //! The queue of events from the nodes to one HTTP client's session.
 //!
 //! **Invariants**
-//! - I1  queued events are limited to [`QUEUED_BYTES_MAX`]; a session that exceeds it is closed.
+//! - I1  queued events are limited to [`QUEUED_BYTES_MAX`] per node; a session that exceeds it is closed.
 
 use crate::write_buffer::QUEUED_BYTES_MAX;
 use api::event::ClientEvent;
-use std::collections::VecDeque;
+use api::remote::RemoteEvent;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Notify;
 
@@ -15,19 +16,31 @@ pub(crate) enum InboxItem {
     /// An event and the index of its node: [`http_protocol::LOCAL_NODE`], or a relay.
     Event(usize, ClientEvent),
     /// The node has paused this client's requests.
-    Paused,
+    Paused(usize),
     /// The node accepts requests again.
-    Resumed,
+    Resumed(usize),
     /// The connection to another node is gone.
     NodeLost(usize, String),
     /// The broker closed the connection.
     Closed(String),
 }
 
+impl InboxItem {
+    pub(crate) fn remote(node: usize, event: RemoteEvent) -> Self {
+        match event {
+            RemoteEvent::Event(event) => Self::Event(node, event),
+            RemoteEvent::Paused => Self::Paused(node),
+            RemoteEvent::Resumed => Self::Resumed(node),
+            RemoteEvent::Ended(reason) => Self::NodeLost(node, reason),
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 struct InboxState {
     queue: VecDeque<InboxItem>,
-    bytes: u64,
+    /// By node index.
+    bytes: BTreeMap<usize, u64>,
     is_closed: bool,
 }
 
@@ -48,12 +61,15 @@ impl Inbox {
         if state.is_closed {
             return;
         }
-        if let InboxItem::Event(_, event) = &item {
-            state.bytes += event.bytes();
+        let mut is_full = false;
+        if let InboxItem::Event(node, event) = &item {
+            let bytes = state.bytes.entry(*node).or_default();
+            *bytes += event.bytes();
+            is_full = *bytes > QUEUED_BYTES_MAX;
         }
         state.is_closed = matches!(item, InboxItem::Closed(_));
         state.queue.push_back(item);
-        if state.bytes > QUEUED_BYTES_MAX {
+        if is_full {
             state.queue.clear(); // I1
             state.queue.push_back(InboxItem::Closed("the client is reading too slowly".to_owned()));
             state.is_closed = true;
@@ -75,8 +91,8 @@ impl Inbox {
     fn take(&self) -> Option<InboxItem> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let item = state.queue.pop_front()?;
-        if let InboxItem::Event(_, event) = &item {
-            state.bytes -= event.bytes();
+        if let InboxItem::Event(node, event) = &item {
+            *state.bytes.entry(*node).or_default() -= event.bytes();
         }
         Some(item)
     }
@@ -108,9 +124,9 @@ mod tests {
     #[tokio::test]
     async fn items_arrive_in_order_and_a_stalled_client_is_closed() {
         let inbox = Inbox::new();
-        inbox.push(InboxItem::Paused);
+        inbox.push(InboxItem::Paused(0));
         inbox.push(InboxItem::Event(0, ClientEvent::Connected));
-        assert!(matches!(inbox.next().await, InboxItem::Paused));
+        assert!(matches!(inbox.next().await, InboxItem::Paused(0)));
         assert!(matches!(inbox.next().await, InboxItem::Event(0, ClientEvent::Connected)));
         for _ in 0..100 {
             inbox.push(entry());

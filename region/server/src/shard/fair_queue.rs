@@ -10,7 +10,7 @@ use super::ShardInput;
 use api::io::{ClientInput, ConnId};
 use base::FixedMap;
 use context::scheduling::{SchedulingClass, Share};
-use node::Input;
+use node::{Input, RelayInput};
 use std::time::Duration;
 use tenancy::DeficitRoundRobin;
 
@@ -39,6 +39,9 @@ fn conn_of(input: &ShardInput) -> Option<ConnId> {
         | ShardInput::Node(Input::Client(
             ClientInput::Frames { conn, .. } | ClientInput::Malformed { conn, .. } | ClientInput::Written { conn, .. },
         )) => Some(*conn),
+        ShardInput::RemoteOpened { id, .. } | ShardInput::Node(Input::Relay(RelayInput::Client { id, .. })) => {
+            Some(id.conn)
+        }
         _ => None,
     }
 }

@@ -65,7 +65,9 @@ impl Step {
             }
             ShardInput::Node(Input::Client(ClientInput::Written { conn, .. })) => return Self::written(*conn),
             ShardInput::ConnClosed { conn } => ("disconnect", Source::Tenant(broker.share_of_connection(*conn).class)),
-            ShardInput::ConnOpened { .. } | ShardInput::ApiClientOpened { .. } => ("connect", Source::Node),
+            ShardInput::ConnOpened { .. } | ShardInput::ApiClientOpened { .. } | ShardInput::RemoteOpened { .. } => {
+                ("connect", Source::Node)
+            }
             ShardInput::Http { request, .. } => {
                 ("admin", Source::Request(request.path.chars().take(PATH_CHARS_MAX).collect()))
             }

@@ -43,6 +43,7 @@ impl Region {
             incarnation: 1,
             cookie: 1000 + node,
             address: format!("node-{node}:1"),
+            relay_version: 0,
         }
     }
 

@@ -37,6 +37,7 @@ fn local_owner() -> LookupResult {
         urls: Default::default(),
         http_url: None,
         https_url: None,
+        relay_to: None,
     }
 }
 

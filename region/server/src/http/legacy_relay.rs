@@ -1,4 +1,4 @@
-//! Relay connections on behalf of one client, to the other nodes that own its topics.
+//! Pulsar connections on behalf of one client, to owners of an older version that have no remote sessions.
 //!
 //! **Invariants**
 //! - I1  data received from a node but not consumed by the client is limited to [`WINDOW_BYTES`] plus one frame; then
@@ -46,9 +46,9 @@ pub(super) enum RelayCommand {
     Consumed(u64),
 }
 
-/// One client's connections to other nodes; dropping it aborts them.
+/// One client's connections to older nodes; dropping it aborts them.
 #[derive(Debug)]
-pub(super) struct Relays {
+pub(super) struct LegacyRelays {
     inbox: Arc<Inbox>,
     /// Nodes of one region have the same settings.
     limits: FrameLimits,
@@ -56,7 +56,7 @@ pub(super) struct Relays {
     tasks: JoinSet<()>,
 }
 
-impl Relays {
+impl LegacyRelays {
     pub(super) fn new(inbox: Arc<Inbox>, limits: FrameLimits) -> Self {
         Self { inbox, limits, senders: BTreeMap::new(), tasks: JoinSet::new() }
     }

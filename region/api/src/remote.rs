@@ -1,0 +1,70 @@
+//! Remote sessions: how a protocol reaches topics that another node of the region owns.
+//!
+//! A protocol authenticates its client on this node and looks the topic up. If [`LookupResult::relay_to`] names a node, it opens
+//! a remote session there, and exchanges the same requests and events as with the local broker. The owner authorizes, throttles
+//! and accounts them. Closing the client's connection closes its remote sessions, after their requests have been delivered.
+//!
+//! **Out of scope**  The transport (`node::relay`).
+//!
+//! [`LookupResult::relay_to`]: crate::event::LookupResult::relay_to
+
+use crate::event::ClientEvent;
+use crate::io::{ConnId, ConnInfo};
+use crate::request::ClientRequest;
+use auth::Principal;
+use base::NodeId;
+use std::num::NonZeroU32;
+
+/// The id of a node that accepts remote sessions. Four bytes, so that it does not enlarge every [`ClientEvent`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RelayTarget(NonZeroU32);
+
+impl RelayTarget {
+    /// Node ids count up from 1, so all of them fit.
+    pub fn new(node: NodeId) -> Option<Self> {
+        NonZeroU32::new(node.0.try_into().ok()?).map(Self)
+    }
+
+    pub fn node(self) -> NodeId {
+        NodeId(self.0.get().into())
+    }
+}
+
+/// One remote session of a connection. The protocol chooses `index`, and never reuses it on that connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct RemoteId {
+    pub conn: ConnId,
+    pub index: usize,
+}
+
+/// A protocol's input to a remote session.
+#[derive(Debug)]
+pub enum RemoteInput {
+    /// Opens the session on this node, with the connection's principal. Requests may follow at once.
+    Open(NodeId),
+    Request(ClientRequest),
+    /// The client has consumed events of this total [`ClientEvent::bytes`].
+    Consumed(u64),
+}
+
+/// What a remote session reports to its protocol.
+#[derive(Debug, PartialEq)]
+pub enum RemoteEvent {
+    Event(ClientEvent),
+    /// The owner is not keeping up: stop reading from the client until `Resumed`.
+    Paused,
+    Resumed,
+    /// The last event of every session, with the reason. Requests without a response may or may not have taken effect.
+    Ended(String),
+}
+
+/// A client as the node that it connected to has authenticated it. Contains no secret.
+#[derive(Clone, Debug)]
+pub struct AuthenticatedClient {
+    pub info: ConnInfo,
+    pub principal: Principal,
+    /// The principal on whose behalf a proxy connects.
+    pub original: Option<Principal>,
+    /// The original principal presented credentials, so their expiry counts instead of the proxy's.
+    pub is_original_verified: bool,
+}

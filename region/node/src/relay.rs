@@ -1,0 +1,182 @@
+//! Remote sessions (`api::remote`): client requests and events between the node that a client is connected to (the *origin*) and
+//! the node that owns its topic (the *owner*), over the peer transport.
+//!
+//! The owner's broker sees an ordinary client whose principal the origin has authenticated. Events count against that broker's
+//! outbound window until the client has consumed them, and requests are limited by credit. All sessions from one origin to one
+//! owner share a `link`.
+//!
+//! **Invariants**
+//! - I1  a session's requests and events arrive in order and without gaps. After any loss the session ends on both nodes.
+//! - I2  every session that a protocol opens gets exactly one `RemoteEvent::Ended`, as its last event.
+//! - I3  no frame is sent to a node that has neither announced [`RELAY_VERSION`] nor sent one itself: an older node would close the
+//!   connection.
+//! - I4  credentials never leave the origin.
+//!
+//! **Out of scope**  Finding the owner and reconnecting (the protocol), permissions and quotas (the owner's broker).
+//!
+//! **Tests**  `relay/tests.rs`.
+
+mod codec;
+mod effect;
+mod link;
+mod message;
+mod origin;
+mod owner;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use effect::RelayEffect;
+pub use effect::RelayOutput;
+pub(crate) use owner::is_relayed;
+
+use api::io::{ClientEffect, ConnId};
+use api::remote::{AuthenticatedClient, RemoteEvent, RemoteId, RemoteInput};
+use base::{Effects, Mono, NodeId};
+use bytes::Bytes;
+use link::{Frame, LinkKey, Links, Role};
+use origin::OriginSessions;
+use owner::OwnerSessions;
+use std::collections::BTreeMap;
+
+/// The version of the relay protocol, which nodes announce when they connect. Nodes without it announce 0.
+pub const RELAY_VERSION: u32 = 1;
+
+/// An input of the relay.
+#[derive(Debug)]
+pub enum RelayInput {
+    Client {
+        id: RemoteId,
+        input: RemoteInput,
+    },
+    Frame {
+        from: NodeId,
+        bytes: Bytes,
+    },
+    /// A connection to a node with this [`RELAY_VERSION`] was established.
+    PeerUp {
+        node: NodeId,
+        version: u32,
+    },
+}
+
+/// Both ends of this node's remote sessions.
+#[derive(Debug)]
+pub(crate) struct Relay {
+    /// The versions of the connected nodes.
+    versions: BTreeMap<NodeId, u32>,
+    links: Links,
+    origin: OriginSessions,
+    owner: OwnerSessions,
+}
+
+impl Relay {
+    pub(crate) fn new(incarnation: u64) -> Self {
+        let (origin, owner) = (OriginSessions::default(), OwnerSessions::default());
+        Self { versions: BTreeMap::new(), links: Links::new(incarnation), origin, owner }
+    }
+
+    /// Whether a node is known to run a version without remote sessions.
+    pub(crate) fn is_unsupported_by(&self, node: NodeId) -> bool {
+        self.versions.get(&node) == Some(&0)
+    }
+
+    /// `identify` returns the identity of a local connection.
+    pub(crate) fn handle(
+        &mut self,
+        now: Mono,
+        input: RelayInput,
+        identify: impl FnOnce(ConnId) -> Option<AuthenticatedClient>,
+        fx: &mut Effects<RelayEffect>,
+    ) {
+        match input {
+            RelayInput::Client { id, input: RemoteInput::Open(node) } => {
+                self.open(now, id, node, identify(id.conn), fx)
+            }
+            RelayInput::Client { id, input: RemoteInput::Request(request) } => {
+                self.origin.send_request(id, request, &mut self.links, fx);
+            }
+            RelayInput::Client { id, input: RemoteInput::Consumed(bytes) } => {
+                self.origin.record_consumed(id, bytes, &mut self.links, fx);
+            }
+            RelayInput::Frame { from, bytes } => self.handle_frame(now, from, &bytes, fx),
+            RelayInput::PeerUp { node, version } => {
+                self.handle_peer_down(node, fx);
+                self.versions.insert(node, version);
+            }
+        }
+    }
+
+    fn open(
+        &mut self,
+        now: Mono,
+        id: RemoteId,
+        node: NodeId,
+        client: Option<AuthenticatedClient>,
+        fx: &mut Effects<RelayEffect>,
+    ) {
+        let reason = match (client, self.versions.get(&node)) {
+            (None, _) => "the client is not authenticated".to_owned(),
+            (_, None) => format!("node {} is not connected", node.0),
+            (_, Some(0)) => format!("node {} runs an older version without remote sessions", node.0), // I3
+            (Some(client), Some(_)) => {
+                self.links.connect(now, node);
+                return self.origin.open(id, node, client, &mut self.links, fx);
+            }
+        };
+        fx.push(RelayEffect::client(id, RemoteEvent::Ended(reason))); // I2
+    }
+
+    fn handle_frame(&mut self, now: Mono, from: NodeId, bytes: &[u8], fx: &mut Effects<RelayEffect>) {
+        // A corrupt frame counts as lost, which the next frame reveals.
+        let Ok(frame) = Frame::decode(bytes) else { return };
+        let key = (from, frame.receiver());
+        let received = self.links.receive(now, from, &frame, fx);
+        if let Some(reason) = received.ended {
+            self.end_sessions(key, reason, fx);
+        }
+        if received.has_message {
+            match frame.receiver() {
+                Role::Origin => self.origin.receive(frame.content, &mut self.links, fx),
+                Role::Owner => self.owner.receive(from, frame.content, &mut self.links, fx),
+            }
+        }
+    }
+
+    /// Handles the broker's effect on a connection that [`is_relayed`].
+    pub(crate) fn handle_broker(&mut self, effect: ClientEffect, fx: &mut Effects<RelayEffect>) {
+        self.owner.handle_broker(effect, &mut self.links, fx);
+    }
+
+    /// Closes the remote sessions of a local connection.
+    pub(crate) fn handle_closed(&mut self, conn: ConnId, fx: &mut Effects<RelayEffect>) {
+        self.origin.close_all_of(conn, &mut self.links, fx);
+    }
+
+    pub(crate) fn handle_peer_down(&mut self, node: NodeId, fx: &mut Effects<RelayEffect>) {
+        self.versions.remove(&node);
+        for key in [(node, Role::Origin), (node, Role::Owner)] {
+            self.links.remove(key);
+            self.end_sessions(key, "the connection was lost", fx);
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.links.next_deadline()
+    }
+
+    pub(crate) fn on_deadline(&mut self, now: Mono, fx: &mut Effects<RelayEffect>) {
+        let origin = &self.origin;
+        let is_unused = |(node, role)| role == Role::Origin && !origin.has_sessions_on(node);
+        for key in self.links.on_deadline(now, is_unused, fx) {
+            self.end_sessions(key, "it does not respond", fx);
+        }
+    }
+
+    /// Ends the sessions of a link that has failed (I1).
+    fn end_sessions(&mut self, (node, role): LinkKey, reason: &str, fx: &mut Effects<RelayEffect>) {
+        match role {
+            Role::Origin => self.origin.end_all_on(node, reason, fx),
+            Role::Owner => self.owner.end_all_from(node, fx),
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! The relay's effects.
+
+use api::io::ClientInput;
+use api::remote::{RemoteEvent, RemoteId};
+use base::NodeId;
+use bytes::Bytes;
+
+/// An effect of the relay that the I/O layer executes.
+#[derive(Debug)]
+pub enum RelayOutput {
+    /// One frame for another node. It may be lost: the receiver detects that.
+    Frame {
+        to: NodeId,
+        chunks: Vec<Bytes>,
+    },
+    Client {
+        id: RemoteId,
+        event: RemoteEvent,
+    },
+}
+
+#[derive(Debug)]
+pub(crate) enum RelayEffect {
+    /// For this node's broker, from a client of another node.
+    Broker(ClientInput),
+    Output(RelayOutput),
+}
+
+impl RelayEffect {
+    pub(super) fn client(id: RemoteId, event: RemoteEvent) -> Self {
+        Self::Output(RelayOutput::Client { id, event })
+    }
+}

@@ -1,0 +1,164 @@
+//! The messages of a remote session, and the peer form of requests and events.
+//!
+//! Tags are never reused and fields never reordered. A change that an older node must not ignore needs a new
+//! [`super::RELAY_VERSION`].
+
+use super::codec::{CodecError, CodecResult, Field, converted, records, variants};
+use api::admin_command::{Force, MessageIdView, StartAt};
+use api::client::{Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
+use api::event::{BrokerUrls, ClientEvent, ErrorCode, LookupResult, OwnedDelivery, ProducerReady, Redirected};
+use api::io::{ConnId, ConnInfo};
+use api::remote::{AuthenticatedClient, RelayTarget, RemoteId};
+use api::request::{
+    AccessMode, AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer,
+    ListTopicsRequest, OrderedNackRequest, PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
+};
+use auth::{AuthMethod, Principal};
+use base::{Domain, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionName};
+use bytes::Bytes;
+use wire::pulsar::{KeyValue, Schema};
+
+/// Above the largest message that a broker accepts, and below the transport's frame limit.
+pub(super) const MESSAGE_BYTES_MAX: usize = 15 << 20;
+/// Uncredited request bytes at which the origin pauses its client.
+pub(super) const REQUEST_WINDOW_BYTES: u64 = 1 << 20;
+
+/// A message from the origin.
+#[derive(Debug)]
+pub(super) enum ToOwner {
+    Open(Box<AuthenticatedClient>),
+    Request(ClientRequest),
+    /// The client has consumed this many bytes of events.
+    Consumed(u64),
+    Close,
+}
+
+/// A message from the owner.
+#[derive(Debug)]
+pub(super) enum ToOrigin {
+    Event(ClientEvent),
+    /// The broker has taken this many bytes of encoded requests.
+    Credit(u64),
+    /// The session's last message, with the reason.
+    Closed(String),
+}
+
+/// Encodes a session's id, followed by its message.
+pub(super) fn encode(id: RemoteId, message: &impl Field) -> CodecResult<Bytes> {
+    let mut out = Vec::with_capacity(128);
+    id.encode(&mut out)?;
+    message.encode(&mut out)?;
+    if out.len() > MESSAGE_BYTES_MAX { Err(CodecError::TooLarge) } else { Ok(out.into()) }
+}
+
+/// Decodes the id apart from the message, so that an unknown message ends only its own session.
+pub(super) fn decode<M: Field>(mut content: &[u8]) -> Option<(RemoteId, CodecResult<M>)> {
+    let id = RemoteId::decode(&mut content).ok()?;
+    Some((id, M::decode(&mut content)))
+}
+
+variants! {
+    ToOwner { 1 Open(client), 2 Request(request), 3 Consumed(bytes), 4 Close, }
+    ToOrigin { 1 Event(event), 2 Credit(bytes), 3 Closed(reason), }
+
+    // `Authenticate` has no peer form, so credentials stay on the origin.
+    ClientRequest {
+        1 Pong,
+        2 GetPartitions { request_id, topic, create },
+        3 Lookup { request_id, topic },
+        4 ListTopics(request),
+        5 CreateProducer(request),
+        6 Publish(request),
+        7 CloseProducer { request_id, producer_id },
+        8 Subscribe(request),
+        9 Flow { consumer_id, messages },
+        10 Ack(request),
+        11 AckSubscription(request),
+        12 Redeliver(request),
+        13 OrderedNack(request),
+        14 Seek(request),
+        15 CloseConsumer { request_id, consumer_id },
+        16 Unsubscribe { request_id, consumer_id, force },
+    }
+    ClientEvent {
+        1 Connected,
+        2 Ping,
+        3 Success { request_id },
+        4 Rejected { request_id, code, text },
+        5 ConnectionError { code, text },
+        6 Partitions { request_id, outcome },
+        7 Lookup { request_id, outcome },
+        8 Topics(outcome),
+        9 ProducerReady(ready),
+        10 ProducerQueued { request_id, name },
+        11 SendReceipt { producer_id, sequence_id, highest_sequence_id, position },
+        12 SendError { producer_id, sequence_id, code, text },
+        13 ProducerClosed { producer_id },
+        14 ConsumerRejected { request_id, consumer_id, code, text },
+        15 Entry(delivery),
+        16 Acked { consumer_id, request_id, outcome },
+        17 ActiveChanged { consumer_id, is_active },
+        18 LastMessage { request_id, last, acknowledged },
+        19 EndOfTopic { consumer_id },
+        20 ConsumerClosed { consumer_id },
+        21 Redirect { handle, urls },
+    }
+    ErrorCode {
+        1 NotReady, 2 NodeUnavailable, 3 Storage, 4 NotAllowed, 5 Invalid, 6 InvalidName, 7 Checksum, 8 Unauthenticated,
+        9 Unauthorized, 10 TopicNotFound, 11 SubscriptionNotFound, 12 ConsumerNotFound, 13 ProducerBusy, 14 ProducerFenced,
+        15 BacklogQuotaHold, 16 BacklogQuotaExceeded, 17 ConsumerBusy, 18 HashRangeConflict, 19 Terminated, 20 TooMany,
+        21 IncompatibleSchema, 22 Failed,
+    }
+    AccessMode { 1 Shared, 2 Exclusive, 3 WaitForExclusive, 4 ExclusiveWithFencing, }
+    AckedIds { 1 Individual(ids), 2 Cumulative(id), }
+    AuthMethod { 1 Token, 2 Basic, 3 Tls, 4 Anonymous, }
+    Domain { 1 Persistent, 2 NonPersistent, }
+    Durability { 1 Durable, 2 NonDurable, }
+    Force { 1 No, 2 Yes, }
+    KeyOrder { 1 Strict, 2 Relaxed, }
+    KeySharedMode { 1 AutoSplit, 2 Sticky(ranges), }
+    Redirected { 1 Producer(id), 2 Consumer(id), }
+    StartAt { 1 Earliest, 2 Latest, 3 Position(position), 4 After(position), 5 Time(time_ms), }
+    SubType { 1 Exclusive, 2 Shared, 3 Failover, 4 KeyShared, }
+}
+
+records! {
+    RemoteId { conn, index }
+    AuthenticatedClient { info, principal, original, is_original_verified }
+    ConnInfo { peer, tls_common_name, tls }
+    Principal { role, other_roles, expires_at_ms, method, token_id, issued_at_ms }
+
+    ListTopicsRequest { namespace, domain, pattern }
+    CreateProducer {
+        request_id, producer_id, topic, name, epoch, access, topic_epoch, metadata, schema, initial_subscription, encrypted
+    }
+    PublishRequest { producer_id, sequence_id, highest_sequence_id, body }
+    SubscribeRequest {
+        request_id, consumer_id, topic, subscription, sub_type, durability, consumer_name, priority_level, key_shared, epoch,
+        metadata, start, properties, replicated, schema, read_compacted, create_topic
+    }
+    AckRequest { consumer_id, request_id, acked }
+    AckSubscriptionRequest { request_id, topic, subscription, ids }
+    RedeliverRequest { consumer_id, positions, epoch }
+    OrderedNackRequest { consumer_id, failed, returned }
+    SeekRequest { request_id, consumer_id, to, ack_set }
+    AckedId { position, ack_set }
+    KeySharedSpec { mode, order }
+    Schema { name, schema_data, r#type, properties }
+    KeyValue { key, value }
+
+    LookupResult { is_local, keep_address, region, urls, http_url, https_url, relay_to }
+    BrokerUrls { plain, tls }
+    ProducerReady { request_id, name, last_sequence_id, schema_version, topic_epoch }
+    OwnedDelivery { consumer_id, position, partition, redeliveries, ack_set, origin, body }
+    MessageIdView { position, partition, batch_index }
+}
+
+converted! {
+    ConnId as u64: |conn| conn.0, |number| Some(ConnId(number));
+    RelayTarget as u64: |target| target.node().0, |number| RelayTarget::new(NodeId(number));
+    Position as (u64, i64): |at| (at.ledger.0, at.entry.0),
+        |(ledger, entry)| Some(Position { ledger: LedgerId(ledger), entry: EntryId(entry) });
+    NamespaceName as String: ToString::to_string, |text| NamespaceName::parse(&text).ok();
+    RegionName as String: ToString::to_string, |text| RegionName::parse(&text).ok();
+}

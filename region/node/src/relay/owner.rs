@@ -1,0 +1,134 @@
+//! The owner's end of remote sessions: each is one connection of this node's broker.
+//!
+//! **Invariants**
+//! - I1  while the broker pauses a connection, its requests and its close wait in order and earn no credit, as in a socket that is
+//!   not read.
+//!
+//! **Tests**  `relay/tests.rs`.
+
+use super::effect::RelayEffect;
+use super::link::Links;
+use super::message::{self, REQUEST_WINDOW_BYTES, ToOrigin, ToOwner};
+use api::io::{ClientEffect, ClientInput, ConnId};
+use api::remote::RemoteId;
+use api::request::ClientRequest;
+use base::{Effects, NodeId};
+use std::collections::{BTreeMap, VecDeque};
+
+/// Connection ids from here on are remote sessions; listeners count up from 1.
+const FIRST_CONN: u64 = 1 << 63;
+
+/// Whether a connection of the broker is a client of another node.
+pub(crate) fn is_relayed(conn: ConnId) -> bool {
+    conn.0 >= FIRST_CONN
+}
+
+#[derive(Debug)]
+struct Session {
+    origin: NodeId,
+    id: RemoteId,
+    is_paused: bool,
+    /// Requests that the broker has not taken yet, with their encoded sizes.
+    held: VecDeque<(ClientRequest, u64)>,
+    /// The origin has closed the session, after the requests in `held`.
+    is_closing: bool,
+    /// Credit that the origin has not been sent yet.
+    credit: u64,
+}
+
+/// The sessions of other nodes' clients on this node.
+#[derive(Debug, Default)]
+pub(super) struct OwnerSessions {
+    by_conn: BTreeMap<ConnId, Session>,
+    conns: BTreeMap<(NodeId, RemoteId), ConnId>,
+    opened: u64,
+}
+
+impl OwnerSessions {
+    pub(super) fn receive(&mut self, origin: NodeId, content: &[u8], links: &mut Links, fx: &mut Effects<RelayEffect>) {
+        let Some((id, message)) = message::decode(content) else { return };
+        let Some(&conn) = self.conns.get(&(origin, id)) else {
+            let reason = match message {
+                Ok(ToOwner::Open(client)) => {
+                    let conn = self.insert(origin, id);
+                    return fx.push(RelayEffect::Broker(ClientInput::RelayedClientOpened { conn, client }));
+                }
+                Ok(ToOwner::Request(_) | ToOwner::Consumed(_)) => return,
+                Ok(ToOwner::Close) => "the session is closed",
+                Err(error) => error.reason(),
+            };
+            // Cannot fail: the reason is short.
+            let _ = links.send_to_origin(origin, id, &ToOrigin::Closed(reason.to_owned()), fx);
+            return;
+        };
+        let Some(session) = self.by_conn.get_mut(&conn) else { return };
+        match message {
+            Ok(ToOwner::Request(request)) => session.held.push_back((request, content.len() as u64)),
+            Ok(ToOwner::Close) => session.is_closing = true,
+            Ok(ToOwner::Consumed(bytes)) => fx.push(RelayEffect::Broker(ClientInput::Written { conn, bytes })),
+            Ok(ToOwner::Open(_)) => self.close(conn, "the session was opened twice", links, fx),
+            Err(error) => self.close(conn, error.reason(), links, fx),
+        }
+        self.deliver(conn, links, fx);
+    }
+
+    fn insert(&mut self, origin: NodeId, id: RemoteId) -> ConnId {
+        let conn = ConnId(FIRST_CONN + self.opened);
+        self.opened += 1;
+        self.conns.insert((origin, id), conn);
+        let session = Session { origin, id, is_paused: false, held: VecDeque::new(), is_closing: false, credit: 0 };
+        self.by_conn.insert(conn, session);
+        conn
+    }
+
+    /// Passes the held requests to the broker, unless it has paused the connection (I1).
+    fn deliver(&mut self, conn: ConnId, links: &mut Links, fx: &mut Effects<RelayEffect>) {
+        let Some(session) = self.by_conn.get_mut(&conn).filter(|session| !session.is_paused) else { return };
+        for (request, bytes) in std::mem::take(&mut session.held) {
+            session.credit += bytes;
+            fx.push(RelayEffect::Broker(ClientInput::Request { conn, request }));
+        }
+        if session.is_closing {
+            self.close(conn, "the client has disconnected", links, fx);
+        } else if session.credit >= REQUEST_WINDOW_BYTES / 4 {
+            let credit = ToOrigin::Credit(std::mem::take(&mut session.credit));
+            self.send(conn, &credit, links, fx);
+        }
+    }
+
+    pub(super) fn handle_broker(&mut self, effect: ClientEffect, links: &mut Links, fx: &mut Effects<RelayEffect>) {
+        match effect {
+            ClientEffect::Emit { conn, event } => self.send(conn, &ToOrigin::Event(event), links, fx),
+            ClientEffect::Close { conn, reason } => self.close(conn, &reason, links, fx),
+            ClientEffect::PauseReads { conn } | ClientEffect::ResumeReads { conn } => {
+                if let Some(session) = self.by_conn.get_mut(&conn) {
+                    session.is_paused = matches!(effect, ClientEffect::PauseReads { .. });
+                }
+                self.deliver(conn, links, fx);
+            }
+            ClientEffect::Send { .. } | ClientEffect::Authenticated { .. } => (),
+        }
+    }
+
+    fn send(&mut self, conn: ConnId, message: &ToOrigin, links: &mut Links, fx: &mut Effects<RelayEffect>) {
+        let Some(session) = self.by_conn.get(&conn) else { return };
+        if let Err(error) = links.send_to_origin(session.origin, session.id, message, fx) {
+            self.close(conn, error.reason(), links, fx);
+        }
+    }
+
+    fn close(&mut self, conn: ConnId, reason: &str, links: &mut Links, fx: &mut Effects<RelayEffect>) {
+        self.send(conn, &ToOrigin::Closed(reason.to_owned()), links, fx);
+        if let Some(session) = self.by_conn.remove(&conn) {
+            self.conns.remove(&(session.origin, session.id));
+            fx.push(RelayEffect::Broker(ClientInput::Closed { conn }));
+        }
+    }
+
+    pub(super) fn end_all_from(&mut self, origin: NodeId, fx: &mut Effects<RelayEffect>) {
+        for (_, conn) in self.conns.extract_if(.., |(node, _), _| *node == origin) {
+            self.by_conn.remove(&conn);
+            fx.push(RelayEffect::Broker(ClientInput::Closed { conn }));
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! Routing between the broker, its clients, and the relay that carries remote sessions.
+
+use super::{Node, Output, Step};
+use crate::relay::{Relay, RelayEffect, is_relayed};
+use api::event::ClientEvent;
+use api::io::{BrokerInput, ClientEffect, ClientInput};
+use base::{Effects, Now};
+use broker::Broker;
+
+impl Node {
+    pub(super) fn with_relay(&mut self, act: impl FnOnce(&mut Relay, &Broker, &mut Effects<RelayEffect>)) {
+        let mut fx = Effects::new();
+        act(&mut self.relay, &self.broker, &mut fx);
+        self.steps.extend(fx.drain().map(Step::Relay));
+    }
+
+    pub(super) fn handle_client(&mut self, now: Now, input: ClientInput) {
+        if let ClientInput::Closed { conn } = input {
+            self.with_relay(|relay, _, fx| relay.handle_closed(conn, fx));
+        }
+        self.send_to_broker(now, BrokerInput::Client(input));
+    }
+
+    pub(super) fn route_client(&mut self, mut effect: ClientEffect, out: &mut Vec<Output>) {
+        if is_relayed(effect.conn()) {
+            return self.with_relay(|relay, _, fx| relay.handle_broker(effect, fx));
+        }
+        // The broker knows the owner, and the relay knows its version.
+        if let ClientEffect::Emit { event: ClientEvent::Lookup { outcome: Ok(owner), .. }, .. } = &mut effect {
+            owner.relay_to.take_if(|target| self.relay.is_unsupported_by(target.node()));
+        }
+        out.push(Output::Client(effect));
+    }
+
+    pub(super) fn route_relay(&mut self, now: Now, effect: RelayEffect, out: &mut Vec<Output>) {
+        match effect {
+            RelayEffect::Broker(input) => self.send_to_broker(now, BrokerInput::Client(input)),
+            RelayEffect::Output(output) => out.push(Output::Relay(output)),
+        }
+    }
+}
