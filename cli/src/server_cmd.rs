@@ -135,7 +135,7 @@ fn tls_instructions(trust: &Path, host: &str, ports: &Ports) -> Vec<String> {
     let mut lines = vec![format!("TLS is on. Clients trust this server by the file {trust}")];
     let url = |scheme: &str, port: SocketAddr| format!("{scheme}://{host}:{}", port.port());
     let mut context = "meridian context add tls".to_owned();
-    if let Some(port) = ports.pulsar_tls {
+    if let Some(port) = ports.get("pulsar_tls") {
         let url = url("pulsar+ssl", port);
         lines.push(format!(
             "  Java    PulsarClient.builder().serviceUrl(\"{url}\").tlsTrustCertsFilePath(\"{trust}\").build()"
@@ -145,7 +145,7 @@ fn tls_instructions(trust: &Path, host: &str, ports: &Ports) -> Vec<String> {
         ));
         context.push_str(&format!(" --service-url {url}"));
     }
-    if let Some(port) = ports.https {
+    if let Some(port) = ports.get("https") {
         context.push_str(&format!(" --admin-url {}", url("https", port)));
     }
     lines.push(format!("  Shell   {context} --tls-trust-certs {trust}"));
@@ -222,8 +222,8 @@ mod tests {
 
     #[test]
     fn tls_instructions_name_the_ca_file_and_the_open_ports() {
-        let port = |port: u16| Some(SocketAddr::from(([127, 0, 0, 1], port)));
-        let ports = Ports { pulsar: port(1), pulsar_tls: port(6651), http: None, https: port(8443) };
+        let port = |port: u16| SocketAddr::from(([127, 0, 0, 1], port));
+        let ports = Ports(vec![("pulsar", port(1)), ("pulsar_tls", port(6651)), ("https", port(8443))]);
         let lines = tls_instructions(Path::new("/d/tls/ca.pem"), "localhost", &ports);
         let shell = "  Shell   meridian context add tls --service-url pulsar+ssl://localhost:6651 --admin-url \
                      https://localhost:8443 --tls-trust-certs /d/tls/ca.pem";

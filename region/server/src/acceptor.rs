@@ -6,12 +6,13 @@
 //! **Bounds**  A handshake is limited to [`HANDSHAKE_TIME_MAX`] and [`BUFFER_LIMITS`]; `handshake_limiter` limits the number of
 //! concurrent handshakes.
 //!
-//! **Out of scope**  Certificate files (`tls`), the accept loop (`boot::listeners`).
+//! **Out of scope**  Certificate files (`tls`), the accept loop (`listener`).
 
 #[cfg(test)]
 pub(crate) mod tests;
 
 use crate::clock::Clock;
+use crate::config::ServerConfig;
 use crate::log_limiter::LogLimiter;
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -23,9 +24,6 @@ use tls::ServerTls;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use transport::{BufferLimits, Socket, SocketReader, TlsSide, tls_error};
-use wire::commands::unsolicited_error;
-use wire::frame::encode_command;
-use wire::pulsar::ServerError;
 
 /// Timeout for a client's first byte, and again for its TLS handshake.
 pub(crate) const HANDSHAKE_TIME_MAX: Duration = Duration::from_secs(10);
@@ -40,17 +38,38 @@ const BUFFER_LIMITS: BufferLimits =
 /// The first byte of a TLS handshake; no other protocol on these ports starts with it.
 const TLS_FIRST_BYTE: u8 = 0x16;
 
-/// The application protocol of a port.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Protocol {
-    Pulsar,
-    Http,
+/// An application protocol and its two ports.
+#[derive(Debug)]
+pub(crate) struct Protocol {
+    pub plain: PortSpec,
+    pub tls: PortSpec,
+    /// The handler itself rejects TLS on the plaintext port, so the acceptor does not wait for a first byte there.
+    pub handler_detects_tls: bool,
+    /// Encodes a plaintext error for a client on the wrong port.
+    pub encode_error: fn(&str) -> Bytes,
+}
+
+/// The names and the configuration of one port.
+#[derive(Debug)]
+pub(crate) struct PortSpec {
+    /// For logs.
+    pub name: &'static str,
+    pub ready_key: &'static str,
+    /// The URL scheme.
+    pub scheme: &'static str,
+    /// What it serves, for errors.
+    pub purpose: &'static str,
+    pub flag: &'static str,
+    /// The setting's name in a `broker.conf`.
+    pub setting: &'static str,
+    /// The port number; `None` if it is off.
+    pub configured: fn(&ServerConfig) -> Option<u16>,
 }
 
 /// Prepares the new connections of one port.
 #[derive(Debug)]
 pub(crate) struct Acceptor {
-    pub protocol: Protocol,
+    pub protocol: &'static Protocol,
     pub port: u16,
     /// `None`: plaintext.
     pub tls: Option<ServerTls>,
@@ -89,8 +108,7 @@ impl Rejection {
 impl Acceptor {
     /// Returns `None` if the client disconnects, stalls or uses the wrong protocol.
     pub(crate) async fn accept(&self, tcp: TcpStream, from: SocketAddr) -> Option<AcceptedConn> {
-        if self.tls.is_none() && self.protocol == Protocol::Pulsar {
-            // On this port, the reader detects TLS from the first frame.
+        if self.tls.is_none() && self.protocol.handler_detects_tls {
             return plain(tcp).ok();
         }
         // Silent connections are not logged: they are port checks or browser preconnects.
@@ -139,14 +157,7 @@ impl Acceptor {
 
     /// Sends a plaintext error in the port's protocol.
     async fn reject_wrong_port(&self, tcp: TcpStream, reason: String) -> Rejection {
-        let response = match self.protocol {
-            Protocol::Pulsar => encode_command(&unsolicited_error(ServerError::NotAllowedError, &reason)),
-            Protocol::Http => Bytes::from(format!(
-                "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: {}\r\n\
-                 Connection: close\r\n\r\n{reason}\n",
-                reason.len() + 1
-            )),
-        };
+        let response = (self.protocol.encode_error)(&reason);
         let reader = Socket::plain(tcp).ok();
         if let Some(reader) = &reader {
             let _ = reader.socket().write(&mut VecDeque::from([response])).await;
@@ -156,27 +167,19 @@ impl Acceptor {
 
     /// The message for a plaintext client on a TLS port.
     fn tls_required_message(&self) -> String {
-        let (plain, secure, _) = self.schemes();
-        let other = self.other_port.map_or_else(String::new, |port| format!(", or with {plain} to port {port}"));
-        format!("port {} speaks TLS and the client does not: connect with {secure}{other}", self.port)
+        let (plain, secure) = (self.protocol.plain.scheme, self.protocol.tls.scheme);
+        let other = self.other_port.map_or_else(String::new, |port| format!(", or with {plain}:// to port {port}"));
+        format!("port {} speaks TLS and the client does not: connect with {secure}://{other}", self.port)
     }
 
     /// The message for a TLS client on a plaintext port.
     pub(crate) fn tls_unexpected_message(&self) -> String {
-        let (plain, secure, setting) = self.schemes();
+        let (plain, PortSpec { scheme: secure, setting, .. }) = (self.protocol.plain.scheme, &self.protocol.tls);
         let remedy = match self.other_port {
-            Some(port) => format!("connect with {secure} to port {port}"),
-            None => format!("connect with {plain}, or turn TLS on with {setting}"),
+            Some(port) => format!("connect with {secure}:// to port {port}"),
+            None => format!("connect with {plain}://, or turn TLS on with {setting}"),
         };
         format!("the client speaks TLS and port {} does not: {remedy}", self.port)
-    }
-
-    /// The plaintext and TLS URL schemes, and the setting that enables TLS.
-    fn schemes(&self) -> (&'static str, &'static str, &'static str) {
-        match self.protocol {
-            Protocol::Pulsar => ("pulsar://", "pulsar+ssl://", "brokerServicePortTls"),
-            Protocol::Http => ("http://", "https://", "webServicePortTls"),
-        }
     }
 }
 

@@ -2,11 +2,9 @@
 
 pub(crate) mod data_dir;
 pub(crate) mod format;
-pub(crate) mod listeners;
+mod listeners;
 mod records;
 pub(crate) mod urls;
-
-pub use listeners::Ports;
 
 use crate::audit::{AuditLog, AuditThread};
 use crate::certificates::Certificates;
@@ -17,8 +15,10 @@ use crate::conn::ConnContext;
 use crate::geo::GeoHandle;
 use crate::http::pages::Pages;
 use crate::issuers::{IssuerClient, Issuers};
+use crate::listener::Ports;
 use crate::lock::DataLock;
 use crate::metrics::{ServerMetrics, metadata, volume};
+use crate::protocols::HandlerContext;
 use crate::shard::{Executors, NodeHandle, Shard, ShardInput};
 use crate::spans::ExporterHandle;
 use crate::watch::{feed_snapshot, watch};
@@ -135,7 +135,7 @@ impl Server {
         // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
         let clock = Clock::start();
-        let listeners = pool.block_on(Listeners::open(&config, pages))?;
+        let listeners = pool.block_on(Listeners::open(&config))?;
         let (node, inputs) = NodeHandle::channel();
         let (device, log) = open_log(&config, dir_state, node.clone())?;
         let identity = load_identity(&config)?;
@@ -150,7 +150,7 @@ impl Server {
             dir_state.check_log_present(&config, storage.ledgers.known.len())?;
         }
         let (geo, geo_events) = pool.block_on(async { open_quic(&config, storage.number, identity, seed) })?;
-        let urls = Urls::of(&config, listeners.ports, geo.local_addr());
+        let urls = Urls::of(&config, listeners.ports.clone(), geo.local_addr());
         let meta = storage.meta.handle();
         let me = match &mut startup {
             Some(startup) => pool.block_on(startup.register(&meta, &config, &urls))?,
@@ -191,12 +191,11 @@ impl Server {
             spawn_cluster_tasks(startup, &config, &meta, &connections, server_pool);
             pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
-        let (ports, quic) = (listeners.ports, urls.quic);
-        listeners.serve(certificates.ports().as_ref(), connections, metrics.clone(), server_pool);
-        task::spawn(server_pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
-        task::spawn(server_pool, "volume", volume::watch(config.data.clone(), metrics.clone()));
+        let context = HandlerContext::new(connections, &metrics, server_pool, pages);
+        let ports = listeners.serve(certificates.ports().as_ref(), &context);
+        spawn_size_monitors(&config, &meta, &metrics, server_pool);
         task::spawn(server_pool, "certificates", certificates.watch(clock, metrics));
-        let (region, data) = (config.region, config.data);
+        let (region, data, quic) = (config.region, config.data, urls.quic);
         Ok(Self { region, ports, quic, data, node, thread, meta: storage.meta, pool, audit, last_spans, _lock: lock })
     }
 
@@ -233,6 +232,12 @@ fn open_audit(config: &ServerConfig, clock: Clock) -> Result<(ServerMetrics, Aud
     let started = AuditLog::start(config, clock, &metrics);
     let (log, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
     Ok((metrics, log, thread))
+}
+
+/// Spawns the tasks that export the size of the metadata and of the data volume.
+fn spawn_size_monitors(config: &ServerConfig, meta: &MetaHandle, metrics: &ServerMetrics, pool: &Handle) {
+    task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
+    task::spawn(pool, "volume", volume::watch(config.data.clone(), metrics.clone()));
 }
 
 /// Spawns the background tasks of a multi-node region.

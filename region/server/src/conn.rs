@@ -12,6 +12,7 @@ mod outbound;
 
 use crate::acceptor::{AcceptedConn, Acceptor};
 use crate::handshake_limiter::UnauthenticatedConn;
+use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::load::Load;
 use crate::shard::{NodeHandle, ShardInput};
 use crate::task;
@@ -22,6 +23,7 @@ use outbound::Outbound;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
@@ -49,8 +51,28 @@ pub(crate) struct NewConn {
     pub acceptor: Arc<Acceptor>,
 }
 
+/// Serves the connections of Pulsar clients.
+#[derive(Debug)]
+pub(crate) struct PulsarHandler {
+    context: ConnContext,
+    last_conn_id: Arc<AtomicU64>,
+}
+
+impl PulsarHandler {
+    pub(crate) fn new(context: ConnContext, last_conn_id: Arc<AtomicU64>) -> Self {
+        Self { context, last_conn_id }
+    }
+}
+
+impl ConnectionHandler for PulsarHandler {
+    fn serve(&self, Incoming { stream, from, acceptor, pending }: Incoming) -> ConnectionFuture {
+        let conn = ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
+        Box::pin(serve(stream, NewConn { conn, from, acceptor }, pending, self.context.clone()))
+    }
+}
+
 /// Serves a connection until it closes.
-pub(crate) async fn serve(stream: TcpStream, new_conn: NewConn, pending: UnauthenticatedConn, context: ConnContext) {
+async fn serve(stream: TcpStream, new_conn: NewConn, pending: UnauthenticatedConn, context: ConnContext) {
     let (conn, peer) = (new_conn.conn, new_conn.from);
     let evicted = pending.evicted();
     let accepted = tokio::select! {

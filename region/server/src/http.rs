@@ -15,13 +15,11 @@ mod shares;
 mod websocket;
 
 use crate::acceptor::{AcceptedConn, Acceptor};
-use crate::boot::listeners::accept;
 use crate::conn::ConnContext;
-use crate::handshake_limiter::{HandshakeLimiter, HandshakeLimits, UnauthenticatedConn};
-use crate::limits::FdBudget;
+use crate::handshake_limiter::UnauthenticatedConn;
+use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::metrics::{Encoding, ServerMetrics};
 use crate::shard::{NodeHandle, ShardInput};
-use crate::task;
 use admin::{HttpBody, HttpRequest, HttpResponse, Method, Scheme};
 use axum::Router;
 use axum::body::{Body, to_bytes};
@@ -40,7 +38,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
 use transport::Stream;
@@ -57,41 +55,45 @@ const BODY_TIME_MAX: Duration = Duration::from_secs(10);
 const ORIGINAL_PRINCIPAL: &str = "x-original-principal";
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Connections served at once; further ones wait to be accepted.
-const CONNECTIONS_MAX: usize = 8192;
-/// Limits on connections without a complete request, so that they cannot use up all connection slots.
-const HTTP_HANDSHAKE_LIMITS: HandshakeLimits = HandshakeLimits { total_max: CONNECTIONS_MAX / 4, per_address_max: 512 };
+pub(crate) const CONNECTIONS_MAX: usize = 8192;
 
-/// State shared by the HTTP and HTTPS listeners.
+/// Serves the connections of the HTTP and HTTPS listeners.
 #[derive(Clone)]
-pub(crate) struct HttpContext {
+pub(crate) struct HttpHandler {
     node: NodeHandle,
     metrics: ServerMetrics,
-    pool: Handle,
-    limiter: Arc<HandshakeLimiter>,
     free_connections: Arc<Semaphore>,
     sessions: SessionRegistry,
     pages: Option<Arc<dyn Pages>>,
 }
 
-impl HttpContext {
-    /// `conns` is the connection id counter of all ports.
-    pub(crate) fn new(context: &ConnContext, conns: Arc<AtomicU64>, metrics: ServerMetrics, pool: Handle) -> Self {
-        let free_connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-        let (node, sessions) = (context.node.clone(), SessionRegistry::new(context, conns, pool.clone()));
-        Self {
-            node,
-            metrics,
-            pool,
-            limiter: HandshakeLimiter::new("http", HTTP_HANDSHAKE_LIMITS),
-            free_connections,
-            sessions,
-            pages: None,
-        }
+impl HttpHandler {
+    /// `conns` is the connection id counter of all ports; `pages` handles the paths under `/ui`.
+    pub(crate) fn new(
+        context: &ConnContext,
+        conns: Arc<AtomicU64>,
+        metrics: ServerMetrics,
+        pool: Handle,
+        pages: Option<Arc<dyn Pages>>,
+    ) -> Self {
+        let (node, sessions) = (context.node.clone(), SessionRegistry::new(context, conns, pool));
+        Self { node, metrics, free_connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)), sessions, pages }
+    }
+}
+
+impl ConnectionHandler for HttpHandler {
+    fn serve(&self, Incoming { stream, from, acceptor, pending }: Incoming) -> ConnectionFuture {
+        let (handler, evicted) = (self.clone(), pending.evicted());
+        Box::pin(async move {
+            tokio::select! {
+                () = serve_connection(stream, from, &acceptor, handler, pending) => (),
+                () = evicted.notified() => tracing::debug!("HTTP connection closed: the oldest of too many without a request"),
+            }
+        })
     }
 
-    /// Sets the handler for the pages under `/ui`.
-    pub(crate) fn with_pages(self, pages: Option<Arc<dyn Pages>>) -> Self {
-        Self { pages, ..self }
+    fn connection_slots(&self) -> Option<Arc<Semaphore>> {
+        Some(Arc::clone(&self.free_connections))
     }
 }
 
@@ -110,28 +112,11 @@ struct ConnState {
     pages: Option<Arc<dyn Pages>>,
 }
 
-/// Serves one port as long as the server runs.
-pub(crate) async fn serve(listener: TcpListener, acceptor: Arc<Acceptor>, budget: FdBudget, web: HttpContext) {
-    loop {
-        let Ok(permit) = Arc::clone(&web.free_connections).acquire_owned().await else { return };
-        let (stream, from) = accept(&listener, &budget).await;
-        let (pending, acceptor, own) = (web.limiter.admit(from.ip()), Arc::clone(&acceptor), web.clone());
-        task::spawn(&web.pool, "http-connection", async move {
-            let evicted = pending.evicted();
-            tokio::select! {
-                () = serve_connection(stream, from, &acceptor, own, pending) => (),
-                () = evicted.notified() => tracing::debug!("HTTP connection closed: the oldest of too many without a request"),
-            }
-            drop(permit);
-        });
-    }
-}
-
 async fn serve_connection(
     stream: TcpStream,
     from: SocketAddr,
     acceptor: &Acceptor,
-    web: HttpContext,
+    web: HttpHandler,
     pending: UnauthenticatedConn,
 ) {
     if let Err(error) = sessions::enable_keepalive(&stream) {

@@ -20,6 +20,7 @@ mod http;
 pub mod init;
 mod issuers;
 pub mod limits;
+mod listener;
 mod load;
 mod lock;
 mod log_limiter;
@@ -27,6 +28,7 @@ pub mod master_key;
 mod metrics;
 pub mod notify;
 pub mod preflight;
+mod protocols;
 mod shard;
 pub mod signals;
 mod spans;
@@ -36,9 +38,10 @@ mod watch;
 pub mod watchdog;
 mod write_buffer;
 
-pub use boot::{BootError, Ports, Server};
+pub use boot::{BootError, Server};
 pub use config::ServerConfig;
 pub use http::pages::{PageRequest, Pages};
+pub use listener::Ports;
 
 /// Creates the identity that all nodes of a region share in `dir`, unless it exists.
 ///

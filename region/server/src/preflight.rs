@@ -67,16 +67,12 @@ pub fn check_data_dir(config: &ServerConfig) -> Result<(), String> {
 
 /// Binds all ports at once, which also detects two settings with the same port, and closes them.
 pub fn ports(config: &ServerConfig) -> Vec<Port> {
-    let wanted = [
-        ("--pulsar-port", config.pulsar_port),
-        ("--http-port", config.http_port),
-        ("--pulsar-tls-port", config.tls.pulsar_port),
-        ("--https-port", config.tls.https_port),
-        ("[node] peer_port", config.node.is_multi_node().then_some(config.node.peer_port)),
-    ];
+    let peers = config.node.is_multi_node().then_some(("[node] peer_port", config.node.peer_port));
     let (mut ports, mut held) = (Vec::new(), Vec::new());
-    for (setting, port) in wanted {
-        let Some(address) = port.map(|port| SocketAddr::new(config.bind, port)) else { continue };
+    for (setting, port) in
+        crate::protocols::enabled_ports(config).map(|(port, number)| (port.flag, number)).chain(peers)
+    {
+        let address = SocketAddr::new(config.bind, port);
         ports.push(Port { setting, address, bound: TcpListener::bind(address).map(|listener| held.push(listener)) });
     }
     let address = SocketAddr::new(config.bind, config.quic_port);

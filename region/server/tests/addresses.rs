@@ -25,18 +25,18 @@ fn every_open_port_is_advertised() {
     (config.pulsar_port, config.http_port, config.quic_port) = (Some(0), Some(0), 0);
     config.tls = TlsConfig { pulsar_port: Some(0), https_port: Some(0), automatic: true, ..config.tls };
     let server = Server::start(config).unwrap();
-    let ports = server.ports;
-    let http = ports.http.unwrap();
+    let ports = server.ports.clone();
+    let http = ports.get("http").unwrap();
     let url = |scheme: &str, port: Option<SocketAddr>| format!("{scheme}://127.0.0.1:{}", port.unwrap().port());
     // The record is written at startup, and visible once the watch has delivered it.
     let mut looks = std::iter::repeat_with(|| get(http, "/admin/v2/clusters/here")).take(10_000);
     let cluster = looks.find(|cluster| !cluster["serviceUrl"].is_null()).unwrap();
     let found = get(http, "/lookup/v2/topic/persistent/public/default/t");
     for (scheme, port, in_cluster, in_lookup) in [
-        ("pulsar", ports.pulsar, "brokerServiceUrl", "brokerUrl"),
-        ("pulsar+ssl", ports.pulsar_tls, "brokerServiceUrlTls", "brokerUrlTls"),
-        ("http", ports.http, "serviceUrl", "httpUrl"),
-        ("https", ports.https, "serviceUrlTls", "httpUrlTls"),
+        ("pulsar", ports.get("pulsar"), "brokerServiceUrl", "brokerUrl"),
+        ("pulsar+ssl", ports.get("pulsar_tls"), "brokerServiceUrlTls", "brokerUrlTls"),
+        ("http", ports.get("http"), "serviceUrl", "httpUrl"),
+        ("https", ports.get("https"), "serviceUrlTls", "httpUrlTls"),
     ] {
         assert_eq!(cluster[in_cluster], url(scheme, port), "{in_cluster}");
         assert_eq!(found[in_lookup], url(scheme, port), "{in_lookup}");

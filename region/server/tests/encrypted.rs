@@ -123,16 +123,17 @@ fn clients_of_both_versions_publish_and_ask_through_encrypted_ports() {
     for version in ["TLSv1.2", "TLSv1.3"] {
         let dir = tempfile::tempdir().unwrap();
         let (data, server) = (dir.path(), start(dir.path(), version));
-        let ports = server.ports;
-        assert_eq!(ports.pulsar, None);
+        let ports = server.ports.clone();
+        assert_eq!(ports.get("pulsar"), None);
         let line = server.ready_line();
-        let expected = format!(" http={} pulsar_tls={} https=", ports.http.unwrap(), ports.pulsar_tls.unwrap());
+        let expected =
+            format!(" http={} pulsar_tls={} https=", ports.get("http").unwrap(), ports.get("pulsar_tls").unwrap());
         assert!(line.starts_with("ready region=here http=") && line.contains(&expected), "{line}");
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
-            publish_to(data, ports.pulsar_tls.unwrap()).await;
-            let health = get_health(Stream::new(dial(data, ports.https.unwrap()).await)).await;
+            publish_to(data, ports.get("pulsar_tls").unwrap()).await;
+            let health = get_health(Stream::new(dial(data, ports.get("https").unwrap()).await)).await;
             assert!(health.starts_with("HTTP/1.1 200") && health.ends_with("ok"), "{health}");
-            let health = get_health(TcpStream::connect(ports.http.unwrap()).await.unwrap()).await;
+            let health = get_health(TcpStream::connect(ports.get("http").unwrap()).await.unwrap()).await;
             assert!(health.starts_with("HTTP/1.1 200") && health.ends_with("ok"), "{health}");
         });
         server.stop();

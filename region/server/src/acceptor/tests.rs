@@ -1,10 +1,13 @@
 //! Accepted and rejected connections.
 
 use super::*;
+use crate::protocols::HTTP;
+pub(crate) use crate::protocols::PULSAR;
 use std::path::{Path, PathBuf};
 use tls::{ClientAuth, ClientTlsOptions, ServerTlsOptions, client_config};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
+use wire::frame::encode_command;
 use wire::frame::{FrameLimits, FrameSplitter, decode_command};
 
 fn fixture(name: &str) -> PathBuf {
@@ -23,13 +26,13 @@ fn secure() -> ServerTls {
     ServerTls::load(options, &mut Vec::new()).unwrap()
 }
 
-pub(crate) fn acceptor(protocol: Protocol, tls: Option<ServerTls>, other_port: Option<u16>) -> Arc<Acceptor> {
+pub(crate) fn acceptor(protocol: &'static Protocol, tls: Option<ServerTls>, other_port: Option<u16>) -> Arc<Acceptor> {
     Arc::new(acceptor_with_timeout(HANDSHAKE_TIME_MAX, protocol, tls, other_port))
 }
 
 fn acceptor_with_timeout(
     timeout: Duration,
-    protocol: Protocol,
+    protocol: &'static Protocol,
     tls: Option<ServerTls>,
     other_port: Option<u16>,
 ) -> Acceptor {
@@ -57,7 +60,7 @@ async fn connect(acceptor: &Arc<Acceptor>) -> (TcpStream, tokio::task::JoinHandl
 
 /// Both ends of a connection under TLS: the client's and the server's.
 pub(crate) async fn secure_pair() -> (SocketReader, SocketReader) {
-    let (near, accepted) = connect(&acceptor(Protocol::Pulsar, Some(secure()), None)).await;
+    let (near, accepted) = connect(&acceptor(&PULSAR.protocol, Some(secure()), None)).await;
     let near = Socket::open(near, client(None), BUFFER_LIMITS).await.unwrap();
     (near, accepted.await.unwrap().unwrap().reader)
 }
@@ -75,9 +78,9 @@ async fn response_to(acceptor: &Arc<Acceptor>, request: &[u8]) -> Vec<u8> {
 
 #[tokio::test]
 async fn a_client_is_known_by_the_certificate_that_it_shows() {
-    let door = acceptor(Protocol::Pulsar, Some(secure()), None);
+    let port = acceptor(&PULSAR.protocol, Some(secure()), None);
     for (certificate, name) in [(None, None), (Some("client"), Some("admin"))] {
-        let (near, accepted) = connect(&door).await;
+        let (near, accepted) = connect(&port).await;
         let near = Socket::open(near, client(certificate), BUFFER_LIMITS).await.unwrap();
         let accepted = accepted.await.unwrap().unwrap();
         assert_eq!((accepted.tls, accepted.tls_common_name.as_deref()), (true, name));
@@ -87,8 +90,8 @@ async fn a_client_is_known_by_the_certificate_that_it_shows() {
 
 #[tokio::test]
 async fn an_untrusted_client_gets_an_unknown_ca_alert() {
-    let door = acceptor(Protocol::Pulsar, Some(secure()), None);
-    let (near, accepted) = connect(&door).await;
+    let port = acceptor(&PULSAR.protocol, Some(secure()), None);
+    let (near, accepted) = connect(&port).await;
     let mut near = Socket::open(near, client(Some("curve")), BUFFER_LIMITS).await.unwrap();
     // The client's handshake has finished, so it starts sending.
     let _ = near.socket().write(&mut VecDeque::from([Bytes::from(vec![0; 100_000])])).await;
@@ -101,13 +104,13 @@ async fn an_untrusted_client_gets_an_unknown_ca_alert() {
 #[tokio::test]
 async fn a_plaintext_client_on_a_tls_port_gets_an_error_in_its_protocol() {
     let connect = encode_command(&wire::commands::ping());
-    let response = response_to(&acceptor(Protocol::Pulsar, Some(secure()), Some(6650)), &connect).await;
+    let response = response_to(&acceptor(&PULSAR.protocol, Some(secure()), Some(6650)), &connect).await;
     let frame = FrameSplitter::new(FrameLimits::HANDSHAKE).next(&mut response.as_slice().into()).unwrap().unwrap();
     let error = decode_command(&frame.command).unwrap().command;
     let text = "port 1 speaks TLS and the client does not: connect with pulsar+ssl://, or with pulsar:// to port 6650";
     assert!(format!("{error:?}").contains(text), "{error:?}");
 
-    let response = response_to(&acceptor(Protocol::Http, Some(secure()), None), b"GET / HTTP/1.1\r\n\r\n").await;
+    let response = response_to(&acceptor(&HTTP.protocol, Some(secure()), None), b"GET / HTTP/1.1\r\n\r\n").await;
     let response = String::from_utf8(response).unwrap();
     assert!(response.starts_with("HTTP/1.1 400 Bad Request\r\n"), "{response}");
     assert!(
@@ -118,24 +121,24 @@ async fn a_plaintext_client_on_a_tls_port_gets_an_error_in_its_protocol() {
 
 #[tokio::test]
 async fn a_client_that_begins_with_tls_at_a_plain_port_is_told_which_one_speaks_it() {
-    let response = response_to(&acceptor(Protocol::Http, None, Some(8443)), &[22, 3, 1, 0, 5, 1]).await;
+    let response = response_to(&acceptor(&HTTP.protocol, None, Some(8443)), &[22, 3, 1, 0, 5, 1]).await;
     let response = String::from_utf8(response).unwrap();
     assert!(
         response.contains("the client speaks TLS and port 1 does not: connect with https:// to port 8443"),
         "{response}"
     );
-    let door = acceptor(Protocol::Pulsar, None, None);
+    let port = acceptor(&PULSAR.protocol, None, None);
     let text =
         "the client speaks TLS and port 1 does not: connect with pulsar://, or turn TLS on with brokerServicePortTls";
-    assert_eq!(door.tls_unexpected_message(), text);
+    assert_eq!(port.tls_unexpected_message(), text);
 }
 
 #[tokio::test]
 async fn a_stalled_client_is_disconnected() {
     for (request, protocol, tls) in [
-        (&b""[..], Protocol::Pulsar, Some(secure())),
-        (&[22, 3, 1, 2, 0, 1, 0, 1][..], Protocol::Pulsar, Some(secure())),
-        (&b""[..], Protocol::Http, None),
+        (&b""[..], &PULSAR.protocol, Some(secure())),
+        (&[22, 3, 1, 2, 0, 1, 0, 1][..], &PULSAR.protocol, Some(secure())),
+        (&b""[..], &HTTP.protocol, None),
     ] {
         let acceptor = Arc::new(acceptor_with_timeout(Duration::from_millis(50), protocol, tls, None));
         let (mut near, accepted) = connect(&acceptor).await;

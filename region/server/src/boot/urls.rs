@@ -3,8 +3,10 @@
 //! All URLs have the same host, with the bound port of each protocol. TLS ports may exist in addition to the plaintext ports or
 //! instead of them.
 
-use super::Ports;
+use crate::acceptor::PortSpec;
 use crate::config::ServerConfig;
+use crate::listener::Ports;
+use crate::protocols::{HTTP, PULSAR};
 use std::net::SocketAddr;
 use wire::commands::BrokerUrls;
 
@@ -21,21 +23,21 @@ impl Urls {
         Self { host: config.host(), ports, quic }
     }
 
-    fn url(&self, scheme: &str, port: Option<SocketAddr>) -> Option<String> {
-        port.map(|address| format!("{scheme}://{}:{}", self.host, address.port()))
+    fn url(&self, port: &PortSpec) -> Option<String> {
+        self.ports.get(port.ready_key).map(|address| format!("{}://{}:{}", port.scheme, self.host, address.port()))
     }
 
     /// The URLs of the binary protocol.
     pub(crate) fn broker(&self) -> BrokerUrls {
-        BrokerUrls { plain: self.url("pulsar", self.ports.pulsar), tls: self.url("pulsar+ssl", self.ports.pulsar_tls) }
+        BrokerUrls { plain: self.url(&PULSAR.protocol.plain), tls: self.url(&PULSAR.protocol.tls) }
     }
 
     pub(crate) fn http_url(&self) -> Option<String> {
-        self.url("http", self.ports.http)
+        self.url(&HTTP.protocol.plain)
     }
 
     pub(crate) fn https_url(&self) -> Option<String> {
-        self.url("https", self.ports.https)
+        self.url(&HTTP.protocol.tls)
     }
 
     /// The URL that identifies this node: plaintext, unless that port is disabled.
@@ -60,10 +62,10 @@ mod tests {
 
     #[test]
     fn every_open_port_has_its_url_and_an_ipv6_host_its_brackets() {
-        let port = |port| Some(SocketAddr::from(([0, 0, 0, 0], port)));
+        let port = |port| SocketAddr::from(([0, 0, 0, 0], port));
         let urls = Urls {
             host: crate::config::url_host("2001:db8::7"),
-            ports: Ports { pulsar: port(6650), pulsar_tls: port(6651), http: None, https: port(8443) },
+            ports: Ports(vec![("pulsar", port(6650)), ("pulsar_tls", port(6651)), ("https", port(8443))]),
             quic: SocketAddr::from(([0, 0, 0, 0], 6660)),
         };
         let BrokerUrls { plain, tls } = urls.broker();

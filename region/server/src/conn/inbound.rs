@@ -331,8 +331,7 @@ fn detach(frame: RawFrame, copy_bytes_max: usize) -> RawFrame {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::acceptor::Protocol;
-    use crate::acceptor::tests::acceptor;
+    use crate::acceptor::tests::{PULSAR, acceptor};
     use crate::handshake_limiter::{HandshakeLimiter, HandshakeLimits};
     use api::io::{ConnId, Outgoing};
     use std::net::IpAddr;
@@ -351,7 +350,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let far = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (near, from) = listener.accept().await.unwrap();
-        let new_conn = NewConn { conn: ConnId(1), from, acceptor: acceptor(Protocol::Pulsar, None, Some(6651)) };
+        let new_conn = NewConn { conn: ConnId(1), from, acceptor: acceptor(&PULSAR.protocol, None, Some(6651)) };
         (Inbound::new(new_conn, Socket::plain(near).unwrap(), write_buffer, &context), far, inputs)
     }
 

@@ -1,0 +1,154 @@
+//! The table of client protocols.
+//!
+//! Binding, TLS, handshake limits, errors for the wrong port, the ready line and the port check of `doctor` all follow from an
+//! entry of [`PROTOCOLS`]. The entry names the protocol's settings and flags, which `config` and the CLI parse.
+
+use crate::acceptor::{PortSpec, Protocol};
+use crate::config::ServerConfig;
+use crate::conn::{ConnContext, PulsarHandler};
+use crate::handshake_limiter::HandshakeLimits;
+use crate::http::pages::Pages;
+use crate::http::{self, HttpHandler};
+use crate::listener::ConnectionHandler;
+use crate::metrics::ServerMetrics;
+use bytes::Bytes;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use tls::ServerTls;
+use tokio::runtime::Handle;
+use wire::commands::unsolicited_error;
+use wire::frame::encode_command;
+use wire::pulsar::ServerError;
+
+/// In the order of the ready line.
+pub(crate) static PROTOCOLS: [&Registration; 2] = [&PULSAR, &HTTP];
+
+/// Everything that the server needs to serve one protocol.
+pub(crate) struct Registration {
+    pub protocol: Protocol,
+    /// Limits on unauthenticated connections, for both ports together.
+    pub handshake_limits: HandshakeLimits,
+    /// Selects the protocol's TLS versions, cipher suites and ALPN.
+    pub tls_config: fn(&ServerTls) -> ServerTls,
+    pub handler: fn(&HandlerContext) -> Arc<dyn ConnectionHandler>,
+}
+
+/// What connection handlers are built from.
+pub(crate) struct HandlerContext {
+    connections: ConnContext,
+    /// The connection id counter of all protocols.
+    last_conn_id: Arc<AtomicU64>,
+    metrics: ServerMetrics,
+    pub pool: Handle,
+    pages: Option<Arc<dyn Pages>>,
+}
+
+impl HandlerContext {
+    pub(crate) fn new(
+        connections: ConnContext,
+        metrics: &ServerMetrics,
+        pool: &Handle,
+        pages: Option<Arc<dyn Pages>>,
+    ) -> Self {
+        Self { connections, last_conn_id: Arc::default(), metrics: metrics.clone(), pool: pool.clone(), pages }
+    }
+}
+
+pub(crate) static PULSAR: Registration = Registration {
+    protocol: Protocol {
+        plain: PortSpec {
+            name: "pulsar",
+            ready_key: "pulsar",
+            scheme: "pulsar",
+            purpose: "Pulsar clients",
+            flag: "--pulsar-port",
+            setting: "brokerServicePort",
+            configured: |config| config.pulsar_port,
+        },
+        tls: PortSpec {
+            name: "pulsar-tls",
+            ready_key: "pulsar_tls",
+            scheme: "pulsar+ssl",
+            purpose: "Pulsar clients under TLS",
+            flag: "--pulsar-tls-port",
+            setting: "brokerServicePortTls",
+            configured: |config| config.tls.pulsar_port,
+        },
+        handler_detects_tls: true,
+        encode_error: |reason| encode_command(&unsolicited_error(ServerError::NotAllowedError, reason)),
+    },
+    // High enough for all clients reconnecting after a restart.
+    handshake_limits: HandshakeLimits { total_max: 4096, per_address_max: 1024 },
+    tls_config: ServerTls::clone,
+    handler: |context| Arc::new(PulsarHandler::new(context.connections.clone(), Arc::clone(&context.last_conn_id))),
+};
+
+pub(crate) static HTTP: Registration = Registration {
+    protocol: Protocol {
+        plain: PortSpec {
+            name: "http",
+            ready_key: "http",
+            scheme: "http",
+            purpose: "HTTP",
+            flag: "--http-port",
+            setting: "webServicePort",
+            configured: |config| config.http_port,
+        },
+        tls: PortSpec {
+            name: "https",
+            ready_key: "https",
+            scheme: "https",
+            purpose: "HTTPS",
+            flag: "--https-port",
+            setting: "webServicePortTls",
+            configured: |config| config.tls.https_port,
+        },
+        handler_detects_tls: false,
+        encode_error: |reason| {
+            Bytes::from(format!(
+                "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: {}\r\n\
+                 Connection: close\r\n\r\n{reason}\n",
+                reason.len() + 1
+            ))
+        },
+    },
+    // Connections without a complete request must not use up all connection slots.
+    handshake_limits: HandshakeLimits { total_max: http::CONNECTIONS_MAX / 4, per_address_max: 512 },
+    tls_config: ServerTls::for_web,
+    handler: |HandlerContext { connections, last_conn_id, metrics, pool, pages }| {
+        Arc::new(HttpHandler::new(connections, Arc::clone(last_conn_id), metrics.clone(), pool.clone(), pages.clone()))
+    },
+};
+
+/// All ports: the plaintext ones, then those for TLS.
+fn all_ports() -> impl Iterator<Item = &'static PortSpec> {
+    let protocols = PROTOCOLS.iter().map(|registration| &registration.protocol);
+    protocols.clone().map(|protocol| &protocol.plain).chain(protocols.map(|protocol| &protocol.tls))
+}
+
+/// The ports that are enabled, with their numbers.
+pub(crate) fn enabled_ports(config: &ServerConfig) -> impl Iterator<Item = (&'static PortSpec, u16)> {
+    all_ports().filter_map(|port| Some((port, (port.configured)(config)?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Settings;
+    use base::RegionName;
+
+    #[test]
+    fn each_port_is_enabled_by_the_setting_that_its_entry_names() {
+        let dir = tempfile::tempdir().unwrap();
+        let lines: Vec<_> =
+            all_ports().zip(7000..).map(|(port, number)| format!("{}={number}", port.setting)).collect();
+        std::fs::write(dir.path().join("broker.conf"), lines.join("\n")).unwrap();
+        let mut defaults = ServerConfig::standalone(dir.path().into(), RegionName::parse("east").unwrap());
+        defaults.tls.automatic = true;
+        let mut settings = Settings::new(defaults);
+        settings.broker_conf(&dir.path().join("broker.conf")).unwrap();
+        let config = settings.finish().unwrap().0;
+        let ports: Vec<_> = enabled_ports(&config).map(|(port, number)| (port.ready_key, number)).collect();
+        assert_eq!(ports, [("pulsar", 7000), ("http", 7001), ("pulsar_tls", 7002), ("https", 7003)]);
+    }
+}
