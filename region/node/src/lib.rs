@@ -13,4 +13,4 @@ mod relay;
 mod route;
 
 pub use relay::{RELAY_VERSION, RelayInput, RelayOutput};
-pub use route::{ADMIN_OWNER, CONTROLLER_OWNER, Input, Node, Output};
+pub use route::{ADMIN_OWNER, Input, Node, Output};
