@@ -2,10 +2,10 @@
 //!
 //! The body names messages as ids, one per line; as JSON strings or lists of them; or as the JSON lines that were received.
 
+use crate::handler::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::id::{MessageId, UNKNOWN_BATCH_ERROR};
 use crate::query::shorten;
 use crate::response::{JsonResponse, WebError};
-use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::text::strip_bom;
 use api::event::ClientEvent;
 use api::request::{AckSubscriptionRequest, ClientRequest};

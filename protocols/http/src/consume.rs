@@ -7,10 +7,10 @@
 //! - I2  the queue is limited by the permits given to the broker and by its window, where an entry counts until its
 //!   messages are consumed.
 
+use crate::handler::HandlerAction;
 use crate::id::MessageId;
-use crate::lookup::PARTITIONS_MAX;
 use crate::response::WebError;
-use crate::session::HandlerAction;
+use crate::target::PARTITIONS_MAX;
 use crate::unpack::{Message, UnpackedEntry, message_count};
 use api::admin_command::{Force, StartAt};
 use api::client::{Durability, SubType};

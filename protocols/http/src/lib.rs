@@ -7,6 +7,7 @@
 
 mod ack;
 mod consume;
+mod handler;
 mod id;
 mod json;
 mod lenient;

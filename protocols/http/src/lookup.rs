@@ -1,17 +1,15 @@
 //! Topic lookup for a session: authentication, partitions and their owners.
 
+use crate::handler::HandlerAction;
 use crate::response::WebError;
 use crate::route::{Request, RequestParams};
-use crate::session::{HandlerAction, LOCAL_NODE};
-use crate::target::{Target, check_count};
+use crate::target::{PARTITIONS_MAX, Target, check_count};
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::request::{ClientRequest, Credentials};
 use base::{Effects, Mono, NodeId, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Maximum partitions per client.
-pub(crate) const PARTITIONS_MAX: u32 = 1000;
 /// Retry delay for throttled lookups: a client of several topics may need more than its tenant's rate allows at once.
 const RETRY_EVERY: Duration = Duration::from_secs(1);
 /// Maximum retries, which end before the session's timeout.
@@ -304,3 +302,6 @@ impl TopicLookup {
         }))
     }
 }
+
+/// The index of this node; other nodes have higher indexes.
+pub const LOCAL_NODE: usize = 0;

@@ -4,9 +4,8 @@
 //!
 //! **Tests**  `tests/several_topics.rs`.
 
-use crate::lookup::PARTITIONS_MAX;
-use crate::session::HandlerAction;
-use crate::target::Target;
+use crate::handler::HandlerAction;
+use crate::target::{PARTITIONS_MAX, Target};
 use api::event::ClientEvent;
 use api::request::ClientRequest;
 use base::{Effects, Mono, TopicName};

@@ -9,11 +9,11 @@ mod content;
 
 pub(crate) use content::PostParams;
 
+use crate::handler::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::json::{ProducerAck, ProducerAcks};
 use crate::outgoing::OutgoingMessage;
 use crate::publish::Publisher;
 use crate::response::{JsonResponse, WebError, is_retryable};
-use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use api::event::ClientEvent;
 use base::{Effects, Now, TopicName};
 

@@ -4,11 +4,11 @@
 //! - I1  messages of one key go to one partition.
 //! - I2  each published message is completed once, by its sequence id.
 
+use crate::handler::HandlerAction;
 use crate::id::MessageId;
 use crate::outgoing::{OutgoingMessage, ProducerInfo};
 use crate::query::Query;
 use crate::response::WebError;
-use crate::session::HandlerAction;
 use crate::text::decode_base64;
 use api::event::ProducerReady;
 use api::request::{ClientRequest, CreateProducer, PublishRequest};

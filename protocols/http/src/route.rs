@@ -1,11 +1,11 @@
 //! Routing of HTTP requests by path, method and parameters.
 
 use crate::ack::{AckHandler, AckParams};
+use crate::handler::{Handler, HandlerAction, Transition};
 use crate::post::{PostHandler, PostParams};
 use crate::publish::{ProducerSpec, Routing};
 use crate::query::{Query, shorten};
 use crate::response::WebError;
-use crate::session::{Handler, HandlerAction, Transition};
 use crate::socket::{ConsumeSocket, ProduceSocket, SocketParams};
 use crate::stream::{StreamHandler, StreamParams};
 use crate::target::Target;

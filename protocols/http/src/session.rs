@@ -8,7 +8,8 @@
 //!
 //! **Out of scope**  The handlers themselves (`socket`, `post`, `stream`, `ack`).
 
-use crate::lookup::{LookupProgress, Placement, Route, TopicLookup};
+use crate::handler::{Handler, HandlerAction, HandlerResult, Transition};
+use crate::lookup::{LOCAL_NODE, LookupProgress, Placement, Route, TopicLookup};
 use crate::reconnect::Reconnects;
 use crate::response::{CLOSE_DONE, JsonResponse, WebError};
 use crate::route::{Request, RequestParams};
@@ -19,9 +20,6 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Duration;
-
-/// The index of this node; other nodes have higher indexes.
-pub const LOCAL_NODE: usize = 0;
 
 /// Timeout for the lookup, and again for accepting the client or completing its request.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -59,17 +57,6 @@ pub enum SessionEnd {
     Close { code: u16, reason: String },
 }
 
-/// A handler's action for the broker, which the session routes to the right node.
-#[derive(Debug)]
-pub(crate) enum HandlerAction {
-    Request(ClientRequest),
-    /// This many bytes sent to this consumer were consumed.
-    Consumed {
-        consumer_id: u64,
-        bytes: u64,
-    },
-}
-
 /// The id of the producer or consumer that a request concerns; ids are assigned by partition.
 fn routing_id(request: &ClientRequest) -> Option<u64> {
     match request {
@@ -90,79 +77,6 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::GetPartitions { .. }
         | ClientRequest::Lookup { .. }
         | ClientRequest::ListTopics(_) => None,
-    }
-}
-
-/// A handler's requested change to the session.
-#[derive(Debug)]
-pub(crate) enum Transition {
-    Wait,
-    Begin,
-    /// This partition is lost and must be reopened at its new owner.
-    Lost(u64),
-    /// Open these additional topics at their owners, under these ids.
-    Open(Vec<(u64, TopicName)>),
-    Respond(JsonResponse),
-    Done(&'static str),
-}
-
-/// The result of handling a client message or a broker event.
-pub(crate) type HandlerResult = Result<Transition, WebError>;
-
-/// Serves one kind of client.
-pub(crate) trait Handler: Debug + Send {
-    /// Handles a broker event; those that concern no particular handler reach all of them.
-    fn handle_event(&mut self, now: Now, fact: ClientEvent, fx: &mut Effects<HandlerAction>) -> HandlerResult;
-
-    /// Handles a message from the client.
-    fn handle_message(&mut self, _now: Now, _message: &[u8], _fx: &mut Effects<HandlerAction>) -> HandlerResult {
-        Ok(Transition::Wait)
-    }
-
-    /// The next output for the client, which has consumed all earlier output.
-    fn next_text(&mut self, _now: Now, _fx: &mut Effects<HandlerAction>) -> Option<String> {
-        None
-    }
-
-    /// Whether there is output for the client.
-    fn has_text(&self) -> bool {
-        false
-    }
-
-    /// Whether more client messages may be read.
-    fn may_read(&self) -> bool {
-        true
-    }
-
-    /// The client has disconnected, so delivery stops.
-    fn handle_disconnect(&mut self) {}
-
-    /// Whether all of the client's requests have been sent to the broker.
-    fn is_drained(&self) -> bool {
-        true
-    }
-
-    /// Whether the handler survives a topic move.
-    fn can_reconnect(&self) -> bool {
-        false
-    }
-
-    /// The partition is unavailable until it is reopened.
-    fn handle_lost(&mut self, _lane: u64, _fx: &mut Effects<HandlerAction>) {}
-
-    fn reopen(&mut self, _lane: u64, _fx: &mut Effects<HandlerAction>) {}
-
-    fn next_deadline(&self) -> Option<Mono> {
-        None
-    }
-
-    fn on_deadline(&mut self, _now: Now, _fx: &mut Effects<HandlerAction>) -> HandlerResult {
-        Ok(Transition::Wait)
-    }
-
-    /// The broker will not respond any more; returns the outcome for the client.
-    fn abort(&mut self, error: WebError) -> HandlerResult {
-        Err(error)
     }
 }
 

@@ -7,11 +7,11 @@
 //! - I1  the client gets at most as many messages as it requested; the rest are redelivered.
 
 use crate::consume::{ConsumerSpec, ConsumerUpdate, Subscriber};
+use crate::handler::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::json::{PayloadFormat, line_of};
 use crate::partition_watch::PartitionWatch;
 use crate::query::Query;
 use crate::response::WebError;
-use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::socket::{SUBSCRIPTION_TYPES, start_of};
 use crate::target::Target;
 use api::admin_command::StartAt;

@@ -2,10 +2,9 @@
 //!
 //! **Out of scope**  Looking them up (`lookup`), and following a pattern while the client reads (`socket`).
 
-use crate::lookup::PARTITIONS_MAX;
+use crate::handler::HandlerAction;
 use crate::query::{Query, shorten};
 use crate::response::WebError;
-use crate::session::HandlerAction;
 use api::request::{ClientRequest, ListTopicsRequest};
 use base::{Domain, NameError, NamespaceName, TenantName, TopicName};
 
@@ -125,3 +124,6 @@ pub(crate) fn check_count(count: usize) -> Result<(), WebError> {
     );
     Err(WebError::new(412, text))
 }
+
+/// Maximum partitions per client.
+pub(crate) const PARTITIONS_MAX: u32 = 1000;

@@ -1,26 +1,28 @@
 //! Server startup, in dependency order, and shutdown.
 
-pub(crate) mod data_dir;
 pub(crate) mod format;
 mod listeners;
 mod records;
-pub(crate) mod urls;
 
 use crate::audit::{AuditLog, AuditThread};
+use crate::boot_error::{BootError, io_error};
 use crate::certificates::Certificates;
 use crate::clock::Clock;
 use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::{ConfigError, DeduplicationConfig, ServerConfig};
 use crate::conn::ConnContext;
+use crate::data_dir::DataDirState;
 use crate::geo::GeoHandle;
 use crate::http::pages::Pages;
 use crate::issuers::{IssuerClient, Issuers};
 use crate::listener::Ports;
 use crate::lock::DataLock;
 use crate::metrics::{ServerMetrics, metadata, volume};
+use crate::node_handle::{NodeHandle, ShardInput};
 use crate::protocols::HandlerContext;
-use crate::shard::{Executors, NodeHandle, Shard, ShardInput};
+use crate::shard::{Executors, Shard};
 use crate::spans::ExporterHandle;
+use crate::urls::Urls;
 use crate::watch::{feed_snapshot, watch};
 use crate::{cluster, geo, spans, stop, task};
 use admin::{AdminApi, AdminOptions};
@@ -30,7 +32,6 @@ use bookie::{Bookie, BookieOptions, LedgerListing};
 use broker::Broker;
 use context::keyring::Keyring;
 use context::{BrokerContext, BrokerOptions};
-use data_dir::DataDirState;
 use disk::{DiskOptions, LogDevice};
 use listeners::Listeners;
 use meta::{MetaHandle, MetaOptions, MetaStore, Watch};
@@ -45,7 +46,6 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use tenancy::BrokerDefaults;
 use tokio::runtime::{Builder, Handle, Runtime};
-use urls::Urls;
 
 /// The node id in a single-node region.
 const STANDALONE_NODE: NodeId = NodeId(1);
@@ -53,39 +53,6 @@ const STANDALONE_NODE: NodeId = NodeId(1);
 const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 /// How often the node thread yields to its connections after the node has stopped.
 const SHUTDOWN_YIELDS: u32 = 64;
-
-/// Why a server did not start.
-#[derive(Debug, thiserror::Error)]
-pub enum BootError {
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    #[error("another server is running on the data folder {}: stop it, or choose another folder with --data", .0.display())]
-    Busy(PathBuf),
-    #[error("cannot {what}: {source}")]
-    Io {
-        what: String,
-        #[source]
-        source: std::io::Error,
-    },
-    #[error("{0}")]
-    Storage(String),
-}
-
-impl BootError {
-    /// The exit code, as docs/operating.md lists it.
-    pub fn exit_code(&self) -> i32 {
-        match self {
-            Self::Config(_) => 78,
-            Self::Busy(_) => 75,
-            Self::Io { .. } | Self::Storage(_) => stop::EXIT_IO,
-        }
-    }
-}
-
-fn io_error(what: impl Into<String>) -> impl FnOnce(std::io::Error) -> BootError {
-    let what = what.into();
-    move |source| BootError::Io { what, source }
-}
 
 /// A running server.
 #[derive(Debug)]

@@ -11,7 +11,6 @@ mod calls;
 pub(crate) mod events;
 pub(crate) mod handler;
 pub(crate) mod joining;
-pub(crate) mod node_identity;
 pub(crate) mod stamps;
 pub(crate) mod startup;
 pub(crate) mod transport;

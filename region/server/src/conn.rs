@@ -14,7 +14,7 @@ use crate::acceptor::{AcceptedConn, Acceptor};
 use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::load::Load;
-use crate::shard::{NodeHandle, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
 use crate::task;
 use crate::write_buffer::WriteBuffer;
 use api::io::{ConnId, ConnInfo};

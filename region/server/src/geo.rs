@@ -4,7 +4,7 @@
 //! - I1  nothing is queued here: the endpoint orders frames, and a region's links send no more than it has room for.
 
 use crate::metrics::ServerMetrics;
-use crate::shard::{NodeHandle, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
 use api::io::RegionEvent;
 use base::RegionName;
 use node::Input;

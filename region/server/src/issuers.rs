@@ -11,9 +11,9 @@
 //! **Out of scope**  Parsing the documents, key expiry, rate limits on refreshes (`auth`).
 
 use crate::config::{ConfigError, IssuersConfig, ServerConfig};
-use crate::shard::{NodeHandle, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
 use crate::task;
-use ::auth::{FetchedKeys, IssuerError, IssuerKeys, discovery_url, keys_url};
+use auth::{FetchedKeys, IssuerError, IssuerKeys, discovery_url, keys_url};
 use bytes::Bytes;
 use http_client::{Client, ErrorKind, Proxies, Tls};
 use hyper::header::ACCEPT;

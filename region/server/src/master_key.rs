@@ -1,5 +1,6 @@
 //! Master key files, and system entropy for encryption at rest.
 
+use crate::config::EncryptionConfig;
 use crate::config::{ConfigError, ServerConfig};
 use context::keyring::{EncryptionScope, Keyring};
 use crypt::{MasterKey, Secret};
@@ -8,23 +9,13 @@ use std::fs::File;
 use std::io;
 use std::io::{Read, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use zeroize::Zeroizing;
 
 const NEWEST: &str = "[encryption] master_key_file";
 const PREVIOUS: &str = "[encryption] previous_master_key_files";
 /// Maximum bytes read; a longer file is not a key file.
 const FILE_BYTES_MAX: u16 = 4096;
-
-/// Encryption at rest settings. The default encrypts nothing.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct EncryptionConfig {
-    pub master_key_file: Option<PathBuf>,
-    /// Older master keys that may still wrap keys.
-    pub previous_files: Vec<PathBuf>,
-    /// Encrypt every tenant by default.
-    pub all_tenants: bool,
-}
 
 /// Durably writes a new master key with mode 0600, and returns its id.
 ///

@@ -2,9 +2,9 @@
 //!
 //! **Out of scope**  The host's disk, limits and clock, and interpreting the results (`meridian doctor`).
 
-use crate::boot::data_dir::DataDirState;
 use crate::boot::{format, identity_dir, load_identity};
 use crate::config::ServerConfig;
+use crate::data_dir::DataDirState;
 use crate::issuers::IssuerClient;
 use crate::lock::DataLock;
 use bookie::BookieOptions;

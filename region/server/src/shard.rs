@@ -12,16 +12,15 @@ mod steps;
 use crate::audit::AuditLog;
 use crate::clock::{Clock, DeadlineTimer};
 use crate::geo::GeoHandle;
-use crate::http::inbox::{Inbox, InboxItem};
+use crate::inbox::InboxItem;
 use crate::issuers::Issuers;
 use crate::load::{Load, LoadMeter};
 use crate::metrics::ServerMetrics;
+use crate::node_handle::{NodeHandle, ShardInput};
 use crate::task;
 use crate::write_buffer::WriteBuffer;
-use admin::{HttpId, HttpRequest, HttpResponse};
-use api::io::{ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
-use api::remote::RemoteId;
-use api::request::ClientRequest;
+use admin::{HttpId, HttpResponse};
+use api::io::{ClientEffect, ClientInput, ConnId, Outgoing};
 use api_clients::ApiClients;
 use base::{FixedMap, NodeId, Now, RequestId};
 use bookie::disk::DiskOp;
@@ -32,103 +31,20 @@ use http_protocol::LOCAL_NODE;
 use meta::MetaHandle;
 use meta_api::MetaResponse;
 use node::{ADMIN_OWNER, Input, Node, Output, RelayOutput};
-use peer::{FrameKind, FramePermit as PeerPermit, PeerEndpoint, SendOutcome};
-use quic::FramePermit;
+use peer::{FrameKind, PeerEndpoint, SendOutcome};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use steps::{Step, StepMonitor};
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use wire::bookie::BookieResponse;
 use wire::cluster::ClusterFrame;
-use wire::frame::RawFrame;
 
-/// Inputs that may wait for the node; each connection has at most a few of them at a time.
-const INPUTS_MAX: usize = 4096;
 /// Inputs handled before effects are flushed to sockets.
 const BATCH_MAX: usize = 512;
 /// Time slice for queued tenant inputs, after which effects are flushed and new inputs are received.
 const SLICE: Duration = Duration::from_micros(200);
-
-/// An input from another thread to the node thread.
-#[derive(Debug)]
-pub(crate) enum ShardInput {
-    /// Passed to the node unchanged.
-    Node(Input),
-    /// A frame from another region. Its permit is released once the node has handled it; the link's credit limits it from then
-    /// on.
-    Region(Input, FramePermit),
-    /// A frame from another node of this region; its permit is released likewise.
-    Peer(Input, PeerPermit),
-    ConnOpened {
-        conn: ConnId,
-        info: ConnInfo,
-        write_buffer: Arc<WriteBuffer>,
-    },
-    Frames {
-        conn: ConnId,
-        frames: Vec<RawFrame>,
-        /// Released once the node has handled the frames, which limits how far a reader can run ahead of a pause.
-        permit: OwnedSemaphorePermit,
-    },
-    ApiClientOpened {
-        conn: ConnId,
-        info: ConnInfo,
-        inbox: Arc<Inbox>,
-    },
-    /// Opens a remote session on `owner`. `guard` is dropped when the session has ended.
-    RemoteOpened {
-        id: RemoteId,
-        owner: NodeId,
-        guard: mpsc::Sender<()>,
-    },
-    Requests {
-        conn: ConnId,
-        requests: Vec<ClientRequest>,
-    },
-    ConnClosed {
-        conn: ConnId,
-    },
-    Http {
-        request: HttpRequest,
-        reply: oneshot::Sender<HttpResponse>,
-    },
-    Shutdown,
-}
-
-/// The sending side of the node thread's input channel.
-#[derive(Clone, Debug)]
-pub(crate) struct NodeHandle {
-    inputs: mpsc::Sender<ShardInput>,
-}
-
-/// The node thread has exited.
-#[derive(Debug)]
-pub(crate) struct NodeGone;
-
-impl NodeHandle {
-    pub(crate) fn channel() -> (Self, mpsc::Receiver<ShardInput>) {
-        let (inputs, receiver) = mpsc::channel(INPUTS_MAX);
-        (Self { inputs }, receiver)
-    }
-
-    /// Whether the node thread has exited.
-    pub(crate) fn is_gone(&self) -> bool {
-        self.inputs.is_closed()
-    }
-
-    /// Waits for channel capacity, which applies backpressure to the sender.
-    pub(crate) async fn send(&self, input: ShardInput) -> Result<(), NodeGone> {
-        self.inputs.send(input).await.map_err(|_| NodeGone)
-    }
-
-    /// For threads outside of a runtime.
-    pub(crate) fn send_blocking(&self, input: ShardInput) {
-        // An error means that the process is exiting.
-        let _ = self.inputs.blocking_send(input);
-    }
-}
 
 /// What the node thread needs to execute effects.
 pub(crate) struct Executors {

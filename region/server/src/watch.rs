@@ -3,7 +3,7 @@
 use crate::clock::Clock;
 use crate::cluster::startup::{AddressBook, LocalNode};
 use crate::geo::GeoHandle;
-use crate::shard::{NodeHandle, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
 use crate::stop;
 use base::RegionName;
 use membership::NodeRecord;

@@ -1,6 +1,8 @@
 //! Reconnection of a session's producers and consumers when their topics move.
 
-use super::{Effect, HandlerResult, LOCAL_NODE, Phase, Session, Transition};
+use super::{Effect, Phase, Session};
+use crate::handler::{HandlerResult, Transition};
+use crate::lookup::LOCAL_NODE;
 use crate::response::WebError;
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::request::ClientRequest;

@@ -3,16 +3,15 @@
 use super::dead_letter::{DeadLetterUpdate, DeadLetters, Original};
 use super::params::{CryptoFailureAction, FlowMode, SocketParams};
 use crate::consume::{ConsumerUpdate, Subscriber, redeliver};
+use crate::handler::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::id::{MessageId, UNKNOWN_BATCH_ERROR, topic_in};
 use crate::json::{PayloadFormat, line_of};
 use crate::lenient;
-use crate::lookup::PARTITIONS_MAX;
 use crate::partition_watch::PartitionWatch;
 use crate::query::shorten;
 use crate::redelivery::RedeliveryTracker;
 use crate::response::WebError;
-use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
-use crate::target::Target;
+use crate::target::{PARTITIONS_MAX, Target};
 use crate::text::strip_bom;
 use crate::unpack::Message;
 use api::event::{ClientEvent, ErrorCode};

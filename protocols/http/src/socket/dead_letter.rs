@@ -11,12 +11,12 @@
 //!
 //! **Out of scope**  Redelivery counts, which the broker keeps for Shared and Key_Shared subscriptions.
 
+use crate::handler::HandlerAction;
 use crate::id::MessageId;
-use crate::lookup::PARTITIONS_MAX;
 use crate::outgoing::{OutgoingMessage, PayloadEncryption};
 use crate::publish::{ProducerSpec, Publisher, Routing};
 use crate::response::WebError;
-use crate::session::HandlerAction;
+use crate::target::PARTITIONS_MAX;
 use crate::unpack::Message;
 use api::event::ClientEvent;
 use api::request::ClientRequest;

@@ -4,10 +4,10 @@
 //! - I1  at most [`IN_FLIGHT_MAX`] messages await a response or its delivery, and reading pauses once these
 //!   messages total [`IN_FLIGHT_BYTES_MAX`].
 
+use crate::handler::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::json::{ProducerAck, SendError};
 use crate::outgoing::{OutgoingMessage, ProducerMessage};
 use crate::publish::{ProducerSpec, Publisher};
-use crate::session::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::text::{Json, decode_base64, strip_bom};
 use api::event::ClientEvent;
 use base::{Effects, Now, TopicName};

@@ -1,7 +1,8 @@
 //! Test fixture: a client session whose broker is played by the test.
 
+use crate::lookup::LOCAL_NODE;
 use crate::route::{Request, Verb, route};
-use crate::session::{Effect, LOCAL_NODE, Session, SessionEnd};
+use crate::session::{Effect, Session, SessionEnd};
 use crate::{JsonResponse, RequestParams, Route};
 use api::event::{ClientEvent, LookupResult, OwnedDelivery, ProducerReady};
 use api::request::{ClientRequest, PublishRequest};

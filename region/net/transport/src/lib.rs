@@ -10,7 +10,6 @@
 //! **Out of scope**  Certificates and trust (`identity`, `tls`), the application protocol, admission.
 
 mod gather;
-mod reader;
 mod record_buffer;
 mod session;
 mod socket;
@@ -22,7 +21,7 @@ mod testing;
 mod tests;
 
 pub use gather::{DIRECT_BYTES_MAX, Gather};
-pub use reader::SocketReader;
 pub use session::TlsSide;
+pub use socket::reader::SocketReader;
 pub use socket::{BufferLimits, InlineWrite, Socket, WriteStatus, tls_error};
 pub use stream::Stream;

@@ -11,13 +11,16 @@
 //!
 //! **Out of scope**  Reading (`reader`), records (`session`), ciphertext buffers (`record_buffer`), peer identity.
 
-use crate::reader::SocketReader;
+pub(crate) mod reader;
+
 use crate::session::{PLAIN_BYTES_MAX, Session, TlsSide};
 use bytes::{Buf, Bytes};
+use reader::SocketReader;
 use rustix::net::{SendFlags, Shutdown};
 use rustls::pki_types::CertificateDer;
 use std::collections::VecDeque;
-use std::io::{self, IoSlice};
+use std::io;
+use std::io::IoSlice;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};

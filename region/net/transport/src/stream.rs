@@ -1,8 +1,9 @@
 //! An `AsyncRead` and `AsyncWrite` adapter for libraries.
 
-use crate::reader::SocketReader;
 use crate::socket::Socket;
-use std::io::{self, IoSlice};
+use crate::socket::reader::SocketReader;
+use std::io;
+use std::io::IoSlice;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};

@@ -7,12 +7,13 @@
 //! - I1  a directory of a later format than [`FORMAT`] is rejected and left unchanged.
 //! - I2  the file is replaced atomically, and a full disk does not prevent startup.
 
-use super::{BootError, io_error};
+use crate::boot_error::{BootError, io_error};
 use crate::config::ConfigError;
 use serde::{Deserialize, Serialize};
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs::File;
+use std::io::Write;
 use std::path::Path;
+use std::{fs, io};
 
 const FILE: &str = "format.json";
 /// The format that a version must know to open the directory; docs/operating.md lists them. Format 4 does not raise it: its records

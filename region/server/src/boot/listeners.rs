@@ -1,7 +1,7 @@
 //! TCP listeners for clients: bound before anything else starts, served once startup is complete.
 
-use super::{BootError, io_error};
 use crate::acceptor::{Acceptor, CONCURRENT_KEY_EXCHANGES, HANDSHAKE_TIME_MAX};
+use crate::boot_error::{BootError, io_error};
 use crate::clock::Clock;
 use crate::config::ServerConfig;
 use crate::handshake_limiter::HandshakeLimiter;

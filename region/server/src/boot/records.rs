@@ -3,10 +3,10 @@
 //! **Invariants**
 //! - I1  existing records are only read: startup must not need space in the metadata log when the disk is full.
 
-use super::BootError;
-use super::urls::Urls;
+use crate::boot_error::BootError;
 use crate::cluster::handler::list_nodes;
 use crate::config::{ConfigError, ServerConfig};
+use crate::urls::Urls;
 use base::{LedgerId, NodeId, RegionId, RegionName};
 use bookie::LedgerListing;
 use membership::NodeRecord;

@@ -1,6 +1,6 @@
 //! Decoding and forwarding of peer events to the node thread.
 
-use crate::shard::{NodeHandle, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
 use base::NodeId;
 use bytes::{Buf, Bytes};
 use meta::{Connectivity, MetaHandle};

@@ -7,11 +7,11 @@
 use super::bootstrap::{BootstrapAction, JoinStatus, ProbeError, ProbeResult, decide};
 use super::calls::{ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode_response, encode};
 use super::handler::{ClusterHandler, create_node_txn};
-use super::node_identity::{DiskVersion, IdentityMismatch, NodeIdentity};
 use super::stamps;
-use crate::boot::BootError;
-use crate::boot::data_dir::DataDirState;
+use crate::boot_error::BootError;
 use crate::config::{ConfigError, ServerConfig};
+use crate::data_dir::DataDirState;
+use crate::node_identity::{DiskVersion, IdentityMismatch, NodeIdentity};
 use base::{NodeId, RegionName};
 use bytes::Bytes;
 use membership::NodeRecord;

@@ -6,8 +6,8 @@
 //!
 //! **Out of scope**  The comparison (`node_identity`).
 
-use super::node_identity::NodeIdentity;
 use super::startup::AddressBook;
+use crate::node_identity::NodeIdentity;
 use crate::stop;
 use base::NodeId;
 use bytes::Bytes;

@@ -1,15 +1,15 @@
 //! Cluster startup: opens the peer endpoint, obtains a node id, waits for the metadata and registers the node.
 
 use super::calls::{ClusterCall, encode};
-use super::events;
 use super::handler::{ClusterHandler, list_nodes};
-use super::joining::{self, Membership};
-use super::node_identity::IdentityMismatch;
+use super::joining::Membership;
 use super::transport::MetaTransport;
-use crate::boot::BootError;
-use crate::boot::data_dir::DataDirState;
-use crate::boot::urls::Urls;
+use super::{events, joining};
+use crate::boot_error::BootError;
 use crate::config::ServerConfig;
+use crate::data_dir::DataDirState;
+use crate::node_identity::IdentityMismatch;
+use crate::urls::Urls;
 use base::NodeId;
 use meta::{MetaHandle, MetaOptions, MetaRole, Start};
 use meta_api::{MetaRequest, MetaResponse};

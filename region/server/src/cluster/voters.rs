@@ -9,7 +9,7 @@
 //! **Out of scope**  Liveness (`cluster`), the membership change protocol (`meta`).
 
 use super::handler::{list_alive, list_nodes};
-use crate::shard::{NodeHandle, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
 use base::NodeId;
 use meta::{MemberError, MetaHandle, MetaStatus};
 use node::Input;

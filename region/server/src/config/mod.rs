@@ -7,6 +7,7 @@ mod address;
 mod audit;
 mod auth;
 mod broker_conf;
+mod encryption;
 mod file;
 #[doc(hidden)]
 pub mod fuzz;
@@ -23,11 +24,11 @@ pub use self::tls::TlsConfig;
 #[cfg(test)]
 pub(crate) use address::url_host;
 pub use audit::{AuditConfig, AuditTarget};
+pub use encryption::EncryptionConfig;
 pub use node::NodeConfig;
 pub use settings::{Settings, read_key};
 pub use traces::TracesConfig;
 
-use crate::master_key::EncryptionConfig;
 use base::{RegionId, RegionName};
 use std::net::IpAddr;
 use std::path::PathBuf;

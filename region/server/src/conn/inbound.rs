@@ -10,7 +10,7 @@
 use super::{ConnContext, NewConn, peer_not_reading};
 use crate::acceptor::is_tls;
 use crate::load::Load;
-use crate::shard::{NodeHandle, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
 use crate::write_buffer::WriteBuffer;
 use api::io::ClientInput;
 use base::TrafficMeter;

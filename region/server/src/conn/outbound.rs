@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - I1  it is cancel-safe: bytes taken from the write buffer are kept until they are written and reported.
 
-use crate::shard::{NodeHandle, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
 use crate::write_buffer::WriteBuffer;
 use api::io::{ClientInput, ConnId, Outgoing};
 use bytes::Bytes;

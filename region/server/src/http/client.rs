@@ -1,10 +1,10 @@
 //! Driver for one HTTP or WebSocket client: runs its session and connects it to the node.
 
-use super::inbox::{Inbox, InboxItem};
 use super::legacy_relay::RelayCommand;
 use super::remotes::Remotes;
 use crate::clock::Clock;
-use crate::shard::{NodeGone, NodeHandle, ShardInput};
+use crate::inbox::{Inbox, InboxItem};
+use crate::node_handle::{NodeGone, NodeHandle, ShardInput};
 use api::io::{ClientInput, ConnId, ConnInfo};
 use api::request::ClientRequest;
 use base::Effects;

@@ -8,8 +8,8 @@
 //!
 //! **Out of scope**  Protocol translation (`http_protocol::Relay`).
 
-use super::inbox::{Inbox, InboxItem};
 use super::sessions::enable_keepalive;
+use crate::inbox::{Inbox, InboxItem};
 use crate::task;
 use api::request::ClientRequest;
 use bytes::{Bytes, BytesMut};

@@ -1,7 +1,7 @@
 //! Streaming of messages as newline-delimited JSON in one response body.
 
 use super::client::{Client, InMessage, OutMessage};
-use crate::shard::NodeGone;
+use crate::node_handle::NodeGone;
 use axum::body::Body;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;

@@ -1,7 +1,7 @@
 //! Extension point for the console under `/ui`, which the embedding binary provides.
 
 use crate::metrics::{Encoding, ServerMetrics};
-use crate::shard::NodeHandle;
+use crate::node_handle::NodeHandle;
 use admin::{HttpRequest, Method};
 use axum::http::HeaderMap;
 use axum::response::Response;

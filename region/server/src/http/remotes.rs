@@ -2,9 +2,9 @@
 //!
 //! **Out of scope**  Flow control and failure detection (`node::relay`, `legacy_relay`).
 
-use super::inbox::Inbox;
 use super::legacy_relay::{LegacyRelays, RelayCommand};
-use crate::shard::{NodeGone, NodeHandle, ShardInput};
+use crate::inbox::Inbox;
+use crate::node_handle::{NodeGone, NodeHandle, ShardInput};
 use api::io::ConnId;
 use api::remote::{RemoteId, RemoteInput};
 use http_protocol::Route;

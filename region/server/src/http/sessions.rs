@@ -12,7 +12,7 @@ use super::shares::{Permit, Shares};
 use super::{BODY_TIME_MAX, ConnState, ORIGINAL_PRINCIPAL, error_response, ndjson, text_of, websocket};
 use crate::clock::Clock;
 use crate::conn::ConnContext;
-use crate::shard::{NodeGone, NodeHandle};
+use crate::node_handle::{NodeGone, NodeHandle};
 use crate::task;
 use admin::Scheme;
 use api::io::{ConnId, ConnInfo};

@@ -1,7 +1,7 @@
 //! Full-duplex WebSocket transport for a session.
 
 use super::client::{Client, InMessage, OutMessage};
-use crate::shard::NodeGone;
+use crate::node_handle::NodeGone;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade};
 use axum::response::Response;
 use bytes::Bytes;

@@ -1,6 +1,6 @@
 //! The inboxes of clients that use the internal client API, and their remote sessions.
 
-use crate::http::inbox::{Inbox, InboxItem};
+use crate::inbox::{Inbox, InboxItem};
 use api::io::ConnId;
 use api::remote::{RemoteEvent, RemoteId, RemoteInput};
 use base::{FixedMap, NodeId};

@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  the inputs of one connection stay in order: its scheduling class changes only while none of them is queued.
 
-use super::ShardInput;
+use crate::node_handle::ShardInput;
 use api::io::{ClientInput, ConnId};
 use base::FixedMap;
 use context::scheduling::{SchedulingClass, Share};

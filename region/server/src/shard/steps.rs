@@ -8,8 +8,8 @@
 //! - I1  short steps read the CPU time at most once per [`SAMPLE_EVERY`], however many there are.
 //! - I2  at most [`LINES_MAX`] slow steps are logged per [`WINDOW`]; all are counted.
 
-use super::ShardInput;
 use crate::metrics::ServerMetrics;
+use crate::node_handle::ShardInput;
 use api::io::{ClientInput, ConnId};
 use base::{Mono, TopicName};
 use broker::Broker;

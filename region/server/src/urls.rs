@@ -15,11 +15,11 @@ pub(crate) struct Urls {
     /// In URL form (IPv6 in brackets).
     host: String,
     ports: Ports,
-    pub(super) quic: SocketAddr,
+    pub(crate) quic: SocketAddr,
 }
 
 impl Urls {
-    pub(super) fn of(config: &ServerConfig, ports: Ports, quic: SocketAddr) -> Self {
+    pub(crate) fn of(config: &ServerConfig, ports: Ports, quic: SocketAddr) -> Self {
         Self { host: config.host(), ports, quic }
     }
 

@@ -9,11 +9,11 @@
 //! - I2  a standalone node starts only when its metadata and its log agree on whether there are ledgers.
 //! - I3  a rejected start leaves nothing behind that the next one would mistake for the missing directory.
 //!
-//! **Out of scope**  Corruption inside files (`meta`, `disk`), a stale copy of the whole disk (`cluster::node_identity`).
+//! **Out of scope**  Corruption inside files (`meta`, `disk`), a stale copy of the whole disk (`node_identity`).
 
-use super::{BootError, io_error};
-use crate::cluster::node_identity::NodeIdentity;
+use crate::boot_error::{BootError, io_error};
 use crate::config::{ConfigError, ServerConfig};
+use crate::node_identity::NodeIdentity;
 use base::NodeId;
 use bookie::RecoveredLog;
 use std::io;
@@ -123,7 +123,7 @@ impl DataDirState {
     ///
     /// # Errors
     /// [`BootError::Config`], which names the directory, the rule and the remedy.
-    pub(super) fn check_meta_present(self, config: &ServerConfig, kept: usize) -> Result<(), BootError> {
+    pub(crate) fn check_meta_present(self, config: &ServerConfig, kept: usize) -> Result<(), BootError> {
         if self.meta || kept == 0 {
             Ok(())
         } else {
@@ -136,7 +136,7 @@ impl DataDirState {
     ///
     /// # Errors
     /// [`BootError::Config`], which names the directory, the rule and the remedy.
-    pub(super) fn check_log_present(self, config: &ServerConfig, known: usize) -> Result<(), BootError> {
+    pub(crate) fn check_log_present(self, config: &ServerConfig, known: usize) -> Result<(), BootError> {
         if self.log || known == 0 {
             Ok(())
         } else {
@@ -151,7 +151,7 @@ impl DataDirState {
 }
 
 /// The number of ledgers with data in the log, excluding deleted ones.
-pub(super) fn count_ledgers(log: &RecoveredLog) -> usize {
+pub(crate) fn count_ledgers(log: &RecoveredLog) -> usize {
     let deleted = |ledger| log.files.iter().any(|file| file.index.deleted.contains(ledger));
     let mut kept: Vec<_> = log.files.iter().flat_map(|file| file.index.ledgers.keys()).collect();
     kept.sort_unstable();

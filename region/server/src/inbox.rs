@@ -52,7 +52,7 @@ pub(crate) struct Inbox {
 }
 
 impl Inbox {
-    pub(super) fn new() -> Arc<Self> {
+    pub(crate) fn new() -> Arc<Self> {
         Arc::default()
     }
 
@@ -79,7 +79,7 @@ impl Inbox {
     }
 
     /// Waits for the next item; supports a single consumer.
-    pub(super) async fn next(&self) -> InboxItem {
+    pub(crate) async fn next(&self) -> InboxItem {
         loop {
             if let Some(item) = self.take() {
                 return item;
