@@ -32,8 +32,8 @@ mod text;
 mod time;
 mod unpack;
 
-pub use lookup::Route;
+pub use lookup::{LOCAL_NODE, Route};
 pub use relay::Relay;
 pub use response::JsonResponse;
 pub use route::{Request, RequestParams, Verb, route};
-pub use session::{Effect, LOCAL_NODE, Session, SessionEnd};
+pub use session::{Effect, Session, SessionEnd};

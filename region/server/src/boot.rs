@@ -11,7 +11,7 @@ use crate::clock::Clock;
 use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::{ConfigError, DeduplicationConfig, ServerConfig};
 use crate::conn::ConnContext;
-use crate::data_dir::DataDirState;
+use crate::data_dir::{self, DataDirState};
 use crate::geo::GeoHandle;
 use crate::http::pages::Pages;
 use crate::issuers::{IssuerClient, Issuers};

@@ -1,6 +1,6 @@
 //! Membership in a multi-node region: bootstrap, joining and background tasks.
 //!
-//! `node_identity` (`node.json`), `bootstrap` (who creates the region), `calls` and `handler` (node-to-node RPC), `startup` and
+//! `bootstrap` (who creates the region), `calls` and `handler` (node-to-node RPC), `startup` and
 //! `joining` (the start), `transport` (metadata messages), `stamps` (detecting stale disk copies), `voters` (Raft membership),
 //! `events` (peer events for the node thread).
 //!
