@@ -107,14 +107,16 @@ def handles(owner: Node) -> list[dict]:
 
 def check_websockets(cluster: TlsCluster) -> None:
     owner, other = orders(cluster)
-    with connect(other, cluster.app, f"consumer/{ORDERS}/s") as consumer:
-        with connect(other, cluster.app, f"producer/{ORDERS}") as producer:
-            # More than the request, event and link windows hold.
-            for number in range(20):
-                payload = bytes([number]) * 500_000
-                assert publish(producer, payload) and receive(consumer) == payload
-            own = {"/{}:{}".format(*one.sock.getsockname()) for one in (producer, consumer)}
-            assert {handle["address"] for handle in handles(owner)} == own, "the owner knows the client's address"
+    with (
+        connect(other, cluster.app, f"consumer/{ORDERS}/s") as consumer,
+        connect(other, cluster.app, f"producer/{ORDERS}") as producer,
+    ):
+        # More than the request, event and link windows hold.
+        for number in range(20):
+            payload = bytes([number]) * 500_000
+            assert publish(producer, payload) and receive(consumer) == payload
+        own = {"/{}:{}".format(*one.sock.getsockname()) for one in (producer, consumer)}
+        assert {handle["address"] for handle in handles(owner)} == own, "the owner knows the client's address"
     until("both have left the owner", lambda: not handles(owner))
     assert owner.stats("persistent://public/default/orders")["subscriptions"]["s"]["msgBacklog"] == 0
 
@@ -160,11 +162,13 @@ def check_deaths(cluster: TlsCluster) -> None:
     other.start()
     owner, other = orders(cluster)
     until("the nodes are connected", lambda: can_connect(other, cluster.app))
-    with connect(other, cluster.app, f"consumer/{ORDERS}/s") as consumer:
-        with connect(other, cluster.app, f"producer/{ORDERS}") as producer:
-            owner.kill()
-            until("the producer follows the topic", lambda: publish(producer, b"after"), 60)
-            assert receive(consumer) == b"after"
+    with (
+        connect(other, cluster.app, f"consumer/{ORDERS}/s") as consumer,
+        connect(other, cluster.app, f"producer/{ORDERS}") as producer,
+    ):
+        owner.kill()
+        until("the producer follows the topic", lambda: publish(producer, b"after"), 60)
+        assert receive(consumer) == b"after"
 
 
 def can_connect(node: Node, login: ssl.SSLContext) -> bool:
@@ -177,7 +181,9 @@ def can_connect(node: Node, login: ssl.SSLContext) -> bool:
 
 
 def wait_for_grant(cluster: TlsCluster, role: str) -> None:
-    until("every node knows the grant", lambda: all(role in node.http("GET", f"{NAMESPACE}/permissions") for node in cluster.nodes))
+    until(
+        "every node knows the grant", lambda: all(role in node.http("GET", f"{NAMESPACE}/permissions") for node in cluster.nodes)
+    )
 
 
 def main(folder: str) -> None:
