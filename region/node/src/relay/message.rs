@@ -17,6 +17,7 @@ use auth::{AuthMethod, Principal};
 use base::{Domain, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionName};
 use bytes::Bytes;
 use wire::pulsar::{KeyValue, Schema};
+use wire::stored::EntryFormat;
 
 /// Above the largest message that a broker accepts, and below the transport's frame limit.
 pub(super) const MESSAGE_BYTES_MAX: usize = 15 << 20;
@@ -132,7 +133,7 @@ records! {
     CreateProducer {
         request_id, producer_id, topic, name, epoch, access, topic_epoch, metadata, schema, initial_subscription, encrypted
     }
-    PublishRequest { producer_id, sequence_id, highest_sequence_id, body }
+    PublishRequest { producer_id, sequence_id, highest_sequence_id, format, body }
     SubscribeRequest {
         request_id, consumer_id, topic, subscription, sub_type, durability, consumer_name, priority_level, key_shared, epoch,
         metadata, start, properties, replicated, schema, read_compacted, create_topic
@@ -155,6 +156,7 @@ records! {
 }
 
 converted! {
+    EntryFormat as u8: |format| format.number(), |number| Some(EntryFormat::from_number(number));
     ConnId as u64: |conn| conn.0, |number| Some(ConnId(number));
     RelayTarget as u64: |target| target.node().0, |number| RelayTarget::new(NodeId(number));
     Position as (u64, i64): |at| (at.ledger.0, at.entry.0),

@@ -1,6 +1,6 @@
 //! The peer form of messages.
 
-use super::{client, entry, remote};
+use super::{client, entry, publish, remote};
 use crate::relay::codec::{CodecError, Field};
 use crate::relay::message::{ToOrigin, ToOwner, decode, encode};
 use api::admin_command::StartAt;
@@ -47,6 +47,7 @@ fn messages_round_trip_and_truncated_ones_are_rejected() {
         read_compacted: false,
         create_topic: true,
     }))));
+    assert_round_trip(ToOwner::Request(publish(1, 5)));
     assert_round_trip(ToOrigin::Event(entry(5)));
     for outcome in [Ok(()), Err((ErrorCode::TooMany, "over the limit".to_owned()))] {
         assert_round_trip(ToOrigin::Event(ClientEvent::Acked { consumer_id: 1, request_id: 2, outcome }));
