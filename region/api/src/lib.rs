@@ -3,6 +3,7 @@
 pub mod admin_command;
 pub mod budget;
 pub mod client;
+pub mod client_library;
 pub mod event;
 pub mod insight;
 pub mod io;
@@ -10,6 +11,7 @@ pub mod log_command;
 pub mod message_size;
 pub mod properties;
 pub mod remote;
+pub mod protocol;
 pub mod request;
 pub mod spans;
 pub mod stats;

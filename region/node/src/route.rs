@@ -220,7 +220,7 @@ impl Node {
         let relay = Relay::new(broker.core().options.incarnation);
         let mut node = Self {
             id,
-            broker,
+            broker: broker.with_protocol(&pulsar_protocol::Pulsar),
             bookie,
             admin,
             controller: Controller::new(id, Component::Controller.id()),

@@ -2,7 +2,7 @@
 
 use super::shares::{OTHER, acme, two_tenants};
 use crate::fixture::{TOPIC, TestBroker, options};
-use crate::session::layouts::{LayoutSessions, TENANT_SESSIONS_MAX, UPDATE_DELAY};
+use crate::session::lookup::layouts::{LayoutSessions, TENANT_SESSIONS_MAX, UPDATE_DELAY};
 use api::client::HANDLES_MAX;
 use api::io::{BrokerInput, ClientInput, ConnId};
 use base::TopicName;
@@ -101,7 +101,7 @@ fn unsupported_names_are_refused_with_a_remedy() {
     ] {
         fixture.send_command(1, lookup(7, topic));
         assert_eq!(fixture.error_line(1, &[remedy]), format!("layout 7 {error}"));
-        assert!(fixture.broker.sessions.layouts.is_empty());
+        assert!(fixture.broker.clients.layouts.is_empty());
     }
     // The client sends an ordinary lookup first.
     fixture.send_command(1, CommandLookupTopic { topic: "topic://acme/orders/t".to_owned(), ..Default::default() });
@@ -141,7 +141,7 @@ fn an_existing_topic_keeps_its_single_segment_and_a_failed_creation_ends_the_ses
     fixture.meta_unavailable = true;
     fixture.send_command(1, lookup(7, "persistent://acme/orders/new"));
     assert_eq!(fixture.error_line(1, &["could not be created"]), "layout 7 ServiceNotReady");
-    assert!(fixture.broker.sessions.layouts.is_empty());
+    assert!(fixture.broker.clients.layouts.is_empty());
     fixture.send_command(1, lookup(8, TOPIC));
     assert_eq!(fixture.lines(1), ["layout 8 of 1"]);
 }
@@ -172,7 +172,7 @@ fn added_partitions_are_pushed_to_open_sessions_after_the_delay() {
     assert!(fixture.lines(1).is_empty(), "a deleted topic has no layout");
     set_partitions(&mut fixture, TOPIC, 6);
     fixture.close(1);
-    assert!(fixture.broker.sessions.layouts.is_empty(), "LayoutSessions I1");
+    assert!(fixture.broker.clients.layouts.is_empty(), "LayoutSessions I1");
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn a_role_that_lost_its_permission_gets_no_new_layout() {
     set_partitions(&mut fixture, TOPIC, 3);
     fixture.advance(UPDATE_DELAY);
     assert_eq!(fixture.error_line(conn, &["app", "may not"]), "layout 7 AuthorizationError");
-    assert!(fixture.broker.sessions.layouts.is_empty());
+    assert!(fixture.broker.clients.layouts.is_empty());
 }
 
 #[test]
@@ -265,4 +265,15 @@ fn sessions_are_limited_per_connection_and_per_tenant() {
     assert_eq!(open(9, 0, OTHER), Ok(()));
     sessions.close_all_of(ConnId(0));
     assert_eq!(sessions.open((ConnId(9), 1), TopicName::parse(TOPIC).unwrap(), true), Ok(()));
+}
+
+#[test]
+fn a_connection_that_the_broker_ends_loses_its_sessions_before_the_socket_closes() {
+    let mut fixture = setup(|_| ());
+    set_partitions(&mut fixture, TOPIC, 2);
+    fixture.send_command(1, lookup(7, TOPIC));
+    assert!(!fixture.broker.clients.layouts.is_empty());
+    let malformed = ClientInput::Malformed { conn: ConnId(1), reason: "too long".to_owned() };
+    fixture.broker.handle(fixture.now, BrokerInput::Client(malformed));
+    assert!(fixture.broker.sessions.has(&ConnId(1)) && fixture.broker.clients.layouts.is_empty(), "Clients I1");
 }

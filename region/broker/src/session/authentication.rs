@@ -1,0 +1,297 @@
+//! The handshake and keep-alive.
+//!
+//! **States**  CONNECT → (fetch the issuer's keys →) CONNECTED, or an error that names the rule, followed by a close.
+
+pub(crate) mod identity;
+pub(crate) mod issuer_keys;
+mod relayed;
+mod renewal;
+
+use crate::session::authentication::identity::{ConnIdentity, audit_caller, claimed_caller};
+use crate::session::authentication::issuer_keys::{KeyWaiters, PendingAuth};
+use crate::session::env::SessionEnv;
+use crate::session::handles::revocation::RecheckQueue;
+use crate::session::table::Phase;
+use api::event::{BrokerError, BrokerUrls, ClientEvent, ErrorCode};
+use api::io::{BrokerEffect, ClientEffect, ConnId};
+use api::protocol::ClientProfile;
+use api::request::{ClientRequest, ConnectRequest, Credentials};
+use auth::{AuditCaller, AuthError, RefreshSupport};
+use base::ErrorClass;
+use std::time::Duration;
+use tenancy::{Authorization, CallerError, Interface};
+
+/// Interval between connection checks.
+const HOUSEKEEPING: Duration = Duration::from_secs(1);
+/// Handshake timeout; limits how long an unauthenticated client holds a socket.
+const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
+
+/// Authenticates connections, and closes those whose credentials expire or whose client is silent.
+#[derive(Debug, Default)]
+pub(crate) struct Authentication {
+    /// Credentials waiting for their issuers' keys.
+    pub(super) key_waiters: KeyWaiters,
+}
+
+/// The outcome of verifying credentials.
+#[expect(clippy::large_enum_variant, reason = "a return value that is never stored")]
+enum AuthOutcome {
+    Authenticated(ConnIdentity),
+    /// Undecided until the issuer's keys are fetched.
+    KeysWanted {
+        issuer: String,
+    },
+    /// The client was sent an error and its connection is closing.
+    Rejected,
+}
+
+impl Authentication {
+    /// Handles a frame that arrives before the handshake; `None` is a command that is no request.
+    pub(crate) fn handle_handshake(&mut self, conn: ConnId, request: Option<ClientRequest>, env: &mut SessionEnv<'_>) {
+        match request {
+            Some(ClientRequest::Connect(_)) if Self::waits_for_keys(conn, env) => {
+                env.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once");
+            }
+            Some(ClientRequest::Connect(connect)) => self.on_connect(conn, connect, env),
+            Some(ClientRequest::Ping) => env.router.out.emit(conn, ClientEvent::Pong),
+            Some(ClientRequest::Pong) => (),
+            _ => {
+                let text = "the first command of a connection must be CONNECT";
+                env.reject_connection(conn, ErrorCode::NotAllowed, text);
+            }
+        }
+    }
+
+    /// Handles a wire protocol's handshake; called again when the keys for its token arrive.
+    pub(crate) fn on_connect(&mut self, conn: ConnId, connect: Box<ConnectRequest>, env: &mut SessionEnv<'_>) {
+        let refresh = match connect.supports_refresh {
+            true => RefreshSupport::Supported,
+            false => RefreshSupport::Unsupported,
+        };
+        match Self::authenticate(conn, &connect.credentials, refresh, env) {
+            AuthOutcome::Authenticated(identity) => match Self::check_connect(&connect, &identity, env) {
+                Ok(()) => Self::accept_connect(conn, &connect, identity, env),
+                Err((code, text)) => Self::reject_auth(conn, audit_caller(Some(identity.caller())), code, &text, env),
+            },
+            AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Connect(connect), env),
+            AuthOutcome::Rejected => (),
+        }
+    }
+
+    /// Like `on_connect`, for an API client.
+    pub(crate) fn on_authenticate(&mut self, conn: ConnId, credentials: Box<Credentials>, env: &mut SessionEnv<'_>) {
+        match Self::authenticate(conn, &credentials, RefreshSupport::Unsupported, env) {
+            AuthOutcome::Authenticated(identity) => Self::accept_api_client(conn, identity, env),
+            AuthOutcome::KeysWanted { issuer } => {
+                self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials), env)
+            }
+            AuthOutcome::Rejected => (),
+        }
+    }
+
+    fn accept_api_client(conn: ConnId, identity: ConnIdentity, env: &mut SessionEnv<'_>) {
+        match Self::check_admission(&identity, env) {
+            Ok(()) => {
+                Self::activate_session(conn, identity, env);
+                env.router.out.emit(conn, ClientEvent::Connected);
+            }
+            Err((code, text)) => Self::reject_auth(conn, audit_caller(Some(identity.caller())), code, &text, env),
+        }
+    }
+
+    fn authenticate(
+        conn: ConnId,
+        credentials: &Credentials,
+        refresh: RefreshSupport,
+        env: &mut SessionEnv<'_>,
+    ) -> AuthOutcome {
+        let Some(session) = env.sessions.get(&conn) else { return AuthOutcome::Rejected };
+        let certificate = session.info.tls_common_name.as_deref();
+        let core = &*env.router.core;
+        let identity = ConnIdentity::authenticate(
+            &core.authenticator,
+            credentials,
+            refresh,
+            &session.info,
+            &core.proxies,
+            env.now.wall_ms,
+        );
+        match identity {
+            Ok(identity) => AuthOutcome::Authenticated(identity),
+            Err(AuthError::KeysNeeded { issuer }) => AuthOutcome::KeysWanted { issuer },
+            Err(error) => {
+                let (caller, text) =
+                    (claimed_caller(credentials, certificate), auth_error_message(&error, credentials, certificate));
+                Self::reject_auth(conn, caller, auth_error_code(&error), &text, env);
+                AuthOutcome::Rejected
+            }
+        }
+    }
+
+    fn reject_auth(conn: ConnId, caller: AuditCaller, code: ErrorCode, text: &str, env: &mut SessionEnv<'_>) {
+        env.audit_auth_failure(conn, caller, text);
+        env.reject_connection(conn, code, text);
+    }
+
+    /// Checks whether an authenticated client may connect.
+    fn check_admission(identity: &ConnIdentity, env: &SessionEnv<'_>) -> Result<(), BrokerError> {
+        env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms).map_err(|error| {
+            let code = match error {
+                CallerError::Revoked(_) => ErrorCode::Unauthenticated,
+                CallerError::NoOriginalPrincipal { .. }
+                | CallerError::OriginalIsProxy { .. }
+                | CallerError::NotAProxy { .. } => ErrorCode::Unauthorized,
+            };
+            (code, error.to_string())
+        })
+    }
+
+    /// Also checks the other fields of CONNECT. A wrong target broker is reported first: the role may be valid there.
+    fn check_connect(
+        connect: &ConnectRequest,
+        identity: &ConnIdentity,
+        env: &SessionEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        let core = &*env.router.core;
+        let wanted = connect.target_broker.as_deref();
+        if let Some(wanted) = wanted.filter(|url| !is_own_address(url, &core.options.urls)) {
+            let own = core.options.urls.plain.as_ref().or(core.options.urls.tls.as_ref());
+            let text = format!(
+                "this connection asks to be passed on to {wanted}, but this is the broker {}, which passes nothing on: \
+                 connect to {wanted} itself, or to a Pulsar proxy",
+                own.map_or("of another address", String::as_str)
+            );
+            return Err((ErrorCode::NotAllowed, text));
+        }
+        Self::check_admission(identity, env)?;
+        let role = &identity.caller().principal.role;
+        let enforced = core.authorization != Authorization::Off;
+        if connect.is_proxy && enforced && !core.proxies.roles.contains(role) {
+            let text = format!(
+                "role '{role}' connects as a proxy (it names a proxy version), but is not one of proxyRoles: add it to \
+                 proxyRoles of the server"
+            );
+            return Err((ErrorCode::Unauthorized, text));
+        }
+        Ok(())
+    }
+
+    fn activate_session(conn: ConnId, identity: ConnIdentity, env: &mut SessionEnv<'_>) {
+        if let Some(session) = env.sessions.get_mut(&conn) {
+            session.phase = Phase::Active(Box::new(identity));
+            session.next_auth_check = env.now.mono + env.router.core.options.auth_check;
+            env.router.out.effect(BrokerEffect::Client(ClientEffect::Authenticated { conn }));
+        }
+    }
+
+    fn accept_connect(conn: ConnId, connect: &ConnectRequest, identity: ConnIdentity, env: &mut SessionEnv<'_>) {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
+        session.client_version = connect.client_version.chars().filter(|c| !c.is_control()).take(100).collect();
+        let profile = ClientProfile { version: connect.version, tls: session.info.tls, library: connect.library };
+        Self::activate_session(conn, identity, env);
+        env.router.out.set_profile(conn, profile);
+        let options = &env.router.core.options;
+        let accepted = ClientEvent::HandshakeAccepted {
+            server_version: options.server_version.clone(),
+            message_bytes_max: options.message_bytes_max,
+            supports_ordered_nack: options.ordered_negative_ack,
+        };
+        env.router.out.emit(conn, accepted);
+    }
+
+    /// Checks keep-alives, handshake timeouts and credential expiry.
+    pub(crate) fn check_sessions(rechecks: &mut RecheckQueue, env: &mut SessionEnv<'_>) {
+        env.sessions.housekeeping = env.now.mono + HOUSEKEEPING;
+        let conns: Vec<ConnId> = env.sessions.iter().map(|(conn, _)| *conn).collect();
+        for conn in conns {
+            Self::check_session(conn, rechecks, env);
+        }
+    }
+
+    fn check_session(conn: ConnId, rechecks: &mut RecheckQueue, env: &mut SessionEnv<'_>) {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
+
+        match &session.phase {
+            Phase::Closing => (),
+            Phase::Handshaking { since } => {
+                if env.now.mono.since(*since) > HANDSHAKE_MAX {
+                    let (code, text) = match &session.pending_auth {
+                        None => {
+                            let text = format!("no CONNECT within {} s", HANDSHAKE_MAX.as_secs());
+                            (ErrorCode::Unauthenticated, text)
+                        }
+                        Some(waiting) => (ErrorCode::NotReady, waiting.timeout_message()),
+                    };
+                    env.reject_connection(conn, code, &text);
+                }
+            }
+            Phase::Active(_) => {
+                if session.next_auth_check <= env.now.mono {
+                    session.next_auth_check = env.now.mono + env.router.core.options.auth_check;
+                    Self::check_credentials(conn, rechecks, env);
+                }
+                Self::check_keep_alive(conn, env);
+            }
+        }
+    }
+
+    fn check_keep_alive(conn: ConnId, env: &mut SessionEnv<'_>) {
+        let keep_alive = env.router.core.options.keep_alive;
+        let session = env.sessions.get_mut(&conn).filter(|session| matches!(session.phase, Phase::Active(_)));
+        let Some(session) = session else { return };
+        match session.pong_deadline {
+            Some(deadline) if deadline <= env.now.mono && env.router.ingress.is_paused(conn) => {
+                // The pong may be waiting in the paused socket.
+                session.pong_deadline = Some(env.now.mono + keep_alive);
+            }
+            Some(deadline) if deadline <= env.now.mono => {
+                env.end_connection(conn, "no answer to a ping");
+            }
+            Some(_) => (),
+            None if env.now.mono.since(session.last_received) >= keep_alive => {
+                session.pong_deadline = Some(env.now.mono + keep_alive);
+                env.router.out.emit(conn, ClientEvent::Ping);
+            }
+            None => (),
+        }
+    }
+}
+
+/// Whether a client's proxy target, usually `host:port`, is this node's own address.
+fn is_own_address(wanted: &str, urls: &BrokerUrls) -> bool {
+    let address = |url: &str| {
+        let (_, address) = url.split_once("://").unwrap_or(("", url));
+        // Some clients leave the brackets of an IPv6 address out.
+        address.trim_end_matches('/').replace(['[', ']'], "").to_ascii_lowercase()
+    };
+    urls.plain.iter().chain(&urls.tls).any(|own| address(own) == address(wanted))
+}
+
+/// The error code for an authentication error; clients retry only after `NotReady`.
+pub(crate) fn auth_error_code(error: &AuthError) -> ErrorCode {
+    match error.class() {
+        ErrorClass::Reject | ErrorClass::Fatal => ErrorCode::Unauthenticated,
+        ErrorClass::Retry { .. } => ErrorCode::NotReady,
+    }
+}
+
+/// The message for an authentication error, with a remedy if the client is not at fault for missing credentials.
+fn auth_error_message(error: &AuthError, credentials: &Credentials, certificate: Option<&str>) -> String {
+    let named = !credentials.method.is_empty() && credentials.method != "none";
+    let original = credentials.original_principal.as_deref().filter(|_| named);
+    match (error, original, certificate) {
+        (AuthError::NoCredentials, Some(original), _) => format!(
+            "the proxy did not pass on the credentials of '{original}', which are verified here: set \
+             forwardAuthorizationCredentials=true at the proxy, or authenticateOriginalAuthData=false at the server"
+        ),
+        (AuthError::NoCertificate, Some(original), Some(_)) => format!(
+            "'{original}' authenticates by certificate, which ends at the proxy and cannot be verified here: use a \
+             token"
+        ),
+        (AuthError::NoCredentials, None, Some(name)) => format!(
+            "no credentials were given: the certificate of this connection names '{name}', but the client must ask to log \
+             in by it (its authentication is AuthenticationTls, the method 'tls')"
+        ),
+        _ => error.to_string(),
+    }
+}
