@@ -10,7 +10,6 @@ pub use recovery::Recovery;
 
 use crate::clocks::{Clocks, Drifting};
 use crate::queue::{MS, SECOND, Time};
-use crate::region::{NAMESPACE, OTHER_TENANT};
 use base::Rng;
 use std::fmt;
 
@@ -398,3 +397,9 @@ impl Options {
         write!(f, " stories={scenarios} resets={resets} copies={quorums:?} orphans={}ms", ms(orphan_grace))
     }
 }
+
+/// The namespace of every run.
+pub(crate) const NAMESPACE: (&str, &str) = ("sim", "both");
+
+/// Has a namespace of the same name in some runs.
+pub(crate) const OTHER_TENANT: &str = "other";

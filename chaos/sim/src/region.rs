@@ -2,7 +2,7 @@
 
 use crate::bugs::Bug;
 use crate::history::{BundleOwner, NodeIncarnation};
-use crate::options::{Options, REGIONS_MAX};
+use crate::options::{NAMESPACE, OTHER_TENANT, Options, REGIONS_MAX};
 use crate::queue::{SECOND, Time};
 use base::{LedgerId, NamespaceName, NodeId, RegionId, RegionName, TenantName, TopicName};
 use bookie::LedgerListing;
@@ -17,10 +17,6 @@ use tenancy::{
     ClusterData, Persistence, Policies, PolicyRecord, PrimaryRecord, PublishRate, Retention, TenantInfo, keys,
 };
 
-/// The namespace of every run.
-pub(crate) const NAMESPACE: (&str, &str) = ("sim", "both");
-/// Has a namespace of the same name in some runs.
-pub(crate) const OTHER_TENANT: &str = "other";
 const SCHEME: &str = "pulsar://";
 /// Unlimited retention.
 const KEEP_ALL: Retention = Retention { minutes: -1, megabytes: -1 };

@@ -18,7 +18,7 @@ use crate::chain::Chain;
 use crate::context::{Context, Fx, META_PAUSE, META_TIMEOUT, get, is_due};
 use crate::cursor_log::CursorLog;
 use crate::cursor_set::CursorSet;
-use crate::pages::Pages;
+use crate::record::pages::Pages;
 use crate::record::{LedgerRecord, ManagedRecord};
 use crate::recover::{Recovery, RecoveryOutcome, Role};
 use crate::replay::{Replay, ReplayOutcome};

@@ -13,12 +13,14 @@
 //!
 //! **Out of scope**  Choosing the replica (`ledger`), the tail (`cache`), block eviction by budget (the managed ledger).
 
+mod readers;
+
 use crate::append::Appender;
 use crate::blocks::Blocks;
 use crate::cache::{EntryCache, cost, take_within};
 use crate::chain::Chain;
 use crate::context::{Context, Fx};
-use crate::readers::{ReaderState, Readers};
+use crate::reads::readers::{ReaderState, Readers};
 use crate::record::ManagedRecord;
 use crate::{Entry, ManagedEffect, ManagedEvent, Read, ReadError, ReadId};
 use base::{EntryData, EntryId, LedgerId, Mono, NodeId, Now, Position, RequestId};

@@ -6,8 +6,10 @@
 //!   messages and drop the key parameters on their first write.
 //! - I3  a record with pages is unreadable to versions without paging, which would lose the paged ledgers.
 
+pub(crate) mod pages;
+
 use crate::context::encode_json;
-use crate::pages::Pages;
+use crate::record::pages::Pages;
 use base::{Epoch, LedgerId, NodeId, Position};
 use bytes::Bytes;
 use crypt::{KeyParams, TAG_BYTES};

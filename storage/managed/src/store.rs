@@ -19,7 +19,7 @@
 //! **Tests**  `machine` property tests (unavailable metadata, takeover at every step).
 
 use crate::context::{Context, Fx, META_PAUSE, META_TIMEOUT, encode_json};
-use crate::pages::Pages;
+use crate::record::pages::Pages;
 use crate::record::{LedgerRecord, LedgerStart, ManagedRecord};
 use crate::{ManagedEffect, SeededBug};
 use base::{Epoch, LedgerId, Mono, Now, Position, RequestId, earliest};

@@ -9,8 +9,9 @@
 use super::nemesis::one_of;
 use super::{Event, Fault, World};
 use crate::history::Lost;
+use crate::options::NAMESPACE;
 use crate::queue::{MS, SECOND, Time};
-use crate::region::{NAMESPACE, name_of};
+use crate::region::name_of;
 use admin::Method;
 use base::Rng;
 use bytes::Bytes;

@@ -9,8 +9,8 @@ use super::nemesis::one_of;
 use crate::bugs::Bug;
 use crate::client::{AckMode, Client, Consumer, ConsumerPlan, Producer, ProducerPace, Recreation};
 use crate::history::{AUDIT, MOVER, Moved, ProducerPlan, RECREATED, SEEKER, SubKey, incarnation};
+use crate::options::NAMESPACE;
 use crate::queue::{MS, SECOND, Time};
-use crate::region::NAMESPACE;
 use base::Rng;
 use wire::pulsar::command_subscribe::SubType;
 
