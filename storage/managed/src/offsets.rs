@@ -51,20 +51,20 @@ pub(crate) struct Bound {
 }
 
 /// The start of the last ledger that `is_before` accepts and of the first that it does not, or else the ends of the log. Ledgers
-/// without a recorded start may lie between the two.
+/// without a recorded start, or that it cannot judge, may lie between the two.
 pub(crate) fn ledger_bounds(
     chain: &Chain,
     record: &ManagedRecord,
-    is_before: impl Fn(LedgerStart) -> bool,
+    is_before: impl Fn(LedgerStart) -> Option<bool>,
 ) -> (Bound, Bound) {
     let (mut left, mut right) = (chain.start_rank(), chain.end_rank());
     let (mut low, mut high) = (Bound { rank: left, index: None }, Bound { rank: right, index: chain.next_index() });
     while left < right
         && let Some((ledger, rank, end)) = chain.ledger_ranks(left.midpoint(right))
     {
-        match record.ledger(ledger).and_then(|ledger| ledger.start) {
-            Some(start) if is_before(start) => (low, left) = (Bound { rank, index: Some(start.index()) }, end),
-            Some(start) => (high, right) = (Bound { rank, index: Some(start.index()) }, rank),
+        match record.ledger(ledger).and_then(|ledger| ledger.start).and_then(|start| Some((start, is_before(start)?))) {
+            Some((start, true)) => (low, left) = (Bound { rank, index: Some(start.index()) }, end),
+            Some((start, false)) => (high, right) = (Bound { rank, index: Some(start.index()) }, rank),
             None => left = end,
         }
     }
@@ -79,7 +79,7 @@ impl IndexSearch {
     pub(crate) fn step(&mut self, chain: &Chain, record: &ManagedRecord, entries: &[Entry]) -> IndexStep {
         let index = self.index;
         let (low, high) =
-            self.bounds.get_or_insert_with(|| ledger_bounds(chain, record, |start| start.index() <= index));
+            self.bounds.get_or_insert_with(|| ledger_bounds(chain, record, |start| Some(start.index() <= index)));
         for entry in entries.iter().filter(|entry| chain.contains(entry.position)) {
             let Ok(head) = StoredHead::decode(&entry.data.head) else { return IndexStep::Absent };
             let rank = chain.rank_from(entry.position);

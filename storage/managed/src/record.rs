@@ -20,6 +20,10 @@ use wire::stored::StoredHead;
 
 /// A longer list is stored as [`Rows`].
 const NAMED_LEDGERS_MAX: usize = 8;
+/// In such a list, a smaller ledger's start has no time: a search reads it quickly anyway.
+const TIMED_ENTRIES_MIN: u64 = 1_000;
+/// Stands for an unknown time. Unlike 0, it keeps an `Option<LedgerStart>` small.
+const NO_TIME: NonZeroU64 = NonZeroU64::MIN;
 
 /// One ledger of the chain as the metadata knows it. The order of its fields is part of the stored form.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,13 +44,13 @@ pub struct LedgerRecord {
     pub start: Option<LedgerStart>,
 }
 
-/// The first message of a ledger: its index and its broker timestamp. The timestamp is at least 1, which keeps an `Option` small.
+/// The first message of a ledger: its index and its broker timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LedgerStart(u64, NonZeroU64);
 
 impl LedgerStart {
     pub(crate) fn of(head: StoredHead) -> Self {
-        Self(head.first_index(), NonZeroU64::new(head.broker_timestamp_ms).unwrap_or(NonZeroU64::MIN))
+        Self(head.first_index(), NonZeroU64::new(head.broker_timestamp_ms).unwrap_or(NO_TIME))
     }
 
     pub fn index(self) -> u64 {
@@ -54,8 +58,8 @@ impl LedgerStart {
     }
 
     /// Unix milliseconds.
-    pub fn time_ms(self) -> u64 {
-        self.1.get()
+    pub fn time_ms(self) -> Option<u64> {
+        (self.1 != NO_TIME).then_some(self.1.get())
     }
 }
 
@@ -126,7 +130,43 @@ fn is_zero(number: &u64) -> bool {
 #[derive(Serialize, Deserialize)]
 struct Starts {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    starts: Vec<Option<LedgerStart>>,
+    starts: Vec<Option<PackedStart>>,
+}
+
+/// A start in about two bytes, because a region stores millions. The index is the wrapping distance from the previous start plus
+/// that ledger's entries: 0 without batches.
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+enum PackedStart {
+    Index(u64),
+    Timed(u64, NonZeroU64),
+}
+
+impl Starts {
+    fn pack(ledgers: &[LedgerRecord]) -> Self {
+        let mut expected = 0;
+        let pack = |ledger: &LedgerRecord| {
+            let LedgerStart(index, time_ms) = ledger.start?;
+            let distance = index.wrapping_sub(std::mem::replace(&mut expected, index.wrapping_add(ledger.entries)));
+            let is_small = ledger.closed_ms.is_some() && ledger.entries < TIMED_ENTRIES_MIN;
+            Some(if is_small { PackedStart::Index(distance) } else { PackedStart::Timed(distance, time_ms) })
+        };
+        let is_needed = ledgers.len() > NAMED_LEDGERS_MAX && ledgers.iter().any(|ledger| ledger.start.is_some());
+        Self { starts: if is_needed { ledgers.iter().map(pack).collect() } else { Vec::new() } }
+    }
+
+    fn unpack(self, ledgers: &mut [LedgerRecord]) {
+        let mut expected = 0_u64;
+        for (ledger, packed) in ledgers.iter_mut().zip(self.starts) {
+            let (distance, time_ms) = match packed {
+                None => continue,
+                Some(PackedStart::Index(distance)) => (distance, NO_TIME),
+                Some(PackedStart::Timed(distance, time_ms)) => (distance, time_ms),
+            };
+            let index = expected.wrapping_add(distance);
+            (ledger.start, expected) = (Some(LedgerStart(index, time_ms)), index.wrapping_add(ledger.entries));
+        }
+    }
 }
 
 #[derive(Serialize)]
@@ -198,10 +238,7 @@ impl ManagedRecord {
     }
 
     pub(crate) fn encode(&self) -> Bytes {
-        let has_starts =
-            self.ledgers.len() > NAMED_LEDGERS_MAX && self.ledgers.iter().any(|ledger| ledger.start.is_some());
-        let starts = if has_starts { self.ledgers.iter().map(|ledger| ledger.start).collect() } else { Vec::new() };
-        let starts = Starts { starts };
+        let starts = Starts::pack(&self.ledgers);
         if let Some(pages) = &self.pages {
             let record = Paged { pages, epoch: PAGED_NOTICE, record: self }; // I3
             return encode_json(&WithStarts { record, starts });
@@ -230,9 +267,8 @@ impl ManagedRecord {
         };
         let mut record = record.map_err(|error| RecordError::Json(error.to_string()))?;
         if record.ledgers.len() > NAMED_LEDGERS_MAX {
-            let Starts { starts } =
-                serde_json::from_slice(bytes).map_err(|error| RecordError::Json(error.to_string()))?;
-            record.ledgers.iter_mut().zip(starts).for_each(|(ledger, start)| ledger.start = start);
+            let starts = serde_json::from_slice::<Starts>(bytes);
+            starts.map_err(|error| RecordError::Json(error.to_string()))?.unpack(&mut record.ledgers);
         }
         let mut before = record.trimmed.ledger;
         for ledger in &record.ledgers {

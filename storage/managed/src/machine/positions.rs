@@ -101,7 +101,7 @@ impl ManagedLedger {
     /// The readable entries, counted from 0, that a search for a broker timestamp has to read: those before the range are older,
     /// and those after it are not.
     pub fn entries_around_time(&self, time_ms: u64) -> Range<u64> {
-        let (low, high) = ledger_bounds(&self.chain, self.store.record(), |start| start.time_ms() < time_ms);
+        let (low, high) = ledger_bounds(&self.chain, self.store.record(), |start| Some(start.time_ms()? < time_ms));
         low.rank - self.chain.start_rank()..high.rank - self.chain.start_rank()
     }
 

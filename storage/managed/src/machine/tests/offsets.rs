@@ -129,8 +129,16 @@ fn the_next_index_survives_the_trimming_of_every_entry() {
 }
 
 #[test]
+fn the_starts_of_small_ledgers_take_about_two_bytes_each() {
+    let mut rig = TestLog::new(retained(2));
+    add(&mut rig, 0, [1; 100]);
+    let stored = String::from_utf8(rig.storage.meta().get(KEY).unwrap().value.to_vec()).unwrap();
+    assert!((100..120).contains(&stored.split_once(r#""starts":"#).unwrap().1.len()), "{stored}");
+}
+
+#[test]
 fn a_time_is_narrowed_to_one_ledger_without_a_read() {
     let mut rig = TestLog::new(retained(4));
-    add(&mut rig, 0, [1; 10]);
-    assert_eq!([0, 4, 5, 99].map(|ms| rig.log.entries_around_time(ms)), [0..0, 0..4, 4..8, 8..10]);
+    add(&mut rig, 100, [1; 10]);
+    assert_eq!([100, 104, 105, 999].map(|ms| rig.log.entries_around_time(ms)), [0..0, 0..4, 4..8, 8..10]);
 }
