@@ -1,0 +1,188 @@
+//! The metadata watch: applies changes to the view and notifies the affected components.
+
+use crate::broker::Broker;
+use crate::maintenance::inactive;
+use crate::ownership::placement::place_namespace;
+use crate::replication::policy_sync;
+use crate::replication::policy_sync::schemas::TransferScope;
+use crate::router::router;
+use crate::session::handles::revocation::{Permissions, RevocationScope};
+use crate::topics::refresh::Scope;
+use crate::usage::storage_quota;
+use api::io::BrokerEffect;
+use base::{NamespaceName, Now, RegionName};
+use context::BrokerContext;
+use meta_api::MetaEvent;
+use std::collections::BTreeSet;
+use tenancy::keys::Key;
+use tenancy::{Bundles, DirectoryChange, keys};
+use topic::Topic;
+
+impl Broker {
+    /// The metadata prefixes that a broker must receive: first a snapshot, then every change.
+    pub fn watched_prefixes() -> Vec<&'static str> {
+        let mut prefixes = keys::DIRECTORY_PREFIXES.to_vec();
+        prefixes.push(keys::SCHEMAS);
+        prefixes.push(keys::ENCRYPTION);
+        prefixes.push(keys::PLACEMENT);
+        prefixes.push(keys::USAGE);
+        prefixes.extend(membership::VIEW_PREFIXES);
+        prefixes
+    }
+
+    pub(super) fn handle_meta_events(&mut self, now: Now, events: Vec<MetaEvent>) {
+        let (mut namespaces, mut split) = (BTreeSet::new(), BTreeSet::new());
+        let mut revoked = RevocationScope::default();
+        self.bundles.begin_batch();
+        self.topics.sweep.ensure_started(now.mono);
+        for event in events {
+            let before = bundles_at(&event.key, &self.core);
+            self.core.record_revision(event.revision);
+            if self.handle_non_directory_record(now, &event) {
+                continue;
+            }
+            let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
+            if self.router(now).with_bundles(|bundles, env| bundles.handle_record(key, revision, value, env)) {
+                self.maintenance.loader.handle_owners_changed(now.mono);
+                self.topics.sweep.schedule(now.mono);
+                continue;
+            }
+            let clusters = clusters_at(&event.key, &self.core);
+            let (gone, permissions) = (event.value.is_none(), Permissions::at(&event.key, &self.core, &self.sessions));
+            let change = self.core.directory.apply(&event.key, event.value.as_deref());
+            revoked.record(&event.key, &permissions, &self.core, &self.sessions);
+            self.core.record_version(&event.key, (!gone).then_some(event.revision));
+            self.policy_sync.handle_change(&event.key, &self.core, &mut self.out);
+            if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
+                policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);
+            }
+            self.handle_directory_change(now, &change, gone);
+            if let DirectoryChange::Namespace(namespace) = change {
+                if clusters != clusters_at(&event.key, &self.core) {
+                    let scope = TransferScope::Namespace(namespace.clone());
+                    let transfers = &mut self.policy_sync.transfers;
+                    transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
+                }
+                if before.is_some() && before != bundles_at(&event.key, &self.core) {
+                    split.insert(namespace.clone());
+                }
+                namespaces.insert(namespace);
+            }
+        }
+        for namespace in split {
+            self.router(now).with_bundles(|bundles, env| bundles.load_after_split(&namespace, env));
+        }
+        self.router(now).with_bundles(|bundles, env| bundles.end_batch(&namespaces, env));
+        self.with_clients(now, |clients, env| clients.handle_metadata_applied(&revoked, env));
+    }
+
+    /// Notifies the components that a change of the directory concerns; `gone` is true for a deletion.
+    fn handle_directory_change(&mut self, now: Now, change: &DirectoryChange, gone: bool) {
+        let router = &mut router!(self, now);
+        match change {
+            DirectoryChange::Cluster(_) => {
+                router.core.refresh_regions();
+                self.maintenance.handle_policy_change(Scope::Region, router);
+            }
+            DirectoryChange::Tenant(tenant) => {
+                router.limits.classes.update(tenant, &router.core.directory);
+                self.sessions.usage.remote.track(tenant, &router.core.directory);
+                self.clients.listings.watchers.record_permission_change(now, tenant);
+                storage_quota::apply(tenant, router);
+                self.maintenance.handle_policy_change(Scope::Tenant(tenant.clone()), router);
+            }
+            DirectoryChange::Namespace(namespace) => {
+                self.clients.listings.watchers.record_permission_change(now, namespace.tenant());
+                if place_namespace(namespace, router.core) {
+                    router.with_persistent_topics(|name| name.namespace() == namespace, Topic::handle_bookies_changed);
+                }
+                if gone {
+                    return router.remove_namespace(namespace);
+                }
+                policy_sync::send_records_of(namespace, router.core, router.out);
+                self.maintenance.handle_policy_change(Scope::Namespace(namespace.clone()), router);
+            }
+            DirectoryChange::TopicPolicies(topic) => {
+                self.maintenance.handle_policy_change(Scope::Topic(topic.partitioned()), router);
+            }
+            DirectoryChange::Damaged { key, reason } => router.out.effect(damage_alarm(key, reason)),
+            DirectoryChange::Partitioned(topic) => {
+                router.topics.creating.end(topic);
+                self.clients.listings.watchers.record_partitioned(now, topic);
+                self.clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
+            }
+            DirectoryChange::Topic(topic) => {
+                self.clients.listings.watchers.record_topic(now, topic);
+                if !gone {
+                    return router.topics.creating.end(topic);
+                }
+                router.deleting_namespaces.record_progress(now.mono, topic.namespace());
+                inactive::handle_topic_gone(topic, &self.schemas.registry, router);
+                // If this node creates the topic again, its positions must follow those that other regions have from the old owner.
+                if topic.is_persistent() && router.core.cluster.view().is_some() && router.core.is_replicated(topic) {
+                    router.topics.ledger_ids.discard_block();
+                }
+            }
+            DirectoryChange::Primary(namespace) => {
+                if self.primaries.handle_change(now, namespace, router.core) {
+                    self.apply_primary(now, namespace);
+                }
+            }
+            DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
+                self.maintenance.handle_policy_change(Scope::Region, router);
+            }
+            DirectoryChange::RevokedTokens(_) | DirectoryChange::Unrelated => (),
+        }
+    }
+
+    /// Handles a record that is kept outside the directory; returns false for all others.
+    fn handle_non_directory_record(&mut self, now: Now, event: &MetaEvent) -> bool {
+        let (key, router) = (event.key.as_str(), &mut router!(self, now));
+        if key.starts_with(keys::SCHEMAS) {
+            let registry = &mut self.schemas.registry;
+            if let Some(tenant) = registry.apply(key, event.value.as_deref()) {
+                router.core.usage.set_schema_bytes(&tenant, registry.usage_of_tenant(&tenant).bytes);
+                storage_quota::apply(&tenant, router);
+            }
+            policy_sync::schemas::send_registered(key, registry, router.core, router.out);
+            self.with_clients(now, |clients, env| clients.schema_queries.finish_schema_queries(Some(key), env));
+        } else if key.starts_with(keys::ENCRYPTION) {
+            if let Some(tenant) = self.maintenance.keys.handle_record(now, event, &mut router.core.keyring, router.out)
+            {
+                self.maintenance.handle_policy_change(Scope::Tenant(tenant), router);
+            }
+        } else if key.starts_with(keys::USAGE) {
+            if let Some(tenant) = router.core.usage.apply(event) {
+                storage_quota::apply(&tenant, router);
+            }
+        } else {
+            if key.starts_with(keys::TENANTS) || key.starts_with(keys::NODES) {
+                self.maintenance.keys.schedule(now, &router.core.keyring);
+            }
+            return false;
+        }
+        true
+    }
+}
+
+fn damage_alarm(key: &str, reason: &str) -> BrokerEffect {
+    let consequence =
+        if key.starts_with(keys::REVOKED_TOKENS) { "all these tokens are refused" } else { "it counts as absent" };
+    BrokerEffect::Alarm { text: format!("metadata record {key} cannot be read, {consequence}: {reason}") }
+}
+
+/// The namespace whose record has this key.
+fn namespace_at(key: &str) -> Option<NamespaceName> {
+    match key.starts_with(keys::NAMESPACES).then(|| Key::parse(key))? {
+        Some(Key::Namespace(namespace)) => Some(namespace),
+        _ => None,
+    }
+}
+
+fn bundles_at(key: &str, core: &BrokerContext) -> Option<Bundles> {
+    Some(core.directory.namespace(&namespace_at(key)?)?.bundles.clone())
+}
+
+fn clusters_at(key: &str, core: &BrokerContext) -> Option<BTreeSet<RegionName>> {
+    Some(core.directory.namespace(&namespace_at(key)?)?.replication_clusters.clone())
+}
