@@ -231,8 +231,8 @@ pub struct PublishRequest {
     pub body: Bytes,
 }
 
-/// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which nodes use between each
-/// other, has no field for this.
+/// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which relays HTTP clients
+/// to and from older nodes, has no field for this.
 pub const ONLY_EXISTING: &str = "meridian.only-existing";
 
 /// Consumer metadata key: deliver entries of other formats than Pulsar's as they are stored (`entry::tagged`), not converted.

@@ -35,6 +35,9 @@ impl Broker {
             ClientInput::ApiClientOpened { conn, info } => {
                 self.with_clients(now, |_, env| Clients::open(conn, info, Protocol::Events, env))
             }
+            ClientInput::RelayedClientOpened { conn, client } => {
+                self.with_clients(now, |clients, env| clients.open_relayed(conn, *client, env))
+            }
             ClientInput::Request { conn, request } => {
                 self.with_clients(now, |clients, env| clients.handle_api_request(conn, request, env))
             }

@@ -127,6 +127,7 @@ impl Lookups {
             urls,
             http_url,
             https_url,
+            relay_to: None,
         })
     }
 
