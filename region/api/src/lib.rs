@@ -11,6 +11,7 @@ pub mod log_command;
 pub mod message_size;
 pub mod position;
 pub mod properties;
+pub mod remote;
 pub mod protocol;
 pub mod request;
 pub mod spans;

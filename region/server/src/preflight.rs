@@ -2,9 +2,9 @@
 //!
 //! **Out of scope**  The host's disk, limits and clock, and interpreting the results (`meridian doctor`).
 
-use crate::boot::data_dir::DataDirState;
 use crate::boot::{format, identity_dir, load_identity};
 use crate::config::ServerConfig;
+use crate::data_dir::DataDirState;
 use crate::issuers::IssuerClient;
 use crate::lock::DataLock;
 use bookie::BookieOptions;
@@ -67,16 +67,12 @@ pub fn check_data_dir(config: &ServerConfig) -> Result<(), String> {
 
 /// Binds all ports at once, which also detects two settings with the same port, and closes them.
 pub fn ports(config: &ServerConfig) -> Vec<Port> {
-    let wanted = [
-        ("--pulsar-port", config.pulsar_port),
-        ("--http-port", config.http_port),
-        ("--pulsar-tls-port", config.tls.pulsar_port),
-        ("--https-port", config.tls.https_port),
-        ("[node] peer_port", config.node.is_multi_node().then_some(config.node.peer_port)),
-    ];
+    let peers = config.node.is_multi_node().then_some(("[node] peer_port", config.node.peer_port));
     let (mut ports, mut held) = (Vec::new(), Vec::new());
-    for (setting, port) in wanted {
-        let Some(address) = port.map(|port| SocketAddr::new(config.bind, port)) else { continue };
+    for (setting, port) in
+        crate::protocols::enabled_ports(config).map(|(port, number)| (port.flag, number)).chain(peers)
+    {
+        let address = SocketAddr::new(config.bind, port);
         ports.push(Port { setting, address, bound: TcpListener::bind(address).map(|listener| held.push(listener)) });
     }
     let address = SocketAddr::new(config.bind, config.quic_port);

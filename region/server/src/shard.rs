@@ -5,120 +5,46 @@
 //! thread also reads low-traffic connections between batches (`conn`, `peer::bulk`). Tenants are scheduled fairly (`fair_queue`),
 //! and every step is timed (`steps`).
 
+mod api_clients;
 mod fair_queue;
 mod steps;
 
 use crate::audit::AuditLog;
 use crate::clock::{Clock, DeadlineTimer};
 use crate::geo::GeoHandle;
-use crate::http::inbox::{Inbox, InboxItem};
+use crate::inbox::InboxItem;
 use crate::issuers::Issuers;
 use crate::load::{Load, LoadMeter};
 use crate::metrics::ServerMetrics;
+use crate::node_handle::{NodeHandle, ShardInput};
 use crate::task;
 use crate::write_buffer::WriteBuffer;
-use admin::{HttpId, HttpRequest, HttpResponse};
-use api::io::{ClientEffect, ClientInput, ConnId, ConnInfo, Outgoing};
-use api::request::ClientRequest;
+use admin::{HttpId, HttpResponse};
+use api::io::{ClientEffect, ClientInput, ConnId, Outgoing};
+use api_clients::ApiClients;
 use base::{FixedMap, NodeId, Now, RequestId};
 use bookie::disk::DiskOp;
 use bytes::Bytes;
 use disk::LogDevice;
 use fair_queue::FairQueue;
+use http_protocol::LOCAL_NODE;
 use meta::MetaHandle;
 use meta_api::MetaResponse;
-use node::{ADMIN_OWNER, Input, Node, Output};
-use peer::{FrameKind, FramePermit as PeerPermit, PeerEndpoint, SendOutcome};
-use quic::FramePermit;
+use node::{ADMIN_OWNER, Input, Node, Output, RelayOutput};
+use peer::{FrameKind, PeerEndpoint, SendOutcome};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use steps::{Step, StepMonitor};
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use wire::bookie::BookieResponse;
 use wire::cluster::ClusterFrame;
-use wire::frame::RawFrame;
 
-/// Inputs that may wait for the node; each connection has at most a few of them at a time.
-const INPUTS_MAX: usize = 4096;
 /// Inputs handled before effects are flushed to sockets.
 const BATCH_MAX: usize = 512;
 /// Time slice for queued tenant inputs, after which effects are flushed and new inputs are received.
 const SLICE: Duration = Duration::from_micros(200);
-
-/// An input from another thread to the node thread.
-#[derive(Debug)]
-pub(crate) enum ShardInput {
-    /// Passed to the node unchanged.
-    Node(Input),
-    /// A frame from another region. Its permit is released once the node has handled it; the link's credit limits it from then
-    /// on.
-    Region(Input, FramePermit),
-    /// A frame from another node of this region; its permit is released likewise.
-    Peer(Input, PeerPermit),
-    ConnOpened {
-        conn: ConnId,
-        info: ConnInfo,
-        write_buffer: Arc<WriteBuffer>,
-    },
-    Frames {
-        conn: ConnId,
-        frames: Vec<RawFrame>,
-        /// Released once the node has handled the frames, which limits how far a reader can run ahead of a pause.
-        permit: OwnedSemaphorePermit,
-    },
-    ApiClientOpened {
-        conn: ConnId,
-        info: ConnInfo,
-        inbox: Arc<Inbox>,
-    },
-    Requests {
-        conn: ConnId,
-        requests: Vec<ClientRequest>,
-    },
-    ConnClosed {
-        conn: ConnId,
-    },
-    Http {
-        request: HttpRequest,
-        reply: oneshot::Sender<HttpResponse>,
-    },
-    Shutdown,
-}
-
-/// The sending side of the node thread's input channel.
-#[derive(Clone, Debug)]
-pub(crate) struct NodeHandle {
-    inputs: mpsc::Sender<ShardInput>,
-}
-
-/// The node thread has exited.
-#[derive(Debug)]
-pub(crate) struct NodeGone;
-
-impl NodeHandle {
-    pub(crate) fn channel() -> (Self, mpsc::Receiver<ShardInput>) {
-        let (inputs, receiver) = mpsc::channel(INPUTS_MAX);
-        (Self { inputs }, receiver)
-    }
-
-    /// Whether the node thread has exited.
-    pub(crate) fn is_gone(&self) -> bool {
-        self.inputs.is_closed()
-    }
-
-    /// Waits for channel capacity, which applies backpressure to the sender.
-    pub(crate) async fn send(&self, input: ShardInput) -> Result<(), NodeGone> {
-        self.inputs.send(input).await.map_err(|_| NodeGone)
-    }
-
-    /// For threads outside of a runtime.
-    pub(crate) fn send_blocking(&self, input: ShardInput) {
-        // An error means that the process is exiting.
-        let _ = self.inputs.blocking_send(input);
-    }
-}
 
 /// What the node thread needs to execute effects.
 pub(crate) struct Executors {
@@ -140,7 +66,7 @@ pub(crate) struct Shard {
     node: Node,
     executors: Executors,
     write_buffers: FixedMap<ConnId, Arc<WriteBuffer>>,
-    inboxes: FixedMap<ConnId, Arc<Inbox>>,
+    api_clients: ApiClients,
     replies: FixedMap<HttpId, oneshot::Sender<HttpResponse>>,
     http_ids: u64,
     outputs: Vec<Output>,
@@ -169,7 +95,7 @@ impl Shard {
             node,
             executors,
             write_buffers: FixedMap::default(),
-            inboxes: FixedMap::default(),
+            api_clients: ApiClients::default(),
             replies: FixedMap::default(),
             http_ids: 0,
             outputs: first,
@@ -230,9 +156,7 @@ impl Shard {
             }
             self.execute();
             if self.stopping && self.node.is_idle() {
-                for inbox in self.inboxes.values() {
-                    inbox.push(InboxItem::Closed("the server is stopping: connect again".to_owned()));
-                }
+                self.api_clients.close_all("the server is stopping: connect again");
                 return self.executors.device;
             }
         }
@@ -297,22 +221,19 @@ impl Shard {
             }
             ShardInput::Frames { conn, frames, permit: _permit } => Input::Client(ClientInput::Frames { conn, frames }),
             ShardInput::ApiClientOpened { conn, info, inbox } => {
-                self.inboxes.insert(conn, inbox);
+                self.api_clients.insert(conn, inbox);
                 Input::Client(ClientInput::ApiClientOpened { conn, info })
             }
+            ShardInput::RemoteOpened { id, owner, guard } => self.api_clients.open_remote(id, owner, guard),
             ShardInput::Requests { conn, requests } => {
-                for ask in requests {
-                    self.node.handle(
-                        now,
-                        Input::Client(ClientInput::Request { conn, request: ask }),
-                        &mut self.outputs,
-                    );
+                for request in requests {
+                    self.node.handle(now, Input::Client(ClientInput::Request { conn, request }), &mut self.outputs);
                 }
                 return;
             }
             ShardInput::ConnClosed { conn } => {
                 self.write_buffers.remove(&conn);
-                self.inboxes.remove(&conn);
+                self.api_clients.remove(conn);
                 Input::Client(ClientInput::Closed { conn })
             }
             ShardInput::Http { request, reply } => {
@@ -359,6 +280,9 @@ impl Shard {
     fn execute_one(&mut self, output: Output) {
         match output {
             Output::Client(effect) => self.execute_client_effect(effect),
+            // The receiver detects a frame that is not sent.
+            Output::Relay(RelayOutput::Frame { to, chunks }) => _ = self.send_to_node(to, FrameKind::Relay, chunks),
+            Output::Relay(RelayOutput::Client { id, event }) => self.api_clients.push_remote(id, event),
             Output::Disk(op) => self.disk_ops.push(op),
             Output::Meta { id, request } => {
                 self.spawn_meta_request(id, |meta| async move { meta.request(request).await })
@@ -423,23 +347,21 @@ impl Shard {
                 }
                 items.push(bytes);
             }
-            ClientEffect::Emit { conn, event } => {
-                self.push_to_inbox(conn, InboxItem::Event(http_protocol::LOCAL_NODE, event))
-            }
+            ClientEffect::Emit { conn, event } => self.api_clients.push(conn, InboxItem::Event(LOCAL_NODE, event)),
             ClientEffect::Authenticated { conn } => self.with_write_buffer(conn, WriteBuffer::set_authenticated),
             ClientEffect::Close { conn, reason } => {
                 tracing::debug!(conn = conn.0, "closing connection: {reason}");
                 self.flush(conn);
                 self.with_write_buffer(conn, WriteBuffer::close);
-                self.push_to_inbox(conn, InboxItem::Closed(reason));
+                self.api_clients.push(conn, InboxItem::Closed(reason));
             }
             ClientEffect::PauseReads { conn } => {
                 self.with_write_buffer(conn, WriteBuffer::pause);
-                self.push_to_inbox(conn, InboxItem::Paused);
+                self.api_clients.push(conn, InboxItem::Paused(LOCAL_NODE));
             }
             ClientEffect::ResumeReads { conn } => {
                 self.with_write_buffer(conn, WriteBuffer::resume);
-                self.push_to_inbox(conn, InboxItem::Resumed);
+                self.api_clients.push(conn, InboxItem::Resumed(LOCAL_NODE));
             }
         }
     }
@@ -482,13 +404,6 @@ impl Shard {
             if bytes > 0 {
                 self.written.push((conn, bytes));
             }
-        }
-    }
-
-    /// Pushes an item to an HTTP client's inbox; does nothing for other connections.
-    fn push_to_inbox(&self, conn: ConnId, item: InboxItem) {
-        if let Some(inbox) = self.inboxes.get(&conn) {
-            inbox.push(item);
         }
     }
 

@@ -4,6 +4,7 @@
 
 pub(crate) mod identity;
 pub(crate) mod issuer_keys;
+mod relayed;
 mod renewal;
 
 use crate::session::authentication::identity::{ConnIdentity, audit_caller, claimed_caller};
@@ -80,17 +81,21 @@ impl Authentication {
     /// Like `on_connect`, for an API client.
     pub(crate) fn on_authenticate(&mut self, conn: ConnId, credentials: Box<Credentials>, env: &mut SessionEnv<'_>) {
         match Self::authenticate(conn, &credentials, RefreshSupport::Unsupported, env) {
-            AuthOutcome::Authenticated(identity) => match Self::check_admission(&identity, env) {
-                Ok(()) => {
-                    Self::activate_session(conn, identity, env);
-                    env.router.out.emit(conn, ClientEvent::Connected);
-                }
-                Err((code, text)) => Self::reject_auth(conn, audit_caller(Some(identity.caller())), code, &text, env),
-            },
+            AuthOutcome::Authenticated(identity) => Self::accept_api_client(conn, identity, env),
             AuthOutcome::KeysWanted { issuer } => {
                 self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials), env)
             }
             AuthOutcome::Rejected => (),
+        }
+    }
+
+    fn accept_api_client(conn: ConnId, identity: ConnIdentity, env: &mut SessionEnv<'_>) {
+        match Self::check_admission(&identity, env) {
+            Ok(()) => {
+                Self::activate_session(conn, identity, env);
+                env.router.out.emit(conn, ClientEvent::Connected);
+            }
+            Err((code, text)) => Self::reject_auth(conn, audit_caller(Some(identity.caller())), code, &text, env),
         }
     }
 

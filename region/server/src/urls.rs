@@ -1,0 +1,78 @@
+//! The URLs that this process advertises to clients, other nodes and other regions.
+//!
+//! All URLs have the same host, with the bound port of each protocol. TLS ports may exist in addition to the plaintext ports or
+//! instead of them.
+
+use crate::acceptor::PortSpec;
+use crate::config::ServerConfig;
+use crate::listener::Ports;
+use crate::protocols::{HTTP, PULSAR};
+use std::net::SocketAddr;
+use wire::commands::BrokerUrls;
+
+/// Addresses that are known once the listeners are open.
+pub(crate) struct Urls {
+    /// In URL form (IPv6 in brackets).
+    host: String,
+    ports: Ports,
+    pub(crate) quic: SocketAddr,
+}
+
+impl Urls {
+    pub(crate) fn of(config: &ServerConfig, ports: Ports, quic: SocketAddr) -> Self {
+        Self { host: config.host(), ports, quic }
+    }
+
+    fn url(&self, port: &PortSpec) -> Option<String> {
+        self.ports.get(port.ready_key).map(|address| format!("{}://{}:{}", port.scheme, self.host, address.port()))
+    }
+
+    /// The URLs of the binary protocol.
+    pub(crate) fn broker(&self) -> BrokerUrls {
+        BrokerUrls { plain: self.url(&PULSAR.protocol.plain), tls: self.url(&PULSAR.protocol.tls) }
+    }
+
+    pub(crate) fn http_url(&self) -> Option<String> {
+        self.url(&HTTP.protocol.plain)
+    }
+
+    pub(crate) fn https_url(&self) -> Option<String> {
+        self.url(&HTTP.protocol.tls)
+    }
+
+    /// The URL that identifies this node: plaintext, unless that port is disabled.
+    pub(crate) fn web_url(&self) -> String {
+        self.http_url().or_else(|| self.https_url()).unwrap_or_default()
+    }
+
+    pub(crate) fn quic_url(&self) -> String {
+        format!("quic://{}:{}", self.host, self.quic.port())
+    }
+
+    /// Whether a URL of one or more addresses names this process's host.
+    pub(crate) fn is_ours(&self, url: &str) -> bool {
+        let addresses = url.split_once("://").map_or(url, |(_, addresses)| addresses);
+        addresses.split(',').any(|address| address.rsplit_once(':').is_some_and(|(host, _)| host == self.host))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_open_port_has_its_url_and_an_ipv6_host_its_brackets() {
+        let port = |port| SocketAddr::from(([0, 0, 0, 0], port));
+        let urls = Urls {
+            host: crate::config::url_host("2001:db8::7"),
+            ports: Ports(vec![("pulsar", port(6650)), ("pulsar_tls", port(6651)), ("https", port(8443))]),
+            quic: SocketAddr::from(([0, 0, 0, 0], 6660)),
+        };
+        let BrokerUrls { plain, tls } = urls.broker();
+        assert_eq!(plain.as_deref(), Some("pulsar://[2001:db8::7]:6650"));
+        assert_eq!(tls.as_deref(), Some("pulsar+ssl://[2001:db8::7]:6651"));
+        assert_eq!((urls.http_url(), urls.web_url()), (None, "https://[2001:db8::7]:8443".to_owned()));
+        assert_eq!(urls.quic_url(), "quic://[2001:db8::7]:6660");
+        assert!(urls.is_ours("https://a:1,[2001:db8::7]:8443") && !urls.is_ours("https://a:8443"));
+    }
+}
