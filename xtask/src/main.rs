@@ -74,7 +74,7 @@ fn main() -> Result<ExitCode> {
         Task::Codegen { check } => {
             // An example, so that its dependencies are not built for the other tasks.
             let mut command = steps::cargo(&root);
-            command.args(["run", "--quiet", "-p", "xtask", "--example", "codegen", "--"]);
+            command.args(["run", "--quiet", "--profile", "xtask", "-p", "xtask", "--example", "codegen", "--"]);
             let passed = steps::execute(command.args(check.then_some("--check"))) == steps::Outcome::Passed;
             Ok(ExitCode::from(u8::from(!passed)))
         }

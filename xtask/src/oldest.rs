@@ -1,8 +1,8 @@
 //! Build of the oldest version that regions can be upgraded from, for the upgrade tests.
 //!
 //! The commit's tree is unpacked under the target directory and built, unoptimized, into the tests' own directory. Its sources
-//! are unchanged. Its manifests get the current lock file and a member that enables the current features of third-party crates,
-//! so that cargo reuses their builds; and another binary name, so that it does not replace the current one.
+//! are unchanged. Its manifests get the current lock file, the current profiles and a member that enables the current features of
+//! third-party crates, so that cargo reuses their builds; and another binary name, so that it does not replace the current one.
 
 use crate::metadata::{Dependency, Metadata};
 use crate::steps::{self, Outcome};
@@ -65,14 +65,22 @@ fn unpack(root: &Path, tree: &Path) -> Result<()> {
 
 fn adapt(root: &Path, tree: &Path, metadata: &Metadata) -> Result<()> {
     fs::copy(root.join("Cargo.lock"), tree.join("Cargo.lock"))?;
-    let workspace = fs::read_to_string(tree.join("Cargo.toml"))?;
-    fs::write(tree.join("Cargo.toml"), workspace.replacen("members = [", &format!("members = [\"{FEATURES}\","), 1))?;
+    let (old, current) = (fs::read_to_string(tree.join("Cargo.toml"))?, fs::read_to_string(root.join("Cargo.toml"))?);
+    fs::write(tree.join("Cargo.toml"), workspace_manifest(&old, &current)?)?;
     let cli = fs::read_to_string(tree.join("cli/Cargo.toml"))?;
     fs::write(tree.join("cli/Cargo.toml"), format!("{cli}\n[[bin]]\nname = \"{}\"\npath = \"src/main.rs\"\n", name()))?;
     fs::create_dir_all(tree.join(FEATURES).join("src"))?;
     fs::write(tree.join(FEATURES).join("src/lib.rs"), "")?;
     let manifest = manifest(metadata.packages.iter().flat_map(|package| &package.dependencies))?;
     Ok(fs::write(tree.join(FEATURES).join("Cargo.toml"), manifest)?)
+}
+
+/// The old workspace manifest with the added member and the current profiles.
+fn workspace_manifest(old: &str, current: &str) -> Result<String> {
+    let mut manifest: toml::Table = old.replacen("members = [", &format!("members = [\"{FEATURES}\","), 1).parse()?;
+    let profiles = current.parse::<toml::Table>()?.remove("profile").context("Cargo.toml has no profiles")?;
+    manifest.insert("profile".to_owned(), profiles);
+    Ok(manifest.to_string())
 }
 
 /// A manifest that enables all third-party features that these dependencies enable.
@@ -93,9 +101,18 @@ fn manifest<'a>(edges: impl Iterator<Item = &'a Dependency>) -> Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::manifest;
+    use super::{manifest, workspace_manifest};
     use crate::metadata::Dependency;
     use serde_json::json;
+
+    #[test]
+    fn the_old_workspace_gets_the_current_profiles() -> anyhow::Result<()> {
+        let old = "workspace.members = [\"cli\"]\nprofile.ci.debug = 1";
+        let adapted = workspace_manifest(old, "workspace.members = []\nprofile.ci.codegen-units = 1")?;
+        let expected = "workspace.members = [\"todays-features\", \"cli\"]\nprofile.ci.codegen-units = 1";
+        assert_eq!(adapted.parse::<toml::Table>()?, expected.parse()?);
+        Ok(())
+    }
 
     #[test]
     fn features_of_all_edges_are_joined_and_own_crates_left_out() -> anyhow::Result<()> {
