@@ -18,7 +18,7 @@ enum Kind {
 const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["base"]),
     (Kind::Pure, &["wire", "auth", "crypt"]),
-    (Kind::Pure, &["tenancy", "ledger", "bookie", "meta-api"]),
+    (Kind::Pure, &["entry", "tenancy", "ledger", "bookie", "meta-api"]),
     (Kind::Pure, &["cursors", "link", "parity", "managed", "membership", "schemas"]),
     (Kind::Pure, &["api"]),
     (Kind::Pure, &["pulsar-protocol", "http-protocol"]),
@@ -29,10 +29,11 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["admin"]),
     (Kind::Pure, &["node"]),
     (Kind::Simulation, &["model", "sim"]),
-    (Kind::Io, &["files"]),
+    (Kind::Io, &["files", "exit"]),
     (Kind::Io, &["identity", "transport", "tls", "http-client"]),
-    (Kind::Io, &["object", "disk", "meta", "peer", "quic"]),
-    (Kind::Io, &["server", "live"]),
+    (Kind::Io, &["object", "disk", "meta", "peer", "quic", "client"]),
+    (Kind::Io, &["term", "backup"]),
+    (Kind::Io, &["server", "live", "bench", "playground"]),
     (Kind::Io, &["meridian", "xtask"]),
 ];
 
