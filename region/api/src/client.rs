@@ -1,7 +1,6 @@
 //! Identities and settings of producers and consumers.
 
 use crate::event::{ClientEvent, ErrorCode};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// How the consumers of a subscription share its messages.

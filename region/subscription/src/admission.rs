@@ -1,8 +1,6 @@
 //! Consumer admission: compatibility with the connected consumers, and dispatcher creation for the first one.
 
 use super::route::Split;
-use super::shared::Shared;
-use super::single_active::SingleActive;
 use super::{Dispatcher, SubscribeError, Subscription, rejected};
 use crate::env::Env;
 use api::client::{ConsumerKey, ConsumerSpec, KeySharedMode, SubType};

@@ -14,7 +14,7 @@ use super::cursor_ops::CursorOps;
 use super::filter::Filter;
 use super::meters::{Sent, SubscriptionMeters};
 use super::pending::RedeliveryCounts;
-use crate::env::{Env, SubId, cursor, mark_delete};
+use crate::env::{Env, SubId, cursor};
 use api::client::ConsumerSpec;
 use api::client::{ConsumerKey, SubType};
 use api::event::Delivery;

@@ -14,8 +14,7 @@
 use super::filter_parser::RuleError;
 use super::filter_rule::Rule;
 use super::key_shared::{KeyRanges, RangeError};
-use super::{Subscription, filter_parser};
-use crate::env::Env;
+use super::filter_parser;
 use api::client::{ConsumerSpec, KeySharedMode, SubType};
 use api::stats::FilterStats;
 use bytes::Bytes;

@@ -122,8 +122,6 @@ use meters::SubscriptionMeters;
 pub use non_persistent::{NonPersistentMessage, NonPersistentSubscription};
 pub use pace::CALL_ENTRIES_MAX;
 use pending::RedeliveryCounts;
-use shared::Shared;
-use single_active::SingleActive;
 pub use stats::ConsumerReport;
 use std::collections::BTreeMap;
 use tenancy::RateLimiter;

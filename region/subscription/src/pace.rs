@@ -5,14 +5,12 @@
 //!   entry); nothing read is kept beyond the call that handles it, so a subscription buffers no data.
 //! - I2  one call sends at most about [`CALL_ENTRIES_MAX`] entries, then yields and resumes immediately.
 
-use super::Subscription;
 use crate::env::Env;
 use api::io::ConnId;
 use base::{ErrorClass, Mono, earliest};
 use context::outbox::WINDOW_BYTES;
 use managed::ReadError;
 use std::time::Duration;
-use tenancy::{Rate, RateLimiter};
 
 /// Maximum entries per read.
 pub(crate) const READ_ENTRIES_MAX: u32 = 128;

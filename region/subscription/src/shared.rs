@@ -44,7 +44,7 @@ const GROUP_GAP_MAX: i64 = 4;
 
 /// The dispatcher.
 #[derive(Debug)]
-pub struct Shared {
+pub(crate) struct Shared {
     pub(super) route: Route,
     rotation: RoundRobin,
     pub(super) replay: Replay,
@@ -60,7 +60,7 @@ pub struct Shared {
 
 /// The read in flight.
 #[derive(Debug)]
-pub enum ActiveRead {
+pub(crate) enum ActiveRead {
     Log(ReadId),
     /// With the replay positions that it fetches.
     Replay(ReadId, Vec<Position>),

@@ -32,7 +32,7 @@ pub(super) const HANDOVER_WAIT: Duration = Duration::from_secs(1);
 
 /// The dispatcher.
 #[derive(Debug)]
-pub struct SingleActive {
+pub(crate) struct SingleActive {
     sub_type: SubType,
     candidates: Candidates,
     active: Option<ConsumerKey>,

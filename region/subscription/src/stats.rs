@@ -4,14 +4,14 @@ use super::consumer::Consumer;
 use super::key_shared::SlotRange;
 use super::replay::DELAYED_BYTES;
 use super::route::{ByKey, Split};
-use super::shared::{ActiveRead, Shared};
+use super::shared::ActiveRead;
 use super::{Dispatcher, Subscription, SubscriptionOptions};
 use api::client::{ConsumerKey, Durability, KeyOrder};
 pub use api::event::ConsumerReport;
 use api::properties::is_own_property;
 use api::stats::{
-    ConsumerStats, ConsumerTraffic, CursorInternals, DrainingHash, DrainingStats, FilterStats, RetryingStats,
-    SubscriptionBacklog, SubscriptionMetrics, SubscriptionStats, SubscriptionTimes, SubscriptionTraffic, iso_time,
+    ConsumerStats, ConsumerTraffic, CursorInternals, DrainingHash, DrainingStats, RetryingStats,
+    SubscriptionBacklog, SubscriptionMetrics, SubscriptionStats, SubscriptionTraffic, iso_time,
 };
 use base::{Mono, Now};
 use managed::{Cursor, CursorId, ManagedLedger};

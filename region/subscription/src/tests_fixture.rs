@@ -11,7 +11,6 @@ use api::client::{ConsumerKey, ConsumerSpec, Durability, KeySharedSpec, SubType}
 use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use base::{Effects, EntryData, Mono, Now, OwnerId, Position, RegionId, RegionName, SubscriptionName, TopicName};
 use bytes::{Bytes, BytesMut};
-use context::limits::DispatchLimit;
 use context::outbox::{Outbox, Protocol, TopicEvent, WINDOW_BYTES};
 use ledger::ReplicationConfig;
 use managed::testing::Storage;
