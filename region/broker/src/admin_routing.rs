@@ -11,9 +11,9 @@ use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
 use base::{NamespaceName, Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
-use topic::admin;
 use topic::call::TopicCall;
-use topic::open::CreateTopic;
+use topic::replay::CreateTopic;
+use topic::reply;
 
 impl Broker {
     pub(crate) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
@@ -21,18 +21,18 @@ impl Broker {
             AdminCommand::Topic { topic, op } => self.admin_topic(now, id, &topic, op),
             AdminCommand::UnloadNamespace { namespace } => {
                 self.close_namespace(now, &namespace);
-                admin::reply(&mut self.out, id, AdminReply::Done);
+                reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::BeginNamespaceDeletion { namespace } => {
                 self.deleting_namespaces.begin(now.mono, namespace);
-                admin::reply(&mut self.out, id, AdminReply::Done);
+                reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FindOwner { topic } => {
                 self.with_bundles(now, |bundles, env| bundles.find_owner(id, &topic, env));
             }
             AdminCommand::UnloadBundle { namespace, bundle } => {
                 self.with_bundles(now, |bundles, env| bundles.unload((namespace, bundle), env));
-                admin::reply(&mut self.out, id, AdminReply::Done);
+                reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::SplitBundle { namespace, bundle, strategy, unload } => {
                 let bundle = (namespace, bundle);
@@ -42,7 +42,7 @@ impl Broker {
             AdminCommand::CheckBacklogs { after } => self.check_backlogs(now, id, after),
             AdminCommand::Stop { bundles_per_s } => {
                 self.with_bundles(now, |bundles, env| bundles.stop(bundles_per_s, env));
-                admin::reply(&mut self.out, id, AdminReply::Done);
+                reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FetchKeys { issuer } => self.fetch_keys_for_admin(id, issuer),
             AdminCommand::RegisterSchema { topic, schema, is_dry_run } => {
@@ -52,20 +52,20 @@ impl Broker {
             AdminCommand::LoadedTopics { after } => {
                 let (topics, env) = self.topics_at(now);
                 let reply = topics.stats_page(after, &env);
-                admin::reply(&mut self.out, id, reply);
+                reply::reply(&mut self.out, id, reply);
             }
             AdminCommand::TopicMetrics { after } => {
                 let (topics, env) = self.topics_at(now);
                 let reply = topics.metrics_page(after, &env);
-                admin::reply(&mut self.out, id, reply);
+                reply::reply(&mut self.out, id, reply);
             }
             AdminCommand::Lags { after } => {
                 let reply = self.topics.lags(after, now, &self.core);
-                admin::reply(&mut self.out, id, reply);
+                reply::reply(&mut self.out, id, reply);
             }
             AdminCommand::Survey { from, scope } => {
                 let reply = crate::replication_lag::page(from, &scope, now, &self.topics, &self.core, &mut self.loader);
-                admin::reply(&mut self.out, id, reply);
+                reply::reply(&mut self.out, id, reply);
             }
         }
     }
@@ -75,13 +75,13 @@ impl Broker {
             (&op, topic.partition(), self.bundles.require_owned(&self.core, topic))
         {
             // A partition exists as soon as its topic's record does; its owner creates the rest on first use.
-            return admin::reply(&mut self.out, id, AdminReply::Done);
+            return reply::reply(&mut self.out, id, AdminReply::Done);
         }
         let exists = self.core.directory.has_topic(topic) || self.topics.has(topic);
         let create = match (&op, exists) {
             (TopicOp::Create { .. }, true) => {
                 let reason = format!("This topic already exists: {topic}");
-                return admin::fail(&mut self.out, id, FailureKind::AlreadyExists, reason);
+                return reply::fail(&mut self.out, id, FailureKind::AlreadyExists, reason);
             }
             (TopicOp::Create { properties }, false) => CreateTopic::IfAbsent { properties: properties.clone() },
             (_, true) => CreateTopic::Never,
@@ -89,16 +89,16 @@ impl Broker {
                 CreateTopic::IfAbsent { properties: BTreeMap::new() }
             }
             (TopicOp::Unload, false) => {
-                return admin::reply(&mut self.out, id, AdminReply::Done);
+                return reply::reply(&mut self.out, id, AdminReply::Done);
             }
             (_, false) => {
                 let reason = format!("Topic {topic} not found");
-                return admin::fail(&mut self.out, id, FailureKind::NotFound, reason);
+                return reply::fail(&mut self.out, id, FailureKind::NotFound, reason);
             }
         };
         if let Err((_, text)) = self.bundles.require_owned(&self.core, topic) {
             let kind = FailureKind::Moved { revision: self.core.known_revision() };
-            return admin::fail(&mut self.out, id, kind, text);
+            return reply::fail(&mut self.out, id, kind, text);
         }
         let op = match op {
             // Replies once the topic is open.
@@ -117,7 +117,7 @@ impl Broker {
             self.with_topic(*slot, now, |topic, env| topic.check_backlog_now(env));
         }
         let last = slots.last().copied().filter(|_| slots.len() == DUE_AT_ONCE_MAX);
-        admin::reply(&mut self.out, id, AdminReply::Checked { last });
+        reply::reply(&mut self.out, id, AdminReply::Checked { last });
     }
 
     /// Closes the topics of a namespace that is deleted or unloaded.

@@ -48,7 +48,7 @@ impl Broker {
         if self.health.owns(slot) {
             return self.with_health(now, |health, env| health.handle_bookie(from, response, env));
         }
-        self.with_topic(slot, now, |topic, env| topic.handle_bookie(from, response, env));
+        self.with_topic(slot, now, |topic, env| topic.log.handle_bookie(from, response, env));
     }
 
     fn settle_touched(&mut self, now: Now) {

@@ -34,7 +34,7 @@ use context::owners::Component;
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
 use topic::call::TopicCall;
-use topic::open::CreateTopic;
+use topic::replay::CreateTopic;
 use topic::settings::SharedSettings;
 use topic::{Topic, TopicEnv};
 

@@ -16,11 +16,11 @@ use link::link_number;
 use membership::Owner;
 use parity::Divergence;
 use std::collections::BTreeMap;
+use topic::TopicEnv;
 use topic::call::TopicCall;
 use topic::links::RegionState;
-use topic::open::CreateTopic;
+use topic::replay::CreateTopic;
 use topic::replicas::{CONFLICT, ReplicaState};
-use topic::{TopicEnv, replicas};
 use wire::region::RegionFrame;
 
 /// Maps replication links to topics.
@@ -73,7 +73,7 @@ impl Topics {
             RegionFrame::AckSyncReply { link, payload } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| match ReplicaState::decode(&payload) {
-                        Some(state) => replicas::handle_state(topic, from, link, state),
+                        Some(state) => topic.replication.links.handle_replica_state(from, link, state),
                         None => topic.handle_sync_reply(from, link, &payload, env),
                     });
                 }
@@ -81,7 +81,7 @@ impl Topics {
             RegionFrame::Close { link, .. }
                 if let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) =>
             {
-                self.with(slot, env, |topic, _| topic.handle_link_closed(from, link));
+                self.with(slot, env, |topic, _| topic.replication.links.handle_link_closed(from, link));
             }
             RegionFrame::Opened { link, .. }
             | RegionFrame::Refused { link, .. }
@@ -91,7 +91,7 @@ impl Topics {
             | RegionFrame::Close { link, .. } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| {
-                        replicas::handle_response(topic, from, &frame, env);
+                        topic.replication.links.handle_open_response(from, &frame, &mut topic.log, env);
                         topic.handle_sender_frame(from, &frame, env);
                     });
                 }

@@ -31,7 +31,7 @@ use managed::{
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::time::Duration;
 use tenancy::keys;
-use topic::admin;
+use topic::reply;
 use topic::settings::replication_of;
 use wire::bookie::{BookieRequest, BookieResponse};
 
@@ -334,8 +334,8 @@ fn delete_replicas(ledger: LedgerId, env: &mut HealthEnv<'_>) {
 
 fn respond(id: AdminId, result: &ProbeResult, out: &mut Outbox) {
     match result {
-        Ok(()) => admin::reply(out, id, AdminReply::Done),
-        Err(reason) => admin::fail(out, id, FailureKind::Unavailable, reason.clone()),
+        Ok(()) => reply::reply(out, id, AdminReply::Done),
+        Err(reason) => reply::fail(out, id, FailureKind::Unavailable, reason.clone()),
     }
 }
 

@@ -68,7 +68,7 @@ impl Broker {
     pub(crate) fn record_alive(&mut self, now: Now, conn: ConnId) {
         let Some(waiters) = self.sessions.liveness.take(conn) else { return };
         for slot in waiters {
-            self.with_topic(slot, now, |topic, env| topic.handle_conn_alive(conn, env));
+            self.with_topic(slot, now, |topic, env| topic.clients.handle_conn_alive(conn, env));
             self.with_non_persistent(slot, now, |topic, env| topic.handle_conn_alive(conn, env));
         }
     }

@@ -15,7 +15,6 @@ use membership::Owner;
 use parity::{TopicLink, Uncounted};
 use std::ops::Bound;
 use tenancy::EffectivePolicies;
-use topic::divergence;
 
 pub(crate) const PAGE_SIZE: usize = 500;
 /// Topics whose lag takes as long to collect as one weight unit of metrics.
@@ -30,9 +29,9 @@ impl Topics {
         let (mut list, mut last) = (Vec::new(), None);
         for (slot, topic) in rest.by_ref().take(limit) {
             last = Some(*slot);
-            let links = divergence::links(topic, now, core);
+            let links = topic.link_statuses(now, core);
             if !links.is_empty() {
-                list.push((topic.name.clone(), links));
+                list.push((topic.log.name.clone(), links));
             }
         }
         AdminReply::Lags { list, last: last.filter(|_| rest.next().is_some()) }
@@ -98,9 +97,9 @@ fn state_of(
         Owner::Local { .. } => {
             let topic = topics.slot_of(name).and_then(|slot| topics.by_slot.get(&slot));
             let links = topic.filter(|topic| topic.is_ready()).and_then(|topic| {
-                let links = divergence::links(topic, now, core);
+                let links = topic.link_statuses(now, core);
                 // The topic may not have applied a new policy yet, or have failed to create a link.
-                (links.len() >= topic.settings.remote_regions.len().max(1)).then_some(links)
+                (links.len() >= topic.log.settings.remote_regions.len().max(1)).then_some(links)
             });
             Some(links.ok_or(Uncounted::Unloaded))
         }

@@ -17,7 +17,7 @@ use context::outbox::Outbox;
 use membership::BundleId;
 use topic::any::AnyTopic;
 use topic::call::TopicCall;
-use topic::open::CreateTopic;
+use topic::replay::CreateTopic;
 use topic::settings::SharedSettings;
 use topic::{Topic, TopicEnv};
 
@@ -180,7 +180,7 @@ impl TopicRouter<'_> {
                 self.load(&name);
             }
             OwnershipAction::RefreshBookies => {
-                self.with_persistent_topics(|_| true, |topic, env| topic.handle_bookies_changed(env));
+                self.with_persistent_topics(|_| true, |topic, env| topic.log.handle_bookies_changed(env));
                 self.with_health(Health::handle_bookies_changed);
             }
         }

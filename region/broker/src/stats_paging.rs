@@ -42,7 +42,7 @@ impl Topics {
     pub(crate) fn stats_page(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
         let (slots, last) = self.slots_after(after, env.now.mono);
         let stats = |slot| {
-            let stored = self.by_slot.get(slot).map(|topic| (topic.name.clone(), topic.stats(env)));
+            let stored = self.by_slot.get(slot).map(|topic| (topic.log.name.clone(), topic.stats(env)));
             stored.or_else(|| self.non_persistent.get(slot).map(|topic| (topic.name.clone(), topic.stats(env))))
         };
         AdminReply::Topics { list: slots.iter().filter_map(stats).collect(), last }
@@ -68,7 +68,7 @@ impl Topics {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded); // I2
         let (mut slots, mut weight) = (Vec::new(), 0);
         let stored = self.by_slot.range((from, Bound::Unbounded)).map(|(slot, topic)| {
-            (*slot, topic.producers.len() + topic.subs.by_id.len() + topic.subs.index.consumers())
+            (*slot, topic.publishing.producers.len() + topic.subs.by_id.len() + topic.subs.index.consumers())
         });
         let non_persistent = self.non_persistent.range((from, Bound::Unbounded)).map(|(slot, topic)| {
             let consumers: usize = topic.subs.values().map(|sub| 1 + sub.len()).sum();

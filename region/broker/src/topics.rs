@@ -35,7 +35,7 @@ use topic::accounting::sweep::Sweep;
 use topic::any::AnyTopic;
 use topic::call::TopicCall;
 use topic::non_persistent::NonPersistentTopic;
-use topic::open::CreateTopic;
+use topic::replay::CreateTopic;
 use topic::{Topic, TopicEnv};
 
 /// Topics that may keep their queues' spare capacity for the next message, a few kilobytes each.
@@ -184,7 +184,7 @@ impl Topics {
         match id.owner {
             owner if owner == Component::LedgerIds.id() => {
                 for (slot, request, ledger) in self.ledger_ids.handle_response(&response) {
-                    self.with(slot, env, |topic, env| topic.handle_ledger_id(request, ledger, env));
+                    self.with(slot, env, |topic, env| topic.log.handle_ledger_id(request, ledger, env));
                 }
             }
             OwnerId(owner) if owner & TOPIC_RECORD_BIT != 0 => {
@@ -193,7 +193,7 @@ impl Topics {
                 }
             }
             slot => {
-                self.with(slot, env, |topic, env| topic.handle_log_meta(id, response, env));
+                self.with(slot, env, |topic, env| topic.log.handle_log_meta(id, response, env));
             }
         }
     }
@@ -237,31 +237,31 @@ impl Topics {
             return;
         }
         let Some(topic) = self.by_slot.get_mut(&slot) else { return };
-        self.largest_touched.offer(topic.subs.by_id.len() + topic.producers.len(), &topic.name);
+        self.largest_touched.offer(topic.subs.by_id.len() + topic.publishing.producers.len(), &topic.log.name);
         for id in topic.settle(env).ledger_ids {
             if let Some(ledger) = self.ledger_ids.take(slot, id) {
-                topic.handle_ledger_id(id, ledger, env);
+                topic.log.handle_ledger_id(id, ledger, env);
                 self.touched.insert(slot);
             }
         }
-        topic.track_backlog(env);
+        topic.backlog.track_backlog(&topic.log, &topic.subs, env);
         if self.idle.observe(topic, env) {
             self.touched.insert(slot);
         }
-        topic.report_account(env.now.mono, &mut self.accountant, &mut self.sweep);
-        let reads = topic.ledger.take_read_counts();
+        topic.account.report_account(env.now.mono, &mut self.accountant, &mut self.sweep, &mut topic.log);
+        let reads = topic.log.ledger.take_read_counts();
         if reads.hit_entries + reads.miss_entries > 0 {
-            topic.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);
+            topic.log.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);
         }
-        self.totals.add(env.now.mono, topic.meters.take_publishes(), reads);
-        let in_flight = if topic.is_gone() { 0 } else { topic.ledger.pending_bytes() };
-        env.limits.shares.observe(env.now.mono, topic.name.tenant(), slot, in_flight);
+        self.totals.add(env.now.mono, topic.log.meters.take_publishes(), reads);
+        let in_flight = if topic.is_gone() { 0 } else { topic.log.ledger.pending_bytes() };
+        env.limits.shares.observe(env.now.mono, topic.log.name.tenant(), slot, in_flight);
         if topic.is_gone() {
             self.forget(slot, env);
         } else {
             self.timers.set(slot, topic.next_deadline());
             let classes = &env.limits.classes;
-            self.cache.record(slot, classes.share(classes.of_topic(slot)), topic.ledger.cache_bytes());
+            self.cache.record(slot, classes.share(classes.of_topic(slot)), topic.log.ledger.cache_bytes());
             if !std::mem::replace(&mut topic.has_spare_capacity, true) {
                 self.bound_spare_capacity(slot, classes);
             }
@@ -275,7 +275,7 @@ impl Topics {
             && let Some(slot) = self.cache.next_victim()
         {
             if let Some(topic) = self.by_slot.get_mut(&slot) {
-                topic.ledger.evict_to(0);
+                topic.log.ledger.evict_to(0);
             }
             self.cache.forget(slot);
         }
@@ -286,10 +286,14 @@ impl Topics {
         let oldest = if self.unshrunk.len() < UNSHRUNK_MAX { None } else { self.unshrunk.pop_front() };
         if let Some(topic) = oldest.and_then(|oldest| self.by_slot.get_mut(&oldest)) {
             topic.has_spare_capacity = false;
-            let cached = topic.ledger.cache_bytes();
+            let cached = topic.log.ledger.cache_bytes();
             topic.shrink();
-            if topic.ledger.cache_bytes() != cached {
-                self.cache.record(topic.slot, classes.share(classes.of_topic(topic.slot)), topic.ledger.cache_bytes());
+            if topic.log.ledger.cache_bytes() != cached {
+                self.cache.record(
+                    topic.log.slot,
+                    classes.share(classes.of_topic(topic.log.slot)),
+                    topic.log.ledger.cache_bytes(),
+                );
             }
         }
         self.unshrunk.push_back(slot);
@@ -310,8 +314,8 @@ impl Topics {
         if let Some(mut topic) = self.by_slot.remove(&slot) {
             self.namespace_counters.end(slot, &topic.counters(env), env.core);
             self.retired.push(env.now.mono, std::mem::take(&mut topic.subs));
-            self.by_name.remove(&topic.name);
-            self.creating.end(&topic.name);
+            self.by_name.remove(&topic.log.name);
+            self.creating.end(&topic.log.name);
             self.timers.set(slot, None);
             self.cache.forget(slot);
             self.touched.remove(&slot);
@@ -330,7 +334,7 @@ impl Topics {
         if !env.core.is_log_full() {
             return;
         }
-        let concerned = self.by_slot.iter().filter(|(_, topic)| topic.publishing.has_overdue(env.now.mono));
+        let concerned = self.by_slot.iter().filter(|(_, topic)| topic.publishing.queue.has_overdue(env.now.mono));
         for slot in concerned.map(|(slot, _)| *slot).collect::<Vec<_>>() {
             self.with(slot, env, |topic, env| topic.fail_overdue(LOG_FULL, env));
         }

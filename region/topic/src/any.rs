@@ -99,7 +99,10 @@ impl AnyTopic<'_> {
 
     /// A probed connection is alive: rejects the takeovers that wait for it.
     pub fn handle_conn_alive(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
-        either!(self, topic => topic.handle_conn_alive(conn, env));
+        match self {
+            Self::Persistent(topic) => topic.clients.handle_conn_alive(conn, env),
+            Self::NonPersistent(topic) => topic.handle_conn_alive(conn, env),
+        }
     }
 
     // ---- producers ----
@@ -125,7 +128,10 @@ impl AnyTopic<'_> {
         request_id: u64,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        either!(self, topic => topic.repeat_producer(key, name, request_id, env))
+        match self {
+            Self::Persistent(topic) => topic.publishing.repeat_producer(key, name, request_id, &topic.log, env),
+            Self::NonPersistent(topic) => topic.repeat_producer(key, name, request_id, env),
+        }
     }
 
     /// Removes a producer that lost its connection.
@@ -153,12 +159,15 @@ impl AnyTopic<'_> {
 
     /// Whether this consumer has joined the subscription.
     pub fn has_consumer(&self, name: &SubscriptionName, key: ConsumerKey) -> bool {
-        either!(self, topic => topic.has_consumer(name, key))
+        match self {
+            Self::Persistent(topic) => topic.subs.has_consumer(name, key),
+            Self::NonPersistent(topic) => topic.has_consumer(name, key),
+        }
     }
 
     pub fn consumer_stats(&self, name: &SubscriptionName, key: ConsumerKey, now: Now) -> Option<ConsumerReport> {
         match self {
-            Self::Persistent(topic) => topic.consumer_stats(name, key, now),
+            Self::Persistent(topic) => topic.subs.consumer_stats(name, key, now, &topic.log),
             Self::NonPersistent(topic) => topic.subs.get(name)?.consumer_stats(key, now),
         }
     }
@@ -172,14 +181,17 @@ impl AnyTopic<'_> {
         permits: u32,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), FlowError> {
-        either!(self, topic => topic.handle_flow(name, key, permits, env))
+        match self {
+            Self::Persistent(topic) => topic.subs.handle_flow(name, key, permits, &mut topic.log, env),
+            Self::NonPersistent(topic) => topic.handle_flow(name, key, permits, env),
+        }
     }
 
     /// A non-persistent topic delivers at most once, so it only confirms the acknowledgement.
     #[inline]
     pub fn handle_ack(&mut self, name: &SubscriptionName, key: ConsumerKey, ack: AckRequest, env: &mut TopicEnv<'_>) {
         match (self, ack.request_id) {
-            (Self::Persistent(topic), _) => topic.handle_ack(name, key, ack, env),
+            (Self::Persistent(topic), _) => topic.subs.handle_ack(name, key, ack, &mut topic.log, env),
             (Self::NonPersistent(_), Some(request_id)) => {
                 env.out
                     .emit(key.conn, ClientEvent::Acked { consumer_id: key.consumer_id, request_id, outcome: Ok(()) });
@@ -197,7 +209,7 @@ impl AnyTopic<'_> {
         env: &mut TopicEnv<'_>,
     ) {
         if let Self::Persistent(topic) = self {
-            topic.handle_redeliver(name, key, request, env);
+            topic.subs.handle_redeliver(name, key, request, &mut topic.log, env);
         }
     }
 

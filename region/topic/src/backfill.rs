@@ -9,8 +9,9 @@
 //!
 //! **Out of scope**  Retention of these entries (`links`: the target region's cursor waits for them).
 
-use crate::links::send;
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::links::{Links, send};
+use crate::topic_log::TopicLog;
 use api::io::BrokerEffect;
 use api::usage::Amount;
 use base::{Effects, LedgerId, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
@@ -67,34 +68,33 @@ impl BackfillLinks {
     }
 }
 
-impl Topic {
+impl Links {
     /// Starts and stops links (I1) after regions connected, disconnected or reported their positions.
-    pub(crate) fn reconcile_backfill(&mut self, env: &mut TopicEnv<'_>) {
-        if !self.is_ready() {
+    pub(crate) fn reconcile_backfill(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if !log.is_ready() {
             return;
         }
-        let wanted = self.needed_backfills(env.core);
-        let ended: Vec<BackfillKey> =
-            self.links.backfill.0.keys().filter(|key| !wanted.contains(*key)).cloned().collect();
+        let wanted = self.needed_backfills(env.core, log);
+        let ended: Vec<BackfillKey> = self.backfill.0.keys().filter(|key| !wanted.contains(*key)).cloned().collect();
         for key in ended {
-            self.with_backfill(&key, env, |sender, _, fx| sender.close("backfill is no longer needed", fx));
-            self.links.backfill.0.remove(&key);
+            self.with_backfill(&key, log, env, |sender, _, fx| sender.close("backfill is no longer needed", fx));
+            self.backfill.0.remove(&key);
         }
         for key in wanted {
-            if !self.links.backfill.0.contains_key(&key) {
-                self.start_backfill(key, env);
+            if !self.backfill.0.contains_key(&key) {
+                self.start_backfill(key, log, env);
             }
         }
     }
 
-    fn needed_backfills(&self, core: &BrokerContext) -> BTreeSet<BackfillKey> {
+    fn needed_backfills(&self, core: &BrokerContext, log: &TopicLog) -> BTreeSet<BackfillKey> {
         let mut wanted = BTreeSet::new();
-        let is_wanted = |region: &&RegionName| core.is_region_up(region) && !self.links.declined.contains(region);
-        let reachable = self.settings.remote_regions.iter().filter(is_wanted);
+        let is_wanted = |region: &&RegionName| core.is_region_up(region) && !self.declined.contains(region);
+        let reachable = log.settings.remote_regions.iter().filter(is_wanted);
         let reachable: Vec<(&RegionName, RegionId)> =
             reachable.filter_map(|region| Some((region, core.region_number(region)?))).collect();
-        for origin in self.log.origins.iter().filter(|origin| !core.is_region_id_up(origin.region)) {
-            let has = |region: RegionId| self.log.remote_indexes.get(&region)?.last_origin(origin.region);
+        for origin in log.state.origins.iter().filter(|origin| !core.is_region_id_up(origin.region)) {
+            let has = |region: RegionId| log.state.remote_indexes.get(&region)?.last_origin(origin.region);
             let ours = (core.options.region, origin.position);
             for (to, number) in &reachable {
                 let others = reachable.iter().filter(|(_, other)| other != number);
@@ -107,33 +107,27 @@ impl Topic {
         wanted
     }
 
-    fn start_backfill(&mut self, key: BackfillKey, env: &mut TopicEnv<'_>) {
+    fn start_backfill(&mut self, key: BackfillKey, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let number = env.core.next_link_number();
-        env.out.notify(TopicEvent::LinkStarted { slot: self.slot, number });
-        let rng = self.rng.fork(&format!("{} of {}", key.0, key.1.0));
+        env.out.notify(TopicEvent::LinkStarted { slot: log.slot, number });
+        let rng = log.rng.fork(&format!("{} of {}", key.0, key.1.0));
         let resume = LinkResume::starting_after(Position::EARLIEST, 0);
-        let (name, view) = (self.name.clone(), self.origin_view(key.1));
-        let sender = LinkSender::new(self.slot, number, name, resume, view, LinkOptions::standard(), rng);
+        let (name, view) = (log.name.clone(), origin_view(key.1, log));
+        let sender = LinkSender::new(log.slot, number, name, resume, view, LinkOptions::standard(), rng);
         let link = BackfillLink { sender: sender.for_backfill(key.1), reading: None };
-        self.links.backfill.0.insert(key.clone(), link);
-        self.with_backfill(&key, env, LinkSender::handle_connected);
-    }
-
-    /// The part of the log that `origin` published, in origin positions.
-    fn origin_view(&self, origin: RegionId) -> LogView {
-        let trimmed_up_to = self.log.origin_index.trimmed_up_to(origin, self.ledger.trimmed_up_to());
-        let last_confirmed = self.log.origins.durable(origin).unwrap_or(Position::EARLIEST);
-        LogView { trimmed_up_to, last_confirmed, messages_end: self.log.next_index }
+        self.backfill.0.insert(key.clone(), link);
+        self.with_backfill(&key, log, env, LinkSender::handle_connected);
     }
 
     fn with_backfill(
         &mut self,
         key: &BackfillKey,
+        log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
         act: impl FnOnce(&mut LinkSender, Now, &mut Effects<LinkEffect>),
     ) {
         let mut fx = Effects::new();
-        if let Some(link) = self.links.backfill.0.get_mut(key) {
+        if let Some(link) = self.backfill.0.get_mut(key) {
             act(&mut link.sender, env.now, &mut fx);
         }
         while !fx.is_empty() {
@@ -141,19 +135,19 @@ impl Topic {
                 match effect {
                     LinkEffect::Send(frame) => {
                         if let RegionFrame::Entry { data, .. } = &frame {
-                            self.outflow.count_egress(Amount::of_entry(data));
+                            log.outflow.count_egress(Amount::of_entry(data));
                         }
                         send(env.out, &key.0, frame);
                     }
                     LinkEffect::ReadFrom { id, from, entries_max, bytes_max } => {
                         let reading = PendingRead { read: None, id, from, entries_max, bytes_max };
-                        self.read_backfill(key, reading, &mut fx, env);
+                        self.read_backfill(key, reading, &mut fx, log, env);
                     }
                     // No cursor is kept: the target region reports its position whenever a link opens.
                     LinkEffect::Acked(_) | LinkEffect::Rewound(_) => (),
                     LinkEffect::Alarm(alarm) => {
                         let origin = env.core.region_names.get(&key.1).map_or("unknown", RegionName::as_str);
-                        let text = format!("entries of region {origin} in {} for region {}: {alarm}", self.name, key.0);
+                        let text = format!("entries of region {origin} in {} for region {}: {alarm}", log.name, key.0);
                         env.out.effect(BrokerEffect::Alarm { text });
                     }
                 }
@@ -167,11 +161,12 @@ impl Topic {
         key: &BackfillKey,
         reading: PendingRead,
         fx: &mut Effects<LinkEffect>,
+        log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
         let first = Position::new(LedgerId::compose(key.1, 0), 0);
-        match self.log.origin_index.first_from(reading.from.max(first)) {
-            Some(at) => self.scan_backfill(key, reading, at, fx, env),
+        match log.state.origin_index.first_from(reading.from.max(first)) {
+            Some(at) => self.scan_backfill(key, reading, at, fx, log, env),
             None => self.complete_backfill_read(key, reading.id, Ok(Vec::new()), fx, env.now),
         }
     }
@@ -183,13 +178,14 @@ impl Topic {
         reading: PendingRead,
         mut at: Position,
         fx: &mut Effects<LinkEffect>,
+        log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
         loop {
-            let read = self.ledger.read(env.now, at, reading.entries_max, reading.bytes_max, &mut self.ledger_fx);
+            let read = log.ledger.read(env.now, at, reading.entries_max, reading.bytes_max, &mut log.ledger_fx);
             let result = match read {
                 Read::Pending(read) => {
-                    if let Some(link) = self.links.backfill.0.get_mut(key) {
+                    if let Some(link) = self.backfill.0.get_mut(key) {
                         link.reading = Some(PendingRead { read: Some(read), ..reading });
                     }
                     return;
@@ -218,7 +214,7 @@ impl Topic {
         fx: &mut Effects<LinkEffect>,
         now: Now,
     ) {
-        if let Some(link) = self.links.backfill.0.get_mut(key) {
+        if let Some(link) = self.backfill.0.get_mut(key) {
             link.sender.handle_read(now, id, result, fx);
         }
     }
@@ -228,10 +224,11 @@ impl Topic {
         &mut self,
         read: ReadId,
         result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> bool {
         let is_for = |link: &BackfillLink| link.reading.is_some_and(|reading| reading.read == Some(read));
-        let found = self.links.backfill.0.iter_mut().find(|(_, link)| is_for(link));
+        let found = self.backfill.0.iter_mut().find(|(_, link)| is_for(link));
         let Some((key, reading)) = found.and_then(|(key, link)| Some((key.clone(), link.reading.take()?))) else {
             return false;
         };
@@ -243,37 +240,49 @@ impl Topic {
         let found = entries.map(|entries| entries_of(&key, reading.from, entries));
         let mut fx = Effects::new();
         match last.filter(|_| found.as_ref().is_ok_and(Vec::is_empty)) {
-            Some(last) => self.scan_backfill(&key, reading, last.next(), &mut fx, env),
+            Some(last) => self.scan_backfill(&key, reading, last.next(), &mut fx, log, env),
             None => self.complete_backfill_read(&key, reading.id, found, &mut fx, env.now),
         }
-        self.with_backfill(&key, env, |_, _, all| fx.take().into_iter().for_each(|effect| all.push(effect)));
+        self.with_backfill(&key, log, env, |_, _, all| fx.take().into_iter().for_each(|effect| all.push(effect)));
         true
     }
 
     /// Handles a response frame; false if it is not for a backfill link.
-    pub(crate) fn handle_backfill_frame(&mut self, frame: &RegionFrame, env: &mut TopicEnv<'_>) -> bool {
+    pub(crate) fn handle_backfill_frame(
+        &mut self,
+        frame: &RegionFrame,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
         let number = frame.link().map(link_number);
-        let found = self.links.backfill.0.iter().find(|(_, link)| Some(link.sender.number()) == number);
+        let found = self.backfill.0.iter().find(|(_, link)| Some(link.sender.number()) == number);
         let Some(key) = found.map(|(key, _)| key.clone()) else { return false };
-        self.with_backfill(&key, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
+        self.with_backfill(&key, log, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
         true
     }
 
     /// Called when the log grew or was trimmed.
-    pub(crate) fn wake_backfill(&mut self, env: &mut TopicEnv<'_>) {
-        for key in self.links.backfill.0.keys().cloned().collect::<Vec<_>>() {
-            let view = self.origin_view(key.1);
-            self.with_backfill(&key, env, |sender, now, fx| sender.handle_log(now, view, fx));
+    pub(crate) fn wake_backfill(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        for key in self.backfill.0.keys().cloned().collect::<Vec<_>>() {
+            let view = origin_view(key.1, log);
+            self.with_backfill(&key, log, env, |sender, now, fx| sender.handle_log(now, view, fx));
         }
     }
 
-    pub(crate) fn on_backfill_deadline(&mut self, env: &mut TopicEnv<'_>) {
+    pub(crate) fn on_backfill_deadline(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let due = |link: &BackfillLink| link.sender.next_deadline().is_some_and(|at| at <= env.now.mono);
-        let links = self.links.backfill.0.iter().filter(|(_, link)| due(link));
+        let links = self.backfill.0.iter().filter(|(_, link)| due(link));
         for key in links.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
-            self.with_backfill(&key, env, LinkSender::on_deadline);
+            self.with_backfill(&key, log, env, LinkSender::on_deadline);
         }
     }
+}
+
+/// The part of the log that `origin` published, in origin positions.
+fn origin_view(origin: RegionId, log: &TopicLog) -> LogView {
+    let trimmed_up_to = log.state.origin_index.trimmed_up_to(origin, log.ledger.trimmed_up_to());
+    let last_confirmed = log.state.origins.durable(origin).unwrap_or(Position::EARLIEST);
+    LogView { trimmed_up_to, last_confirmed, messages_end: log.state.next_index }
 }
 
 /// The entries that `origin` published, starting at `from`, under their origin positions.

@@ -9,18 +9,24 @@
 //! - I2  an unchanged backlog is next checked when its oldest entry becomes too old, or after [`IDLE_CHECK_INTERVAL`]; and within
 //!   [`CHECK_INTERVAL`] when its slowest subscription moves.
 
-use crate::admin::respond_move;
-use crate::time_search::{SearchPurpose, broker_ms};
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::producers::Producers;
+use crate::reply::respond_move;
+use crate::spec::send_close_producer;
+use crate::subscriptions::{Subscriptions, fail_if_deleted};
+use crate::takeover::PendingTakeovers;
+use crate::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose, broker_ms};
+use crate::topic_log::TopicLog;
 use api::client::Durability;
-use base::{Mono, Position, earliest};
+use base::lazy_box::LazyBox;
+use base::{Mono, Position, earliest, untouched};
 use context::work::SUBSCRIPTION_UNITS;
-use managed::{Entry, Read};
+use managed::{Entry, Read, ReadError, ReadId};
 use std::collections::VecDeque;
 use std::time::Duration;
 use subscription::env::SubId;
 use subscription::{MoveReply, Subscription};
-use tenancy::BacklogAction;
+use tenancy::{Backlog, BacklogAction};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Subscriptions that one check advances, slowest first; later checks handle the rest.
@@ -28,18 +34,28 @@ pub const EXPIRED_AT_ONCE_MAX: usize = 2_000;
 /// Bounds how late a jump of the wall clock is noticed.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 
+/// Enforces the backlog quota and message TTL of a topic.
+#[derive(Debug, Default)]
+pub struct BacklogGuard {
+    state: LazyBox<BacklogState>,
+}
+
 /// The oldest unacknowledged entry and the time of the next check.
 #[derive(Debug, Default)]
-pub(crate) struct BacklogGuard {
+struct BacklogState {
     due: Option<Mono>,
     /// The oldest unacknowledged entry and its broker timestamp.
     oldest: Option<(Position, u64)>,
+    /// The read of that entry.
+    reading: Option<ReadId>,
     /// A search for expired entries is running.
     expiring: bool,
     /// The slowest mark-delete position, while `due` assumes that it does not move (I2).
     idle_at: Option<Position>,
     expiries: VecDeque<ExpireAll>,
 }
+
+untouched!(BacklogState);
 
 /// An operator's request to expire the messages of all subscriptions, which may take several steps.
 #[derive(Debug)]
@@ -50,102 +66,97 @@ struct ExpireAll {
     reply: MoveReply,
 }
 
-/// The subscriptions to expire once a search by time has found the position.
-#[derive(Debug)]
-pub struct ExpiryTarget {
-    /// `None`: all durable subscriptions.
-    pub sub: Option<SubId>,
-    pub reply: MoveReply,
-}
-
 impl BacklogGuard {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.due, self.expiries.front().map(|expiry| expiry.due))
+        earliest(self.state.due, self.state.expiries.front().map(|expiry| expiry.due))
     }
 
     /// Age of the oldest unacknowledged message in seconds; 0 when there is none.
     pub(crate) fn oldest_age_s(&self, wall_ms: u64) -> u64 {
-        self.oldest.map_or(0, |(_, broker_ms)| wall_ms.saturating_sub(broker_ms) / 1000)
-    }
-}
-
-impl Topic {
-    /// The mark-delete of the slowest durable subscription; `None` without any.
-    fn slowest(&self) -> Option<(Position, SubId)> {
-        self.subs.slowest(&self.ledger).next()
-    }
-
-    /// Bytes after the slowest durable subscription's mark-delete.
-    pub(crate) fn backlog_bytes(&self) -> u64 {
-        self.slowest().map_or(0, |(position, _)| self.ledger.bytes_after(position))
-    }
-
-    fn has_backlog_limit(&self) -> bool {
-        let policies = &self.settings.policies;
-        policies.backlog_by_bytes.limit_bytes.is_some()
-            || policies.backlog_by_age.limit_s.is_some()
-            || policies.storage.message_ttl_s.is_some()
+        self.state.oldest.map_or(0, |(_, broker_ms)| wall_ms.saturating_sub(broker_ms) / 1000)
     }
 
     /// Schedules a check because the log grew or the policies changed.
-    pub(crate) fn arm_backlog(&mut self, env: &TopicEnv<'_>) {
-        if self.backlog.if_used().and_then(|backlog| backlog.idle_at.take()).is_some() {
-            self.backlog.due = self.backlog.due.filter(|due| *due < env.now.mono + CHECK_INTERVAL);
+    pub(crate) fn arm_backlog(&mut self, log: &TopicLog, subs: &Subscriptions, env: &TopicEnv<'_>) {
+        if self.state.if_used().and_then(|backlog| backlog.idle_at.take()).is_some() {
+            self.state.due = self.state.due.filter(|due| *due < env.now.mono + CHECK_INTERVAL);
         }
-        if self.backlog.due.is_none() && self.has_backlog_limit() && !self.subs.by_id.is_empty() {
-            self.backlog.due = Some(env.now.mono + CHECK_INTERVAL); // I1
+        if self.state.due.is_none() && has_backlog_limit(log) && !subs.by_id.is_empty() {
+            self.state.due = Some(env.now.mono + CHECK_INTERVAL); // I1
         }
     }
 
     /// Runs the check immediately, for an admin request.
-    pub fn check_backlog_now(&mut self, env: &mut TopicEnv<'_>) {
-        if self.is_ready() && self.has_backlog_limit() {
-            self.backlog.due = Some(env.now.mono);
-            self.on_backlog_deadline(env);
+    pub(crate) fn check_backlog_now(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        producers: &mut Producers,
+        takeovers: &mut PendingTakeovers,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if log.is_ready() && has_backlog_limit(log) {
+            self.state.due = Some(env.now.mono);
+            self.on_backlog_deadline(log, subs, producers, takeovers, env);
         }
     }
 
-    pub(crate) fn on_backlog_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        if self.backlog.due.is_none_or(|due| due > env.now.mono) {
+    pub(crate) fn on_backlog_deadline(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        producers: &mut Producers,
+        takeovers: &mut PendingTakeovers,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.state.due.is_none_or(|due| due > env.now.mono) {
             return;
         }
-        (self.backlog.due, self.backlog.idle_at) = (None, None);
-        self.refresh_oldest(env);
-        match self.check_backlog_quota(env) {
+        (self.state.due, self.state.idle_at) = (None, None);
+        self.refresh_oldest(log, subs, env);
+        match self.check_backlog_quota(log, subs, env) {
             BacklogAction::Within => (),
-            BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => self.close_producers_over_quota(env),
+            BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => {
+                close_producers_over_quota(producers, takeovers, env)
+            }
             BacklogAction::Evict { down_to_bytes, down_to_age_s } => {
                 if let Some(bytes) = down_to_bytes {
-                    self.evict_to_bytes(bytes, env);
+                    evict_to_bytes(bytes, log, subs, env);
                 }
                 if let Some(age_s) = down_to_age_s {
-                    self.expire_older_than(age_s, env);
+                    self.expire_older_than(age_s, log, subs, env);
                 }
             }
         }
-        if let Some(ttl) = self.settings.policies.storage.message_ttl_s
-            && self.backlog.oldest_age_s(env.now.wall_ms) > u64::from(ttl)
+        if let Some(ttl) = log.settings.policies.storage.message_ttl_s
+            && self.oldest_age_s(env.now.wall_ms) > u64::from(ttl)
         {
-            self.expire_older_than(u64::from(ttl), env);
+            self.expire_older_than(u64::from(ttl), log, subs, env);
         }
-        let Some((mark_delete, _)) = self.slowest().filter(|(position, _)| self.ledger.entries_after(*position) > 0)
+        let Some((mark_delete, _)) =
+            subs.slowest_mark(log).filter(|(position, _)| log.ledger.entries_after(*position) > 0)
         else {
             return;
         };
-        match self.time_within_limits(mark_delete, env) {
-            Some(time) => (self.backlog.due, self.backlog.idle_at) = (Some(env.now.mono + time), Some(mark_delete)),
-            None => self.arm_backlog(env),
+        match self.time_within_limits(mark_delete, log, subs, env) {
+            Some(time) => (self.state.due, self.state.idle_at) = (Some(env.now.mono + time), Some(mark_delete)),
+            None => self.arm_backlog(log, subs, env),
         }
     }
 
     /// How long an unchanged backlog after `mark_delete` stays within all limits; `None` if unknown or short (I2).
-    fn time_within_limits(&self, mark_delete: Position, env: &TopicEnv<'_>) -> Option<Duration> {
-        let (_, broker_ms) =
-            self.backlog.oldest.filter(|(known, _)| *known == self.ledger.next_position(mark_delete))?;
-        if !self.has_backlog_limit() || self.check_backlog_quota(env) != BacklogAction::Within {
+    fn time_within_limits(
+        &self,
+        mark_delete: Position,
+        log: &TopicLog,
+        subs: &Subscriptions,
+        env: &TopicEnv<'_>,
+    ) -> Option<Duration> {
+        let (_, broker_ms) = self.state.oldest.filter(|(known, _)| *known == log.ledger.next_position(mark_delete))?;
+        if !has_backlog_limit(log) || self.check_backlog_quota(log, subs, env) != BacklogAction::Within {
             return None;
         }
-        let policies = &self.settings.policies;
+        let policies = &log.settings.policies;
         let limits_s = policies.backlog_by_age.limit_s.into_iter().chain(policies.storage.message_ttl_s.map(u64::from));
         let age = Duration::from_millis(env.now.wall_ms.saturating_sub(broker_ms));
         // Ages count in whole seconds, and one that equals a limit is within it.
@@ -155,126 +166,129 @@ impl Topic {
 
     /// Runs after every input. Schedules a check if an idle backlog moved (I2), or if a backlog appeared without a publish: by
     /// loading, a new subscription or a seek.
-    pub fn track_backlog(&mut self, env: &TopicEnv<'_>) {
-        if self.backlog.due.is_none()
-            && self.has_backlog_limit()
-            && self.is_ready()
-            && self.slowest().is_some_and(|(position, _)| self.ledger.entries_after(position) > 0)
+    pub fn track_backlog(&mut self, log: &TopicLog, subs: &Subscriptions, env: &TopicEnv<'_>) {
+        if self.state.due.is_none()
+            && has_backlog_limit(log)
+            && log.is_ready()
+            && subs.slowest_mark(log).is_some_and(|(position, _)| log.ledger.entries_after(position) > 0)
         {
-            self.arm_backlog(env);
+            self.arm_backlog(log, subs, env);
         }
-        if self.backlog.idle_at.is_some_and(|still| self.slowest().is_none_or(|(position, _)| position != still)) {
-            (self.backlog.due, self.backlog.idle_at) = (Some(env.now.mono + CHECK_INTERVAL), None);
+        if self.state.idle_at.is_some_and(|still| subs.slowest_mark(log).is_none_or(|(position, _)| position != still))
+        {
+            (self.state.due, self.state.idle_at) = (Some(env.now.mono + CHECK_INTERVAL), None);
         }
     }
 
     /// Reads the timestamp of the oldest unacknowledged entry if that entry changed.
-    fn refresh_oldest(&mut self, env: &mut TopicEnv<'_>) {
-        let Some((mark_delete, _)) = self.slowest() else {
-            self.backlog.oldest = None;
+    fn refresh_oldest(&mut self, log: &mut TopicLog, subs: &Subscriptions, env: &mut TopicEnv<'_>) {
+        let Some((mark_delete, _)) = subs.slowest_mark(log) else {
+            self.state.oldest = None;
             return;
         };
-        let next = self.ledger.next_position(mark_delete);
-        if self.ledger.entries_after(mark_delete) == 0 {
-            self.backlog.oldest = None;
-        } else if self.backlog.oldest.is_none_or(|(known, _)| known != next) {
-            match self.ledger.read(env.now, next, 1, 1, &mut self.ledger_fx) {
+        let next = log.ledger.next_position(mark_delete);
+        if log.ledger.entries_after(mark_delete) == 0 {
+            self.state.oldest = None;
+        } else if self.state.oldest.is_none_or(|(known, _)| known != next) {
+            match log.ledger.read(env.now, next, 1, 1, &mut log.ledger_fx) {
                 Read::Ready(entries) => self.record_oldest(&entries),
-                Read::Pending(read) => self.admin.expect_oldest(read),
+                Read::Pending(read) => self.state.reading = Some(read),
                 Read::AtTail | Read::Busy => (),
             }
         }
     }
 
-    pub(crate) fn record_oldest(&mut self, entries: &[Entry]) {
+    /// Handles a completed read; false if the backlog check did not start it.
+    pub(crate) fn handle_oldest_read(
+        &mut self,
+        read: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+    ) -> bool {
+        if self.state.reading != Some(read) {
+            return false;
+        }
+        self.state.reading = None;
+        if let Some(Ok(entries)) = result.take() {
+            self.record_oldest(&entries);
+        }
+        true
+    }
+
+    fn record_oldest(&mut self, entries: &[Entry]) {
         if let Some(entry) = entries.first()
             && let Some(taken_ms) = broker_ms(entry)
         {
-            self.backlog.oldest = Some((entry.position, taken_ms));
+            self.state.oldest = Some((entry.position, taken_ms));
         }
     }
 
-    /// Closes all producers. They get the reason when they reconnect (`check_producer`).
-    fn close_producers_over_quota(&mut self, env: &mut TopicEnv<'_>) {
-        self.takeovers.record_departure();
-        for key in self.producers.take_all() {
-            self.send_close_producer(key, env);
-        }
-    }
-
-    /// Advances lagging durable subscriptions until at most `bytes` of backlog remain.
-    fn evict_to_bytes(&mut self, bytes: u64, env: &mut TopicEnv<'_>) {
-        let first = self.ledger.first_position();
-        let (mut low, mut high) = (0, self.ledger.total_entries());
-        while low < high {
-            let middle = low + (high - low) / 2;
-            let fits = self.ledger.position_at(first, middle).is_none_or(|p| self.ledger.bytes_after(p) <= bytes);
-            if fits { high = middle } else { low = middle + 1 }
-        }
-        if let Some(position) = self.ledger.position_at(first, low) {
-            self.meters.evicted_by_quota += 1;
-            self.expire_slowest_up_to(position, env);
-        }
-    }
-
-    fn expire_slowest_up_to(&mut self, position: Position, env: &mut TopicEnv<'_>) {
-        let behind = self.subs.slowest(&self.ledger).take_while(|(mark_delete, _)| *mark_delete < position);
-        let ids: Vec<SubId> = behind.take(EXPIRED_AT_ONCE_MAX).map(|(_, id)| id).collect();
-        for id in ids {
-            self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(position, MoveReply::Ignore, sub_env));
-        }
-    }
-
-    fn expire_older_than(&mut self, age_s: u64, env: &mut TopicEnv<'_>) {
-        if self.backlog.expiring {
+    fn expire_older_than(&mut self, age_s: u64, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+        if self.state.expiring {
             return;
         }
-        self.backlog.expiring = true;
+        self.state.expiring = true;
         let target = env.now.wall_ms.saturating_sub(age_s * 1000);
-        let purpose = SearchPurpose::Expire(ExpiryTarget { sub: None, reply: MoveReply::Ignore });
-        self.search_time(target, purpose, env);
+        self.expire_stored_before(target, ExpiryTarget { sub: None, reply: MoveReply::Ignore }, log, subs, env);
+    }
+
+    /// Expires the entries that were stored before `time_ms`.
+    pub(crate) fn expire_stored_before(
+        &mut self,
+        time_ms: u64,
+        expire: ExpiryTarget,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some((outcome, SearchPurpose::Expire(expire))) =
+            subs.search_time(time_ms, SearchPurpose::Expire(expire), log, env)
+        {
+            self.handle_expire_found(outcome, expire, log, subs, env);
+        }
     }
 
     /// Expires everything before the found position; `None` means all entries.
     pub(crate) fn handle_expire_found(
         &mut self,
-        outcome: Result<Option<Position>, String>,
+        outcome: SearchOutcome,
         expire: ExpiryTarget,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
         if expire.reply == MoveReply::Ignore {
-            self.backlog.expiring = false;
+            self.state.expiring = false;
         }
         let up_to = match outcome {
-            Ok(Some(position)) => self.ledger.previous_position(position),
-            Ok(None) => self.ledger.last_confirmed(),
+            Ok(Some(position)) => log.ledger.previous_position(position),
+            Ok(None) => log.ledger.last_confirmed(),
             Err(text) => return respond_move(expire.reply, Err(text), env.out),
         };
         match expire.sub {
             Some(id) => {
-                let begun = self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(up_to, expire.reply, sub_env));
-                self.fail_if_deleted(begun, expire.reply, env);
+                let begun = subs.with_sub(id, log, env, |sub, sub_env| sub.expire_up_to(up_to, expire.reply, sub_env));
+                fail_if_deleted(begun, expire.reply, log, env);
             }
-            None if expire.reply == MoveReply::Ignore => self.expire_slowest_up_to(up_to, env),
+            None if expire.reply == MoveReply::Ignore => expire_slowest_up_to(up_to, log, subs, env),
             None => {
-                let remaining = self.subs.by_id.keys().copied().collect::<Vec<_>>().into_iter();
-                self.backlog.expiries.push_back(ExpireAll { up_to, remaining, due: env.now.mono, reply: expire.reply });
-                self.continue_expiry(env);
+                let remaining = subs.by_id.keys().copied().collect::<Vec<_>>().into_iter();
+                self.state.expiries.push_back(ExpireAll { up_to, remaining, due: env.now.mono, reply: expire.reply });
+                self.continue_expiry(log, subs, env);
             }
         }
     }
 
     /// Advances the oldest request by at least one subscription, and by more while the step's budget lasts.
-    pub(super) fn continue_expiry(&mut self, env: &mut TopicEnv<'_>) {
-        let Some(mut expiry) = self.backlog.if_used().and_then(|backlog| backlog.expiries.pop_front()) else { return };
+    pub(crate) fn continue_expiry(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+        let Some(mut expiry) = self.state.if_used().and_then(|backlog| backlog.expiries.pop_front()) else { return };
         let up_to = expiry.up_to;
         for id in expiry.remaining.by_ref() {
             let is_behind = |sub: &Subscription| {
                 sub.durability() == Durability::Durable
-                    && self.ledger.cursor(sub.cursor()).is_some_and(|cursor| cursor.mark_delete() < up_to)
+                    && log.ledger.cursor(sub.cursor()).is_some_and(|cursor| cursor.mark_delete() < up_to)
             };
-            if self.subs.by_id.get(&id).is_some_and(is_behind) {
-                self.with_sub(id, env, |sub, sub_env| sub.expire_up_to(up_to, MoveReply::Ignore, sub_env));
+            if subs.by_id.get(&id).is_some_and(is_behind) {
+                subs.with_sub(id, log, env, |sub, sub_env| sub.expire_up_to(up_to, MoveReply::Ignore, sub_env));
             }
             env.out.work.add(SUBSCRIPTION_UNITS);
             if env.out.work.is_spent() {
@@ -284,14 +298,63 @@ impl Topic {
         if expiry.remaining.as_slice().is_empty() {
             respond_move(expiry.reply, Ok(()), env.out);
         } else {
-            self.backlog.expiries.push_front(ExpireAll { due: env.now.mono, ..expiry });
+            self.state.expiries.push_front(ExpireAll { due: env.now.mono, ..expiry });
         }
     }
 
     /// Fails unfinished expiry requests because the topic has ended.
-    pub(super) fn fail_expiries(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        for expiry in self.backlog.if_used().into_iter().flat_map(|backlog| backlog.expiries.drain(..)) {
+    pub(crate) fn fail_expiries(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        for expiry in self.state.if_used().into_iter().flat_map(|backlog| backlog.expiries.drain(..)) {
             respond_move(expiry.reply, Err(reason.to_owned()), env.out);
         }
+    }
+
+    pub(crate) fn check_backlog_quota(
+        &self,
+        log: &TopicLog,
+        subs: &Subscriptions,
+        env: &TopicEnv<'_>,
+    ) -> BacklogAction {
+        let policies = &log.settings.policies;
+        let backlog = Backlog { bytes: subs.backlog_bytes(log), oldest_age_s: self.oldest_age_s(env.now.wall_ms) };
+        tenancy::check_backlog(&policies.backlog_by_bytes, &policies.backlog_by_age, backlog)
+    }
+}
+
+fn has_backlog_limit(log: &TopicLog) -> bool {
+    let policies = &log.settings.policies;
+    policies.backlog_by_bytes.limit_bytes.is_some()
+        || policies.backlog_by_age.limit_s.is_some()
+        || policies.storage.message_ttl_s.is_some()
+}
+
+/// Closes all producers. They get the reason when they reconnect (`check_producer`).
+fn close_producers_over_quota(producers: &mut Producers, takeovers: &mut PendingTakeovers, env: &mut TopicEnv<'_>) {
+    takeovers.record_departure();
+    for key in producers.take_all() {
+        send_close_producer(key, env);
+    }
+}
+
+/// Advances lagging durable subscriptions until at most `bytes` of backlog remain.
+fn evict_to_bytes(bytes: u64, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+    let first = log.ledger.first_position();
+    let (mut low, mut high) = (0, log.ledger.total_entries());
+    while low < high {
+        let middle = low + (high - low) / 2;
+        let fits = log.ledger.position_at(first, middle).is_none_or(|p| log.ledger.bytes_after(p) <= bytes);
+        if fits { high = middle } else { low = middle + 1 }
+    }
+    if let Some(position) = log.ledger.position_at(first, low) {
+        log.meters.evicted_by_quota += 1;
+        expire_slowest_up_to(position, log, subs, env);
+    }
+}
+
+fn expire_slowest_up_to(position: Position, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+    let behind = subs.slowest(&log.ledger).take_while(|(mark_delete, _)| *mark_delete < position);
+    let ids: Vec<SubId> = behind.take(EXPIRED_AT_ONCE_MAX).map(|(_, id)| id).collect();
+    for id in ids {
+        subs.with_sub(id, log, env, |sub, sub_env| sub.expire_up_to(position, MoveReply::Ignore, sub_env));
     }
 }

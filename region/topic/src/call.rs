@@ -1,7 +1,6 @@
 //! Requests to a topic that may have to wait until it is open.
 
-use crate::producers::ProducerSpec;
-use crate::subscribe::SubscribeSpec;
+use crate::spec::{ProducerSpec, SubscribeSpec};
 use api::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::ErrorCode;

@@ -8,7 +8,10 @@
 //!   that is
 //!   more: producers wait for the replay after a takeover, and saving costs at most about one byte per entry.
 
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use base::{Mono, Position, earliest};
 use managed::{Checkpoint, CheckpointRule};
 use std::time::Duration;
@@ -51,100 +54,141 @@ impl Checkpointing {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.due
     }
-}
 
-impl Topic {
     /// Called when the log grew: saves now or sets the deadline.
-    pub(crate) fn consider_checkpoint(&mut self, env: &mut TopicEnv<'_>) {
-        if !self.log.needs_checkpoint() {
+    pub(crate) fn consider_checkpoint(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if !log.state.needs_checkpoint() {
             return;
         }
-        let since = self.checkpointing.saved.unwrap_or(Position::EARLIEST);
+        let since = self.saved.unwrap_or(Position::EARLIEST);
         let entries_max = env.core.options.sim_overrides.map(|rehearsal| rehearsal.checkpoint_entries);
-        let entries_max = entries_max.unwrap_or_else(|| self.checkpoint_entries(env));
-        let is_due = self.ledger.entries_after(since) >= entries_max || self.ledger.bytes_after(since) >= BYTES; // I2
+        let entries_max = entries_max.unwrap_or_else(|| self.checkpoint_entries(log, env));
+        let is_due = log.ledger.entries_after(since) >= entries_max || log.ledger.bytes_after(since) >= BYTES; // I2
         if is_due {
-            self.save_checkpoint(env);
-        } else if self.checkpointing.due.is_none() {
-            self.checkpointing.due = self.checkpoint_delay().map(|delay| env.now.mono + delay);
+            self.save_checkpoint(log, subs, replication, env);
+        } else if self.due.is_none() {
+            self.due = checkpoint_delay(log).map(|delay| env.now.mono + delay);
         }
-        self.schedule_dedup_expiry(env);
+        log.schedule_dedup_expiry(env);
     }
 
-    fn checkpoint_entries(&self, env: &TopicEnv<'_>) -> u64 {
+    fn checkpoint_entries(&self, log: &TopicLog, env: &TopicEnv<'_>) -> u64 {
         let wanted = u64::from(env.core.directory.defaults().deduplication_entries_interval);
-        let entries = if self.settings.policies.deduplication_enabled { wanted.clamp(1, ENTRIES_MAX) } else { ENTRIES };
-        if env.core.nodes > 1 { entries.min(self.checkpointing.takeover_entries()) } else { entries } // I3
-    }
-
-    /// How long a change may stay unsaved; `None`: until the entry or byte limit is reached.
-    fn checkpoint_delay(&self) -> Option<Duration> {
-        let policies = &self.settings.policies;
-        let wanted = policies.deduplication_snapshot_interval_s.map(|seconds| Duration::from_secs(u64::from(seconds)));
-        match (policies.deduplication_enabled, self.settings.remote_regions.is_empty()) {
-            (true, true) => wanted,
-            (true, false) => Some(wanted.unwrap_or(IDLE).min(IDLE)),
-            (false, _) => Some(IDLE),
-        }
+        let entries = if log.settings.policies.deduplication_enabled { wanted.clamp(1, ENTRIES_MAX) } else { ENTRIES };
+        if env.core.nodes > 1 { entries.min(self.takeover_entries()) } else { entries } // I3
     }
 
     /// Called after a policy change, which may shorten the checkpoint interval.
-    pub(crate) fn reschedule_checkpoint(&mut self, env: &mut TopicEnv<'_>) {
-        if self.log.observed() != Position::EARLIEST && self.checkpointing.saved != Some(self.log.observed()) {
-            let due = self.checkpoint_delay().map(|delay| env.now.mono + delay);
-            self.checkpointing.due = earliest(self.checkpointing.due, due);
-            self.consider_checkpoint(env);
+    pub(crate) fn reschedule_checkpoint(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if log.state.observed() != Position::EARLIEST && self.saved != Some(log.state.observed()) {
+            let due = checkpoint_delay(log).map(|delay| env.now.mono + delay);
+            self.due = earliest(self.due, due);
+            self.consider_checkpoint(log, subs, replication, env);
         }
     }
 
-    pub(crate) fn on_checkpoint_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        if self.checkpointing.due.is_some_and(|due| due <= env.now.mono) {
-            self.checkpointing.due = None;
-            self.save_checkpoint(env);
+    pub(crate) fn on_checkpoint_deadline(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.due.is_some_and(|due| due <= env.now.mono) {
+            self.due = None;
+            self.save_checkpoint(log, subs, replication, env);
         }
     }
 
     /// Saves a change that is not in the log: now, or after the in-flight checkpoint.
-    pub(crate) fn checkpoint_change(&mut self, env: &mut TopicEnv<'_>) {
-        if self.log.observed() == Position::EARLIEST {
+    pub(crate) fn checkpoint_change(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if log.state.observed() == Position::EARLIEST {
             return; // An empty log has no derived state to save.
         }
-        self.checkpointing.saved = None;
-        if self.checkpointing.in_flight.is_some() {
-            self.checkpointing.changed = true;
-            self.checkpointing.due = Some(env.now.mono + IDLE);
+        self.saved = None;
+        if self.in_flight.is_some() {
+            self.changed = true;
+            self.due = Some(env.now.mono + IDLE);
         } else {
-            self.save_checkpoint(env);
+            self.save_checkpoint(log, subs, replication, env);
         }
     }
 
     /// Saves before any later cursor operation, even if the log is empty or another checkpoint is in flight.
-    pub(crate) fn checkpoint_now(&mut self, env: &mut TopicEnv<'_>) {
-        self.checkpointing = Checkpointing::default();
-        self.save_checkpoint(env);
+    pub(crate) fn checkpoint_now(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        *self = Checkpointing::default();
+        self.save_checkpoint(log, subs, replication, env);
     }
 
     /// Saves now if trimming up to `position` would wait for it.
-    pub(super) fn checkpoint_up_to(&mut self, position: Position, env: &mut TopicEnv<'_>) {
-        let is_behind = self.checkpointing.saved.is_none_or(|saved| saved < position);
-        if is_behind && self.ledger.options().checkpoint == CheckpointRule::Required && self.ledger.contains(position) {
-            self.save_checkpoint(env);
+    pub(crate) fn checkpoint_up_to(
+        &mut self,
+        position: Position,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let is_behind = self.saved.is_none_or(|saved| saved < position);
+        if is_behind && log.ledger.options().checkpoint == CheckpointRule::Required && log.ledger.contains(position) {
+            self.save_checkpoint(log, subs, replication, env);
         }
     }
 
-    fn save_checkpoint(&mut self, env: &mut TopicEnv<'_>) {
-        let position = self.log.observed();
-        if self.checkpointing.in_flight.is_some() || self.checkpointing.saved == Some(position) {
+    fn save_checkpoint(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let position = log.state.observed();
+        if self.in_flight.is_some() || self.saved == Some(position) {
             // I1
             return;
         }
-        let ctx = self.requests.context(SubId(0));
-        self.checkpointing.in_flight = Some((ctx, position));
-        self.checkpointing.due = None;
-        self.trim_origin_index();
-        let checkpoint = Checkpoint { position, bytes: self.log.save() };
-        self.checkpointing.bytes = u32::try_from(checkpoint.bytes.len()).unwrap_or(u32::MAX);
-        self.ledger.checkpoint(env.now, checkpoint, ctx, &mut self.ledger_fx);
+        let ctx = log.requests.context(SubId(0));
+        self.in_flight = Some((ctx, position));
+        self.due = None;
+        replication.replicated.trim_origin_index(log, subs, &replication.links);
+        let checkpoint = Checkpoint { position, bytes: log.state.save() };
+        self.bytes = u32::try_from(checkpoint.bytes.len()).unwrap_or(u32::MAX);
+        log.ledger.checkpoint(env.now, checkpoint, ctx, &mut log.ledger_fx);
+    }
+}
+
+/// How long a change may stay unsaved; `None`: until the entry or byte limit is reached.
+fn checkpoint_delay(log: &TopicLog) -> Option<Duration> {
+    let policies = &log.settings.policies;
+    let wanted = policies.deduplication_snapshot_interval_s.map(|seconds| Duration::from_secs(u64::from(seconds)));
+    match (policies.deduplication_enabled, log.settings.remote_regions.is_empty()) {
+        (true, true) => wanted,
+        (true, false) => Some(wanted.unwrap_or(IDLE).min(IDLE)),
+        (false, _) => Some(IDLE),
     }
 }
 

@@ -15,23 +15,24 @@
 
 mod key_index;
 
-use crate::admin::{fail, reply};
-use crate::settings::TopicSettings;
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::compaction::key_index::KeyIndex;
+use crate::reply::{fail, reply};
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::{COMPACTION_CURSOR, TopicLog};
 use api::admin_command::{AdminReply, CompactionStatus, FailureKind, MessageIdView};
 use api::client::ConsumerKey;
+use api::event::ClientEvent;
 use api::io::AdminId;
 use api::stats::CompactionStats;
-use base::{EntryId, LedgerId, Mono, Position, SubscriptionName};
-use key_index::KeyIndex;
-use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId, Retention};
+use base::lazy_box::LazyBox;
+use base::{EntryId, LedgerId, Mono, Position, SubscriptionName, untouched};
+use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use subscription::MoveReply;
 use subscription::env::SubId;
 
-/// Name of the compaction cursor, as in Pulsar.
-pub const COMPACTION_CURSOR: &str = "__compaction";
 /// Cursor properties: the end of the last run, and the last message that it kept.
 const UNTIL: &str = "compacted-until";
 const LAST: &str = "last-message";
@@ -71,10 +72,15 @@ struct CompactionRun {
     step: Step,
 }
 
-/// Compaction state of a topic.
+/// Runs the compaction of a topic. Its cursor is [`TopicLog::compaction_cursor`].
 #[derive(Debug, Default)]
 pub struct Compaction {
-    pub cursor: Option<CursorId>,
+    state: LazyBox<CompactionState>,
+}
+
+/// The active run and the outcome of the last one.
+#[derive(Debug, Default)]
+struct CompactionState {
     run: Option<Box<CompactionRun>>,
     outcome: Option<CompactionResult>,
     failure: Option<String>,
@@ -83,20 +89,18 @@ pub struct Compaction {
     stats: CompactionStats,
 }
 
-impl Compaction {
-    pub fn cursor(&self) -> Option<CursorId> {
-        self.cursor
-    }
+untouched!(CompactionState);
 
+impl Compaction {
     pub fn next_deadline(&self) -> Option<Mono> {
-        match self.run.as_ref()?.step {
+        match self.state.run.as_ref()?.step {
             Step::Pause(until) => Some(until),
             Step::Create(_) | Step::Read(_) | Step::Hide(_) | Step::Save(..) => None,
         }
     }
 
     pub(crate) fn status(&self) -> CompactionStatus {
-        match (&self.run, &self.failure, self.outcome) {
+        match (&self.state.run, &self.state.failure, self.state.outcome) {
             (Some(_), _, _) => CompactionStatus::Running,
             (None, Some(reason), _) => CompactionStatus::Failed { reason: reason.clone() },
             (None, None, Some(_)) => CompactionStatus::Done,
@@ -105,7 +109,244 @@ impl Compaction {
     }
 
     pub(crate) fn stats(&self) -> CompactionStats {
-        self.stats.clone()
+        self.state.stats.clone()
+    }
+
+    /// Restores the state from the compaction cursor found in the log.
+    pub(crate) fn adopt_compaction(&mut self, cursor: CursorId, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        log.compaction_cursor = Some(cursor);
+        self.state.outcome = log.ledger.cursor(cursor).and_then(|cursor| CompactionResult::of(cursor.properties()));
+        log.apply_retention(env);
+    }
+
+    pub(crate) fn admin_compact(&mut self, id: AdminId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if self.state.run.is_some() {
+            let reason = format!("topic {} is being compacted already", log.name);
+            return fail(env.out, id, FailureKind::AlreadyExists, reason); // I1
+        }
+        self.begin_compaction(log, env);
+        reply(env.out, id, AdminReply::Done);
+    }
+
+    /// Starts a run if the log has grown by the policy's compaction threshold.
+    pub(crate) fn consider_compaction(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let Some(threshold) = log.settings.policies.storage.compaction_threshold_bytes else { return };
+        let done = self.state.outcome.map(|outcome| outcome.until).max(self.state.tried);
+        let bytes = log.ledger.bytes_after(done.unwrap_or(Position::EARLIEST));
+        if self.state.run.is_none() && bytes >= threshold {
+            self.state.tried = Some(log.ledger.last_confirmed());
+            self.begin_compaction(log, env);
+        }
+    }
+
+    fn begin_compaction(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let first = log.ledger.previous_position(log.ledger.first_position());
+        let step = match log.compaction_cursor {
+            Some(_) => Step::Pause(env.now.mono),
+            None => {
+                let ctx = log.requests.context(SubId(0));
+                let properties = BTreeMap::new();
+                let cursor =
+                    log.ledger.create_cursor(env.now, COMPACTION_CURSOR, first, properties, ctx, &mut log.ledger_fx);
+                log.compaction_cursor = Some(cursor);
+                Step::Create(ctx)
+            }
+        };
+        let mark_delete = log.compaction_cursor.and_then(|id| log.ledger.cursor(id)).map(managed::Cursor::mark_delete);
+        let next = log.ledger.next_position(mark_delete.unwrap_or(first));
+        let until = log.ledger.last_confirmed();
+        let run = CompactionRun { since_ms: env.now.wall_ms, next, until, index: KeyIndex::default(), step };
+        self.state.failure = None;
+        self.state.run = Some(Box::new(run));
+    }
+
+    pub(crate) fn on_compaction_deadline(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if self.next_deadline().is_some_and(|due| due <= env.now.mono) {
+            self.advance_compaction(log, env);
+        }
+    }
+
+    fn advance_compaction(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let (Some(cursor), Some(run)) = (log.compaction_cursor, &mut self.state.run) else { return };
+        let is_read = run.next > run.until || run.until.entry == EntryId::NONE;
+        if run.index.pending_hidden() >= HIDE_ENTRIES || (is_read && run.index.pending_hidden() > 0) {
+            let holes_max = log.ledger.options().cursor_ranges_max;
+            if log
+                .ledger
+                .cursor(cursor)
+                .is_some_and(|cursor| cursor.holes() >= holes_max && run.next > cursor.last_acked())
+            {
+                let reason =
+                    format!("its newest values lie in more than {holes_max} separate places: use more partitions");
+                return self.fail_compaction(reason, log, env);
+            }
+            let ctx = log.requests.context(SubId(0));
+            run.step = Step::Hide(ctx);
+            let hidden = run.index.take_hidden(HIDE_ENTRIES);
+            return log.ledger.ack_each(env.now, cursor, &hidden, ctx, &mut log.ledger_fx);
+        }
+        if is_read {
+            let ctx = log.requests.context(SubId(0));
+            let last = run.index.last().map(|last| (last.position, last.index));
+            let outcome = CompactionResult { until: run.until, last };
+            run.step = Step::Save(ctx, outcome);
+            let properties = outcome.properties();
+            return log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
+        }
+        let wait_ms = env.limits.reserve_digest(env.now.mono, READ_BYTES); // I2
+        if wait_ms > 0 {
+            run.step = Step::Pause(env.now.mono + Duration::from_millis(wait_ms));
+            return;
+        }
+        if let Some(end) = log.ledger.cursor(cursor).and_then(|cursor| cursor.acked_through(run.next)) {
+            run.next = end.next();
+        }
+        match log.ledger.read(env.now, run.next, READ_ENTRIES, READ_BYTES, &mut log.ledger_fx) {
+            Read::Ready(entries) => self.scan_entries(&entries, log, env),
+            Read::Pending(read) => run.step = Step::Read(read),
+            Read::AtTail => self.scan_entries(&[], log, env),
+            Read::Busy => run.step = Step::Pause(env.now.mono + BUSY_RETRY),
+        }
+    }
+
+    /// Handles a completed read; false if compaction did not start it.
+    pub(crate) fn handle_compaction_read(
+        &mut self,
+        read: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        if self.state.run.as_ref().is_none_or(|run| run.step != Step::Read(read)) {
+            return false;
+        }
+        match result.take() {
+            Some(Ok(entries)) => self.scan_entries(&entries, log, env),
+            Some(Err(error)) => self.fail_compaction(error.to_string(), log, env),
+            None => (),
+        }
+        true
+    }
+
+    /// Indexes the entries of one read, then yields.
+    fn scan_entries(&mut self, entries: &[Entry], log: &TopicLog, env: &mut TopicEnv<'_>) {
+        let hidden = log.compaction_cursor.and_then(|id| log.ledger.cursor(id));
+        let Some(run) = &mut self.state.run else { return };
+        let mut outcome = Ok(());
+        run.index.cost = 0;
+        run.next = entries.last().map_or(run.until, |last| last.position).next();
+        for entry in entries.iter().filter(|entry| entry.position <= run.until) {
+            if run.index.cost >= STEP_COST_MAX {
+                run.next = entry.position;
+                break;
+            }
+            if outcome.is_ok() && hidden.is_some_and(|hidden| !hidden.is_acked(entry.position)) {
+                let remaining = hidden.and_then(|hidden| hidden.batch_ack(entry.position));
+                outcome = run.index.add_entry(entry.position, &entry.data.body, remaining);
+            }
+        }
+        run.step = Step::Pause(env.now.mono);
+        if let Err(error) = outcome {
+            self.fail_compaction(error.to_string(), log, env);
+        }
+    }
+
+    /// Handles a completed cursor operation; false if compaction did not start it.
+    pub(crate) fn handle_compaction_done(
+        &mut self,
+        ctx: u64,
+        result: &Result<(), CursorError>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(CompactionState { run: Some(run), stats, .. }) = self.state.if_used() else { return false };
+        let step = run.step;
+        match (step, result) {
+            (Step::Create(waiting) | Step::Hide(waiting) | Step::Save(waiting, _), _) if waiting != ctx => {
+                return false;
+            }
+            (Step::Read(_) | Step::Pause(_), _) => return false,
+            (Step::Create(_), Err(error)) => {
+                log.compaction_cursor = None;
+                self.fail_compaction(error.to_string(), log, env);
+            }
+            (_, Err(error)) => self.fail_compaction(error.to_string(), log, env),
+            (Step::Create(_) | Step::Hide(_), Ok(())) => run.step = Step::Pause(env.now.mono),
+            (Step::Save(_, outcome), Ok(())) => {
+                stats.last_compaction_removed_event_count = run.index.hidden_messages;
+                stats.last_compaction_succeed_timestamp = env.now.wall_ms;
+                stats.last_compaction_duration_time_in_mills = env.now.wall_ms.saturating_sub(run.since_ms);
+                self.state.outcome = Some(outcome);
+                self.state.run = None;
+            }
+        }
+        if let Step::Create(_) = step {
+            log.apply_retention(env);
+        }
+        true
+    }
+
+    fn fail_compaction(&mut self, reason: String, log: &TopicLog, env: &TopicEnv<'_>) {
+        self.state.run = None;
+        self.state.failure = Some(format!("topic {} cannot be compacted: {reason}", log.name));
+        self.state.stats.last_compaction_failed_timestamp = env.now.wall_ms;
+    }
+
+    /// Deletes the compaction cursor and state, for an admin request.
+    pub(crate) fn delete_compaction(&mut self, id: AdminId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let Some(cursor) = log.compaction_cursor else {
+            let reason = format!("Subscription {COMPACTION_CURSOR} not found: topic {} was never compacted", log.name);
+            return fail(env.out, id, FailureKind::NotFound, reason);
+        };
+        self.state = LazyBox::default();
+        log.compaction_cursor = None;
+        log.apply_retention(env);
+        let ctx = log.requests.context(SubId(0));
+        log.cursor_replies.expect(ctx, MoveReply::Admin(id));
+        log.ledger.delete_cursor(env.now, cursor, ctx, &mut log.ledger_fx);
+    }
+
+    /// The last message that this consumer can get.
+    fn last_message_id_for(
+        &self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        log: &TopicLog,
+        subs: &Subscriptions,
+    ) -> MessageIdView {
+        let last = log.last_message_id();
+        if log.ledger.total_entries() == 0 {
+            // Otherwise a reader would wait for ever for a trimmed message.
+            return MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last };
+        }
+        let sub = subs.by_name.get(name).and_then(|id| subs.by_id.get(id));
+        let compacted = self.state.outcome.filter(|outcome| last.position <= outcome.until);
+        match compacted.filter(|_| sub.is_some_and(|sub| sub.reads_compacted(key))) {
+            None => last,
+            Some(CompactionResult { last: Some((position, batch_index)), .. }) => {
+                MessageIdView { position, batch_index, ..last }
+            }
+            Some(CompactionResult { last: None, .. }) => {
+                MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last }
+            }
+        }
+    }
+
+    pub(crate) fn send_last_message(
+        &self,
+        key: ConsumerKey,
+        request_id: u64,
+        name: &SubscriptionName,
+        log: &TopicLog,
+        subs: &Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let (mut last, acknowledged) = (self.last_message_id_for(name, key, log, subs), subs.mark_delete_of(name, log));
+        let mut acknowledged = acknowledged.unwrap_or(Position::EARLIEST);
+        if let Some(sub) = subs.by_name.get(name).and_then(|id| subs.by_id.get(id)) {
+            (last.position, acknowledged) = (sub.ids().id_of(last.position), sub.ids().id_of(acknowledged));
+        }
+        env.out.emit(key.conn, ClientEvent::LastMessage { request_id, last, acknowledged });
     }
 }
 
@@ -124,239 +365,5 @@ impl CompactionResult {
             _ => None,
         };
         Some(Self { until: position(ledger, entry)?, last })
-    }
-}
-
-/// The retention of a topic's log. With a threshold and no compaction cursor yet, everything is kept for the first run (I3).
-pub(crate) fn log_retention(settings: &TopicSettings, cursor: Option<CursorId>) -> Retention {
-    match (settings.policies.storage.compaction_threshold_bytes, cursor) {
-        (Some(_), None) => Retention::FOREVER,
-        (Some(_), Some(_)) | (None, _) => settings.retention(),
-    }
-}
-
-impl Topic {
-    /// Restores the state from the compaction cursor found in the log.
-    pub(crate) fn adopt_compaction(&mut self, cursor: CursorId, env: &TopicEnv<'_>) {
-        self.compaction.cursor = Some(cursor);
-        self.compaction.outcome =
-            self.ledger.cursor(cursor).and_then(|cursor| CompactionResult::of(cursor.properties()));
-        self.apply_retention(env);
-    }
-
-    /// Called when the policies change and when the compaction cursor comes or goes.
-    pub(crate) fn apply_retention(&mut self, env: &TopicEnv<'_>) {
-        let retention = log_retention(&self.settings, self.compaction.cursor);
-        self.ledger.set_retention(env.now, retention, &mut self.ledger_fx);
-    }
-
-    /// Whether the topic is a table of latest values, which is never deleted as inactive.
-    pub(crate) fn keeps_latest_values(&self) -> bool {
-        self.compaction.cursor.is_some() || self.settings.policies.storage.compaction_threshold_bytes.is_some()
-    }
-
-    pub(crate) fn admin_compact(&mut self, id: AdminId, env: &mut TopicEnv<'_>) {
-        if self.compaction.run.is_some() {
-            let reason = format!("topic {} is being compacted already", self.name);
-            return fail(env.out, id, FailureKind::AlreadyExists, reason); // I1
-        }
-        self.begin_compaction(env);
-        reply(env.out, id, AdminReply::Done);
-    }
-
-    /// Starts a run if the log has grown by the policy's compaction threshold.
-    pub(crate) fn consider_compaction(&mut self, env: &mut TopicEnv<'_>) {
-        let Some(threshold) = self.settings.policies.storage.compaction_threshold_bytes else { return };
-        let done = self.compaction.outcome.map(|outcome| outcome.until).max(self.compaction.tried);
-        let bytes = self.ledger.bytes_after(done.unwrap_or(Position::EARLIEST));
-        if self.compaction.run.is_none() && bytes >= threshold {
-            self.compaction.tried = Some(self.ledger.last_confirmed());
-            self.begin_compaction(env);
-        }
-    }
-
-    fn begin_compaction(&mut self, env: &mut TopicEnv<'_>) {
-        let first = self.ledger.previous_position(self.ledger.first_position());
-        let step = match self.compaction.cursor {
-            Some(_) => Step::Pause(env.now.mono),
-            None => {
-                let ctx = self.requests.context(SubId(0));
-                let properties = BTreeMap::new();
-                let cursor =
-                    self.ledger.create_cursor(env.now, COMPACTION_CURSOR, first, properties, ctx, &mut self.ledger_fx);
-                self.compaction.cursor = Some(cursor);
-                Step::Create(ctx)
-            }
-        };
-        let mark_delete =
-            self.compaction.cursor.and_then(|id| self.ledger.cursor(id)).map(managed::Cursor::mark_delete);
-        let next = self.ledger.next_position(mark_delete.unwrap_or(first));
-        let until = self.ledger.last_confirmed();
-        let run = CompactionRun { since_ms: env.now.wall_ms, next, until, index: KeyIndex::default(), step };
-        self.compaction.failure = None;
-        self.compaction.run = Some(Box::new(run));
-    }
-
-    pub(crate) fn on_compaction_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        if self.compaction.next_deadline().is_some_and(|due| due <= env.now.mono) {
-            self.advance_compaction(env);
-        }
-    }
-
-    fn advance_compaction(&mut self, env: &mut TopicEnv<'_>) {
-        let (Some(cursor), Some(run)) = (self.compaction.cursor, &mut self.compaction.run) else { return };
-        let is_read = run.next > run.until || run.until.entry == EntryId::NONE;
-        if run.index.pending_hidden() >= HIDE_ENTRIES || (is_read && run.index.pending_hidden() > 0) {
-            let holes_max = self.ledger.options().cursor_ranges_max;
-            if self
-                .ledger
-                .cursor(cursor)
-                .is_some_and(|cursor| cursor.holes() >= holes_max && run.next > cursor.last_acked())
-            {
-                let reason =
-                    format!("its newest values lie in more than {holes_max} separate places: use more partitions");
-                return self.fail_compaction(reason, env);
-            }
-            let ctx = self.requests.context(SubId(0));
-            run.step = Step::Hide(ctx);
-            let hidden = run.index.take_hidden(HIDE_ENTRIES);
-            return self.ledger.ack_each(env.now, cursor, &hidden, ctx, &mut self.ledger_fx);
-        }
-        if is_read {
-            let ctx = self.requests.context(SubId(0));
-            let last = run.index.last().map(|last| (last.position, last.index));
-            let outcome = CompactionResult { until: run.until, last };
-            run.step = Step::Save(ctx, outcome);
-            let properties = outcome.properties();
-            return self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
-        }
-        let wait_ms = env.limits.reserve_digest(env.now.mono, READ_BYTES); // I2
-        if wait_ms > 0 {
-            run.step = Step::Pause(env.now.mono + Duration::from_millis(wait_ms));
-            return;
-        }
-        if let Some(end) = self.ledger.cursor(cursor).and_then(|cursor| cursor.acked_through(run.next)) {
-            run.next = end.next();
-        }
-        match self.ledger.read(env.now, run.next, READ_ENTRIES, READ_BYTES, &mut self.ledger_fx) {
-            Read::Ready(entries) => self.scan_entries(&entries, env),
-            Read::Pending(read) => run.step = Step::Read(read),
-            Read::AtTail => self.scan_entries(&[], env),
-            Read::Busy => run.step = Step::Pause(env.now.mono + BUSY_RETRY),
-        }
-    }
-
-    /// Handles a completed read; false if compaction did not start it.
-    pub(crate) fn handle_compaction_read(
-        &mut self,
-        read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        if self.compaction.run.as_ref().is_none_or(|run| run.step != Step::Read(read)) {
-            return false;
-        }
-        match result.take() {
-            Some(Ok(entries)) => self.scan_entries(&entries, env),
-            Some(Err(error)) => self.fail_compaction(error.to_string(), env),
-            None => (),
-        }
-        true
-    }
-
-    /// Indexes the entries of one read, then yields.
-    fn scan_entries(&mut self, entries: &[Entry], env: &mut TopicEnv<'_>) {
-        let hidden = self.compaction.cursor.and_then(|id| self.ledger.cursor(id));
-        let Some(run) = &mut self.compaction.run else { return };
-        let mut outcome = Ok(());
-        run.index.cost = 0;
-        run.next = entries.last().map_or(run.until, |last| last.position).next();
-        for entry in entries.iter().filter(|entry| entry.position <= run.until) {
-            if run.index.cost >= STEP_COST_MAX {
-                run.next = entry.position;
-                break;
-            }
-            if outcome.is_ok() && hidden.is_some_and(|hidden| !hidden.is_acked(entry.position)) {
-                let remaining = hidden.and_then(|hidden| hidden.batch_ack(entry.position));
-                outcome = run.index.add_entry(entry.position, &entry.data.body, remaining);
-            }
-        }
-        run.step = Step::Pause(env.now.mono);
-        if let Err(error) = outcome {
-            self.fail_compaction(error.to_string(), env);
-        }
-    }
-
-    /// Handles a completed cursor operation; false if compaction did not start it.
-    pub(crate) fn handle_compaction_done(
-        &mut self,
-        ctx: u64,
-        result: &Result<(), CursorError>,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let Some(Compaction { run: Some(run), stats, .. }) = self.compaction.if_used() else { return false };
-        let step = run.step;
-        match (step, result) {
-            (Step::Create(waiting) | Step::Hide(waiting) | Step::Save(waiting, _), _) if waiting != ctx => {
-                return false;
-            }
-            (Step::Read(_) | Step::Pause(_), _) => return false,
-            (Step::Create(_), Err(error)) => {
-                self.compaction.cursor = None;
-                self.fail_compaction(error.to_string(), env);
-            }
-            (_, Err(error)) => self.fail_compaction(error.to_string(), env),
-            (Step::Create(_) | Step::Hide(_), Ok(())) => run.step = Step::Pause(env.now.mono),
-            (Step::Save(_, outcome), Ok(())) => {
-                stats.last_compaction_removed_event_count = run.index.hidden_messages;
-                stats.last_compaction_succeed_timestamp = env.now.wall_ms;
-                stats.last_compaction_duration_time_in_mills = env.now.wall_ms.saturating_sub(run.since_ms);
-                self.compaction.outcome = Some(outcome);
-                self.compaction.run = None;
-            }
-        }
-        if let Step::Create(_) = step {
-            self.apply_retention(env);
-        }
-        true
-    }
-
-    fn fail_compaction(&mut self, reason: String, env: &TopicEnv<'_>) {
-        self.compaction.run = None;
-        self.compaction.failure = Some(format!("topic {} cannot be compacted: {reason}", self.name));
-        self.compaction.stats.last_compaction_failed_timestamp = env.now.wall_ms;
-    }
-
-    /// Deletes the compaction cursor and state, for an admin request.
-    pub(crate) fn delete_compaction(&mut self, id: AdminId, env: &mut TopicEnv<'_>) {
-        let Some(cursor) = self.compaction.cursor else {
-            let reason = format!("Subscription {COMPACTION_CURSOR} not found: topic {} was never compacted", self.name);
-            return fail(env.out, id, FailureKind::NotFound, reason);
-        };
-        self.compaction = Default::default();
-        self.apply_retention(env);
-        let ctx = self.requests.context(SubId(0));
-        self.admin.expect_cursor(ctx, MoveReply::Admin(id));
-        self.ledger.delete_cursor(env.now, cursor, ctx, &mut self.ledger_fx);
-    }
-
-    /// The last message that this consumer can get.
-    pub(crate) fn last_message_id_for(&self, name: &SubscriptionName, key: ConsumerKey) -> MessageIdView {
-        let last = self.last_message_id();
-        if self.ledger.total_entries() == 0 {
-            // Otherwise a reader would wait for ever for a trimmed message.
-            return MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last };
-        }
-        let sub = self.subs.by_name.get(name).and_then(|id| self.subs.by_id.get(id));
-        let compacted = self.compaction.outcome.filter(|outcome| last.position <= outcome.until);
-        match compacted.filter(|_| sub.is_some_and(|sub| sub.reads_compacted(key))) {
-            None => last,
-            Some(CompactionResult { last: Some((position, batch_index)), .. }) => {
-                MessageIdView { position, batch_index, ..last }
-            }
-            Some(CompactionResult { last: None, .. }) => {
-                MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last }
-            }
-        }
     }
 }

@@ -1,14 +1,16 @@
 //! Consumer requests, routed to their subscription by name.
 
-use crate::call::{ClientHandle, TopicCall};
-use crate::{Phase, Topic, TopicEnv};
-use api::admin_command::{Force, StartAt};
+use crate::TopicEnv;
+use crate::spec::SubscribeSpec;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
+use api::admin_command::StartAt;
 use api::client::ConsumerKey;
-use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use api::request::{AckRequest, AckedId, OrderedNackRequest, RedeliverRequest};
 use base::{Now, Position, SubscriptionName};
-use managed::AckSet;
+use subscription::env::SubId;
 use subscription::{ConsumerReport, FlowError, MoveReply};
 
 /// The error for a command that names an unknown consumer.
@@ -16,22 +18,30 @@ pub fn no_consumer() -> BrokerError {
     (ErrorCode::Invalid, "Consumer not found".to_owned())
 }
 
-impl Topic {
+impl Subscriptions {
     pub fn handle_flow(
         &mut self,
         name: &SubscriptionName,
         key: ConsumerKey,
         permits: u32,
+        log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), FlowError> {
-        let Some(id) = self.subs.by_name.get(name).copied() else { return Ok(()) };
-        self.with_sub(id, env, |sub, sub_env| sub.handle_flow(key, permits, sub_env)).unwrap_or(Ok(()))
+        let Some(id) = self.by_name.get(name).copied() else { return Ok(()) };
+        self.with_sub(id, log, env, |sub, sub_env| sub.handle_flow(key, permits, sub_env)).unwrap_or(Ok(()))
     }
 
-    pub fn handle_ack(&mut self, name: &SubscriptionName, key: ConsumerKey, ack: AckRequest, env: &mut TopicEnv<'_>) {
-        if let Some((id, cursor)) = self.subs.named(name).map(|sub| (sub.id(), sub.cursor())) {
-            let ack = AckRequest { acked: self.local_ack(ack.acked, cursor), ..ack };
-            self.with_sub(id, env, |sub, sub_env| sub.handle_ack(key, ack, sub_env));
+    pub fn handle_ack(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        ack: AckRequest,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some((id, cursor)) = self.named(name).map(|sub| (sub.id(), sub.cursor())) {
+            let ack = AckRequest { acked: log.local_ack(ack.acked, cursor), ..ack };
+            self.with_sub(id, log, env, |sub, sub_env| sub.handle_ack(key, ack, sub_env));
         }
     }
 
@@ -41,15 +51,16 @@ impl Topic {
         (conn, request_id): (ConnId, u64),
         name: &SubscriptionName,
         ids: &[AckedId],
+        log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(id) = self.subs.by_name.get(name).copied() else {
-            let text = format!("topic {} has no subscription {name}: nothing was acknowledged", self.name);
+        let Some(id) = self.by_name.get(name).copied() else {
+            let text = format!("topic {} has no subscription {name}: nothing was acknowledged", log.name);
             return env.out.reject(conn, request_id, (ErrorCode::SubscriptionNotFound, text));
         };
         let reply = MoveReply::Client { conn, request_id };
-        let ids = self.local_ack_ids(ids.to_vec());
-        self.with_sub(id, env, |sub, sub_env| sub.handle_ack_for(&ids, reply, sub_env));
+        let ids = log.local_ack_ids(ids.to_vec());
+        self.with_sub(id, log, env, |sub, sub_env| sub.handle_ack_for(&ids, reply, sub_env));
     }
 
     pub fn handle_redeliver(
@@ -57,11 +68,12 @@ impl Topic {
         name: &SubscriptionName,
         key: ConsumerKey,
         mut request: RedeliverRequest,
+        log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        request.positions = self.local_positions(&request.positions);
-        if let Some(id) = self.subs.by_name.get(name).copied() {
-            self.with_sub(id, env, |sub, sub_env| sub.handle_redeliver(key, request, sub_env));
+        request.positions = log.local_positions(&request.positions);
+        if let Some(id) = self.by_name.get(name).copied() {
+            self.with_sub(id, log, env, |sub, sub_env| sub.handle_redeliver(key, request, sub_env));
         }
     }
 
@@ -70,110 +82,98 @@ impl Topic {
         name: &SubscriptionName,
         key: ConsumerKey,
         request: &OrderedNackRequest,
+        log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
         let request = OrderedNackRequest {
-            failed: self.local_positions(&request.failed),
-            returned: self.local_positions(&request.returned),
+            failed: log.local_positions(&request.failed),
+            returned: log.local_positions(&request.returned),
             ..*request
         };
-        if let Some(id) = self.subs.by_name.get(name).copied() {
-            self.with_sub(id, env, |sub, sub_env| sub.handle_failed(key, &request, sub_env));
+        if let Some(id) = self.by_name.get(name).copied() {
+            self.with_sub(id, log, env, |sub, sub_env| sub.handle_failed(key, &request, sub_env));
         }
     }
 
-    /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
-    pub fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
-        self.waiters.retain(|call| call.handle() != Some(ClientHandle::Consumer(key)));
-        self.takeovers.forget(ClientHandle::Consumer(key));
-        self.forget_creating(name, key);
-        self.forget_forwarded(key);
-        self.searches.forget(key);
-        if let Some(id) = self.subs.by_name.get(name).copied() {
-            self.remove_consumer(id, key, env);
-        }
-    }
-
-    pub fn unsubscribe(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        request_id: u64,
-        force: Force,
-        env: &mut TopicEnv<'_>,
-    ) {
-        match self.subs.by_name.get(name).copied() {
-            Some(id) => self.handle_unsubscribe(id, key, request_id, force, env),
-            None => env.out.reject(key.conn, request_id, no_consumer()),
-        }
-    }
-
-    pub fn seek(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        request_id: u64,
-        (start, partial): (StartAt, Option<AckSet>),
-        env: &mut TopicEnv<'_>,
-    ) {
-        let reply = MoveReply::Client { conn: key.conn, request_id };
-        match self.subs.by_name.get(name).copied() {
-            Some(id) => {
-                let is_accepted = self.subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
-                let is_continued = is_accepted && self.continue_ids_above(id, start, env);
-                let to = self.mark_delete_for(start);
-                self.reset_subscription(id, start, partial, reply, env);
-                if is_continued {
-                    self.keep_start_id(id, start, to);
-                }
-            }
-            None => env.out.reject(key.conn, request_id, no_consumer()),
-        }
-    }
-
-    /// Responds immediately, or as soon as the topic is open.
-    pub fn handle_last_message(
-        &mut self,
-        key: ConsumerKey,
-        request_id: u64,
-        name: &SubscriptionName,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if matches!(self.phase, Phase::Opening(_)) {
-            let subscription = name.clone();
-            return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
-        }
-        self.send_last_message(key, request_id, name, env);
-    }
-
-    pub(crate) fn send_last_message(
-        &self,
-        key: ConsumerKey,
-        request_id: u64,
-        name: &SubscriptionName,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let (mut last, acknowledged) = (self.last_message_id_for(name, key), self.mark_delete_of(name));
-        let mut acknowledged = acknowledged.unwrap_or(Position::EARLIEST);
-        if let Some(sub) = self.subs.by_name.get(name).and_then(|id| self.subs.by_id.get(id)) {
-            (last.position, acknowledged) = (sub.ids().id_of(last.position), sub.ids().id_of(acknowledged));
-        }
-        env.out.emit(key.conn, ClientEvent::LastMessage { request_id, last, acknowledged });
-    }
-
-    fn mark_delete_of(&self, name: &SubscriptionName) -> Option<Position> {
-        let sub = self.subs.by_id.get(self.subs.by_name.get(name)?)?;
-        Some(self.ledger.cursor(sub.cursor())?.mark_delete())
+    pub(crate) fn mark_delete_of(&self, name: &SubscriptionName, log: &TopicLog) -> Option<Position> {
+        let sub = self.by_id.get(self.by_name.get(name)?)?;
+        Some(log.ledger.cursor(sub.cursor())?.mark_delete())
     }
 
     /// Whether this consumer has joined the subscription.
     pub fn has_consumer(&self, name: &SubscriptionName, key: ConsumerKey) -> bool {
-        let sub = self.subs.by_name.get(name).and_then(|id| self.subs.by_id.get(id));
+        let sub = self.by_name.get(name).and_then(|id| self.by_id.get(id));
         sub.is_some_and(|sub| sub.has_consumer(key))
     }
 
-    pub fn consumer_stats(&self, name: &SubscriptionName, key: ConsumerKey, now: Now) -> Option<ConsumerReport> {
-        let sub = self.subs.by_id.get(self.subs.by_name.get(name)?)?;
-        sub.consumer_stats(key, &self.ledger, now)
+    pub fn consumer_stats(
+        &self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        now: Now,
+        log: &TopicLog,
+    ) -> Option<ConsumerReport> {
+        let sub = self.by_id.get(self.by_name.get(name)?)?;
+        sub.consumer_stats(key, &log.ledger, now)
+    }
+
+    /// The entry that `start` names is delivered under the client's id for it, if it is the first one after `mark_delete` (I3).
+    pub(crate) fn keep_start_id(&mut self, id: SubId, start: StartAt, mark_delete: Position, log: &TopicLog) {
+        if let (StartAt::Position(start_id), Some(position)) = (start, log.named_start(start, mark_delete))
+            && let Some(sub) = self.by_id.get_mut(&id)
+        {
+            sub.ids_mut().start_at(position, start_id);
+        }
+    }
+
+    /// Handles an ack from a connection whose consumer was already redirected.
+    pub fn handle_late_ack(
+        &mut self,
+        name: &base::SubscriptionName,
+        conn: ConnId,
+        ack: api::request::AckRequest,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some((id, cursor)) = self.named(name).map(|sub| (sub.id(), sub.cursor())) {
+            let ack = api::request::AckRequest { acked: log.local_ack(ack.acked, cursor), ..ack };
+            self.with_sub(id, log, env, |sub, sub_env| sub.handle_late_ack(conn, ack, sub_env));
+        }
+    }
+
+    pub(crate) fn check_consumer(
+        &self,
+        id: SubId,
+        spec: &SubscribeSpec,
+        log: &TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        let Some(sub) = self.by_id.get(&id) else {
+            return Err((ErrorCode::NotReady, "the subscription is gone".to_owned()));
+        };
+        if !env.out.is_open(spec.consumer.key.conn) {
+            return Err((ErrorCode::NotReady, "the connection is gone".to_owned()));
+        }
+        if sub.durability() != spec.durability {
+            let text = format!("subscription {} exists and is {:?}; use another name", spec.name, sub.durability());
+            return Err((ErrorCode::NotAllowed, text));
+        }
+        let limits = &log.settings.policies.limits;
+        if !spec.consumer.is_backup && self.is_at_limit(limits.consumers_per_topic, self.index.consumers()) {
+            return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", log.name)));
+        }
+        if limits.consumers_per_subscription.is_some_and(|max| sub.consumer_count() >= max as usize) {
+            return Err((
+                ErrorCode::ConsumerBusy,
+                format!("subscription {} has reached its limit of consumers", spec.name),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Removes a consumer that closed or lost its connection.
+    pub fn remove_consumer(&mut self, id: SubId, key: ConsumerKey, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        self.with_sub(id, log, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
+        self.drop_volatile_if_idle(id, log, env);
     }
 }

@@ -6,7 +6,10 @@
 //!
 //! **Out of scope**  Why a region declines (`deleted`).
 
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use api::io::BrokerEffect;
 use api::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
 use base::{Mono, RegionName, untouched};
@@ -80,30 +83,48 @@ impl DeclinedRegions {
     }
 }
 
-impl Topic {
+impl Replication {
     /// Handles a region's permanent rejection of the topic.
-    pub(super) fn handle_declined(&mut self, region: &RegionName, reason: String, env: &mut TopicEnv<'_>) {
-        let text = format!("topic {} is no longer replicated to region {region}: {reason}", self.name);
+    pub(crate) fn handle_declined(
+        &mut self,
+        region: &RegionName,
+        reason: String,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let text = format!("topic {} is no longer replicated to region {region}: {reason}", log.name);
         let decline = Decline { reason, retry_at: env.now.mono + RETRY_AFTER, is_retrying: false };
         if self.links.declined.by_region.insert(region.clone(), decline).is_none() {
             env.out.effect(BrokerEffect::Alarm { text });
         }
-        self.drop_link(region, env);
-        self.reconcile_backfill(env);
+        self.drop_link(region, log, subs, env);
+        self.links.reconcile_backfill(log, env);
     }
 
     /// Resumes replication to a region that has the topic again.
-    pub(super) fn clear_declined(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
+    pub(crate) fn clear_declined(
+        &mut self,
+        region: &RegionName,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
         if self.links.declined.if_used().is_some_and(|declined| declined.by_region.remove(region).is_some()) {
-            self.reconcile_links(env);
+            self.reconcile_links(log, subs, env);
         }
     }
 
-    pub(super) fn on_declined_deadline(&mut self, env: &mut TopicEnv<'_>) {
+    pub(crate) fn on_declined_deadline(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
         if self.links.declined.next_deadline().is_some_and(|at| at <= env.now.mono) {
             let declines = self.links.declined.by_region.values_mut();
             declines.for_each(|decline| decline.is_retrying |= decline.retry_at <= env.now.mono);
-            self.reconcile_links(env);
+            self.reconcile_links(log, subs, env);
         }
     }
 }

@@ -5,13 +5,16 @@
 //!
 //! **Out of scope**  Ordering of replicated entries: links have their own rule, and never drop an entry for its sequence id.
 
+use crate::TopicEnv;
 use crate::dedup::Arrival;
 use crate::links::Links;
 use crate::log_state::stored_sequence;
 use crate::publish::OwnedSequence;
-use crate::{Topic, TopicEnv};
+use crate::publishing::Publishing;
+use crate::topic_log::{TopicLog, idle_max};
 use api::client::ProducerKey;
 use api::io::BrokerEffect;
+use std::time::Duration;
 use wire::payload::PayloadHints;
 
 /// Whether a producer may have started in a region that lacked this entry.
@@ -25,26 +28,50 @@ pub fn was_delayed(links: &Links, arrival: Arrival) -> bool {
     }
 }
 
-impl Topic {
+impl Publishing {
     /// Tracks a replicated entry for deduplication; returns its sequence if it counts here.
-    pub(super) fn track_replicated(&mut self, hints: &PayloadHints, body: &[u8]) -> Option<OwnedSequence> {
-        if !self.settings.policies.deduplication_enabled {
+    pub(crate) fn track_replicated(
+        &self,
+        hints: &PayloadHints,
+        body: &[u8],
+        log: &mut TopicLog,
+    ) -> Option<OwnedSequence> {
+        if !log.settings.policies.deduplication_enabled {
             return None;
         }
         let sequence = stored_sequence(hints, body);
         let is_connected = self.producers.has_name(sequence.producer);
-        self.log.dedup.push_replicated(sequence, is_connected).then(|| OwnedSequence::new(sequence))
+        log.state.dedup.push_replicated(sequence, is_connected).then(|| OwnedSequence::new(sequence))
     }
 
-    /// A producer's name is also in use in another region. Checkpointed at once, because a replay could not detect it.
-    pub(super) fn record_name_conflict(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
+    /// Raises the alarm that a producer's name is also in use in another region.
+    pub(crate) fn report_name_conflict(&mut self, key: ProducerKey, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let name = self.producers.get(key).map(|producer| producer.spec.name.clone()).unwrap_or_default();
         let text = format!(
             "topic {}: producers named '{name}' publish in two regions at once; each region now finds duplicates of its own \
              only: give every producer of the topic a name that no other region uses",
-            self.name
+            log.name
         );
         env.out.effect(BrokerEffect::Alarm { text });
-        self.checkpoint_change(env);
+    }
+
+    pub(crate) fn on_dedup_deadline(&self, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        if log.dedup_expiry.is_some_and(|at| at <= env.now.mono) {
+            self.forget_idle_producers(log, env);
+        }
+    }
+
+    fn forget_idle_producers(&self, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        let (now, idle_max) = (env.now, idle_max(env));
+        let idle_ms = u64::try_from(idle_max.as_millis()).unwrap_or(u64::MAX);
+
+        let until_ms = now.wall_ms.saturating_sub(idle_ms);
+        let next = log.state.dedup.forget_idle(until_ms, |name| self.producers.has_name(name));
+        let wait = |since_ms: u64| Duration::from_millis(since_ms.saturating_add(idle_ms).saturating_sub(now.wall_ms));
+        log.dedup_expiry = next
+            .map(|since_ms| now.mono + wait(since_ms).clamp(EXPIRY_INTERVAL_MIN, idle_max.max(EXPIRY_INTERVAL_MIN)));
     }
 }
+
+/// Minimum interval between scans for idle producer names.
+const EXPIRY_INTERVAL_MIN: Duration = Duration::from_secs(60);

@@ -9,8 +9,10 @@
 //!
 //! **Out of scope**  The comparison (`parity::Check`), authorization (`admin`).
 
-use crate::admin::{fail, reply};
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::admin::Admin;
+use crate::reply::{fail, reply};
+use crate::topic_log::TopicLog;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{EntryId, FixedMap, Position};
@@ -28,8 +30,14 @@ const BUSY_MS: u64 = 100;
 /// Digest requests that wait for a read.
 pub type DigestReads = FixedMap<ReadId, (AdminId, Box<DigestRequest>)>;
 
-impl Topic {
-    pub(crate) fn admin_digest(&mut self, id: AdminId, request: Box<DigestRequest>, env: &mut TopicEnv<'_>) {
+impl Admin {
+    pub(crate) fn admin_digest(
+        &mut self,
+        id: AdminId,
+        request: Box<DigestRequest>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
         let unknown = request.among.iter().find(|region| env.core.region_number(region).is_none());
         if let Some(region) = unknown {
             let reason = format!(
@@ -40,17 +48,17 @@ impl Topic {
         }
         let rest_ms = env.limits.reserve_digest(env.now.mono, PAGE_BYTES); // I2
         if rest_ms > 0 {
-            return self.respond_throttled(id, *request, rest_ms, env);
+            return respond_throttled(id, *request, rest_ms, log, env);
         }
-        let from = request.from.unwrap_or_else(|| self.ledger.first_position());
+        let from = request.from.unwrap_or_else(|| log.ledger.first_position());
         // I1
-        match self.ledger.read(env.now, from, PAGE_ENTRIES, PAGE_BYTES, &mut self.ledger_fx) {
-            Read::Ready(entries) => self.respond_digest(id, *request, &entries, env),
-            Read::AtTail => self.respond_digest(id, *request, &[], env),
+        match log.ledger.read(env.now, from, PAGE_ENTRIES, PAGE_BYTES, &mut log.ledger_fx) {
+            Read::Ready(entries) => respond_digest(id, *request, &entries, log, env),
+            Read::AtTail => respond_digest(id, *request, &[], log, env),
             Read::Pending(read) => {
-                self.admin.digests.insert(read, (id, request));
+                self.pending.digests.insert(read, (id, request));
             }
-            Read::Busy => self.respond_throttled(id, *request, BUSY_MS, env),
+            Read::Busy => respond_throttled(id, *request, BUSY_MS, log, env),
         }
     }
 
@@ -59,50 +67,50 @@ impl Topic {
         &mut self,
         read: ReadId,
         result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        let Some((id, request)) = self.admin.if_used().and_then(|admin| admin.digests.remove(&read)) else {
+        let Some((id, request)) = self.pending.if_used().and_then(|admin| admin.digests.remove(&read)) else {
             return false;
         };
         match result.take() {
-            Some(Ok(entries)) => self.respond_digest(id, *request, &entries, env),
+            Some(Ok(entries)) => respond_digest(id, *request, &entries, log, env),
             Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
             None => (),
         }
         true
     }
+}
 
-    fn respond_digest(&mut self, id: AdminId, request: DigestRequest, entries: &[Entry], env: &mut TopicEnv<'_>) {
-        let bytes: u64 = entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES).sum();
-        env.limits.correct_digest(PAGE_BYTES, bytes);
-        let mut page = self.empty_page(&request, env);
-        let rules = DigestRules {
-            own: page.region,
-            among: page.numbers.clone(),
-            block_entries: request.block_entries,
-            only: request.only,
-        };
-        let mut digest = Digest::resume(request.open);
-        entries.iter().for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
-        digest.finish(&mut page);
-        let last = entries.last().map(|entry| entry.position);
-        page.next = last.map(Position::next).or(request.from);
-        page.is_end = last.is_none_or(|last| self.ledger.entries_after(last) == 0);
-        reply(env.out, id, AdminReply::Digest(Box::new(page)));
-    }
+fn respond_digest(id: AdminId, request: DigestRequest, entries: &[Entry], log: &TopicLog, env: &mut TopicEnv<'_>) {
+    let bytes: u64 = entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES).sum();
+    env.limits.correct_digest(PAGE_BYTES, bytes);
+    let mut page = empty_page(&request, log, env);
+    let rules = DigestRules {
+        own: page.region,
+        among: page.numbers.clone(),
+        block_entries: request.block_entries,
+        only: request.only,
+    };
+    let mut digest = Digest::resume(request.open);
+    entries.iter().for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
+    digest.finish(&mut page);
+    let last = entries.last().map(|entry| entry.position);
+    page.next = last.map(Position::next).or(request.from);
+    page.is_end = last.is_none_or(|last| log.ledger.entries_after(last) == 0);
+    reply(env.out, id, AdminReply::Digest(Box::new(page)));
+}
 
-    fn respond_throttled(&self, id: AdminId, request: DigestRequest, rest_ms: u64, env: &mut TopicEnv<'_>) {
-        let page =
-            DigestPage { open: request.open.clone(), next: request.from, rest_ms, ..self.empty_page(&request, env) };
-        reply(env.out, id, AdminReply::Digest(Box::new(page)));
-    }
+fn respond_throttled(id: AdminId, request: DigestRequest, rest_ms: u64, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    let page = DigestPage { open: request.open.clone(), next: request.from, rest_ms, ..empty_page(&request, log, env) };
+    reply(env.out, id, AdminReply::Digest(Box::new(page)));
+}
 
-    /// A response without digests.
-    fn empty_page(&self, request: &DigestRequest, env: &TopicEnv<'_>) -> DigestPage {
-        let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
-        let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
-        let trimmed = Some(self.ledger.dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
-        let end = Some(self.ledger.last_confirmed()).filter(|end| end.entry > EntryId::NONE);
-        DigestPage { numbers, region: env.core.options.region, trimmed, end, ..DigestPage::default() }
-    }
+/// A response without digests.
+fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> DigestPage {
+    let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
+    let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
+    let trimmed = Some(log.ledger.dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
+    let end = Some(log.ledger.last_confirmed()).filter(|end| end.entry > EntryId::NONE);
+    DigestPage { numbers, region: env.core.options.region, trimmed, end, ..DigestPage::default() }
 }

@@ -6,7 +6,7 @@
 //! **Out of scope**  Metering and waiting (`limits`, `tenancy`), replication rates (`link_rates`).
 
 use crate::settings::TopicSettings;
-use base::{Mono, OwnerId, SubscriptionName};
+use base::{Mono, OwnerId, SubscriptionName, untouched};
 use context::limits::Limits;
 use std::time::Duration;
 use tenancy::{DispatchRate, PathRates, PublishRates};
@@ -23,7 +23,7 @@ pub(crate) struct PublishRateSample {
 
 impl PublishRateSample {
     /// The publish rate, resampled at most every [`SAMPLE_INTERVAL`].
-    pub(super) fn at(&mut self, now: Mono, meters: &super::meters::TopicMeters) -> PublishRates {
+    pub(crate) fn at(&mut self, now: Mono, meters: &super::meters::TopicMeters) -> PublishRates {
         if self.until.is_none_or(|until| until <= now) {
             let whole = |rate: f64| if rate > 0.0 { rate.ceil() as u64 } else { 0 };
             let (messages, bytes) = (whole(meters.messages_in.rate(now)), whole(meters.bytes_in.rate(now)));
@@ -35,13 +35,13 @@ impl PublishRateSample {
 
 impl TopicSettings {
     /// The rate that policies give a subscription.
-    pub(super) fn rate_of_subscription(&self, name: &SubscriptionName) -> DispatchRate {
+    pub(crate) fn rate_of_subscription(&self, name: &SubscriptionName) -> DispatchRate {
         let rates = &self.policies.rates;
         rates.dispatch_of_subscription.get(name.as_str()).copied().unwrap_or(rates.subscription_dispatch)
     }
 
     /// Updates the topic's dispatch rate if it is relative to the publish rate.
-    pub(super) fn apply_relative_rate(&self, slot: OwnerId, published: PublishRates, limits: &mut Limits) {
+    pub(crate) fn apply_relative_rate(&self, slot: OwnerId, published: PublishRates, limits: &mut Limits) {
         let rates = &self.policies.rates;
         if rates.topic_dispatch.relative_to_publish_rate {
             let topic = rates.topic_dispatch.rate_above(published);
@@ -50,7 +50,9 @@ impl TopicSettings {
     }
 
     /// Whether any of the rates is relative to the publish rate.
-    pub(super) fn has_relative_rate(&self, of_subscription: DispatchRate) -> bool {
+    pub(crate) fn has_relative_rate(&self, of_subscription: DispatchRate) -> bool {
         of_subscription.relative_to_publish_rate || self.policies.rates.topic_dispatch.relative_to_publish_rate
     }
 }
+
+untouched!(PublishRateSample);

@@ -2,39 +2,57 @@
 //!
 //! **Out of scope**  Aggregation over topics and presentation (`admin`).
 
-use crate::{Topic, TopicEnv, divergence};
+use crate::TopicEnv;
+use crate::divergence::switchover_blockers;
+use crate::lags::lags;
+use crate::publishing::Publishing;
+use crate::replicated::ReplicatedSubs;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use api::admin_command::{OriginWatermark, TopicDrain};
 use base::RegionName;
 
-impl Topic {
-    /// The outstanding work of clients and replication.
-    pub(crate) fn drain_status(&self, env: &TopicEnv<'_>) -> TopicDrain {
-        let replicated = self.subs.by_id.values().filter(|sub| sub.is_replicated());
-        let behind = self.lags(env.now).into_iter().map(|link| (link.region, (link.lag.messages, link.lag.bytes)));
-        TopicDrain {
-            producers: (self.producers.len() + self.producers.waiting()) as u64,
-            publishing: self.publishing.unanswered(),
-            unacked: replicated.map(|sub| sub.unacked(&self.ledger)).sum(),
-            behind: behind.collect(),
-            untold: self.unsynced_subscriptions(env),
-            blockers: divergence::switchover_blockers(self, env.now, env.core),
-        }
+/// The outstanding work of clients and replication.
+pub(crate) fn drain_status(
+    log: &TopicLog,
+    subs: &Subscriptions,
+    replication: &Replication,
+    publishing: &Publishing,
+    env: &TopicEnv<'_>,
+) -> TopicDrain {
+    let replicated = subs.by_id.values().filter(|sub| sub.is_replicated());
+    let behind = lags(env.now, log, &replication.links, &publishing.queue)
+        .into_iter()
+        .map(|link| (link.region, (link.lag.messages, link.lag.bytes)));
+    TopicDrain {
+        producers: (publishing.producers.len() + publishing.producers.waiting()) as u64,
+        publishing: publishing.queue.unanswered(),
+        unacked: replicated.map(|sub| sub.unacked(&log.ledger)).sum(),
+        behind: behind.collect(),
+        untold: unsynced_subscriptions(log, subs, &replication.replicated, env),
+        blockers: switchover_blockers(env.now, env.core, log, subs, replication, &publishing.queue),
     }
+}
 
-    /// Counts subscriptions with acks not yet replicated to the switchover target or, without one, to each connected region.
-    fn unsynced_subscriptions(&self, env: &TopicEnv<'_>) -> u64 {
-        let to = env.core.primary_record(self.name.namespace()).and_then(|record| record.to.as_ref());
-        let matters = |region: &&RegionName| to.map_or_else(|| env.core.is_region_up(region), |to| to == *region);
-        self.settings.remote_regions.iter().filter(matters).map(|region| self.unsynced_to(region)).sum()
-    }
+/// Counts subscriptions with acks not yet replicated to the switchover target or, without one, to each connected region.
+fn unsynced_subscriptions(
+    log: &TopicLog,
+    subs: &Subscriptions,
+    replicated: &ReplicatedSubs,
+    env: &TopicEnv<'_>,
+) -> u64 {
+    let to = env.core.primary_record(log.name.namespace()).and_then(|record| record.to.as_ref());
+    let matters = |region: &&RegionName| to.map_or_else(|| env.core.is_region_up(region), |to| to == *region);
+    log.settings.remote_regions.iter().filter(matters).map(|region| replicated.unsynced_to(region, subs)).sum()
+}
 
-    /// How far this replica has received each other region's entries.
-    pub(crate) fn origin_watermarks(&self, env: &TopicEnv<'_>) -> Vec<OriginWatermark> {
-        let origins = self.log.origins.iter().filter_map(|origin| {
-            let from = env.core.region_names.get(&origin.region)?.clone();
-            let stored_ms = self.log.received_ms.get(&origin.region).copied();
-            Some(OriginWatermark { from, up_to: origin.position, stored_ms })
-        });
-        origins.collect()
-    }
+/// How far this replica has received each other region's entries.
+pub(crate) fn origin_watermarks(log: &TopicLog, env: &TopicEnv<'_>) -> Vec<OriginWatermark> {
+    let origins = log.state.origins.iter().filter_map(|origin| {
+        let from = env.core.region_names.get(&origin.region)?.clone();
+        let stored_ms = log.state.received_ms.get(&origin.region).copied();
+        Some(OriginWatermark { from, up_to: origin.position, stored_ms })
+    });
+    origins.collect()
 }

@@ -9,69 +9,44 @@
 //! - I2  a cumulative acknowledgement covers exactly the entries up to its id in the region that issued it.
 //! - I3  after a start by id, the entry that it names is delivered under that id, and later entries under higher ids.
 
-use crate::{Topic, TopicEnv};
+use crate::topic_log::TopicLog;
 use api::admin_command::StartAt;
-use api::client::Durability;
-use api::io::BrokerEffect;
 use api::request::{AckedId, AckedIds};
-use base::{LedgerId, Position, RegionName};
-use bytes::Bytes;
-use cursors::{IdRange, OriginIndex, OriginLookup, PositionMap, PositionMapAck, decode_id};
+use base::{LedgerId, Position};
+use cursors::{IdRange, OriginLookup, decode_id};
 use managed::CursorId;
-use subscription::env::SubId;
-use wire::region::RegionFrame;
 
 /// Maximum entries that one cumulative acknowledgement of a foreign id covers.
 pub const ENTRIES_MAX: usize = 100_000;
 
-impl Topic {
-    /// Handles a region's report of where it stored the entries of other regions.
-    pub(super) fn handle_remote_positions(
-        &mut self,
-        from: &RegionName,
-        link: u64,
-        payload: &Bytes,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let (Ok(PositionMap(stretches)), Some(region)) = (PositionMap::decode(payload), env.core.region_number(from))
-        else {
-            return;
-        };
-        let remote = self.log.remote_indexes.entry(region).or_insert_with(|| OriginIndex::new(region));
-        stretches.into_iter().for_each(|stretch| remote.observe_range(stretch));
-        let payload = PositionMapAck(remote.last_local()).encode().into();
-        let frame = RegionFrame::AckSyncReply { link, payload };
-        env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame });
-        self.apply_remote_positions(from, env);
-    }
-
+impl TopicLog {
     /// Whether another region issued this id. "Earliest" and "latest" belong to no region.
     fn is_foreign(&self, id: Position) -> bool {
-        IdRange::of(id).is_some_and(|range| range.region != self.log.origin_index.own())
+        IdRange::of(id).is_some_and(|range| range.region != self.state.origin_index.own())
     }
 
     /// The entry that an id names, whichever region issued it and in whichever generation.
-    pub(super) fn find_by_id(&self, id: Position) -> OriginLookup {
+    pub(crate) fn find_by_id(&self, id: Position) -> OriginLookup {
         let (_, id) = decode_id(id);
-        let remote = self.log.remote_indexes.get(&id.ledger.region());
-        self.log.origin_index.find(remote.and_then(|remote| remote.origin_of(id)).unwrap_or(id))
+        let remote = self.state.remote_indexes.get(&id.ledger.region());
+        self.state.origin_index.find(remote.and_then(|remote| remote.origin_of(id)).unwrap_or(id))
     }
 
     /// The position of the entry that an id names; its position in the other region if the entry is not found here.
-    pub(super) fn local_position(&self, id: Position) -> Position {
+    pub(crate) fn local_position(&self, id: Position) -> Position {
         match self.is_foreign(id).then(|| self.find_by_id(id)) {
             Some(OriginLookup::At(position)) => position,
             _ => decode_id(id).1,
         }
     }
 
-    pub(super) fn local_positions(&self, ids: &[Position]) -> Vec<Position> {
+    pub(crate) fn local_positions(&self, ids: &[Position]) -> Vec<Position> {
         ids.iter().map(|id| self.local_position(*id)).collect()
     }
 
     /// Per origin region, the last entry at or before `id` in the issuing region. Always known for that region's own entries.
     fn remote_floors(&self, id: Position) -> Vec<Position> {
-        self.log.remote_indexes.get(&id.ledger.region()).map_or_else(|| vec![id], |remote| remote.floors(id))
+        self.state.remote_indexes.get(&id.ledger.region()).map_or_else(|| vec![id], |remote| remote.floors(id))
     }
 
     /// Translates a start position into local positions.
@@ -87,7 +62,7 @@ impl Topic {
         if !self.is_foreign(before) {
             return start;
         }
-        let (names, last) = (&self.log.origin_index, self.ledger.last_confirmed());
+        let (names, last) = (&self.state.origin_index, self.ledger.last_confirmed());
         let (own, mut floors): (Vec<_>, Vec<_>) =
             self.remote_floors(before).into_iter().partition(|floor| floor.ledger.region() == names.own());
         // This region's next entry is not simply the one after its floor: entries of other regions may lie between.
@@ -98,31 +73,9 @@ impl Topic {
     }
 
     /// The position of the entry that `start` names, if that is the first one after `mark_delete`.
-    pub(super) fn named_start(&self, start: StartAt, mark_delete: Position) -> Option<Position> {
+    pub(crate) fn named_start(&self, start: StartAt, mark_delete: Position) -> Option<Position> {
         let StartAt::Position(id) = start else { return None };
         Some(self.local_position(id)).filter(|position| *position == self.ledger.next_position(mark_delete))
-    }
-
-    /// A reader starts, or a consumer seeks, at `start`: the ids that follow are to be above its id (I3). False when it has no valid id.
-    pub(super) fn continue_ids_above(&mut self, id: SubId, start: StartAt, env: &mut TopicEnv<'_>) -> bool {
-        let (StartAt::Position(start_id) | StartAt::After(start_id)) = start else { return false };
-        let (Some(range), Some(sub)) = (IdRange::of(start_id), self.subs.by_id.get_mut(&id)) else { return false };
-        let region = self.log.origin_index.own();
-        if sub.durability() == Durability::NonDurable {
-            // A reader names its last id whenever it reconnects, so nothing needs to be stored.
-            sub.ids_mut().generation = range.continued_in(region).generation;
-            return true;
-        }
-        range <= IdRange { generation: sub.ids().generation, region } || self.claim_ids_above(id, range, env)
-    }
-
-    /// The entry that `start` names is delivered under the client's id for it, if it is the first one after `mark_delete` (I3).
-    pub(super) fn keep_start_id(&mut self, id: SubId, start: StartAt, mark_delete: Position) {
-        if let (StartAt::Position(start_id), Some(position)) = (start, self.named_start(start, mark_delete))
-            && let Some(sub) = self.subs.by_id.get_mut(&id)
-        {
-            sub.ids_mut().start_at(position, start_id);
-        }
     }
 
     /// Translates an acknowledgement into local positions.
@@ -142,7 +95,7 @@ impl Topic {
         }
     }
 
-    pub(super) fn local_ack_ids(&self, mut ids: Vec<AckedId>) -> Vec<AckedId> {
+    pub(crate) fn local_ack_ids(&self, mut ids: Vec<AckedId>) -> Vec<AckedId> {
         for id in &mut ids {
             id.position = self.local_position(id.position);
         }
@@ -153,14 +106,14 @@ impl Topic {
     fn expand_cumulative_ack(&self, last: &AckedId, local: Position, cursor: CursorId) -> Vec<AckedId> {
         let cursor = self.ledger.cursor(cursor);
         let mark_delete = cursor.map_or(Position::EARLIEST, managed::Cursor::mark_delete);
-        let known = self.log.origin_index.floors(mark_delete);
+        let known = self.state.origin_index.floors(mark_delete);
         let mut ids = Vec::new();
         for floor in self.remote_floors(last.position) {
             let region = floor.ledger.region();
             let after = known.iter().find(|known| known.ledger.region() == region).copied();
             let after = after.unwrap_or_else(|| Position::new(LedgerId::compose(region, 0), -1));
             let places =
-                self.log.origin_index.between(after, floor, self.ledger.ledgers_from(after.ledger).map(last_entry));
+                self.state.origin_index.between(after, floor, self.ledger.ledgers_from(after.ledger).map(last_entry));
             let entries = places
                 .ranges()
                 .flat_map(|(ledger, start, end)| (start..=end).map(move |entry| Position::new(ledger, entry)));
@@ -171,9 +124,30 @@ impl Topic {
         ids.push(AckedId { position: local, ack_set: last.ack_set.clone() });
         ids
     }
+
+    /// The mark-delete that makes `start` the next entry read. A time must be searched for instead.
+    pub(crate) fn mark_delete_for(&self, start: StartAt) -> Position {
+        let start = self.local_start(start);
+        let first = self.ledger.previous_position(self.ledger.first_position());
+        let last = self.ledger.last_confirmed();
+        let wanted = match start {
+            StartAt::Earliest => first,
+            StartAt::Latest | StartAt::Time(_) => last,
+            StartAt::Position(position) if position == Position::EARLIEST => first,
+            StartAt::Position(position) if position >= Position::LATEST => last,
+            StartAt::Position(position) => self.ledger.previous_position(position),
+            StartAt::After(position) => position,
+        };
+        wanted.clamp(first, last.max(first))
+    }
+
+    /// Like [`Self::mark_delete_for`], for the result of a search by time.
+    pub(crate) fn mark_delete_for_found(&self, found: Option<Position>) -> Position {
+        self.mark_delete_for(found.map_or(StartAt::Latest, StartAt::Position))
+    }
 }
 
 /// A ledger and its last entry.
-pub(super) fn last_entry(info: managed::LedgerInfo) -> (LedgerId, i64) {
+pub(crate) fn last_entry(info: managed::LedgerInfo) -> (LedgerId, i64) {
     (info.ledger, i64::try_from(info.entries).unwrap_or(i64::MAX) - 1)
 }

@@ -13,7 +13,12 @@
 //!
 //! **Tests**  `tests/message_ids.rs`
 
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::links::Links;
+use crate::replicated::ReplicatedSubs;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
+use api::admin_command::StartAt;
 use api::client::{Durability, SubType};
 use api::io::BrokerEffect;
 use api::properties::FOLLOWS_CLAIM;
@@ -48,52 +53,68 @@ impl IdClaims {
     }
 }
 
-impl Topic {
-    fn id_claim(&self) -> IdClaim {
-        self.record.value.id_claim.as_deref().copied().unwrap_or_default()
+impl ReplicatedSubs {
+    /// A reader starts, or a consumer seeks, at `start`: the ids that follow are to be above its id (I3). False when it has no valid id.
+    pub(crate) fn continue_ids_above(
+        &mut self,
+        id: SubId,
+        start: StartAt,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let (StartAt::Position(start_id) | StartAt::After(start_id)) = start else { return false };
+        let (Some(range), Some(sub)) = (IdRange::of(start_id), subs.by_id.get_mut(&id)) else { return false };
+        let region = log.state.origin_index.own();
+        if sub.durability() == Durability::NonDurable {
+            // A reader names its last id whenever it reconnects, so nothing needs to be stored.
+            sub.ids_mut().generation = range.continued_in(region).generation;
+            return true;
+        }
+        range <= IdRange { generation: sub.ids().generation, region } || self.claim_ids_above(id, range, log, subs, env)
     }
 
-    fn store_id_claim(&mut self, claim: IdClaim, env: &mut TopicEnv<'_>) {
-        if claim == self.id_claim() {
+    fn store_id_claim(&mut self, claim: IdClaim, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if claim == id_claim(log) {
             return;
         }
-        self.record.value.id_claim = Some(Box::new(claim));
-        let (change, request) = self.record.changed();
+        log.record.value.id_claim = Some(Box::new(claim));
+        let (change, request) = log.record.changed();
         if let Some((id, request)) = request {
             env.out.effect(BrokerEffect::Meta { id, request });
         }
-        self.replicated.id_claims.unstored = Some(change);
-    }
-
-    /// Only Exclusive and Failover consumers acknowledge cumulatively; the others keep plain ids unless a seek needs more.
-    fn follows_claim(&self, sub: &Subscription, kind: SubType) -> bool {
-        let is_marked = |cursor: &Cursor| cursor.properties().contains_key(FOLLOWS_CLAIM);
-        sub.is_replicated() && matches!(kind, SubType::Exclusive | SubType::Failover)
-            || sub.durability() == Durability::Durable && self.ledger.cursor(sub.cursor()).is_some_and(is_marked)
+        self.state.id_claims.unstored = Some(change);
     }
 
     /// A consumer of this type is about to join.
-    pub(super) fn claim_ids_for(&mut self, id: SubId, kind: SubType, env: &mut TopicEnv<'_>) {
-        let Some(sub) = self.subs.by_id.get(&id) else { return };
+    pub(crate) fn claim_ids_for(
+        &mut self,
+        id: SubId,
+        kind: SubType,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(sub) = subs.by_id.get(&id) else { return };
         // Beside connected consumers, only a Failover consumer can become the one that acknowledges cumulatively.
         let may_take_over = !sub.is_active() || kind == SubType::Failover && sub.kind() == Some(kind);
-        if may_take_over && self.follows_claim(sub, kind) {
-            self.claim_ids(id, env);
+        if may_take_over && follows_claim(sub, kind, log) {
+            self.claim_ids(id, log, subs, env);
         }
     }
 
-    fn claim_ids(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
-        let term = env.core.directory.primary(self.name.namespace()).map_or(0, |home| home.term);
-        let claim = self.id_claim().taken_by(env.core.options.region, term);
-        self.store_id_claim(claim, env);
-        let (generation, is_stored) = (claim.range.generation, self.replicated.id_claims.unstored.is_none());
-        if self.subs.by_id.get(&id).is_none_or(|sub| sub.ids().generation == generation) {
+    fn claim_ids(&mut self, id: SubId, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+        let term = env.core.directory.primary(log.name.namespace()).map_or(0, |home| home.term);
+        let claim = id_claim(log).taken_by(env.core.options.region, term);
+        self.store_id_claim(claim, log, env);
+        let (generation, is_stored) = (claim.range.generation, self.state.id_claims.unstored.is_none());
+        if subs.by_id.get(&id).is_none_or(|sub| sub.ids().generation == generation) {
             return;
         }
         if !is_stored {
-            self.replicated.id_claims.waiting.push(id);
+            self.state.id_claims.waiting.push(id);
         }
-        self.with_sub(id, env, |sub, sub_env| {
+        subs.with_sub(id, log, env, |sub, sub_env| {
             sub.disconnect_all(sub_env); // I2
             sub.ids_mut().generation = generation;
             sub.wait_for_ids(!is_stored, sub_env); // I1
@@ -102,45 +123,62 @@ impl Topic {
 
     /// A client seeks a durable subscription to an id above those that it delivers: from now on they are to be above that id. False
     /// when no region can have given out that id.
-    pub(super) fn claim_ids_above(&mut self, id: SubId, range: IdRange, env: &mut TopicEnv<'_>) -> bool {
-        let cursor = self.subs.by_id.get(&id).map(Subscription::cursor);
-        let (Some(claim), Some(cursor)) = (self.id_claim().covering(range), cursor) else { return false };
-        self.store_id_claim(claim, env);
-        let mut properties = self.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
+    fn claim_ids_above(
+        &mut self,
+        id: SubId,
+        range: IdRange,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let cursor = subs.by_id.get(&id).map(Subscription::cursor);
+        let (Some(claim), Some(cursor)) = (id_claim(log).covering(range), cursor) else { return false };
+        self.store_id_claim(claim, log, env);
+        let mut properties = log.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
         if properties.insert(FOLLOWS_CLAIM.to_owned(), "1".to_owned()).is_none() {
-            let ctx = self.requests.context(SubId(0));
-            self.admin.expect_cursor(ctx, MoveReply::Ignore);
-            self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
+            let ctx = log.requests.context(SubId(0));
+            log.cursor_replies.expect(ctx, MoveReply::Ignore);
+            log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
         }
         true
     }
 
     /// The record is stored up to this change (I1).
-    pub(super) fn handle_id_claim_stored(&mut self, change: u64, env: &mut TopicEnv<'_>) {
-        if self.replicated.id_claims.unstored.is_none_or(|unstored| unstored > change) {
+    pub(crate) fn handle_id_claim_stored(
+        &mut self,
+        change: u64,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.state.id_claims.unstored.is_none_or(|unstored| unstored > change) {
             return;
         }
-        self.replicated.id_claims.unstored = None;
-        for id in std::mem::take(&mut self.replicated.id_claims.waiting) {
-            self.with_sub(id, env, |sub, sub_env| sub.wait_for_ids(false, sub_env));
+        self.state.id_claims.unstored = None;
+        for id in std::mem::take(&mut self.state.id_claims.waiting) {
+            subs.with_sub(id, log, env, |sub, sub_env| sub.wait_for_ids(false, sub_env));
         }
     }
 
     /// Runs after every input, before acknowledgements are sent to other regions (I3).
-    pub(super) fn settle_id_claims(&mut self, env: &mut TopicEnv<'_>) {
-        for id in
-            self.replicated.if_used().map(|used| std::mem::take(&mut used.id_claims.unclaimed)).unwrap_or_default()
-        {
-            let sub = self.subs.by_id.get(&id);
-            if sub.is_some_and(|sub| sub.kind().is_some_and(|kind| self.follows_claim(sub, kind))) {
-                self.claim_ids(id, env);
+    pub(crate) fn settle_id_claims(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        links: &Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        for id in self.state.if_used().map(|used| std::mem::take(&mut used.id_claims.unclaimed)).unwrap_or_default() {
+            let sub = subs.by_id.get(&id);
+            if sub.is_some_and(|sub| sub.kind().is_some_and(|kind| follows_claim(sub, kind, log))) {
+                self.claim_ids(id, log, subs, env);
             }
         }
-        let Some(claim) = self.record.value.id_claim.as_deref().copied() else { return };
-        let open = |region: &RegionName| self.links.out.get(region)?.sender.as_ref()?.streaming_link();
-        let announcers = &mut self.replicated.id_claims.announcers;
+        let Some(claim) = log.record.value.id_claim.as_deref().copied() else { return };
+        let open = |region: &RegionName| links.out.get(region)?.sender.as_ref()?.streaming_link();
+        let announcers = &mut self.state.id_claims.announcers;
         announcers.retain(|region, (link, _)| open(region) == Some(*link));
-        for (region, link) in self.links.out.keys().filter_map(|region| Some((region, open(region)?))) {
+        for (region, link) in links.out.keys().filter_map(|region| Some((region, open(region)?))) {
             let (_, announcer) = announcers.entry(region.clone()).or_insert_with(|| (link, Announcer::default()));
             if let Some(announcement) = announcer.step(env.now.mono, claim) {
                 let frame = RegionFrame::AckSync { link, payload: announcement.encode().into() };
@@ -151,15 +189,17 @@ impl Topic {
 
     /// Another region announces a claim. If that was delayed, consumers that have joined meanwhile may be discarding everything:
     /// they are disconnected, and get a higher range when they return.
-    pub(super) fn handle_id_claim(
+    pub(crate) fn handle_id_claim(
         &mut self,
         from: &RegionName,
         link: u64,
         frame: Announcement,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let is_higher = frame.claim.range > self.id_claim().range;
-        self.store_id_claim(self.id_claim().merged(frame.claim), env);
+        let is_higher = frame.claim.range > id_claim(log).range;
+        self.store_id_claim(id_claim(log).merged(frame.claim), log, env);
         let response = RegionFrame::AckSyncReply { link, payload: frame.encode().into() };
         env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame: response });
         if !is_higher || !frame.is_delayed {
@@ -170,17 +210,27 @@ impl Topic {
                 && !sub.is_paused()
                 && matches!(sub.kind(), Some(SubType::Exclusive | SubType::Failover))
         };
-        let subs: Vec<SubId> = self.subs.connected().filter(|sub| is_affected(sub)).map(Subscription::id).collect();
-        for id in subs {
-            self.with_sub(id, env, |sub, sub_env| sub.disconnect_all(sub_env));
+        let ids: Vec<SubId> = subs.connected().filter(|sub| is_affected(sub)).map(Subscription::id).collect();
+        for id in ids {
+            subs.with_sub(id, log, env, |sub, sub_env| sub.disconnect_all(sub_env));
         }
     }
 
     /// Another region confirms a claim.
-    pub(super) fn handle_id_claim_confirmed(&mut self, from: &RegionName, response: Announcement) {
-        if let Some((_, announcer)) = self.replicated.if_used().and_then(|used| used.id_claims.announcers.get_mut(from))
-        {
+    pub(crate) fn handle_id_claim_confirmed(&mut self, from: &RegionName, response: Announcement) {
+        if let Some((_, announcer)) = self.state.if_used().and_then(|used| used.id_claims.announcers.get_mut(from)) {
             announcer.handle_response(response);
         }
     }
+}
+
+fn id_claim(log: &TopicLog) -> IdClaim {
+    log.record.value.id_claim.as_deref().copied().unwrap_or_default()
+}
+
+/// Only Exclusive and Failover consumers acknowledge cumulatively; the others keep plain ids unless a seek needs more.
+fn follows_claim(sub: &Subscription, kind: SubType, log: &TopicLog) -> bool {
+    let is_marked = |cursor: &Cursor| cursor.properties().contains_key(FOLLOWS_CLAIM);
+    sub.is_replicated() && matches!(kind, SubType::Exclusive | SubType::Failover)
+        || sub.durability() == Durability::Durable && log.ledger.cursor(sub.cursor()).is_some_and(is_marked)
 }

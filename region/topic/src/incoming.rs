@@ -4,23 +4,74 @@
 //!
 //! **Out of scope**  Sending links (`links`, `backfill`).
 
-use crate::links::{send, send_all};
-use crate::{Topic, TopicEnv, replicas};
-use base::{Effects, EntryData, Position, RegionId, RegionName};
-#[cfg(feature = "seeded-bugs")]
-use context::BrokerContext;
+use crate::TopicEnv;
+use crate::links::{Links, send, send_all};
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
+use api::io::BrokerEffect;
+use base::{Effects, RegionId, RegionName};
+use bytes::Bytes;
 use context::outbox::TopicEvent;
-use link::{EntryAction, LinkReceiver, ReceiverOptions};
+use cursors::{OriginIndex, PositionMap, PositionMapAck};
+use link::{LinkReceiver, ReceiverOptions};
 use wire::region::RegionFrame;
-use wire::stored::{Origin, StoredHead};
 
-impl Topic {
+impl Links {
+    /// Handles a region's report of where it stored the entries of other regions.
+    pub(crate) fn handle_remote_positions(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        payload: &Bytes,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let (Ok(PositionMap(stretches)), Some(region)) = (PositionMap::decode(payload), env.core.region_number(from))
+        else {
+            return;
+        };
+        let remote = log.state.remote_indexes.entry(region).or_insert_with(|| OriginIndex::new(region));
+        stretches.into_iter().for_each(|stretch| remote.observe_range(stretch));
+        let payload = PositionMapAck(remote.last_local()).encode().into();
+        let frame = RegionFrame::AckSyncReply { link, payload };
+        env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame });
+        self.apply_remote_positions(from, log, env);
+    }
+
+    /// Rejects a frame of a link attempt that has no receiver; the sender opens a new attempt.
+    pub(crate) fn reject_attempt(&mut self, from: &RegionName, link: u64, env: &mut TopicEnv<'_>) {
+        self.incoming.retain(|(sender, _), receiver| sender != from || !receiver.is_superseded_by(link));
+        let reason = "this attempt has no receiver any more; open the link again".to_owned();
+        send(env.out, from, RegionFrame::Refused { link, retry: true, reason });
+    }
+
+    /// Acknowledges a replicated entry that became durable to the senders of its origin's entries.
+    pub(crate) fn handle_link_stored(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        for ((from, _), receiver) in &mut self.incoming {
+            let mut fx = Effects::new();
+            receiver.handle_persisted(&log.state.origins, &mut fx);
+            send_all(env.out, from, fx);
+        }
+    }
+
+    /// The remote sender ended its link.
+    pub fn handle_link_closed(&mut self, from: &RegionName, link: u64) {
+        if let Some(key) = self.incoming_key(from, link) {
+            self.incoming.remove(&key);
+        }
+    }
+}
+
+impl Replication {
     /// Handles a remote region's request to open a link for this topic.
     pub(crate) fn handle_link_open(
         &mut self,
         from: RegionName,
         number: u64,
         origin: Option<RegionId>,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
         let Some(region) = env.core.region_number(&from).map(|sender| origin.unwrap_or(sender)) else {
@@ -35,87 +86,31 @@ impl Topic {
             let reason = "this region does not accept its own entries from another region".to_owned();
             return send(env.out, &from, RegionFrame::Refused { link: number, retry: false, reason });
         }
-        if !self.settings.replicates_with(&from) {
-            let reason = format!("namespace {} does not replicate with region {from} here", self.name.namespace());
+        if !log.settings.replicates_with(&from) {
+            let reason = format!("namespace {} does not replicate with region {from} here", log.name.namespace());
             return send(env.out, &from, RegionFrame::Refused { link: number, retry: true, reason });
         }
         let mut fx = Effects::new();
-        let incarnation = self.record.value.incarnation;
+        let incarnation = log.record.value.incarnation;
         let options = ReceiverOptions::standard();
-        let receiver = LinkReceiver::open(number, region, incarnation, options, &self.log.origins, &mut fx);
+        let receiver = LinkReceiver::open(number, region, incarnation, options, &log.state.origins, &mut fx);
         #[cfg(feature = "seeded-bugs")]
         let receiver = with_bug(receiver, env.core);
         self.links.incoming.insert(key, receiver);
         env.out.notify(TopicEvent::LinkAccepted {
-            slot: self.slot,
+            slot: log.slot,
             from: from.clone(),
             link: link::link_number(number),
         });
         send_all(env.out, &from, fx);
-        replicas::report_state(self, |region| *region == from, env.out);
-        self.clear_declined(&from, env);
-    }
-
-    /// Handles an entry from a remote region.
-    pub fn handle_link_entry(
-        &mut self,
-        from: &RegionName,
-        link: u64,
-        previous: Position,
-        position: Position,
-        data: EntryData,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let Some(key) = self.links.incoming_key(from, link) else { return self.reject_attempt(from, link, env) };
-        let Some(mut receiver) = self.links.incoming.remove(&key) else { return };
-        // Termination stops producers only, but it is stored only once no append is in flight.
-        if self.is_ready() && (self.terminated.is_none() || self.is_terminated_durably()) {
-            let mut fx = Effects::new();
-            let action = receiver.handle_entry(env.now, &self.log.origins, previous, position, &data, &mut fx);
-            if action == EntryAction::Store {
-                let origin = Origin { region: receiver.region(), position };
-                if self.publish_replicated(origin, data.body.clone(), env) {
-                    receiver.handle_added(&mut self.log.origins, position, &data);
-                    let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
-                    self.meters.link(from).received.record(env.now.mono, messages, data.body.len() as u64);
-                } else {
-                    receiver.handle_refused(env.now);
-                }
-            }
-            send_all(env.out, from, fx);
-        }
-        if !self.is_gone() {
-            self.links.incoming.insert(key, receiver);
-        }
-    }
-
-    /// Rejects a frame of a link attempt that has no receiver; the sender opens a new attempt.
-    pub(crate) fn reject_attempt(&mut self, from: &RegionName, link: u64, env: &mut TopicEnv<'_>) {
-        self.links.incoming.retain(|(sender, _), receiver| sender != from || !receiver.is_superseded_by(link));
-        let reason = "this attempt has no receiver any more; open the link again".to_owned();
-        send(env.out, from, RegionFrame::Refused { link, retry: true, reason });
-    }
-
-    /// Acknowledges a replicated entry that became durable to the senders of its origin's entries.
-    pub(crate) fn handle_link_stored(&mut self, env: &mut TopicEnv<'_>) {
-        for ((from, _), receiver) in &mut self.links.incoming {
-            let mut fx = Effects::new();
-            receiver.handle_persisted(&self.log.origins, &mut fx);
-            send_all(env.out, from, fx);
-        }
-    }
-
-    /// The remote sender ended its link.
-    pub fn handle_link_closed(&mut self, from: &RegionName, link: u64) {
-        if let Some(key) = self.links.incoming_key(from, link) {
-            self.links.incoming.remove(&key);
-        }
+        self.links.report_replica_state(|region| *region == from, env.out, log);
+        self.clear_declined(&from, log, subs, env);
     }
 }
 
 /// Plants the bug that a simulation has selected.
 #[cfg(feature = "seeded-bugs")]
-fn with_bug(mut receiver: LinkReceiver, core: &BrokerContext) -> LinkReceiver {
+fn with_bug(mut receiver: LinkReceiver, core: &context::BrokerContext) -> LinkReceiver {
     if let Some(bug) = core.options.sim_overrides.and_then(|rehearsal| rehearsal.link) {
         receiver.plant_bug(bug);
     }

@@ -2,53 +2,52 @@
 //!
 //! **Out of scope**  The links (`links`), aggregation over topics (`parity`, `survey`).
 
-use crate::Topic;
-use crate::links::OutLink;
+use crate::links::{Links, OutLink};
+use crate::publish::PublishQueue;
+use crate::topic_log::TopicLog;
 use api::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
 use base::{Now, RegionName};
 use link::{LinkHealth, LinkPhase, LinkSender};
 use parity::{Lag, TopicLink};
 
-impl Topic {
-    /// The replication lag of each remote region.
-    pub(crate) fn lags(&self, now: Now) -> Vec<TopicLink> {
-        let links = self.links.out.iter().map(|(region, link)| self.lag_of(region, link, now));
-        links.chain(self.links.declined.links()).collect()
-    }
+/// The replication lag of each remote region.
+pub(crate) fn lags(now: Now, log: &TopicLog, links: &Links, queue: &PublishQueue) -> Vec<TopicLink> {
+    let found = links.out.iter().map(|(region, link)| lag_of(region, link, now, log, queue));
+    found.chain(links.declined.links()).collect()
+}
 
-    fn lag_of(&self, region: &RegionName, link: &OutLink, now: Now) -> TopicLink {
-        let blocks_publishing = self.is_blocked_by(region, now);
-        let Some(sender) = &link.sender else {
-            // Unless the link is suspended, its cursor is being created and everything is still to be sent.
-            let messages = if self.ledger.total_entries() > 0 { self.log.next_index } else { 0 };
-            let lag = Lag { messages, bytes: self.ledger.total_bytes(), age_ms: 0 };
-            return TopicLink {
-                region: region.clone(),
-                lag: if link.is_suspended { Lag::default() } else { lag },
-                error: None,
-                progress_ms: None,
-                is_deleted_there: false,
-                is_diverged: false,
-                blocks_publishing,
-            };
-        };
-        let (behind, done) = (sender.lag(now), sender.resume().mark_delete);
-        let bytes = if behind.messages > 0 { self.ledger.bytes_after(done) } else { 0 };
-        let error = match sender.health(now) {
-            LinkHealth::Unhealthy(error) => Some(error),
-            LinkHealth::Healthy | LinkHealth::Pending => None,
-        };
-        let lag = Lag { messages: behind.messages, bytes, age_ms: behind.oldest_ms };
-        let progress_ms = sender.times().acked_ms;
-        TopicLink {
+fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: &PublishQueue) -> TopicLink {
+    let blocks_publishing = queue.is_blocked_by(region, now);
+    let Some(sender) = &link.sender else {
+        // Unless the link is suspended, its cursor is being created and everything is still to be sent.
+        let messages = if log.ledger.total_entries() > 0 { log.state.next_index } else { 0 };
+        let lag = Lag { messages, bytes: log.ledger.total_bytes(), age_ms: 0 };
+        return TopicLink {
             region: region.clone(),
-            lag,
-            error,
-            progress_ms,
+            lag: if link.is_suspended { Lag::default() } else { lag },
+            error: None,
+            progress_ms: None,
             is_deleted_there: false,
             is_diverged: false,
             blocks_publishing,
-        }
+        };
+    };
+    let (behind, done) = (sender.lag(now), sender.resume().mark_delete);
+    let bytes = if behind.messages > 0 { log.ledger.bytes_after(done) } else { 0 };
+    let error = match sender.health(now) {
+        LinkHealth::Unhealthy(error) => Some(error),
+        LinkHealth::Healthy | LinkHealth::Pending => None,
+    };
+    let lag = Lag { messages: behind.messages, bytes, age_ms: behind.oldest_ms };
+    let progress_ms = sender.times().acked_ms;
+    TopicLink {
+        region: region.clone(),
+        lag,
+        error,
+        progress_ms,
+        is_deleted_there: false,
+        is_diverged: false,
+        blocks_publishing,
     }
 }
 

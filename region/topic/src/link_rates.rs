@@ -3,7 +3,10 @@
 //! A link that has used up its allowance pauses its reads until it refills. Entries are charged when sent, so a read larger than
 //! the allowance causes a longer pause.
 
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use api::usage::Amount;
 use base::{Effects, Mono, RegionName, RequestId};
 use context::limits::DispatchLimit;
@@ -12,23 +15,24 @@ use tenancy::PathRates;
 use wire::region::RegionFrame;
 use wire::stored::StoredHead;
 
-impl Topic {
+impl Replication {
     /// Limits a read (entries and bytes) to the current allowance; `None` if the link must wait, in which case its sender is
     /// notified.
-    pub(super) fn limit_link_read(
+    pub(crate) fn limit_link_read(
         &mut self,
         region: &RegionName,
         id: RequestId,
         (entries_max, bytes_max): (u32, u64),
         fx: &mut Effects<LinkEffect>,
+        (log, subs): (&mut TopicLog, &mut Subscriptions),
         env: &mut TopicEnv<'_>,
     ) -> Option<(u32, u64)> {
-        if let Some(until) = self.awaits_acks_until(region, env) {
+        if let Some(until) = self.replicated.awaits_acks_until(region, log, subs, &self.links, env) {
             self.links.out.get_mut(region)?.sender.as_mut()?.handle_throttled(env.now, id, until, fx);
             return None;
         }
-        let rates = self.replication_path(env.now.mono);
-        let Some(limit) = env.limits.replication(self.slot, &self.name, region, rates) else {
+        let rates = replication_path(env.now.mono, log);
+        let Some(limit) = env.limits.replication(log.slot, &log.name, region, rates) else {
             return Some((entries_max, bytes_max));
         };
         if let Some(until) = limit.blocked_until(env.now.mono) {
@@ -42,25 +46,25 @@ impl Topic {
         let entries = burst.messages.and_then(|max| u32::try_from(max).ok()).unwrap_or(u32::MAX);
         Some((entries_max.min(entries), bytes_max.min(burst.bytes.unwrap_or(u64::MAX))))
     }
+}
 
-    fn replication_path(&mut self, now: Mono) -> PathRates {
-        let rates = &self.settings.policies.rates;
-        let path = rates.replication_path();
-        if !rates.replicator_dispatch.relative_to_publish_rate {
-            return path;
-        }
-        PathRates { topic: rates.replicator_dispatch.rate_above(self.publish_rate.at(now, &self.meters)), ..path }
+fn replication_path(now: Mono, log: &mut TopicLog) -> PathRates {
+    let rates = &log.settings.policies.rates;
+    let path = rates.replication_path();
+    if !rates.replicator_dispatch.relative_to_publish_rate {
+        return path;
     }
+    PathRates { topic: rates.replicator_dispatch.rate_above(log.publish_rate.at(now, &log.meters)), ..path }
+}
 
-    /// Counts an entry sent to a region and charges it to the rate limit.
-    pub(super) fn charge_link(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
-        let RegionFrame::Entry { data, .. } = frame else { return };
-        let rates = self.replication_path(env.now.mono);
-        let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
-        self.meters.link(region).sent.record(env.now.mono, messages, data.body.len() as u64);
-        self.outflow.count_egress(Amount::of(messages, data.body.len()));
-        if let Some(mut limit) = env.limits.replication(self.slot, &self.name, region, rates) {
-            limit.charge(env.now.mono, messages, data.body.len() as u64);
-        }
+/// Counts an entry sent to a region and charges it to the rate limit.
+pub(crate) fn charge_link(region: &RegionName, frame: &RegionFrame, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+    let RegionFrame::Entry { data, .. } = frame else { return };
+    let rates = replication_path(env.now.mono, log);
+    let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
+    log.meters.link(region).sent.record(env.now.mono, messages, data.body.len() as u64);
+    log.outflow.count_egress(Amount::of(messages, data.body.len()));
+    if let Some(mut limit) = env.limits.replication(log.slot, &log.name, region, rates) {
+        limit.charge(env.now.mono, messages, data.body.len() as u64);
     }
 }

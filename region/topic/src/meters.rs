@@ -1,12 +1,11 @@
 //! Traffic and latency counters of a topic.
 
-use crate::Topic;
 use api::stats::{
     EntryStats, LATENCY_BOUNDS_US, RateMeter, ReplicatorStats, SIZE_BOUNDS, SubscriptionTraffic, TopicTraffic,
     WindowCounts,
 };
 use base::lazy_box::LazyBox;
-use base::{Mono, Now, RegionName, untouched};
+use base::{Mono, RegionName, untouched};
 use std::borrow::Borrow;
 use std::time::Duration;
 
@@ -178,16 +177,5 @@ impl TopicMeters {
             write_latency: self.latency.counts(now),
             size: self.size.counts(now),
         }
-    }
-}
-
-impl Topic {
-    /// Messages and bytes per second, in and out.
-    pub fn traffic(&self, now: Now) -> (f64, f64) {
-        let own = (self.meters.messages_in.rate(now.mono), self.meters.bytes_in.rate(now.mono));
-        self.subs.by_id.values().fold(own, |(messages, bytes), sub| {
-            let (more, larger) = sub.sent_rates(now);
-            (messages + more, bytes + larger)
-        })
     }
 }

@@ -25,11 +25,11 @@ pub use api::stats::drops::{DropReason, DropStats};
 
 use crate::call::{ClientHandle, TopicCall};
 use crate::meters::TopicMeters;
-use crate::open::CreateTopic;
 use crate::producers::Producers;
+use crate::replay::CreateTopic;
 use crate::settings::TopicSettings;
 use crate::takeover::{ConnSet, PendingTakeovers};
-use crate::{TopicEnv, WAITERS_MAX, admin as answers};
+use crate::{TopicEnv, WAITERS_MAX, reply as answers};
 use api::client::ProducerKey;
 use api::event::ErrorCode;
 use api::io::AdminId;

@@ -12,25 +12,25 @@
 //! - I4  broker timestamps never decrease within a log, whichever node assigned them: searches by time see them in order, and a
 //!   slow clock never makes an entry look older than it is.
 
-mod admission;
-pub(super) mod geo_durability;
-mod overdue;
+pub(crate) mod admission;
+pub(crate) mod geo_durability;
+pub(crate) mod overdue;
 
-use crate::dedup::{Chunk, DedupResult, Sequence};
-use crate::dedup_geo::was_delayed;
-use crate::log_state::{LastEntry, StoredEntry, batch_index, sequence_of};
+use crate::TopicEnv;
+use crate::account::Account;
+use crate::dedup::{Chunk, Sequence};
+use crate::links::Links;
+use crate::log_state::{LastEntry, StoredEntry, sequence_of};
+use crate::publish::geo_durability::{ProducerResponse, ResponseKind};
+use crate::publishing::Publishing;
 use crate::receipts::Receipts;
 use crate::spans::Traced;
-use crate::{Topic, TopicEnv};
+use crate::topic_log::TopicLog;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::request::PublishRequest;
 use base::{EntryData, Mono, Position, RegionName};
 use bytes::{Bytes, BytesMut};
-use context::BrokerContext;
-use context::broker_context::LOG_FULL;
-use context::limits::{Charge, Throttle};
-use geo_durability::{ProducerResponse, ResponseKind};
 use std::collections::VecDeque;
 use wire::payload;
 use wire::payload::{PayloadHints, body_bytes_max};
@@ -43,7 +43,7 @@ const HEAD_BYTES: usize = 40;
 const REJECTED_BYTES_MIN: u64 = 256;
 
 /// Name prefix of the producers of Pulsar's replicators.
-const REPLICATOR_PREFIX: &str = "pulsar.repl";
+pub(crate) const REPLICATOR_PREFIX: &str = "pulsar.repl";
 
 /// The party that waits for the outcome of an add.
 #[derive(Clone, Debug)]
@@ -107,7 +107,7 @@ pub struct OwnedSequence {
 }
 
 impl OwnedSequence {
-    pub(super) fn new(sequence: Sequence<'_>) -> Self {
+    pub(crate) fn new(sequence: Sequence<'_>) -> Self {
         Self {
             producer: sequence.producer.to_owned(),
             highest: sequence.highest,
@@ -118,7 +118,7 @@ impl OwnedSequence {
     }
 
     /// Like `new`, for a message from a client.
-    fn of_send(sequence: Sequence<'_>, hints: &PayloadHints) -> Self {
+    pub(crate) fn of_send(sequence: Sequence<'_>, hints: &PayloadHints) -> Self {
         let own = sequence_of(hints);
         let differs_from_message = (own.producer, own.highest) != (sequence.producer, sequence.highest);
         Self { differs_from_message, ..Self::new(sequence) }
@@ -206,17 +206,107 @@ impl PublishQueue {
         }
         (head, encoded.freeze())
     }
-}
 
-/// The deduplication key: the command's sequence ids and the producer's local name. A Pulsar replicator forwards messages of many
-/// producers under one name, so the message's own values are used for it.
-fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a PayloadHints) -> Sequence<'a> {
-    let stored = sequence_of(hints);
-    if producer.starts_with(REPLICATOR_PREFIX) {
-        return stored;
+    /// Adds an entry to the log. After an error the caller must abort the topic.
+    pub(crate) fn append(
+        &mut self,
+        source: Source,
+        origin: Option<Origin>,
+        (body, messages): (Bytes, u32),
+        (batch_index, sequence): (i32, Option<OwnedSequence>),
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), String> {
+        let bytes = body.len() as u64;
+        let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
+        let (head, encoded) = self.head(env.now.wall_ms, messages, origin, sent);
+        self.next_ctx += 1;
+        let ctx = self.next_ctx;
+        let traced = Traced::find(env.core, &body);
+        let data = match source {
+            Source::Client { .. } => payload::verified_entry(encoded, body),
+            Source::Link | Source::Rejected { .. } | Source::TimedOut => EntryData::new(encoded, body),
+        };
+        if let Err(refused) = log.ledger.add(env.now, ctx, data, &mut log.ledger_fx) {
+            // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
+            // and resend; none of these messages got a response.
+            release(&source, bytes, env);
+            return Err(format!("the log rejected an entry: {refused}"));
+        }
+        (self.next_index, self.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
+        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, traced });
+        self.pending.push_back(PendingPublish { source, bytes, stored, since: env.now.mono, on_close: None });
+        Ok(())
     }
-    let highest = request.sequence_id.max(request.highest_sequence_id.unwrap_or(0));
-    Sequence { producer, highest, ..stored }
+
+    /// Clients match an error to their oldest pending message, so it must be sent in order.
+    pub(crate) fn reject_in_order(
+        &mut self,
+        key: ProducerKey,
+        request: &PublishRequest,
+        error: BrokerError,
+        log: &TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let error = Box::new(not_stored(key, request, error));
+        if !self.is_awaited() {
+            return self.respond_when_confirmed(
+                ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: None },
+                None,
+                log,
+                env,
+            );
+        }
+        let bytes = REJECTED_BYTES_MIN.max(request.body.len() as u64);
+        env.ingress.charge(key.conn, bytes, env.out);
+        self.respond_in_order(Source::Rejected { key, error }, bytes, log, links, env);
+    }
+
+    /// Queues the response to a duplicate or rejected message behind all earlier publishes.
+    pub(crate) fn respond_in_order(
+        &mut self,
+        source: Source,
+        bytes: u64,
+        log: &TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let pending = PendingPublish { source, bytes, stored: None, since: env.now.mono, on_close: None };
+        if self.pending.is_empty() {
+            self.respond(pending, None, log, links, env);
+        } else {
+            self.pending.push_back(pending);
+        }
+    }
+
+    fn respond(
+        &mut self,
+        pending: PendingPublish,
+        position: Option<Position>,
+        log: &TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        release(&pending.source, pending.bytes, env);
+        match pending.source {
+            Source::Client { key, sequence_id, highest_sequence_id, only } => {
+                let kind = ResponseKind::Stored { sequence_id, highest_sequence_id, position };
+                let response = ProducerResponse { key, kind, on_close: pending.on_close };
+                self.respond_to_client(response, only, pending.since, log, env);
+            }
+            Source::Rejected { key, error } => {
+                self.respond_when_confirmed(
+                    ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: pending.on_close },
+                    None,
+                    log,
+                    env,
+                );
+            }
+            Source::Link => links.handle_link_stored(log, env),
+            Source::TimedOut => (),
+        }
+    }
 }
 
 /// Validates a message and extracts the metadata that the broker needs.
@@ -244,173 +334,22 @@ pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<Payload
     Ok(hints)
 }
 
-impl Topic {
-    /// Handles a published message. The session has checked that the producer id belongs to this topic.
-    ///
-    /// # Errors
-    /// The condition that the message must wait for.
-    pub fn handle_publish(
+impl Publishing {
+    /// The log confirmed the oldest add.
+    pub(crate) fn handle_persisted(
         &mut self,
-        key: ProducerKey,
-        request: &PublishRequest,
-        charge: Charge,
-        env: &mut TopicEnv<'_>,
-    ) -> Result<(), Throttle> {
-        // While closing: the client will get CloseProducer, and resends after it reconnects.
-        if !self.is_ready() || self.publishing.is_closing() || self.producers.get(key).is_none() {
-            return Ok(());
-        }
-        let hints = match self.check_publish(request, env.core) {
-            Ok(hints) => hints,
-            Err(error) => {
-                self.reject_in_order(key, request, error, env);
-                return Ok(());
-            }
-        };
-        let bytes = request.body.len() as u64;
-        self.admit_publish(key, hints.num_messages, bytes, charge, env)?;
-        self.count_publish(key, &hints, bytes, env);
-        let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);
-        let source = Source::Client { key, sequence_id, highest_sequence_id, only: self.named_regions(&hints) };
-        let producer = self.producers.get(key).filter(|_| self.settings.policies.deduplication_enabled);
-        let has_reconnected = producer.as_ref().is_some_and(|producer| producer.spec.epoch > 0);
-        let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, request, &hints));
-        if let Some(sequence) = sequence.filter(|_| has_reconnected && !self.links.out.is_empty()) {
-            self.log.dedup.rewind_if_reused(sequence, |arrival| was_delayed(&self.links, arrival));
-        }
-        let is_conflict = sequence.is_some_and(|sequence| self.log.dedup.detect_name_conflict(sequence));
-        if let Some(sequence) = sequence
-            && self.log.dedup.push(sequence) == DedupResult::Duplicate
-        {
-            self.respond_in_order(source, bytes, env);
-            return Ok(());
-        }
-        let stored = (batch_index(&hints), sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints)));
-        if is_conflict {
-            self.record_name_conflict(key, env);
-        }
-        self.append(source, hints.num_messages, None, request.body.clone(), stored, env);
-        Ok(())
-    }
-
-    fn check_publish(&self, request: &PublishRequest, core: &BrokerContext) -> Result<PayloadHints, BrokerError> {
-        if self.terminated.is_some() {
-            return Err((ErrorCode::Terminated, format!("topic {} is terminated", self.name)));
-        }
-        if core.is_log_full() {
-            return Err((ErrorCode::Storage, LOG_FULL.to_owned()));
-        }
-        if let Some(reason) = self.rollover_error() {
-            return Err((ErrorCode::Storage, reason));
-        }
-        let hints = check(request, self.settings.policies.limits.message_bytes)?;
-        if self.settings.policies.encryption_required && !hints.has_encryption_keys {
-            let text = format!("namespace {} requires encrypted messages", self.name.namespace());
-            return Err((ErrorCode::Invalid, text));
-        }
-        if let Some(deliver_at_ms) = hints.deliver_at_ms {
-            self.settings.check_delay(deliver_at_ms.saturating_sub_unsigned(hints.publish_time_ms))?;
-        }
-        Ok(hints)
-    }
-
-    /// Appends an entry from another region, already verified to be the exact successor.
-    pub(crate) fn publish_replicated(&mut self, origin: Origin, body: Bytes, env: &mut TopicEnv<'_>) -> bool {
-        let Ok(hints) = PayloadHints::scan(&body) else { return false };
-        let stored = (batch_index(&hints), self.track_replicated(&hints, &body));
-        self.append(Source::Link, hints.num_messages, Some(origin), body, stored, env)
-    }
-
-    fn count_publish(&mut self, key: ProducerKey, hints: &PayloadHints, bytes: u64, env: &mut TopicEnv<'_>) {
-        let messages = hints.num_messages;
-        env.ingress.charge(key.conn, bytes, env.out);
-        self.meters.record_in(env.now.mono, messages, bytes);
-        if let Some(producer) = self.producers.get(key) {
-            producer.messages.record(env.now.mono, u64::from(messages));
-            producer.bytes.record(env.now.mono, bytes);
-            if let Some(chunk) = &hints.chunk {
-                self.meters.record_chunk();
-                producer.chunked.get_or_insert_default().record(env.now.mono, u64::from(chunk.id == 0));
-            }
-        }
-    }
-
-    fn append(
-        &mut self,
-        source: Source,
-        messages: u32,
-        origin: Option<Origin>,
-        body: Bytes,
-        (batch_index, sequence): (i32, Option<OwnedSequence>),
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let bytes = body.len() as u64;
-        let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
-        let (head, encoded) = self.publishing.head(env.now.wall_ms, messages, origin, sent);
-        self.publishing.next_ctx += 1;
-        let ctx = self.publishing.next_ctx;
-        let traced = Traced::find(env.core, &body);
-        let data = match source {
-            Source::Client { .. } => payload::verified_entry(encoded, body),
-            Source::Link | Source::Rejected { .. } | Source::TimedOut => EntryData::new(encoded, body),
-        };
-        if let Err(refused) = self.ledger.add(env.now, ctx, data, &mut self.ledger_fx) {
-            // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
-            // and resend; none of these messages got a response.
-            self.release(&source, bytes, env);
-            self.abort(format!("the log rejected an entry: {refused}"), env);
-            return false;
-        }
-        (self.publishing.next_index, self.publishing.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
-        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, traced });
-        self.publishing.pending.push_back(PendingPublish {
-            source,
-            bytes,
-            stored,
-            since: env.now.mono,
-            on_close: None,
-        });
-        true
-    }
-
-    /// Clients match an error to their oldest pending message, so it must be sent in order.
-    fn reject_in_order(
-        &mut self,
-        key: ProducerKey,
-        request: &PublishRequest,
-        error: BrokerError,
+        ctx: u64,
+        position: Position,
+        log: &mut TopicLog,
+        account: &mut Account,
+        links: &mut Links,
         env: &mut TopicEnv<'_>,
     ) {
-        let error = Box::new(not_stored(key, request, error));
-        if !self.publishing.is_awaited() {
-            return self.respond_when_confirmed(
-                ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: None },
-                None,
-                env,
-            );
-        }
-        let bytes = REJECTED_BYTES_MIN.max(request.body.len() as u64);
-        env.ingress.charge(key.conn, bytes, env.out);
-        self.respond_in_order(Source::Rejected { key, error }, bytes, env);
-    }
-
-    /// Queues the response to a duplicate or rejected message behind all earlier publishes.
-    fn respond_in_order(&mut self, source: Source, bytes: u64, env: &mut TopicEnv<'_>) {
-        let pending = PendingPublish { source, bytes, stored: None, since: env.now.mono, on_close: None };
-        if self.publishing.pending.is_empty() {
-            self.respond(pending, None, env);
-        } else {
-            self.publishing.pending.push_back(pending);
-        }
-    }
-
-    /// The log confirmed the oldest add.
-    pub(crate) fn handle_persisted(&mut self, ctx: u64, position: Position, env: &mut TopicEnv<'_>) {
-        let Some(pending) = self.publishing.pending.pop_front() else { return };
+        let Some(pending) = self.queue.pending.pop_front() else { return };
         let stored = pending.stored.as_ref();
         let expected = stored.map(|stored| stored.ctx);
         assert_eq!(expected, Some(ctx), "PublishQueue I1: the log confirms in the order of the adds");
-        let is_dedup_on = self.settings.policies.deduplication_enabled;
+        let is_dedup_on = log.settings.policies.deduplication_enabled;
         if let Some(stored) = stored {
             let now = StoredEntry {
                 head: stored.head,
@@ -418,71 +357,45 @@ impl Topic {
                 // Skip if deduplication was disabled meanwhile.
                 sequence: stored.sequence.as_ref().filter(|_| is_dedup_on).map(OwnedSequence::as_ref),
             };
-            self.log.observe_stored(position, &now);
-            self.account.count_stored(position, &stored.head, pending.bytes);
+            log.state.observe_stored(position, &now);
+            account.count_stored(position, &stored.head, pending.bytes);
             if let Some(traced) = &stored.traced {
-                traced.stored(&self.name, position, &stored.head, env.now.mono.since(pending.since), env);
+                traced.stored(&log.name, position, &stored.head, env.now.mono.since(pending.since), env);
             }
         }
-        self.meters.record_written(env.now.mono, env.now.mono.since(pending.since), pending.bytes);
-        self.meters.last_publish_ms = env.now.wall_ms;
+        log.meters.record_written(env.now.mono, env.now.mono.since(pending.since), pending.bytes);
+        log.meters.last_publish_ms = env.now.wall_ms;
         let name = stored.and_then(|stored| stored.sequence.as_ref()).filter(|_| !self.awaiting_epoch.is_empty());
-        let is_last_of_name = name.is_some_and(|sequence| !self.log.dedup.is_in_flight(&sequence.producer));
-        self.respond(pending, Some(position), env); // I2
+        let is_last_of_name = name.is_some_and(|sequence| !log.state.dedup.is_in_flight(&sequence.producer));
+        self.queue.respond(pending, Some(position), log, links, env); // I2
         if is_last_of_name {
-            self.confirm_pending_producers(env);
+            self.confirm_pending_producers(log, env);
         }
-        while self.publishing.pending.front().is_some_and(|next| next.stored.is_none()) {
-            if let Some(unstored) = self.publishing.pending.pop_front() {
-                self.respond(unstored, None, env);
+        while self.queue.pending.front().is_some_and(|next| next.stored.is_none()) {
+            if let Some(unstored) = self.queue.pending.pop_front() {
+                self.queue.respond(unstored, None, log, links, env);
             }
         }
-        self.log_grew = true;
-        self.settle_termination(env);
+        log.has_grown = true;
     }
 
     /// The outcome of the pending adds is unknown, so they get no response: clients resend and links rewind. A closing producer
     /// does neither and gets its close event.
-    pub(crate) fn handle_adds_unknown(&mut self, env: &mut TopicEnv<'_>) {
-        for pending in std::mem::take(&mut self.publishing.pending) {
-            self.release(&pending.source, pending.bytes, env);
+    pub(crate) fn handle_adds_unknown(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        for pending in std::mem::take(&mut self.queue.pending) {
+            release(&pending.source, pending.bytes, env);
             if let (Some(key), Some(then)) = (pending.source.producer(), pending.on_close) {
                 env.out.emit(key.conn, *then);
             }
         }
-        self.log.dedup.forget_unpersisted();
+        log.state.dedup.forget_unpersisted();
         self.reject_pending_producers("the topic is reloading; look it up again", env);
     }
+}
 
-    fn respond(&mut self, pending: PendingPublish, position: Option<Position>, env: &mut TopicEnv<'_>) {
-        self.release(&pending.source, pending.bytes, env);
-        match pending.source {
-            Source::Client { key, sequence_id, highest_sequence_id, only } => {
-                let kind = ResponseKind::Stored { sequence_id, highest_sequence_id, position };
-                let response = ProducerResponse { key, kind, on_close: pending.on_close };
-                self.respond_to_client(response, only, pending.since, env);
-            }
-            Source::Rejected { key, error } => {
-                self.respond_when_confirmed(
-                    ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: pending.on_close },
-                    None,
-                    env,
-                );
-            }
-            Source::Link => self.handle_link_stored(env),
-            Source::TimedOut => (),
-        }
-    }
-
-    fn release(&mut self, source: &Source, bytes: u64, env: &mut TopicEnv<'_>) {
-        if let Some(key) = source.producer() {
-            env.ingress.release(key.conn, bytes, env.out); // I3
-        }
-    }
-
-    /// The newest durable entry.
-    pub(crate) fn last_entry(&self) -> Option<LastEntry> {
-        self.log.last
+pub(crate) fn release(source: &Source, bytes: u64, env: &mut TopicEnv<'_>) {
+    if let Some(key) = source.producer() {
+        env.ingress.release(key.conn, bytes, env.out); // I3
     }
 }
 

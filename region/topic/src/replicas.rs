@@ -10,8 +10,9 @@
 //!
 //! **Tests**  `topic/tests/divergence.rs`.
 
-use crate::links::send;
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::links::{Links, send};
+use crate::topic_log::TopicLog;
 use api::io::BrokerEffect;
 use base::{Position, RegionName, untouched};
 use context::outbox::{Outbox, TopicEvent};
@@ -70,70 +71,80 @@ impl Replicas {
     }
 }
 
-/// The phase of the topic's sender for `region`, if `link` is one of its attempts.
-fn phase(topic: &Topic, region: &RegionName, link: u64) -> Option<LinkPhase> {
-    let sender = topic.links.out.get(region)?.sender.as_ref()?;
-    (sender.number() == link_number(link)).then(|| sender.phase())
-}
+impl Links {
+    /// The phase of the topic's sender for `region`, if `link` is one of its attempts.
+    fn sender_phase(&self, region: &RegionName, link: u64) -> Option<LinkPhase> {
+        let sender = self.out.get(region)?.sender.as_ref()?;
+        (sender.number() == link_number(link)).then(|| sender.phase())
+    }
 
-/// Records a response to an attempt to open the topic's link to `region`. Called before the sender gets it.
-pub fn handle_response(topic: &mut Topic, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
-    let is_opening = |link: &u64| phase(topic, region, *link) == Some(LinkPhase::Opening);
-    match frame {
-        RegionFrame::Refused { link, reason, .. } if is_opening(link) => {
-            topic.links.replicas.set(region, Replica::Rejected(reason.clone()));
-        }
-        RegionFrame::Opened { link, watermark, .. } if is_opening(link) => {
-            if !matches!(topic.links.replicas.get(region), Some(Replica::Open { link: known, .. }) if known == link) {
-                handle_state(topic, region, *link, ReplicaState::default());
+    /// Records a response to an attempt to open the topic's link to `region`. Called before the sender gets it.
+    pub fn handle_open_response(
+        &mut self,
+        region: &RegionName,
+        frame: &RegionFrame,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let is_opening = |link: &u64| self.sender_phase(region, *link) == Some(LinkPhase::Opening);
+        match frame {
+            RegionFrame::Refused { link, reason, .. } if is_opening(link) => {
+                self.replicas.set(region, Replica::Rejected(reason.clone()));
             }
-            match watermark {
-                Some(watermark) => detect_recreation(topic, region, *watermark, env),
-                None => env.out.notify(TopicEvent::ReplicaIsNew { topic: topic.name.clone(), region: region.clone() }),
+            RegionFrame::Opened { link, watermark, .. } if is_opening(link) => {
+                if !matches!(self.replicas.get(region), Some(Replica::Open { link: known, .. }) if known == link) {
+                    self.handle_replica_state(region, *link, ReplicaState::default());
+                }
+                match watermark {
+                    Some(watermark) => self.detect_recreation(region, *watermark, log, env),
+                    None => {
+                        env.out.notify(TopicEvent::ReplicaIsNew { topic: log.name.clone(), region: region.clone() })
+                    }
+                }
             }
+            _ => (),
         }
-        _ => (),
     }
-}
 
-/// Records the state that `region` reported on `link`.
-pub fn handle_state(topic: &mut Topic, region: &RegionName, link: u64, state: ReplicaState) {
-    if phase(topic, region, link).is_some() {
-        topic.links.replicas.set(region, Replica::Open { link, state });
+    /// Records the state that `region` reported on `link`.
+    pub fn handle_replica_state(&mut self, region: &RegionName, link: u64, state: ReplicaState) {
+        if self.sender_phase(region, link).is_some() {
+            self.replicas.set(region, Replica::Open { link, state });
+        }
     }
-}
 
-/// If `region` has entries of this region from before the log began, the topic was deleted here and created again. That is stored,
-/// because it cannot be derived once the log is trimmed or the watermark has advanced.
-fn detect_recreation(topic: &mut Topic, region: &RegionName, watermark: Position, env: &mut TopicEnv<'_>) {
-    let log = &topic.ledger;
-    let precedes_log =
-        log.dropped_up_to() == Position::EARLIEST && (log.total_entries() == 0 || watermark < log.first_position());
-    if !precedes_log {
-        return;
+    /// If `region` has entries of this region from before the log began, the topic was deleted here and created again. That is stored,
+    /// because it cannot be derived once the log is trimmed or the watermark has advanced.
+    fn detect_recreation(&self, region: &RegionName, watermark: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let ledger = &log.ledger;
+        let precedes_log = ledger.dropped_up_to() == Position::EARLIEST
+            && (ledger.total_entries() == 0 || watermark < ledger.first_position());
+        if !precedes_log {
+            return;
+        }
+        let predecessor = log.record.value.predecessor.get_or_insert_default();
+        if predecessor.last_entries.insert(region.clone(), watermark) == Some(watermark) {
+            return;
+        }
+        if let (_, Some((id, request))) = log.record.changed() {
+            env.out.effect(BrokerEffect::Meta { id, request });
+        }
+        self.report_replica_state(|to| to == region, env.out, log);
     }
-    let predecessor = topic.record.value.predecessor.get_or_insert_default();
-    if predecessor.last_entries.insert(region.clone(), watermark) == Some(watermark) {
-        return;
-    }
-    if let (_, Some((id, request))) = topic.record.changed() {
-        env.out.effect(BrokerEffect::Meta { id, request });
-    }
-    report_state(topic, |to| to == region, env.out);
-}
 
-/// Sends the state of the local replica on the incoming links of the `wanted` regions.
-pub(super) fn report_state(topic: &Topic, wanted: impl Fn(&RegionName) -> bool, out: &mut Outbox) {
-    let predecessor = topic.record.value.predecessor.as_ref();
-    for ((region, _), receiver) in topic.links.incoming.iter().filter(|((region, _), _)| wanted(region)) {
-        let last = predecessor.and_then(|known| known.last_entries.get(region).copied());
-        let state = ReplicaState {
-            terminated: topic.is_terminated_durably(),
-            // A former owner with an empty log may have mistaken its successor's entries for old ones.
-            deleted_up_to: last.filter(|last| !topic.ledger.contains(*last)),
-        };
-        if state != ReplicaState::default() {
-            send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });
+    /// Sends the state of the local replica on the incoming links of the `wanted` regions.
+    pub(crate) fn report_replica_state(&self, wanted: impl Fn(&RegionName) -> bool, out: &mut Outbox, log: &TopicLog) {
+        let predecessor = log.record.value.predecessor.as_ref();
+        for ((region, _), receiver) in self.incoming.iter().filter(|((region, _), _)| wanted(region)) {
+            let last = predecessor.and_then(|known| known.last_entries.get(region).copied());
+            let state = ReplicaState {
+                terminated: log.is_terminated_durably(),
+                // A former owner with an empty log may have mistaken its successor's entries for old ones.
+                deleted_up_to: last.filter(|last| !log.ledger.contains(*last)),
+            };
+            if state != ReplicaState::default() {
+                send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });
+            }
         }
     }
 }

@@ -6,7 +6,12 @@
 //!
 //! **Out of scope**  Finding the affected clients (`session::revoked`).
 
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::clients::Clients;
+use crate::publishing::Publishing;
+use crate::replicated::ReplicatedSubs;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::ConnId;
@@ -20,25 +25,33 @@ fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>
     }
 }
 
-impl Topic {
+impl Clients {
     /// Closes a producer from the broker's side; false if the topic is not ready.
-    pub fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
-        if !self.is_ready() {
+    pub(crate) fn revoke_producer(
+        &mut self,
+        key: ProducerKey,
+        reason: Option<&str>,
+        log: &mut TopicLog,
+        replicated: &mut ReplicatedSubs,
+        publishing: &mut Publishing,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        if !log.is_ready() {
             return false;
         }
         let event = TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id };
-        if let Some(request_id) = self.pending_request_id(key) {
+        if let Some(request_id) = self.pending_request_id(key, replicated, publishing) {
             let reason = reason.unwrap_or("the permission to produce was revoked");
             env.out.reject(key.conn, request_id, (ErrorCode::Unauthorized, reason.to_owned()));
-            self.remove_producer(key, env);
+            self.remove_producer(key, log, replicated, publishing, env);
             env.out.notify(event);
             return true; // I2
         }
         send_revoke_reason(key.conn, reason, env);
-        self.remove_producer(key, env);
+        self.remove_producer(key, log, replicated, publishing, env);
         let closed = ClientEvent::ProducerClosed { producer_id: key.producer_id };
         // I1
-        if let Err(closed) = self.publishing.close_after(key, closed) {
+        if let Err(closed) = publishing.queue.close_after(key, closed) {
             env.out.emit(key.conn, closed);
         }
         env.out.notify(event);
@@ -46,18 +59,19 @@ impl Topic {
     }
 
     /// Closes a consumer from the broker's side; false while it has not joined its subscription.
-    pub fn revoke_consumer(
+    pub(crate) fn revoke_consumer(
         &mut self,
         name: &SubscriptionName,
         key: ConsumerKey,
         reason: Option<&str>,
+        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        if !self.is_ready() || !self.has_consumer(name, key) {
+        if !log.is_ready() || !subs.has_consumer(name, key) {
             return false;
         }
         send_revoke_reason(key.conn, reason, env);
-        self.close_consumer(name, key, env);
+        self.close_consumer(name, key, log, subs, replicated, env);
         env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id: key.consumer_id });
         env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
         true

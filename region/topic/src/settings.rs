@@ -1,11 +1,10 @@
 //! The effective settings of a topic, derived from its policies.
 
-use crate::{Phase, compaction};
 use api::event::{BrokerError, ErrorCode};
 use base::{NamespaceName, RegionName, TopicName};
 use context::BrokerContext;
 use ledger::ReplicationConfig;
-use managed::{CheckpointRule, ManagedOptions, Retention};
+use managed::{CheckpointRule, CursorId, ManagedOptions, Retention};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -122,7 +121,7 @@ impl TopicSettings {
     pub(crate) fn managed_options(&self, name: &TopicName, core: &BrokerContext) -> ManagedOptions {
         let mut options = ManagedOptions::new(core.options.region, self.replication(core));
         options.guard = core.guard_of(name);
-        options.retention = compaction::log_retention(self, None);
+        options.retention = log_retention(self, None);
         options.local_bookie = Some(core.options.node);
         options.cache_bytes_max = core.options.topic_cache_bytes;
         set_rollover(&mut options, core.directory.defaults().rollover);
@@ -166,51 +165,10 @@ pub fn replication_of(persistence: &tenancy::Persistence, core: &BrokerContext) 
     ReplicationConfig::new(ensemble, write_quorum, ack_quorum).unwrap_or(ReplicationConfig::SINGLE)
 }
 
-impl crate::Topic {
-    /// Passes the new set of writable bookies to the log, for its next ledger and for ensemble changes.
-    pub fn handle_bookies_changed(&mut self, env: &mut crate::TopicEnv<'_>) {
-        if self.is_gone() {
-            return;
-        }
-        self.ledger.set_replication(self.settings.replication(env.core));
-        self.ledger.set_zones(env.core.zones_of(self.name.namespace()));
-        self.ledger.set_bookies(env.now, env.core.bookies.clone(), &mut self.ledger_fx);
-    }
-
-    /// Applies changed policies: rates, limits, retention and links follow at once.
-    pub fn handle_policies_changed(&mut self, env: &mut crate::TopicEnv<'_>) {
-        self.apply_keys(env);
-        let (derived, deduplicated) = (self.settings.derives_state(), self.settings.policies.deduplication_enabled);
-        self.settings = env.settings.of(&self.name, env.core);
-        env.limits.reconfigure(self.slot, &self.name, &self.settings.policies.rates, env.core);
-        if self.is_ready() && !self.settings.remote_regions.is_empty() && !derived {
-            // Reopen, because exact replication needs a replay of the stored entries. In-flight publishes get their receipts as
-            // before: there is no link to wait for yet.
-            return self.begin_close(env);
-        }
-        self.apply_dedup_policy(deduplicated, env);
-        self.apply_durability(env);
-        if matches!(self.phase, Phase::Opening(_) | Phase::Ready) {
-            self.ledger.set_replication(self.settings.replication(env.core));
-            self.apply_retention(env);
-        }
-        if !self.is_ready() {
-            return;
-        }
-        self.apply_subscription_options(env);
-        self.refresh_all_replicated(env);
-        self.links.declined.if_used().into_iter().for_each(|unwanted| unwanted.retry_all());
-        self.reconcile_links(env);
-        self.arm_backlog(env);
-        self.apply_primary(env);
-        self.wake_all(env);
-    }
-
-    pub(super) fn apply_subscription_options(&mut self, env: &mut crate::TopicEnv<'_>) {
-        let options = self.settings.subscription_options();
-        let subs: Vec<subscription::env::SubId> = self.subs.by_id.keys().copied().collect();
-        for id in subs {
-            self.with_sub(id, env, |sub, sub_env| sub.set_options(options, sub_env));
-        }
+/// The retention of a topic's log. With a threshold and no compaction cursor yet, everything is kept for the first run (I3).
+pub(crate) fn log_retention(settings: &TopicSettings, cursor: Option<CursorId>) -> Retention {
+    match (settings.policies.storage.compaction_threshold_bytes, cursor) {
+        (Some(_), None) => Retention::FOREVER,
+        (Some(_), Some(_)) | (None, _) => settings.retention(),
     }
 }

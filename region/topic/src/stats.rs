@@ -1,8 +1,13 @@
 //! Stats and metrics of a topic, assembled from its parts.
 
+use crate::TopicEnv;
+use crate::compaction::Compaction;
 use crate::lags::replicator;
+use crate::links::Links;
 use crate::producers::Producer;
-use crate::{Topic, TopicEnv};
+use crate::publishing::Publishing;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use api::request::AccessMode;
 use api::stats::{
     CursorInternals, InternalStats, LedgerInternals, PublisherStats, ReplicatorStats, SubscriptionStats, TopicMetrics,
@@ -15,159 +20,170 @@ use std::collections::BTreeMap;
 /// Acknowledged ranges of one cursor that internal stats list; their count is always complete.
 const RANGES_LISTED_MAX: usize = 100_000;
 
-impl Topic {
-    /// Collects the full stats in one step.
-    pub fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
-        let subs = self.subs.by_id.values().map(|sub| (sub.name().to_string(), sub.stats(&self.ledger, env.now)));
-        self.stats_with(subs.collect(), env)
-    }
+/// Collects the full stats in one step.
+pub(crate) fn stats(
+    log: &TopicLog,
+    subs: &Subscriptions,
+    compaction: &Compaction,
+    links: &Links,
+    publishing: &Publishing,
+    env: &TopicEnv<'_>,
+) -> TopicStats {
+    let ids = subs.by_id.values().map(|sub| (sub.name().to_string(), sub.stats(&log.ledger, env.now)));
+    stats_with(ids.collect(), log, subs, compaction, links, publishing, env)
+}
 
-    pub(super) fn stats_with(
-        &self,
-        subscriptions: BTreeMap<String, SubscriptionStats>,
-        env: &TopicEnv<'_>,
-    ) -> TopicStats {
-        let now = env.now;
-        let mut stats = TopicStats { storage: self.storage(), subscriptions, ..TopicStats::default() };
-        stats.publishers = self.producers.iter().map(|producer| publisher(producer, now)).collect();
-        for one in stats.subscriptions.values() {
-            let sum = &mut stats.storage;
-            sum.non_contiguous_deleted_messages_ranges += one.backlog.non_contiguous_deleted_messages_ranges;
-            sum.non_contiguous_deleted_messages_ranges_serialized_size +=
-                one.backlog.non_contiguous_deleted_messages_ranges_serialized_size;
-            sum.delayed_message_index_size_in_bytes += one.backlog.delayed_message_index_size_in_bytes;
+pub(crate) fn stats_with(
+    subscriptions: BTreeMap<String, SubscriptionStats>,
+    log: &TopicLog,
+    subs: &Subscriptions,
+    compaction: &Compaction,
+    links: &Links,
+    publishing: &Publishing,
+    env: &TopicEnv<'_>,
+) -> TopicStats {
+    let now = env.now;
+    let mut stats = TopicStats { storage: storage_stats(log, subs), subscriptions, ..TopicStats::default() };
+    stats.publishers = publishing.producers.iter().map(|producer| publisher(producer, now)).collect();
+    for one in stats.subscriptions.values() {
+        let sum = &mut stats.storage;
+        sum.non_contiguous_deleted_messages_ranges += one.backlog.non_contiguous_deleted_messages_ranges;
+        sum.non_contiguous_deleted_messages_ranges_serialized_size +=
+            one.backlog.non_contiguous_deleted_messages_ranges_serialized_size;
+        sum.delayed_message_index_size_in_bytes += one.backlog.delayed_message_index_size_in_bytes;
+    }
+    stats.traffic = log.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
+    stats.traffic.waiting_publishers = publishing.producers.waiting() as u64;
+    stats.replication = replicator_stats(now, log, links).into_iter().collect();
+    stats.pending_adds = log.ledger.pending_adds();
+    stats.compaction = compaction.stats();
+    let home = env.core.primary_record(log.name.namespace()).and_then(|record| record.home.as_ref());
+    stats.home = home.map(ToString::to_string);
+    let dedup = if log.settings.policies.deduplication_enabled { "Enabled" } else { "Disabled" };
+    stats.deduplication_status = dedup.to_owned();
+    stats.publishing_held = publishing.queue.blocked_reason(log, env);
+    let url = env.core.options.http_url.as_str();
+    stats.owner_broker = Some(url.split_once("://").map_or(url, |(_, name)| name).to_owned());
+    stats.topic_epoch = publishing.producers.epoch();
+    stats.topic_creation_time_stamp = log.record.value.created_ms;
+    stats.last_publish_time_stamp = log.meters.last_publish_ms.max(log.state.last.map_or(0, |last| last.broker_ms));
+    stats
+}
+
+pub(crate) fn metrics(
+    log: &TopicLog,
+    subs: &Subscriptions,
+    links: &Links,
+    publishing: &Publishing,
+    env: &TopicEnv<'_>,
+) -> TopicMetrics {
+    let now = env.now.mono;
+    let mut subscriptions = Vec::with_capacity(subs.by_id.len());
+    subscriptions.extend(subs.by_id.values().map(|sub| sub.metrics(&log.ledger, now)));
+    let traffic = log.meters.traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
+    TopicMetrics {
+        storage: storage_stats(log, subs),
+        entries: log.meters.entries(now),
+        producers: publishing.producers.len() as u64,
+        is_publishing_held: publishing.queue.blocked_reason(log, env).is_some(),
+        cache_bytes: log.ledger.cache_bytes(),
+        ledger_work: log.ledger.ledger_activity(),
+        subscriptions,
+        ..metrics_with(traffic, env.now, log, links)
+    }
+}
+
+/// Only the metrics that the namespace's counters need, which cost little per subscription.
+pub(crate) fn counters(log: &TopicLog, subs: &Subscriptions, links: &Links, env: &TopicEnv<'_>) -> TopicMetrics {
+    let now = env.now.mono;
+    let traffic = log.meters.traffic(now, subs.by_id.values().map(|sub| sub.traffic(now)));
+    metrics_with(traffic, env.now, log, links)
+}
+
+fn metrics_with(traffic: TopicTraffic, now: Now, log: &TopicLog, links: &Links) -> TopicMetrics {
+    let mut figures = TopicMetrics::new(log.name.clone(), traffic);
+    figures.replication = replicator_stats(now, log, links);
+    figures.counters.link_repairs = figures.replication.iter().map(|(_, link)| link.link_repairs).sum();
+    figures
+}
+
+fn storage_stats(log: &TopicLog, subs: &Subscriptions) -> TopicStorage {
+    let limit = |limit: Option<u64>| limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
+    TopicStorage {
+        storage_size: log.ledger.total_bytes(),
+        backlog_size: subs.backlog_bytes(log),
+        backlog_quota_limit_size: limit(log.settings.policies.backlog_by_bytes.limit_bytes),
+        backlog_quota_limit_time: limit(log.settings.policies.backlog_by_age.limit_s),
+        oldest_backlog_message_age_seconds: -1,
+        ..TopicStorage::default()
+    }
+}
+
+/// Replication stats, one item per remote region.
+fn replicator_stats(now: Now, log: &TopicLog, links: &Links) -> Vec<(String, ReplicatorStats)> {
+    let mut all: Vec<_> = links.declined.stats().collect();
+    all.reserve_exact(links.out.len());
+    for (region, link) in &links.out {
+        if all.iter().all(|(unwanted, _)| unwanted != region.as_str()) {
+            let state = link.sender.as_ref().map(|sender| replicator(sender, now)).unwrap_or_default();
+            all.push((region.to_string(), log.meters.with_traffic(now.mono, region, state)));
         }
-        stats.traffic = self.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
-        stats.traffic.waiting_publishers = self.producers.waiting() as u64;
-        stats.replication = self.replication(now).into_iter().collect();
-        stats.pending_adds = self.ledger.pending_adds();
-        stats.compaction = self.compaction.stats();
-        let home = env.core.primary_record(self.name.namespace()).and_then(|record| record.home.as_ref());
-        stats.home = home.map(ToString::to_string);
-        let dedup = if self.settings.policies.deduplication_enabled { "Enabled" } else { "Disabled" };
-        stats.deduplication_status = dedup.to_owned();
-        stats.publishing_held = self.blocked_reason(env);
-        let url = env.core.options.http_url.as_str();
-        stats.owner_broker = Some(url.split_once("://").map_or(url, |(_, name)| name).to_owned());
-        stats.topic_epoch = self.producers.epoch();
-        stats.topic_creation_time_stamp = self.record.value.created_ms;
-        stats.last_publish_time_stamp =
-            self.meters.last_publish_ms.max(self.last_entry().map_or(0, |last| last.broker_ms));
-        stats
     }
+    all
+}
 
-    pub fn metrics(&self, env: &TopicEnv<'_>) -> TopicMetrics {
-        let now = env.now.mono;
-        let mut subscriptions = Vec::with_capacity(self.subs.by_id.len());
-        subscriptions.extend(self.subs.by_id.values().map(|sub| sub.metrics(&self.ledger, now)));
-        let traffic = self.meters.traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
-        TopicMetrics {
-            storage: self.storage(),
-            entries: self.meters.entries(now),
-            producers: self.producers.len() as u64,
-            is_publishing_held: self.blocked_reason(env).is_some(),
-            cache_bytes: self.ledger.cache_bytes(),
-            ledger_work: self.ledger.ledger_activity(),
-            subscriptions,
-            ..self.metrics_with(traffic, env.now)
-        }
+pub(crate) fn internal_stats(cursors: BTreeMap<String, CursorInternals>, log: &TopicLog) -> InternalStats {
+    let ledgers = log.ledger.ledgers();
+    let mut stats = InternalStats {
+        entries_added_counter: log.meters.entries_written_total,
+        last_ledger_created_timestamp: log.ledger.open_ledger_created_ms().map(iso_time),
+        properties: log.record.value.properties.clone(),
+        number_of_entries: log.ledger.total_entries(),
+        total_size: log.ledger.total_bytes(),
+        pending_add_entries_count: log.ledger.pending_adds() as u64,
+        last_confirmed_entry: log.ledger.last_confirmed().to_string(),
+        state: if log.terminated.is_some() { "Terminated" } else { "LedgerOpened" }.to_owned(),
+        ..InternalStats::default()
+    };
+    if let Some(current) = ledgers.last() {
+        stats.current_ledger_entries = current.entries;
+        stats.current_ledger_size = current.bytes;
     }
+    stats.ledgers = ledgers
+        .iter()
+        .map(|ledger| LedgerInternals {
+            ledger_id: signed(ledger.ledger.0),
+            entries: signed(ledger.entries),
+            size: signed(ledger.bytes),
+            ..LedgerInternals::default()
+        })
+        .collect();
+    stats.waiting_cursors_count = cursors.values().map(|one| u64::from(one.waiting_read_op)).sum();
+    stats.cursors = cursors;
+    stats
+}
 
-    /// Only the metrics that the namespace's counters need, which cost little per subscription.
-    pub fn counters(&self, env: &TopicEnv<'_>) -> TopicMetrics {
-        let now = env.now.mono;
-        let traffic = self.meters.traffic(now, self.subs.by_id.values().map(|sub| sub.traffic(now)));
-        self.metrics_with(traffic, env.now)
-    }
-
-    fn metrics_with(&self, traffic: TopicTraffic, now: Now) -> TopicMetrics {
-        let mut figures = TopicMetrics::new(self.name.clone(), traffic);
-        figures.replication = self.replication(now);
-        figures.counters.link_repairs = figures.replication.iter().map(|(_, link)| link.link_repairs).sum();
-        figures
-    }
-
-    fn storage(&self) -> TopicStorage {
-        let limit = |limit: Option<u64>| limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
-        TopicStorage {
-            storage_size: self.ledger.total_bytes(),
-            backlog_size: self.backlog_bytes(),
-            backlog_quota_limit_size: limit(self.settings.policies.backlog_by_bytes.limit_bytes),
-            backlog_quota_limit_time: limit(self.settings.policies.backlog_by_age.limit_s),
-            oldest_backlog_message_age_seconds: -1,
-            ..TopicStorage::default()
-        }
-    }
-
-    /// Replication stats, one item per remote region.
-    fn replication(&self, now: Now) -> Vec<(String, ReplicatorStats)> {
-        let mut all: Vec<_> = self.links.declined.stats().collect();
-        all.reserve_exact(self.links.out.len());
-        for (region, link) in &self.links.out {
-            if all.iter().all(|(unwanted, _)| unwanted != region.as_str()) {
-                let state = link.sender.as_ref().map(|sender| replicator(sender, now)).unwrap_or_default();
-                all.push((region.to_string(), self.meters.with_traffic(now.mono, region, state)));
-            }
-        }
-        all
-    }
-
-    pub(super) fn internal_stats(&self, cursors: BTreeMap<String, CursorInternals>) -> InternalStats {
-        let ledgers = self.ledger.ledgers();
-        let mut stats = InternalStats {
-            entries_added_counter: self.meters.entries_written_total,
-            last_ledger_created_timestamp: self.ledger.open_ledger_created_ms().map(iso_time),
-            properties: self.record.value.properties.clone(),
-            number_of_entries: self.ledger.total_entries(),
-            total_size: self.ledger.total_bytes(),
-            pending_add_entries_count: self.ledger.pending_adds() as u64,
-            last_confirmed_entry: self.ledger.last_confirmed().to_string(),
-            state: if self.terminated.is_some() { "Terminated" } else { "LedgerOpened" }.to_owned(),
-            ..InternalStats::default()
-        };
-        if let Some(current) = ledgers.last() {
-            stats.current_ledger_entries = current.entries;
-            stats.current_ledger_size = current.bytes;
-        }
-        stats.ledgers = ledgers
-            .iter()
-            .map(|ledger| LedgerInternals {
-                ledger_id: signed(ledger.ledger.0),
-                entries: signed(ledger.entries),
-                size: signed(ledger.bytes),
-                ..LedgerInternals::default()
-            })
-            .collect();
-        stats.waiting_cursors_count = cursors.values().map(|one| u64::from(one.waiting_read_op)).sum();
-        stats.cursors = cursors;
-        stats
-    }
-
-    pub(super) fn cursor_internals(&self, cursor: &Cursor) -> CursorInternals {
-        let ranges: Vec<String> = cursor
-            .individually_acked()
-            .take(RANGES_LISTED_MAX)
-            .map(|(ledger, first, last)| format!("({ledger}:{}..{ledger}:{last}]", first - 1))
-            .collect();
-        let written = self.ledger.open_cursor_ledger();
-        CursorInternals {
-            mark_delete_position: cursor.mark_delete().to_string(),
-            read_position: self.ledger.next_position(cursor.mark_delete()).to_string(),
-            total_non_contiguous_deleted_messages_range: cursor.range_count() as u64,
-            individually_deleted_messages: format!("[{}]", ranges.join(",")),
-            messages_consumed_counter: self
-                .meters
-                .entries_written_total
-                .saturating_sub(cursor.backlog_entries(&self.ledger)),
-            cursor_ledger: self.ledger.cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
-            cursor_ledger_last_entry: written.map_or(-1, |(_, last)| last.0),
-            last_ledger_switch_timestamp: iso_time(written.map_or(self.record.value.created_ms, |(at_ms, _)| at_ms)),
-            state: "Open".to_owned(),
-            active: true,
-            number_of_entries_since_first_not_acked_message: self.ledger.entries_after(cursor.mark_delete()),
-            properties: cursor.properties().iter().filter_map(|(k, v)| Some((k.clone(), v.parse().ok()?))).collect(),
-            ..CursorInternals::default()
-        }
+pub(crate) fn cursor_internals(cursor: &Cursor, log: &TopicLog) -> CursorInternals {
+    let ranges: Vec<String> = cursor
+        .individually_acked()
+        .take(RANGES_LISTED_MAX)
+        .map(|(ledger, first, last)| format!("({ledger}:{}..{ledger}:{last}]", first - 1))
+        .collect();
+    let written = log.ledger.open_cursor_ledger();
+    CursorInternals {
+        mark_delete_position: cursor.mark_delete().to_string(),
+        read_position: log.ledger.next_position(cursor.mark_delete()).to_string(),
+        total_non_contiguous_deleted_messages_range: cursor.range_count() as u64,
+        individually_deleted_messages: format!("[{}]", ranges.join(",")),
+        messages_consumed_counter: log.meters.entries_written_total.saturating_sub(cursor.backlog_entries(&log.ledger)),
+        cursor_ledger: log.ledger.cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
+        cursor_ledger_last_entry: written.map_or(-1, |(_, last)| last.0),
+        last_ledger_switch_timestamp: iso_time(written.map_or(log.record.value.created_ms, |(at_ms, _)| at_ms)),
+        state: "Open".to_owned(),
+        active: true,
+        number_of_entries_since_first_not_acked_message: log.ledger.entries_after(cursor.mark_delete()),
+        properties: cursor.properties().iter().filter_map(|(k, v)| Some((k.clone(), v.parse().ok()?))).collect(),
+        ..CursorInternals::default()
     }
 }
 

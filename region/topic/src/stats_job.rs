@@ -7,7 +7,7 @@
 //!
 //! **Tests**  `tests/scale.rs`.
 
-use super::Subscriptions;
+use crate::subscriptions::Subscriptions;
 use api::io::AdminId;
 use api::stats::{BacklogAgeScope, CursorInternals, SubscriptionStats};
 use base::Now;
@@ -35,12 +35,12 @@ pub(crate) struct StatsJob {
 }
 
 impl StatsJob {
-    pub(super) fn new(id: AdminId, collected: Collected) -> Self {
+    pub(crate) fn new(id: AdminId, collected: Collected) -> Self {
         Self { id, collected, left: None }
     }
 
     /// Collects one cursor, and more while the budget lasts; true when none is left.
-    pub(super) fn advance(
+    pub(crate) fn advance(
         &mut self,
         (subs, ledger): (&Subscriptions, &ManagedLedger),
         internals: impl Fn(&managed::Cursor) -> CursorInternals,

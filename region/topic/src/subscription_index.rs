@@ -4,7 +4,7 @@
 //! several steps; a wake-up that is requested during a round starts another one after it.
 //!
 //! **Invariants**
-//! - I1  the index agrees with the subscriptions after every call into one of them (`Topic::with_sub`).
+//! - I1  the index agrees with the subscriptions after every call into one of them (`Subscriptions::with_sub`).
 //!
 //! **Tests**  `tests/scale.rs`.
 
@@ -32,7 +32,7 @@ pub struct SubscriptionIndex {
     timers: Timers<SubId>,
     round: Option<WakeRound>,
     /// Set while consumers wait for a later step to join.
-    pub(super) joins_due: Option<Mono>,
+    pub(crate) joins_due: Option<Mono>,
     /// Subscriptions that were added or removed, gained their first consumer or lost their last, or changed their replication,
     /// since the topic last settled.
     pub changed: Vec<SubId>,
@@ -42,17 +42,17 @@ untouched!(SubscriptionIndex);
 
 impl SubscriptionIndex {
     /// Whether it holds nothing, so that its memory can be freed.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.consumers + self.volatile + self.changed.len() == 0 && self.next_deadline().is_none()
     }
 
-    pub(super) fn add(&mut self, sub: &Subscription) {
+    pub(crate) fn add(&mut self, sub: &Subscription) {
         self.volatile += usize::from(sub.durability() == Durability::NonDurable);
         self.changed.push(sub.id());
         self.update(sub, 0);
     }
 
-    pub(super) fn remove(&mut self, sub: &Subscription) {
+    pub(crate) fn remove(&mut self, sub: &Subscription) {
         self.volatile -= usize::from(sub.durability() == Durability::NonDurable);
         self.connected.remove(&sub.id());
         self.consumers -= sub.consumer_count();
@@ -61,7 +61,7 @@ impl SubscriptionIndex {
     }
 
     /// Records the state of a subscription that had `consumers_before`.
-    pub(super) fn update(&mut self, sub: &Subscription, consumers_before: usize) {
+    pub(crate) fn update(&mut self, sub: &Subscription, consumers_before: usize) {
         self.consumers = self.consumers + sub.consumer_count() - consumers_before;
         if sub.is_active() != (consumers_before > 0) {
             self.changed.push(sub.id());
@@ -73,7 +73,7 @@ impl SubscriptionIndex {
     }
 
     /// Whether the index would wake the subscription in time (I1). An outdated earlier deadline is harmless.
-    pub(super) fn covers(&self, sub: &Subscription) -> bool {
+    pub(crate) fn covers(&self, sub: &Subscription) -> bool {
         let is_timely = |due| self.timers.get(sub.id()).is_some_and(|known| known <= due);
         self.connected.contains(&sub.id()) == sub.is_active() && sub.next_deadline().is_none_or(is_timely)
     }
@@ -92,17 +92,17 @@ impl SubscriptionIndex {
         self.volatile > 0
     }
 
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         earliest(earliest(self.timers.next(), self.round.map(|round| round.since)), self.joins_due)
     }
 
     /// The subscriptions whose deadlines have passed, the most overdue first.
-    pub(super) fn due(&self, now: Mono) -> impl Iterator<Item = SubId> + '_ {
+    pub(crate) fn due(&self, now: Mono) -> impl Iterator<Item = SubId> + '_ {
         self.timers.due(now)
     }
 
     /// Every subscription with consumers is to be woken at least once from now on.
-    pub(super) fn request_round(&mut self, now: Mono) {
+    pub(crate) fn request_round(&mut self, now: Mono) {
         match &mut self.round {
             Some(round) => round.repeats = true,
             None => self.round = Some(WakeRound { since: now, next: SubId(0), repeats: false }),
@@ -110,7 +110,7 @@ impl SubscriptionIndex {
     }
 
     /// The next subscription to wake.
-    pub(super) fn next_to_wake(&mut self, now: Mono) -> Option<SubId> {
+    pub(crate) fn next_to_wake(&mut self, now: Mono) -> Option<SubId> {
         let round = self.round.take()?;
         let id = self.connected.range(round.next..).next().copied();
         match id.and_then(|id| self.connected.range(id..).nth(1)) {

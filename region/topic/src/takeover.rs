@@ -15,8 +15,7 @@
 //! **Out of scope**  The ping and its timeout (`liveness`), detecting conflicts (`producers`, `subscription`).
 
 use crate::call::{ClientHandle, TopicCall};
-use crate::producers::ProducerSpec;
-use crate::{Topic, TopicEnv};
+use crate::spec::ProducerSpec;
 use api::event::ErrorCode;
 use api::io::ConnId;
 use base::OwnerId;
@@ -125,56 +124,5 @@ impl PendingTakeovers {
         for PendingTakeover { call, .. } in std::mem::take(&mut self.list) {
             call.reject(ErrorCode::NotReady, "the topic is closing; look it up again", out);
         }
-    }
-}
-
-impl Topic {
-    /// Handles a conflicting call ([`PendingTakeovers::add`]).
-    pub(crate) fn try_takeover(&mut self, call: TopicCall, busy: Conflict, probed: &ConnSet, env: &mut TopicEnv<'_>) {
-        self.takeovers.add(self.slot, call, busy, probed, env.out);
-    }
-
-    pub(crate) fn probe_holders(&self, holders: &ConnSet, env: &mut TopicEnv<'_>) {
-        self.takeovers.probe_holders(self.slot, holders, env.out);
-    }
-
-    /// A probed connection is alive: rejects the takeovers that wait for it.
-    pub fn handle_conn_alive(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
-        self.takeovers.reject_waiting_for(conn, env.out);
-    }
-
-    /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
-    pub fn handle_conn_ended(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
-        self.takeovers.forget_conn(conn);
-        for key in self.producers.keys_of(conn) {
-            self.remove_producer(key, env);
-        }
-        let consumers = self.subs.connected().flat_map(|sub| sub.consumer_keys_of(conn).map(|key| (sub.id(), key)));
-        for (id, key) in consumers.collect::<Vec<_>>() {
-            self.remove_consumer(id, key, env);
-        }
-        self.takeovers.record_departure();
-    }
-
-    /// Retries the waiting calls in arrival order; false if no holder has left.
-    pub(crate) fn settle_takeovers(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        let Some(calls) = self.takeovers.take_changed() else { return false };
-        for (call, probed) in calls {
-            match call {
-                TopicCall::Produce(spec) => self.handle_produce(*spec, &probed, env),
-                TopicCall::Subscribe(spec) => self.handle_subscribe(*spec, &probed, env),
-                // These calls never conflict.
-                TopicCall::AckFor { .. }
-                | TopicCall::LastMessage { .. }
-                | TopicCall::Admin { .. }
-                | TopicCall::LinkOpen { .. } => (),
-            }
-        }
-        true
-    }
-
-    /// Rejects all waiting calls because the topic ends; their clients repeat the lookup.
-    pub(crate) fn end_takeovers(&mut self, env: &mut TopicEnv<'_>) {
-        self.takeovers.end(env.out);
     }
 }

@@ -14,11 +14,15 @@
 //! - I2  a seek to a message's publish time delivers that message, perhaps after some earlier ones, if its producer's clock is
 //!   ahead by at most [`CLOCK_SKEW_MAX_MS`]. If the scan limit is reached, the result is the first unscanned entry.
 
-use crate::subscribe::StartTarget;
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::spec::SubscribeSpec;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use api::client::ConsumerKey;
 use base::Position;
 use managed::{Entry, Read, ReadError, ReadId};
+use subscription::MoveReply;
+use subscription::env::SubId;
 use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
@@ -35,10 +39,16 @@ pub enum SearchPurpose {
     /// Seek, rollback at subscribe, or reset by an operator.
     Start(StartTarget),
     /// Expire all older entries.
-    Expire(crate::backlog::ExpiryTarget),
+    Expire(ExpiryTarget),
     /// Return the message id to an admin request.
     Report(api::io::AdminId),
 }
+
+/// The position that a search found, or its error; `None` means after the last entry.
+pub(crate) type SearchOutcome = Result<Option<Position>, String>;
+
+/// The outcome of a search, unless it waits for a read.
+pub(crate) type Finished = Option<(SearchOutcome, SearchPurpose)>;
 
 #[derive(Debug)]
 struct Search {
@@ -75,78 +85,67 @@ impl TimeSearches {
 /// Maximum concurrent searches per topic.
 const SEARCHES_MAX: usize = 1_000;
 
-impl Topic {
-    /// Starts a search, which completes now or later. A result of `None` means after the last entry.
-    pub(crate) fn search_time(&mut self, target_ms: u64, purpose: SearchPurpose, env: &mut TopicEnv<'_>) {
-        let first = self.ledger.first_position();
-        let high = self.ledger.total_entries();
+impl Subscriptions {
+    /// Starts a search, which finishes now or in [`Self::handle_search_read`].
+    #[must_use]
+    pub(crate) fn search_time(
+        &mut self,
+        target_ms: u64,
+        purpose: SearchPurpose,
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Finished {
+        let first = log.ledger.first_position();
+        let high = log.ledger.total_entries();
         if self.searches.list.len() >= SEARCHES_MAX {
-            return self.finish_search(
-                Err(format!("{SEARCHES_MAX} searches by time are under way; try again")),
-                purpose,
-                env,
-            );
+            return Some((Err(format!("{SEARCHES_MAX} searches by time are under way; try again")), purpose));
         }
         let scans = if matches!(purpose, SearchPurpose::Expire(_)) { 0 } else { SCANS_MAX };
         let search = Search { target_ms, first, low: 0, high, scans, reading: None, purpose };
-        self.advance_search(search, env);
+        self.advance_search(search, log, env)
     }
 
-    fn advance_search(&mut self, mut search: Search, env: &mut TopicEnv<'_>) {
+    fn advance_search(&mut self, mut search: Search, log: &mut TopicLog, env: &TopicEnv<'_>) -> Finished {
         while let Some((entries, bytes)) = search.next_read() {
-            let Some(position) = self.ledger.position_at(search.first, search.probe()) else {
+            let Some(position) = log.ledger.position_at(search.first, search.probe()) else {
                 search.narrow(&[]);
                 continue;
             };
-            match self.ledger.read(env.now, position, entries, bytes, &mut self.ledger_fx) {
+            match log.ledger.read(env.now, position, entries, bytes, &mut log.ledger_fx) {
                 Read::Ready(entries) => search.narrow(&entries),
                 Read::Pending(id) => {
                     search.reading = Some(id);
                     self.searches.list.push(search);
-                    return;
+                    return None;
                 }
                 Read::AtTail => search.narrow(&[]),
                 Read::Busy => {
                     let reason = "the log is busy; try again".to_owned();
-                    return self.finish_search(Err(reason), search.purpose, env);
+                    return Some((Err(reason), search.purpose));
                 }
             }
         }
-        let position = self.ledger.position_at(search.first, search.low);
-        self.finish_search(Ok(position), search.purpose, env);
+        let position = log.ledger.position_at(search.first, search.low);
+        Some((Ok(position), search.purpose))
     }
 
-    /// Handles a completed read; false if no search started it.
+    /// Takes the result of a completed read if a search started it.
     pub(crate) fn handle_search_read(
         &mut self,
         id: ReadId,
         result: &mut Option<Result<Vec<Entry>, ReadError>>,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let Some(index) = self.searches.list.iter().position(|search| search.reading == Some(id)) else { return false };
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Finished {
+        let index = self.searches.list.iter().position(|search| search.reading == Some(id))?;
         let mut search = self.searches.list.swap_remove(index);
         search.reading = None;
-        match result.take() {
-            Some(Ok(entries)) => {
+        match result.take()? {
+            Ok(entries) => {
                 search.narrow(&entries);
-                self.advance_search(search, env);
+                self.advance_search(search, log, env)
             }
-            Some(Err(error)) => self.finish_search(Err(error.to_string()), search.purpose, env),
-            None => (),
-        }
-        true
-    }
-
-    fn finish_search(
-        &mut self,
-        outcome: Result<Option<Position>, String>,
-        purpose: SearchPurpose,
-        env: &mut TopicEnv<'_>,
-    ) {
-        match purpose {
-            SearchPurpose::Start(start) => self.handle_start_found(outcome, start, env),
-            SearchPurpose::Expire(expire) => self.handle_expire_found(outcome, expire, env),
-            SearchPurpose::Report(id) => self.respond_found(outcome, id, env),
+            Err(error) => Some((Err(error.to_string()), search.purpose)),
         }
     }
 }
@@ -199,4 +198,25 @@ impl Search {
         self.low += skipped as u64;
         self.high = self.low;
     }
+}
+
+/// The operation that waits for a start position found by time.
+#[derive(Debug)]
+pub enum StartTarget {
+    /// The creation of this subscription.
+    Create(SubId),
+    /// A volatile subscription's first consumer.
+    Volatile(Box<SubscribeSpec>),
+    Reset {
+        sub: SubId,
+        reply: MoveReply,
+    },
+}
+
+/// The subscriptions to expire once a search by time has found the position.
+#[derive(Debug)]
+pub struct ExpiryTarget {
+    /// `None`: all durable subscriptions.
+    pub sub: Option<SubId>,
+    pub reply: MoveReply,
 }

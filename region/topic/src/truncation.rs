@@ -7,9 +7,16 @@
 //! - I1  link cursors are never moved: entries that another region lacks are kept.
 //! - I2  success is reported only once the deletion of the ledgers is durable.
 
-use crate::admin::{fail, reply};
+use crate::TopicEnv;
+use crate::account::Account;
+use crate::admin::Admin;
+use crate::checkpoint::Checkpointing;
+use crate::compaction::Compaction;
 use crate::links::CURSOR_PREFIX;
-use crate::{Topic, TopicEnv};
+use crate::replication::Replication;
+use crate::reply::{fail, reply};
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use api::admin_command::{AdminReply, CompactionStatus, FailureKind};
 use api::io::AdminId;
 use base::{Mono, Position, RegionName};
@@ -31,76 +38,119 @@ pub(crate) struct Truncation {
     until: Mono,
 }
 
-impl Topic {
-    pub(super) fn truncate(&mut self, id: AdminId, env: &mut TopicEnv<'_>) {
-        let last = self.ledger.last_confirmed();
-        if self.admin.truncation.is_some() || self.compaction.status() == CompactionStatus::Running {
-            let reason = format!("topic {} is being truncated or compacted; try again when that is done", self.name);
+impl Admin {
+    pub(crate) fn truncate(
+        &mut self,
+        id: AdminId,
+        (log, subs, compaction, account, replication, checkpointing): (
+            &mut TopicLog,
+            &mut Subscriptions,
+            &Compaction,
+            &mut Account,
+            &Replication,
+            &mut Checkpointing,
+        ),
+        env: &mut TopicEnv<'_>,
+    ) {
+        let last = log.ledger.last_confirmed();
+        if self.pending.truncation.is_some() || compaction.status() == CompactionStatus::Running {
+            let reason = format!("topic {} is being truncated or compacted; try again when that is done", log.name);
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
-        if let Some(region) = self.regions_behind(last).find(|region| !env.core.is_region_up(region)) {
+        if let Some(region) = regions_behind(last, log).find(|region| !env.core.is_region_up(region)) {
             let reason = format!(
                 "topic {} is not truncated: region {region} lacks messages of it and is not connected; wait for it, or \
                  take it out of the replication clusters",
-                self.name
+                log.name
             );
             return fail(env.out, id, FailureKind::Precondition, reason); // I1
         }
-        self.ledger.roll_over(env.now, &mut self.ledger_fx);
-        self.advance_truncation(Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT }, env);
+        log.ledger.roll_over(env.now, &mut log.ledger_fx);
+        self.advance_truncation(
+            Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT },
+            (log, subs, account, replication, checkpointing),
+            env,
+        );
     }
 
-    pub(super) fn on_truncation_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        let due = self.admin.if_used().and_then(|admin| admin.truncation.take_if(|one| one.due <= env.now.mono));
+    pub(crate) fn on_truncation_deadline(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        account: &mut Account,
+        replication: &Replication,
+        checkpointing: &mut Checkpointing,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let due = self.pending.if_used().and_then(|admin| admin.truncation.take_if(|one| one.due <= env.now.mono));
         if let Some(truncation) = due {
-            self.advance_truncation(truncation, env);
+            self.advance_truncation(truncation, (log, subs, account, replication, checkpointing), env);
         }
     }
 
-    fn advance_truncation(&mut self, truncation: Truncation, env: &mut TopicEnv<'_>) {
+    fn advance_truncation(
+        &mut self,
+        truncation: Truncation,
+        (log, subs, account, replication, checkpointing): (
+            &mut TopicLog,
+            &mut Subscriptions,
+            &mut Account,
+            &Replication,
+            &mut Checkpointing,
+        ),
+        env: &mut TopicEnv<'_>,
+    ) {
         let Truncation { id, last, until, .. } = truncation;
-        if self.ledger.trimmed_up_to() >= last {
-            self.account.request_flush();
+        if log.ledger.trimmed_up_to() >= last {
+            account.request_flush();
             return reply(env.out, id, AdminReply::Done); // I2
         }
-        let end = self.ledger.end_of_closed(last.ledger);
+        let end = log.ledger.end_of_closed(last.ledger);
         if env.now.mono >= until {
-            let cause = match self.regions_behind(end.unwrap_or(last)).next() {
+            let cause = match regions_behind(end.unwrap_or(last), log).next() {
                 Some(region) => format!("region {region} still lacks them"),
                 None => "the storage is slow".to_owned(),
             };
             let reason = format!(
                 "topic {} still holds messages, which its subscriptions may have skipped: {cause}; truncate it again",
-                self.name
+                log.name
             );
             return fail(env.out, id, FailureKind::Unavailable, reason);
         }
         if let Some(end) = end {
-            self.advance_all_to(end, env);
-            self.ledger.trim_despite_retention(env.now, end, &mut self.ledger_fx);
+            advance_all_to(end, log, subs, account, replication, checkpointing, env);
+            log.ledger.trim_despite_retention(env.now, end, &mut log.ledger_fx);
         }
-        self.admin.truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
+        self.pending.truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
     }
+}
 
-    /// Advances everything that prevents trimming, except links (I1).
-    fn advance_all_to(&mut self, end: Position, env: &mut TopicEnv<'_>) {
-        let is_behind = |id| self.ledger.cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
-        let behind = self.subs.by_id.values().filter(|sub| is_behind(sub.cursor()));
-        let subs: Vec<SubId> = behind.map(Subscription::id).collect();
-        if let Some(cursor) = self.compaction.cursor().filter(|id| is_behind(*id)) {
-            let ctx = self.requests.context(SubId(0));
-            self.ledger.ack_up_to(env.now, cursor, end, None, ctx, &mut self.ledger_fx);
-        }
-        for sub in subs {
-            self.with_sub(sub, env, |sub, sub_env| sub.mark_delete_to(end, MoveReply::Ignore, sub_env));
-        }
-        self.checkpoint_up_to(end, env);
-        self.account.request_flush();
+/// Advances everything that prevents trimming, except links (I1).
+fn advance_all_to(
+    end: Position,
+    log: &mut TopicLog,
+    subs: &mut Subscriptions,
+    account: &mut Account,
+    replication: &Replication,
+    checkpointing: &mut Checkpointing,
+    env: &mut TopicEnv<'_>,
+) {
+    let is_behind = |id| log.ledger.cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
+    let behind = subs.by_id.values().filter(|sub| is_behind(sub.cursor()));
+    let ids: Vec<SubId> = behind.map(Subscription::id).collect();
+    if let Some(cursor) = log.compaction_cursor.filter(|id| is_behind(*id)) {
+        let ctx = log.requests.context(SubId(0));
+        log.ledger.ack_up_to(env.now, cursor, end, None, ctx, &mut log.ledger_fx);
     }
+    for sub in ids {
+        subs.with_sub(sub, log, env, |sub, sub_env| sub.mark_delete_to(end, MoveReply::Ignore, sub_env));
+    }
+    checkpointing.checkpoint_up_to(end, log, subs, replication, env);
+    account.request_flush();
+}
 
-    /// The regions whose links have not passed a position.
-    fn regions_behind(&self, position: Position) -> impl Iterator<Item = RegionName> + '_ {
-        let behind = self.ledger.cursors().filter(move |(_, cursor)| cursor.mark_delete() < position);
-        behind.filter_map(|(_, cursor)| RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok())
-    }
+/// The regions whose links have not passed a position.
+fn regions_behind(position: Position, log: &TopicLog) -> impl Iterator<Item = RegionName> + '_ {
+    let behind = log.ledger.cursors().filter(move |(_, cursor)| cursor.mark_delete() < position);
+    behind.filter_map(|(_, cursor)| RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok())
 }

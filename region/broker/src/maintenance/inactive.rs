@@ -36,7 +36,8 @@ impl Broker {
 
     /// Called when the directory shows that a topic is deleted.
     pub(crate) fn handle_topic_gone(&mut self, now: Now, name: &TopicName) {
-        let is_inactive = |slot: &_| self.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.inactive.is_some());
+        let is_inactive =
+            |slot: &_| self.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.is_deleting_inactive());
         let Some(slot) = self.topics.slot_of(name).filter(is_inactive) else { return };
         self.with_topic(slot, now, Topic::handle_record_deleted); // I1
         if let Some(request) = self.partitioned_deletion(&name.partitioned()) {

@@ -15,7 +15,7 @@ use membership::Owner;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, EffectivePolicies};
 use topic::Phase;
-use topic::open::CreateTopic;
+use topic::replay::CreateTopic;
 
 /// Delay from a change to the round that it triggers.
 const START_DELAY: Duration = Duration::from_secs(2);
@@ -109,7 +109,7 @@ impl Broker {
             LoadRound::default()
         });
         let is_opening = |slot: &OwnerId| {
-            self.topics.by_slot.get(slot).is_some_and(|topic| matches!(topic.phase, Phase::Opening(_)))
+            self.topics.by_slot.get(slot).is_some_and(|topic| matches!(topic.log.phase, Phase::Opening(_)))
         };
         round.opening.retain(|(slot, until)| now.mono < *until && is_opening(slot));
         for _ in 0..SCANNED_MAX {

@@ -95,9 +95,9 @@ impl Topics {
     fn bundle_loads(&self, core: &BrokerContext, now: Now) -> BTreeMap<BundleId, BundleLoad> {
         let mut loads: BTreeMap<BundleId, BundleLoad> = BTreeMap::new();
         for topic in self.by_slot.values() {
-            let Some(bundle) = core.bundle_of(&topic.name) else { continue };
+            let Some(bundle) = core.bundle_of(&topic.log.name) else { continue };
             let sum = loads.entry(bundle).or_default();
-            let (messages, bytes) = topic.traffic(now);
+            let (messages, bytes) = topic.subs.traffic(now, &topic.log);
             sum.topics += 1;
             sum.messages += messages;
             sum.bytes += bytes;

@@ -21,7 +21,7 @@ use meta_api::{Compare, MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::keys;
-use topic::admin;
+use topic::reply;
 
 /// Maximum number of waiting lookups.
 const WAITING_MAX: usize = 10_000;
@@ -94,7 +94,7 @@ impl Bundles {
                 let lookup = PendingLookup { reply_to: ReplyTo::Admin(id), topic: topic.clone() };
                 self.find(lookup, bundle, env.now.mono + TAKEOVER_MAX, env);
             }
-            None => admin::reply(env.out, id, AdminReply::Done),
+            None => reply::reply(env.out, id, AdminReply::Done),
         }
     }
 
@@ -249,9 +249,9 @@ impl Bundles {
             ReplyTo::Client { conn, request_id } => (conn, request_id),
             ReplyTo::Admin(id) if env.core.cluster.owner(bundle) == Owner::Unowned => {
                 let text = format!("no node serves bundle {}/{} now: {error}", bundle.0, bundle.1);
-                return admin::fail(env.out, id, FailureKind::Unavailable, text);
+                return reply::fail(env.out, id, FailureKind::Unavailable, text);
             }
-            ReplyTo::Admin(id) => return admin::reply(env.out, id, AdminReply::Done),
+            ReplyTo::Admin(id) => return reply::reply(env.out, id, AdminReply::Done),
         };
         let outcome = match env.core.cluster.owner(bundle) {
             Owner::Local { moving_to: None, .. } if !self.releasing.contains_key(bundle) => {

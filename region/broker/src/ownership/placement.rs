@@ -16,7 +16,11 @@ impl Broker {
         let nothing = LocalPolicies::default();
         let local = self.core.directory.namespace_record(namespace).map_or(&nothing, |record| &record.local);
         if view.set_namespace(namespace, local) {
-            self.with_topics(now, |name| name.namespace() == namespace, |topic, env| topic.handle_bookies_changed(env));
+            self.with_topics(
+                now,
+                |name| name.namespace() == namespace,
+                |topic, env| topic.log.handle_bookies_changed(env),
+            );
         }
     }
 }

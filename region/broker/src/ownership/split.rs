@@ -21,7 +21,7 @@ use context::BrokerContext;
 use membership::{BundleId, Owner, OwnerChange};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use tenancy::{PolicyRecord, keys, topic_hash};
-use topic::admin;
+use topic::reply;
 
 /// Maximum attempts of a split that conflicts with changes of the namespace record.
 const TRIES_MAX: u32 = 8;
@@ -195,8 +195,8 @@ impl Bundles {
 
 fn report_split(admin_id: Option<AdminId>, bundle: &BundleId, result: Result<(), Failure>, env: &mut BundleEnv<'_>) {
     match (admin_id, result) {
-        (Some(id), Ok(())) => admin::reply(env.out, id, AdminReply::Done),
-        (Some(id), Err((kind, text))) => admin::fail(env.out, id, kind, text),
+        (Some(id), Ok(())) => reply::reply(env.out, id, AdminReply::Done),
+        (Some(id), Err((kind, text))) => reply::fail(env.out, id, kind, text),
         (None, Ok(())) => (),
         (None, Err((_, text))) => {
             let text = format!("bundle {}/{} could not be split: {text}", bundle.0, bundle.1);

@@ -20,7 +20,7 @@ use managed::AckSet;
 use subscription::{check_rule, distance};
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
 use topic::call::{ClientHandle, TopicCall};
-use topic::subscribe::SubscribeSpec;
+use topic::spec::SubscribeSpec;
 use topic::{Topic, TopicEnv};
 use wire::pulsar::schema;
 
@@ -111,14 +111,14 @@ impl Broker {
         request: &SubscribeRequest,
         same: bool,
     ) -> Result<(), BrokerError> {
-        let joined =
-            self.with_consumer(now, conn, request.consumer_id, |topic, name, key, _| topic.has_consumer(name, key));
+        let joined = self
+            .with_consumer(now, conn, request.consumer_id, |topic, name, key, _| topic.subs.has_consumer(name, key));
         let joined = joined.or_else(|| self.has_non_persistent_consumer(now, conn, request.consumer_id));
         if same && joined == Some(true) {
             self.out.emit(conn, ClientEvent::Success { request_id: request.request_id });
             self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
                 let id = topic.subs.by_name.get(name).copied()?;
-                topic.with_sub(id, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
+                topic.subs.with_sub(id, &mut topic.log, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
             });
             return Ok(());
         }
@@ -209,8 +209,9 @@ impl Broker {
         if let Some(urls) = self.out.take_redirect(conn, consumer_id) {
             return self.out.redirect_consumer(conn, consumer_id, urls);
         }
-        let outcome = self
-            .with_consumer(now, conn, consumer_id, |topic, name, key, env| topic.handle_flow(name, key, messages, env));
+        let outcome = self.with_consumer(now, conn, consumer_id, |topic, name, key, env| {
+            topic.subs.handle_flow(name, key, messages, &mut topic.log, env)
+        });
         if let Some(Err(error)) = outcome {
             self.reject_connection(conn, ErrorCode::NotAllowed, &error.to_string());
         }
@@ -221,11 +222,13 @@ impl Broker {
         let gone = session.redirected.get(&request.consumer_id).map(|sent| (sent.slot, sent.subscription.clone()));
         match gone {
             Some((slot, name)) => {
-                self.with_topic(slot, now, |topic, env| topic.handle_late_ack(&name, conn, request, env));
+                self.with_topic(slot, now, |topic, env| {
+                    topic.subs.handle_late_ack(&name, conn, request, &mut topic.log, env)
+                });
             }
             None => {
                 self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
-                    topic.handle_ack(name, key, request, env);
+                    topic.subs.handle_ack(name, key, request, &mut topic.log, env);
                 });
             }
         }
@@ -248,7 +251,7 @@ impl Broker {
 
     pub(crate) fn redeliver(&mut self, now: Now, conn: ConnId, request: RedeliverRequest) {
         self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
-            topic.handle_redeliver(name, key, request, env);
+            topic.subs.handle_redeliver(name, key, request, &mut topic.log, env);
         });
     }
 
@@ -258,7 +261,7 @@ impl Broker {
             request.failed.clear();
         }
         self.with_consumer(now, conn, request.consumer_id, |topic, name, key, env| {
-            topic.handle_failed(name, key, &request, env);
+            topic.subs.handle_failed(name, key, &request, &mut topic.log, env);
         });
     }
 

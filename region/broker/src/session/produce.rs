@@ -14,7 +14,7 @@ use context::limits::{Charge, Throttle};
 use std::collections::BTreeMap;
 use tenancy::{Object, Operation, Resource};
 use topic::call::{ClientHandle, TopicCall};
-use topic::producers::ProducerSpec;
+use topic::spec::ProducerSpec;
 
 /// Bytes of a producer's or consumer's own metadata.
 const METADATA_BYTES_MAX: usize = 16 * 1024;
@@ -110,7 +110,9 @@ impl Broker {
     ) -> Result<(), BrokerError> {
         let key = ProducerKey { conn, producer_id: request.producer_id };
         let repeated = self
-            .with_topic(slot, now, |topic, env| topic.repeat_producer(key, name, request.request_id, env))
+            .with_topic(slot, now, |topic, env| {
+                topic.publishing.repeat_producer(key, name, request.request_id, &topic.log, env)
+            })
             .or_else(|| {
                 self.with_non_persistent(slot, now, |topic, env| {
                     topic.repeat_producer(key, name, request.request_id, env)

@@ -25,8 +25,9 @@ impl Broker {
 
     pub(crate) fn on_consumer_stats(&mut self, now: Now, conn: ConnId, command: CommandConsumerStats) {
         let request_id = command.request_id;
-        let report = self
-            .with_consumer(now, conn, command.consumer_id, |topic, name, key, _| topic.consumer_stats(name, key, now));
+        let report = self.with_consumer(now, conn, command.consumer_id, |topic, name, key, _| {
+            topic.subs.consumer_stats(name, key, now, &topic.log)
+        });
         let own = || self.non_persistent_consumer_stats(now, conn, command.consumer_id);
         let reply = match report.flatten().or_else(own) {
             Some(report) => stats_response(request_id, report).into(),

@@ -10,8 +10,8 @@ use base::{Now, TopicName};
 use bytes::Bytes;
 use pulsar_protocol::encoder::server_error;
 use tenancy::{Object, Operation};
-use topic::admin;
 use topic::call::{ClientHandle, TopicCall, failure_kind};
+use topic::reply;
 use wire::commands;
 use wire::pulsar::{CommandGetOrCreateSchema, CommandGetSchema, Schema};
 
@@ -54,16 +54,16 @@ impl Broker {
         match (then, version) {
             (SchemaWait::Cancelled, _) => (),
             (SchemaWait::Admin { id, .. }, _) => match outcome {
-                Ok(verdict) => admin::reply(&mut self.out, id, AdminReply::Schema { verdict, warning }),
-                Err((ErrorCode::IncompatibleSchema, text)) => admin::reply(
+                Ok(verdict) => reply::reply(&mut self.out, id, AdminReply::Schema { verdict, warning }),
+                Err((ErrorCode::IncompatibleSchema, text)) => reply::reply(
                     &mut self.out,
                     id,
                     AdminReply::Schema { verdict: SchemaVerdict::Invalid(text), warning },
                 ),
                 Err((ErrorCode::BacklogQuotaExceeded, text)) => {
-                    admin::fail(&mut self.out, id, FailureKind::TooMany, text)
+                    reply::fail(&mut self.out, id, FailureKind::TooMany, text)
                 }
-                Err((code, text)) => admin::fail(&mut self.out, id, failure_kind(code), text),
+                Err((code, text)) => reply::fail(&mut self.out, id, failure_kind(code), text),
             },
             (SchemaWait::Call { create, mut call }, Ok(version)) => {
                 if let TopicCall::Produce(spec) = &mut call {

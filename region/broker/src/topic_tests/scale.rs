@@ -10,6 +10,7 @@ use subscription::VISITS;
 use tenancy::Policies;
 use topic::Topic;
 use topic::backlog::EXPIRED_AT_ONCE_MAX;
+use topic::topic_log::TopicLog;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandCloseConsumer, CommandFlow, CommandProducer, CommandSubscribe, MessageMetadata};
 
@@ -196,7 +197,7 @@ fn the_time_to_live_moves_a_bounded_number_of_subscriptions_per_check_and_all_in
     broker.publish(PRODUCER, 0, "x");
     let mut behind: Vec<usize> = Vec::new();
     for _ in 0..40 {
-        let Topic { subs, ledger, .. } = topic(&broker);
+        let Topic { subs, log: TopicLog { ledger, .. }, .. } = topic(&broker);
         behind.push(subs.by_id.values().filter(|sub| sub.backlog(ledger) > 0).count());
         broker.advance(Duration::from_millis(100));
     }
@@ -281,7 +282,7 @@ fn expiring_all_subscriptions_takes_several_steps_and_is_complete_or_refused() {
     let (mut broker, count) = (start(TOPIC, |_| ()), SUBSCRIPTIONS_PER_STEP);
     add_idle_subscriptions(&mut broker, count as u64);
     let behind = |broker: &TestBroker| {
-        let Topic { subs, ledger, .. } = topic(broker);
+        let Topic { subs, log: TopicLog { ledger, .. }, .. } = topic(broker);
         subs.by_id.values().filter(|sub| sub.backlog(ledger) > 0).count()
     };
     let begin = |broker: &mut TestBroker, number: u64| {

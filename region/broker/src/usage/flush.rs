@@ -42,7 +42,7 @@ impl Broker {
 
     fn update_of(&mut self, slot: OwnerId) -> Option<(TopicName, MarkUpdate)> {
         if let Some(topic) = self.topics.by_slot.get_mut(&slot) {
-            return topic.take_mark_update().map(|update| (topic.name.clone(), update));
+            return topic.account.take_mark_update(&topic.log).map(|update| (topic.log.name.clone(), update));
         }
         let all = &mut self.topics.accountant.unloaded;
         let unloaded = all.get(&slot)?;
@@ -55,7 +55,9 @@ impl Broker {
 
     pub(crate) fn handle_usage_meta(&mut self, now: Now, seq: u64, response: MetaResponse) {
         if seq & TOPIC_REQUEST != 0 {
-            self.with_topic(OwnerId(seq & !TOPIC_REQUEST), now, |topic, env| topic.handle_mark(response, env));
+            self.with_topic(OwnerId(seq & !TOPIC_REQUEST), now, |topic, env| {
+                topic.account.handle_mark(response, &mut topic.log, env)
+            });
         } else if seq & SWEEP_REQUEST != 0 {
             self.handle_sweep_page(now, seq & !SWEEP_REQUEST, response);
         } else {

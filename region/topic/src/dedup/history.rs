@@ -40,11 +40,11 @@ pub(crate) struct History {
 
 impl History {
     /// Also true for a name restored from the checkpoint of a version that kept no publish times.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.peaks.is_empty()
     }
 
-    pub(super) fn record(&mut self, sequence_id: u64, published_ms: u64) {
+    pub(crate) fn record(&mut self, sequence_id: u64, published_ms: u64) {
         if self.covers(sequence_id, published_ms) {
             return;
         }
@@ -57,7 +57,7 @@ impl History {
     }
 
     /// The entry with the highest id became durable, `age_ms` after its publish time.
-    pub(super) fn record_highest(&mut self, arrival: Arrival, age_ms: u64) {
+    pub(crate) fn record_highest(&mut self, arrival: Arrival, age_ms: u64) {
         (self.local, self.late) = match arrival {
             Arrival::Local(position) => (Some(position), false),
             Arrival::Replicated => (None, age_ms >= LATE_MS),
@@ -65,13 +65,13 @@ impl History {
     }
 
     /// The highest id arrived after a producer had been told a lower one.
-    pub(super) fn record_late(&mut self) {
+    pub(crate) fn record_late(&mut self) {
         (self.local, self.late) = (None, true);
     }
 
     /// Whether a message is not a resend, and its producer may have started without knowing the highest id. `was_delayed` says
     /// whether another region may have lacked an entry.
-    pub(super) fn suggests_reuse(
+    pub(crate) fn suggests_reuse(
         &self,
         sequence_id: u64,
         published_ms: u64,

@@ -6,7 +6,11 @@
 //!
 //! **Tests**  `topic/tests/restored.rs`.
 
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::links::Links;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use base::RegionName;
 use link::LinkPhase;
 use managed::CursorError;
@@ -19,28 +23,38 @@ pub(crate) struct OwnershipCheck {
     opened: RegionFrame,
 }
 
-impl Topic {
+impl Links {
     /// Holds back an `Opened` frame whose watermark is not in the log; false for any other frame.
-    pub(super) fn check_watermark(&mut self, region: &RegionName, frame: &RegionFrame, env: &TopicEnv<'_>) -> bool {
+    pub(crate) fn check_watermark(
+        &mut self,
+        region: &RegionName,
+        frame: &RegionFrame,
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> bool {
         let RegionFrame::Opened { watermark: Some(watermark), .. } = frame else { return false };
-        if *watermark <= self.ledger.dropped_up_to() || self.ledger.contains(*watermark) {
+        if *watermark <= log.ledger.dropped_up_to() || log.ledger.contains(*watermark) {
             return false;
         }
-        let Some(link) = self.links.out.get_mut(region) else { return false };
+        let Some(link) = self.out.get_mut(region) else { return false };
         let is_opening = link.sender.as_ref().is_some_and(|sender| sender.phase() == LinkPhase::Opening);
-        if let Some(cursor) = self.ledger.cursor(link.cursor).filter(|_| is_opening) {
-            let (properties, ctx) = (cursor.properties().clone(), self.requests.context(SubId(0)));
+        if let Some(cursor) = log.ledger.cursor(link.cursor).filter(|_| is_opening) {
+            let (properties, ctx) = (cursor.properties().clone(), log.requests.context(SubId(0)));
             link.check = Some(Box::new(OwnershipCheck { ctx, opened: frame.clone() }));
-            self.ledger.set_cursor_properties(env.now, link.cursor, properties, ctx, &mut self.ledger_fx);
+            log.ledger.set_cursor_properties(env.now, link.cursor, properties, ctx, &mut log.ledger_fx);
         }
         true
     }
+}
 
+impl Replication {
     /// A cursor write is done. After a failure the sender times out and opens the link again.
-    pub(super) fn finish_watermark_check(
+    pub(crate) fn finish_watermark_check(
         &mut self,
         ctx: u64,
         result: &Result<(), CursorError>,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
         let found = self.links.out.iter_mut().find_map(|(region, link)| {
@@ -49,7 +63,7 @@ impl Topic {
         if let (Some((region, opened @ RegionFrame::Opened { watermark: Some(watermark), .. })), Ok(())) =
             (found, result)
         {
-            self.with_sender(&region, env, |sender, now, fx| {
+            self.with_sender(&region, log, subs, env, |sender, now, fx| {
                 sender.handle_unknown_watermark(watermark);
                 sender.handle_frame(now, &opened, fx);
             });
@@ -57,9 +71,9 @@ impl Topic {
     }
 
     /// Saves the senders' progress before the log closes, so that a copy of the disk does not send confirmed entries again.
-    pub(crate) fn save_link_cursors(&mut self, env: &mut TopicEnv<'_>) {
+    pub(crate) fn save_link_cursors(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
         for region in self.links.out.keys().cloned().collect::<Vec<_>>() {
-            self.with_sender(&region, env, |sender, _, fx| sender.report_cursor(fx));
+            self.with_sender(&region, log, subs, env, |sender, _, fx| sender.report_cursor(fx));
         }
     }
 }

@@ -3,23 +3,39 @@
 //!
 //! **Out of scope**  When links are suspended, and what follows (`upkeep::idle`).
 
-use super::OutLink;
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::links::{Links, OutLink};
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use context::BrokerContext;
 
-impl Topic {
+impl Links {
     /// Whether a link is still active although every region has all entries.
-    pub fn may_suspend_links(&self) -> bool {
+    pub fn may_suspend_links(&self, log: &TopicLog) -> bool {
         let is_done = |link: &OutLink| {
-            let cursor = self.ledger.cursor(link.cursor).filter(|_| link.creating.is_none());
-            cursor.is_some_and(|cursor| self.ledger.entries_after(cursor.mark_delete()) == 0)
+            let cursor = log.ledger.cursor(link.cursor).filter(|_| link.creating.is_none());
+            cursor.is_some_and(|cursor| log.ledger.entries_after(cursor.mark_delete()) == 0)
         };
-        self.links.out.values().any(|link| !link.is_suspended) && self.links.out.values().all(is_done)
+        self.out.values().any(|link| !link.is_suspended) && self.out.values().all(is_done)
     }
 
-    pub fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
+    /// Whether all other regions are reachable and no link to or from them is active.
+    pub fn has_no_active_links(&self, core: &BrokerContext, log: &TopicLog) -> bool {
+        self.incoming.is_empty()
+            && log.settings.remote_regions.iter().all(|region| {
+                let is_idle = self.out.get(region).is_some_and(|link| link.is_suspended);
+                core.is_region_up(region) && (is_idle || self.declined.contains(region))
+            })
+    }
+}
+
+impl Replication {
+    pub(crate) fn suspend_links(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
         for region in self.links.out.keys().cloned().collect::<Vec<_>>() {
-            self.with_sender(&region, env, |sender, _, fx| sender.close("the topic is inactive in this region", fx));
+            self.with_sender(&region, log, subs, env, |sender, _, fx| {
+                sender.close("the topic is inactive in this region", fx)
+            });
             if let Some(link) = self.links.out.get_mut(&region) {
                 (link.sender, link.reading, link.is_suspended) = (None, None, true);
             }
@@ -27,22 +43,17 @@ impl Topic {
     }
 
     /// Resumes the links; false if none was suspended.
-    pub fn resume_links(&mut self, env: &mut TopicEnv<'_>) -> bool {
+    pub(crate) fn resume_links(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
         let was_suspended = self.links.out.values().any(|link| link.is_suspended);
         if was_suspended {
             self.links.out.values_mut().for_each(|link| link.is_suspended = false);
-            self.reconcile_links(env);
+            self.reconcile_links(log, subs, env);
         }
         was_suspended
-    }
-
-    /// Whether all other regions are reachable and no link to or from them is active.
-    pub fn has_no_active_links(&self, core: &BrokerContext) -> bool {
-        let links = &self.links;
-        links.incoming.is_empty()
-            && self.settings.remote_regions.iter().all(|region| {
-                let is_idle = links.out.get(region).is_some_and(|link| link.is_suspended);
-                core.is_region_up(region) && (is_idle || links.declined.contains(region))
-            })
     }
 }

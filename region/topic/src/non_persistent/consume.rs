@@ -3,7 +3,7 @@
 use crate::TopicEnv;
 use crate::call::{ClientHandle, TopicCall};
 use crate::non_persistent::{NonPersistentTopic, produce};
-use crate::subscribe::{SubscribeSpec, reject_consumer};
+use crate::spec::{SubscribeSpec, reject_consumer};
 use crate::takeover::{Conflict, ConnSet};
 use api::client::ConsumerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};

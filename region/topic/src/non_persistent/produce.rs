@@ -3,8 +3,9 @@
 use crate::TopicEnv;
 use crate::call::{ClientHandle, TopicCall};
 use crate::non_persistent::NonPersistentTopic;
-use crate::producers::{Admission, ProducerSpec};
+use crate::producers::Admission;
 use crate::redirects::{LastSequenceId, redirect_if_remote, redirect_urls};
+use crate::spec::ProducerSpec;
 use crate::takeover::ConnSet;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady, Redirected};

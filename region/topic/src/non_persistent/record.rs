@@ -6,9 +6,9 @@
 //! - I5  a node changes the record only while it owns the topic's bundle.
 
 use crate::non_persistent::{NonPersistentTopic, Phase};
-use crate::open::CreateTopic;
 use crate::record::TopicRecord;
-use crate::{TopicEnv, admin as answers};
+use crate::replay::CreateTopic;
+use crate::{TopicEnv, reply as answers};
 use api::admin_command::{AdminReply, FailureKind};
 use api::event::ErrorCode;
 use api::io::BrokerEffect;

@@ -11,10 +11,11 @@
 //!
 //! **Tests**  `topic/tests/receipts.rs`.
 
-use super::PublishQueue;
-use crate::links::{Links, OutLink};
+use crate::TopicEnv;
+use crate::links::Links;
+use crate::publish::PublishQueue;
 use crate::receipts::{BlockReason, Confirmed, Receipt};
-use crate::{Topic, TopicEnv};
+use crate::topic_log::TopicLog;
 use api::client::ProducerKey;
 use api::event::{ClientEvent, ErrorCode, ProducerReady};
 use api::io::BrokerEffect;
@@ -27,18 +28,13 @@ use wire::payload::PayloadHints;
 /// How long a closing topic waits for other regions: a few intercontinental round trips.
 const CLOSE_GRACE: Duration = Duration::from_secs(1);
 
-/// Link cursor property: set while a newly added region still receives older entries.
-pub(crate) const CATCHING_UP: &str = "link.filling";
-/// A region with less lag than this has caught up; no bound can be shorter.
-const CAUGHT_UP_MS: u64 = 1_000;
-
 /// A queued response to a producer.
 #[derive(Debug)]
 pub(crate) struct ProducerResponse {
-    pub(super) key: ProducerKey,
-    pub(super) kind: ResponseKind,
+    pub(crate) key: ProducerKey,
+    pub(crate) kind: ResponseKind,
     /// The producer's close event, sent after this response.
-    pub(super) on_close: Option<Box<ClientEvent>>,
+    pub(crate) on_close: Option<Box<ClientEvent>>,
 }
 
 #[derive(Debug)]
@@ -72,7 +68,7 @@ impl ProducerResponse {
 
 impl PublishQueue {
     /// Like [`PublishQueue::close_after`], for locally durable messages.
-    pub(super) fn close_after_receipts(&mut self, key: ProducerKey, response: ClientEvent) -> Result<(), ClientEvent> {
+    pub(crate) fn close_after_receipts(&mut self, key: ProducerKey, response: ClientEvent) -> Result<(), ClientEvent> {
         match self.receipts.responses_mut().rev().find(|own| own.key == key) {
             Some(last) => {
                 last.on_close = Some(Box::new(response));
@@ -95,125 +91,129 @@ impl PublishQueue {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         earliest(self.receipts.next_deadline(), self.close_by)
     }
-}
 
-impl Topic {
     /// Applies the geo durability policy immediately, after the policies were reloaded.
-    pub(crate) fn apply_durability(&mut self, env: &TopicEnv<'_>) {
-        let last = self.last_position();
-        let policy =
-            if self.name.is_persistent() { self.settings.policies.geo_durability } else { GeoDurability::Async };
-        self.publishing.receipts.set_policy(env.now.mono, policy, &self.settings.remote_regions, last);
+    pub(crate) fn apply_durability(&mut self, log: &TopicLog, env: &TopicEnv<'_>) {
+        let last = log.last_position();
+        let policy = if log.name.is_persistent() { log.settings.policies.geo_durability } else { GeoDurability::Async };
+        self.receipts.set_policy(env.now.mono, policy, &log.settings.remote_regions, last);
     }
 
     /// The target regions of a message, if its producer named them and receipts wait for regions.
-    pub(super) fn named_regions(&self, hints: &PayloadHints) -> Option<Box<[RegionName]>> {
-        if hints.replicate_to.is_empty() || self.publishing.receipts.policy() == GeoDurability::Async {
+    pub(crate) fn named_regions(&self, hints: &PayloadHints, log: &TopicLog) -> Option<Box<[RegionName]>> {
+        if hints.replicate_to.is_empty() || self.receipts.policy() == GeoDurability::Async {
             return None;
         }
         let named = |region: &&RegionName| hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
-        Some(self.settings.remote_regions.iter().filter(named).cloned().collect())
+        Some(log.settings.remote_regions.iter().filter(named).cloned().collect())
     }
 
     /// Responds to a client's message that is locally durable or a duplicate.
-    pub(super) fn respond_to_client(
+    pub(crate) fn respond_to_client(
         &mut self,
         response: ProducerResponse,
         only: Option<Box<[RegionName]>>,
         accepted: Mono,
+        log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
         if let ResponseKind::Stored { position: Some(position), .. } = response.kind {
-            self.publishing.receipts.record_stored(accepted, position);
+            self.receipts.record_stored(accepted, position);
         }
-        self.respond_when_confirmed(response, only, env);
+        self.respond_when_confirmed(response, only, log, env);
     }
 
     /// Confirms a new producer. Its last sequence id acts as a receipt, so it waits for other regions like one.
-    pub(crate) fn send_producer_ready(&mut self, key: ProducerKey, ready: Box<ProducerReady>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn send_producer_ready(
+        &mut self,
+        key: ProducerKey,
+        ready: Box<ProducerReady>,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
         if ready.last_sequence_id.is_none() {
             return env.out.emit(key.conn, ClientEvent::ProducerReady(ready));
         }
         self.respond_when_confirmed(
             ProducerResponse { key, kind: ResponseKind::Ready(ready), on_close: None },
             None,
+            log,
             env,
         );
     }
 
-    pub(super) fn respond_when_confirmed(
+    pub(crate) fn respond_when_confirmed(
         &mut self,
         response: ProducerResponse,
         only: Option<Box<[RegionName]>>,
+        log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        if self.publishing.receipts.is_pass_through() {
+        if self.receipts.is_pass_through() {
             return response.send(env);
         }
         let position = match response.kind {
             ResponseKind::Stored { position: Some(position), .. } => position,
             // A previously stored message is at or before the last entry.
             ResponseKind::Stored { position: None, .. } | ResponseKind::Rejected(_) | ResponseKind::Ready(_) => {
-                self.last_position()
+                log.last_position()
             }
         };
         env.ingress.hold_receipt(response.key.conn, env.out);
-        self.publishing.receipts.push(env.now.mono, Receipt { response, position, only });
+        self.receipts.push(env.now.mono, Receipt { response, position, only });
     }
 
-    fn last_position(&self) -> Position {
-        self.log.last.map_or(Position::EARLIEST, |last| last.position)
-    }
-
-    /// Sends the receipts that are confirmed; true if the topic closes now.
-    pub(crate) fn settle_receipts(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        if self.publishing.receipts.is_pass_through() && !self.publishing.is_closing() {
+    /// Sends the receipts that are confirmed; true if the topic waited for them and must close its log now.
+    pub(crate) fn settle_receipts(&mut self, log: &TopicLog, links: &Links, env: &mut TopicEnv<'_>) -> bool {
+        if self.receipts.is_pass_through() && !self.is_closing() {
             return false;
         }
-        if self.is_ready() {
-            let links = &self.links;
-            self.publishing.receipts.update_confirmed(|region| links.confirmed(region));
+        if log.is_ready() {
+            self.receipts.update_confirmed(|region| links.confirmed(region));
         }
-        while let Some(response) = self.publishing.receipts.pop(env.now) {
+        while let Some(response) = self.receipts.pop(env.now) {
             env.ingress.release_receipt(response.key.conn, env.out);
             response.send(env);
         }
-        if self.publishing.receipts.is_alarmed() && std::mem::take(&mut self.publishing.has_closing_producers) {
-            self.release_closing_producers(env);
+        if self.receipts.is_alarmed() && std::mem::take(&mut self.has_closing_producers) {
+            self.release_closing_producers(log, env);
         }
-        let by = self.publishing.close_by;
-        let is_over =
-            by.is_some_and(|by| by <= env.now.mono || !self.publishing.has_pending_receipts()) && self.is_ready();
+        let by = self.close_by;
+        let is_over = by.is_some_and(|by| by <= env.now.mono || !self.has_pending_receipts()) && log.is_ready();
         if is_over {
-            self.publishing.close_by = None;
-            self.close_log(env);
+            self.close_by = None;
         }
         is_over
     }
 
     /// Drops the receipts of closing producers, so that they close at once (R2).
-    fn release_closing_producers(&mut self, env: &mut TopicEnv<'_>) {
-        let waiting = self.publishing.receipts.responses_mut().filter(|response| response.on_close.is_some());
+    fn release_closing_producers(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        let waiting = self.receipts.responses_mut().filter(|response| response.on_close.is_some());
         let closing: BTreeSet<ProducerKey> = waiting.map(|response| response.key).collect();
-        self.forget_receipts(|own| closing.contains(&own), env);
+        self.forget_receipts(|own| closing.contains(&own), log, env);
     }
 
     /// Drops a producer's receipts if its connection is closed.
-    pub(crate) fn forget_receipts_of(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
+    pub(crate) fn forget_receipts_of(&mut self, key: ProducerKey, log: &TopicLog, env: &mut TopicEnv<'_>) {
         if !env.out.is_open(key.conn) {
-            self.forget_receipts(|own| own == key, env);
+            self.forget_receipts(|own| own == key, log, env);
         }
     }
 
     /// Drops the matching receipts. Their messages are locally durable, but not confirmed by other regions.
-    pub(crate) fn forget_receipts(&mut self, target: impl Fn(ProducerKey) -> bool, env: &mut TopicEnv<'_>) {
-        if self.publishing.receipts.len() == 0 {
+    pub(crate) fn forget_receipts(
+        &mut self,
+        target: impl Fn(ProducerKey) -> bool,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.receipts.len() == 0 {
             return;
         }
-        for response in self.publishing.receipts.take_if(|response| target(response.key)) {
+        for response in self.receipts.take_if(|response| target(response.key)) {
             env.ingress.release_receipt(response.key.conn, env.out);
             if let ResponseKind::Ready(ready) = response.kind {
-                let text = format!("topic {} is closing; look it up again", self.name);
+                let text = format!("topic {} is closing; look it up again", log.name);
                 env.out.reject(response.key.conn, ready.request_id, (ErrorCode::NotReady, text));
             }
             if let Some(then) = response.on_close {
@@ -224,38 +224,37 @@ impl Topic {
 
     /// Whether the topic waits for pending receipts before it closes (R1).
     pub(crate) fn wait_for_receipts(&mut self, env: &TopicEnv<'_>) -> bool {
-        let publishing = &mut self.publishing;
-        if publishing.close_by.is_none() {
-            let wanted = publishing.receipts.policy() != GeoDurability::Async || publishing.receipts.len() > 0;
-            if !wanted || !publishing.has_pending_receipts() || publishing.receipts.block_reason(env.now).is_some() {
+        if self.close_by.is_none() {
+            let wanted = self.receipts.policy() != GeoDurability::Async || self.receipts.len() > 0;
+            if !wanted || !self.has_pending_receipts() || self.receipts.block_reason(env.now).is_some() {
                 return false;
             }
-            publishing.close_by = Some(env.now.mono + CLOSE_GRACE);
+            self.close_by = Some(env.now.mono + CLOSE_GRACE);
         }
         true
     }
 
-    pub(crate) fn on_receipts_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        if let Some(block) = self.publishing.receipts.on_deadline(env.now)
+    pub(crate) fn on_receipts_deadline(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(block) = self.receipts.on_deadline(env.now)
             && env.core.may_raise_hold_alarm(env.now.mono)
         {
             let text =
-                format!("{}; `meridian geo status` counts all topics that wait", self.describe_block(&block, env));
+                format!("{}; `meridian geo status` counts all topics that wait", self.describe_block(&block, log, env));
             env.out.effect(BrokerEffect::Alarm { text });
         }
     }
 
     /// Why publishing is blocked by other regions, and the remedy.
-    pub(crate) fn blocked_reason(&self, env: &TopicEnv<'_>) -> Option<String> {
-        self.publishing.receipts.block_reason(env.now).map(|block| self.describe_block(&block, env))
+    pub(crate) fn blocked_reason(&self, log: &TopicLog, env: &TopicEnv<'_>) -> Option<String> {
+        self.receipts.block_reason(env.now).map(|block| self.describe_block(&block, log, env))
     }
 
     /// Whether this region blocks publishing.
     pub(crate) fn is_blocked_by(&self, region: &RegionName, now: Now) -> bool {
-        self.publishing.receipts.is_blocked_by(region, now)
+        self.receipts.is_blocked_by(region, now)
     }
 
-    fn describe_block(&self, block: &BlockReason, env: &TopicEnv<'_>) -> String {
+    fn describe_block(&self, block: &BlockReason, log: &TopicLog, env: &TopicEnv<'_>) -> String {
         let seconds = |time: &Duration| format!("{:.1} s", time.as_secs_f64());
         let cause = match block {
             BlockReason::Behind { region, waited: Some(waited) } => {
@@ -270,32 +269,18 @@ impl Topic {
             }
             BlockReason::TooFew { regions } => format!("it is replicated to {regions} other regions"),
         };
-        let own = env.core.directory.topic_policies(&self.name);
+        let own = env.core.directory.topic_policies(&log.name);
         let (noun, target) = match own.is_some_and(|own| own.policies.geo_durability.is_some()) {
-            true => ("topics", self.name.partitioned().to_string()),
-            false => ("namespaces", self.name.namespace().to_string()),
+            true => ("topics", log.name.partitioned().to_string()),
+            false => ("namespaces", log.name.namespace().to_string()),
         };
         format!(
             "publishing to {} waits for other regions: {cause}, and geoDurability is {}. Publishing resumes when \
              they have confirmed; to continue without them: meridian admin {noun} set-geo-durability {target} --mode \
              async",
-            self.name,
-            self.publishing.receipts.policy()
+            log.name,
+            self.receipts.policy()
         )
-    }
-}
-
-/// The cursor property of a link that is catching up.
-pub(crate) fn catching_up_property(is_filling: bool) -> Option<(String, String)> {
-    is_filling.then(|| (CATCHING_UP.to_owned(), "1".to_owned()))
-}
-
-impl OutLink {
-    /// Called when the region confirmed entries: a new region counts for the bound once it has caught up.
-    pub(crate) fn record_progress(&mut self, now: Now) {
-        let Some(sender) = self.sender.as_ref().filter(|_| self.is_catching_up) else { return };
-        let is_recent = |since_ms| now.wall_ms.saturating_sub(since_ms) <= CAUGHT_UP_MS;
-        self.is_catching_up = sender.lag(now).messages > 0 && !sender.waiting_since_ms().is_some_and(is_recent);
     }
 }
 

@@ -10,8 +10,8 @@
 //!
 //! **Tests**  `overdue/tests.rs`.
 
-use super::{PublishQueue, Source};
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::publish::{PublishQueue, Source, release};
 use api::event::{ClientEvent, ErrorCode};
 use base::Mono;
 use std::time::Duration;
@@ -50,24 +50,10 @@ impl PublishQueue {
         assert!(!self.has_overdue(now), "overdue I1: a publish gets one response");
         overdue
     }
-}
 
-impl Topic {
-    /// The error for new messages while the metadata store rejects the topic's next ledger.
-    pub(crate) fn rollover_error(&self) -> Option<String> {
-        self.ledger.rollover_error().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
-    }
-
-    /// Called at the topic's deadlines, among them each new attempt to create the ledger.
-    pub(crate) fn fail_waiting_for_ledger(&mut self, env: &mut TopicEnv<'_>) {
-        if let Some(reason) = self.rollover_error() {
-            self.fail_overdue(&reason, env);
-        }
-    }
-
-    pub fn fail_overdue(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        for Overdue { source, bytes, on_close } in self.publishing.take_overdue(env.now.mono) {
-            self.release(&source, bytes, env);
+    pub(crate) fn reject_overdue(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        for Overdue { source, bytes, on_close } in self.take_overdue(env.now.mono) {
+            release(&source, bytes, env);
             let (key, error) = match source {
                 Source::Client { key, sequence_id, highest_sequence_id, .. } => {
                     let sequence_id = sequence_id.max(highest_sequence_id.unwrap_or(0));
@@ -82,6 +68,5 @@ impl Topic {
                 env.out.emit(key.conn, *on_close);
             }
         }
-        self.settle_termination(env);
     }
 }

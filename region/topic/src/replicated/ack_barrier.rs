@@ -21,7 +21,7 @@ pub(crate) struct AckBarriers(BTreeMap<RegionName, (BTreeSet<SubId>, Mono)>);
 
 impl AckBarriers {
     /// Replaces the barrier of a region; without subscriptions there is none.
-    pub(super) fn raise(&mut self, now: Mono, region: &RegionName, subs: BTreeSet<SubId>) {
+    pub(crate) fn raise(&mut self, now: Mono, region: &RegionName, subs: BTreeSet<SubId>) {
         if subs.is_empty() {
             self.0.remove(region);
         } else {
@@ -30,12 +30,12 @@ impl AckBarriers {
     }
 
     /// The deadline of a region's barrier; `None` if it has none.
-    pub(super) fn blocks_until(&self, now: Mono, region: &RegionName) -> Option<Mono> {
+    pub(crate) fn blocks_until(&self, now: Mono, region: &RegionName) -> Option<Mono> {
         self.0.get(region).map(|(_, until)| *until).filter(|until| *until > now)
     }
 
     /// The region has the acknowledgements of this subscription, or no use for them. Returns true when that lifts the barrier.
-    pub(super) fn confirm(&mut self, region: &RegionName, sub: SubId) -> bool {
+    pub(crate) fn confirm(&mut self, region: &RegionName, sub: SubId) -> bool {
         let is_last = self.0.get_mut(region).is_some_and(|(subs, _)| subs.remove(&sub) && subs.is_empty());
         is_last && self.0.remove(region).is_some()
     }

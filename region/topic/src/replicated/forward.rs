@@ -9,10 +9,13 @@
 //!
 //! **Tests**  `topic/tests/standby.rs`.
 
-use super::{send_sync, send_sync_reply};
-use crate::subscribe::{SubscribeSpec, reject_consumer};
-use crate::takeover::ConnSet;
-use crate::{Topic, TopicEnv, WAITERS_MAX};
+use crate::links::Links;
+use crate::redirects::redirect_consumer;
+use crate::replicated::{ReplicatedSubs, send_sync, send_sync_reply};
+use crate::spec::{SubscribeSpec, reject_consumer};
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
+use crate::{TopicEnv, WAITERS_MAX};
 use api::admin_command::StartAt;
 use api::client::{ConsumerKey, Durability};
 use api::event::ErrorCode;
@@ -28,18 +31,24 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 /// How long it waits when it will be redirected in any case, because this region has a replica of the subscription.
 const TIMEOUT_WITH_REPLICA: Duration = Duration::from_secs(1);
 
-impl Topic {
-    // ---- in the standby region ----
-
+impl ReplicatedSubs {
     /// Redirects a consumer to the primary region as soon as its subscription exists there.
-    pub(crate) fn forward_subscribe(&mut self, spec: &SubscribeSpec, primary: &RegionName, env: &mut TopicEnv<'_>) {
-        let has_replica = self.has_replica(&spec.name);
-        let is_replicated_there = self.links.out.contains_key(primary);
+    pub(crate) fn forward_subscribe(
+        &mut self,
+        spec: &SubscribeSpec,
+        primary: &RegionName,
+        log: &TopicLog,
+        subs: &Subscriptions,
+        links: &Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let has_replica = self.has_replica(&spec.name, subs);
+        let is_replicated_there = links.out.contains_key(primary);
         if !is_replicated_there || (has_replica && !env.core.is_region_up(primary)) {
-            return self.redirect_consumer(&spec.consumer, primary, env);
+            return redirect_consumer(&spec.consumer, primary, log, env);
         }
-        if self.replicated.forwarder.len() >= WAITERS_MAX {
-            return self.time_out_forwarded(spec, primary, env);
+        if self.state.forwarder.len() >= WAITERS_MAX {
+            return self.time_out_forwarded(spec, primary, log, subs, env);
         }
         let start = match spec.start {
             StartAt::Latest => InitialPosition::Latest,
@@ -49,63 +58,71 @@ impl Topic {
         let (name, properties) = (spec.name.to_string(), spec.properties.clone());
         let subscription = NewSubscription { name, start, replicated: spec.replicated, properties };
         let deadline = env.now.mono + if has_replica { TIMEOUT_WITH_REPLICA } else { TIMEOUT };
-        self.replicated.forwarder.add(env.now.mono, deadline, subscription, spec.clone());
+        self.state.forwarder.add(env.now.mono, deadline, subscription, spec.clone());
     }
 
-    fn has_replica(&self, name: &SubscriptionName) -> bool {
-        self.subs.by_name.get(name).is_some_and(|id| self.is_shared(*id))
+    fn has_replica(&self, name: &SubscriptionName, subs: &Subscriptions) -> bool {
+        subs.by_name.get(name).is_some_and(|id| self.is_shared(*id))
     }
 
-    /// Sends the requests that are due. After a failover or during a switchover, the waiting clients start over.
-    pub(super) fn settle_forwarded(&mut self, env: &mut TopicEnv<'_>) {
-        super::sequence_query::settle(self, env);
-        if self.replicated.forwarder.is_empty() {
-            return;
+    /// Sends the requests that are due. After a failover or during a switchover, the waiting clients are returned to start over.
+    pub(crate) fn settle_forwarded(
+        &mut self,
+        log: &TopicLog,
+        subs: &Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) -> Vec<SubscribeSpec> {
+        if self.state.forwarder.is_empty() {
+            return Vec::new();
         }
         let core = env.core;
-        let Routing::Remote(primary) = core.consumer_routing(self.name.namespace()) else {
-            for spec in self.replicated.forwarder.take_all() {
-                self.handle_subscribe(spec, &ConnSet::new(), env);
-            }
-            return;
+        let Routing::Remote(primary) = core.consumer_routing(log.name.namespace()) else {
+            return self.state.forwarder.take_all();
         };
-        let due = self.replicated.forwarder.poll(env.now.mono);
-        if let Some(link) = self.replicated.links.get(primary).copied() {
+        let due = self.state.forwarder.poll(env.now.mono);
+        if let Some(link) = self.state.links.get(primary).copied() {
             let probe = due.probe.then(|| PositionMap(Vec::new()).encode());
             for frame in due.requests.iter().map(ControlFrame::encode).chain(probe) {
                 send_sync(env.out, primary, link, frame);
             }
         }
-        due.expired.iter().for_each(|spec| self.time_out_forwarded(spec, primary, env));
+        due.expired.iter().for_each(|spec| self.time_out_forwarded(spec, primary, log, subs, env));
+        Vec::new()
     }
 
-    fn time_out_forwarded(&self, spec: &SubscribeSpec, primary: &RegionName, env: &mut TopicEnv<'_>) {
-        if self.has_replica(&spec.name) {
-            return self.redirect_consumer(&spec.consumer, primary, env);
+    fn time_out_forwarded(
+        &self,
+        spec: &SubscribeSpec,
+        primary: &RegionName,
+        log: &TopicLog,
+        subs: &Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.has_replica(&spec.name, subs) {
+            return redirect_consumer(&spec.consumer, primary, log, env);
         }
         let text = format!(
             "subscription {} of topic {} must be created in the primary region {primary}, which does not respond: try again, or \
              connect to region {primary}",
-            spec.name, self.name
+            spec.name, log.name
         );
         reject_consumer(&spec.consumer, ErrorCode::NotReady, &text, env.out); // I1
     }
 
     /// A region responds to a request (`Some`) or to a probe (`None`).
-    pub(super) fn handle_forward_response(
+    pub(crate) fn handle_forward_response(
         &mut self,
         from: &RegionName,
         response: Option<(u64, CreateStatus)>,
+        log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        if self.replicated.forwarder.is_empty()
-            || env.core.consumer_routing(self.name.namespace()) != Routing::Remote(from)
-        {
+        if self.state.forwarder.is_empty() || env.core.consumer_routing(log.name.namespace()) != Routing::Remote(from) {
             return;
         }
         let waiters = match &response {
-            Some((request, status)) => self.replicated.forwarder.handle_status(env.now.mono, *request, status),
-            None => self.replicated.forwarder.handle_probe_response(),
+            Some((request, status)) => self.state.forwarder.handle_status(env.now.mono, *request, status),
+            None => self.state.forwarder.handle_probe_response(),
         };
         for SubscribeSpec { consumer, .. } in waiters {
             match response.as_ref().map(|(_, status)| status) {
@@ -114,7 +131,7 @@ impl Topic {
                 }
                 Some(CreateStatus::Refused(text)) => reject_consumer(&consumer, ErrorCode::NotAllowed, text, env.out),
                 Some(CreateStatus::Exists | CreateStatus::Creating) | None => {
-                    self.redirect_consumer(&consumer, from, env);
+                    redirect_consumer(&consumer, from, log, env);
                 }
             }
         }
@@ -122,64 +139,68 @@ impl Topic {
 
     /// A waiting consumer has closed.
     pub(crate) fn forget_forwarded(&mut self, key: ConsumerKey) {
-        if let Some(replicated) = self.replicated.if_used() {
+        if let Some(replicated) = self.state.if_used() {
             replicated.forwarder.retain(|spec| spec.consumer.key != key);
         }
     }
 
     /// The topic closes: waiting clients look it up again.
     pub(crate) fn reject_forwarded(&mut self, reason: &str, out: &mut Outbox) {
-        let Some(replicated) = self.replicated.if_used() else { return };
+        let Some(replicated) = self.state.if_used() else { return };
         replicated.sequence_queries.reject_all(reason, out);
         for spec in replicated.forwarder.take_all() {
             reject_consumer(&spec.consumer, ErrorCode::NotReady, reason, out);
         }
     }
+}
 
-    // ---- in the primary region ----
+pub(crate) fn handle_create_request(
+    (from, link): (&RegionName, u64),
+    request: u64,
+    subscription: NewSubscription,
+    log: &mut TopicLog,
+    subs: &mut Subscriptions,
+    env: &mut TopicEnv<'_>,
+) {
+    let status = create_as_requested(subscription, log, subs, env);
+    send_sync_reply(env.out, from, link, ControlFrame::Status { request, status }.encode());
+}
 
-    pub(super) fn handle_create_request(
-        &mut self,
-        (from, link): (&RegionName, u64),
-        request: u64,
-        subscription: NewSubscription,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let status = self.create_as_requested(subscription, env);
-        send_sync_reply(env.out, from, link, ControlFrame::Status { request, status }.encode());
+fn create_as_requested(
+    subscription: NewSubscription,
+    log: &mut TopicLog,
+    subs: &mut Subscriptions,
+    env: &mut TopicEnv<'_>,
+) -> CreateStatus {
+    let NewSubscription { name, start, replicated, mut properties } = subscription;
+    let name = match SubscriptionName::parse(&name) {
+        Ok(name) => name,
+        Err(error) => return CreateStatus::Refused(error.to_string()),
+    };
+    if subs.by_name.contains_key(&name) {
+        return CreateStatus::Exists;
     }
-
-    fn create_as_requested(&mut self, subscription: NewSubscription, env: &mut TopicEnv<'_>) -> CreateStatus {
-        let NewSubscription { name, start, replicated, mut properties } = subscription;
-        let name = match SubscriptionName::parse(&name) {
-            Ok(name) => name,
-            Err(error) => return CreateStatus::Refused(error.to_string()),
-        };
-        if self.subs.by_name.contains_key(&name) {
-            return CreateStatus::Exists;
-        }
-        if self.has_subscription(&name) {
-            return CreateStatus::Creating;
-        }
-        let tenant = self.name.tenant();
-        if env.core.directory.tenant(tenant).is_some_and(tenancy::TenantInfo::is_suspended) {
-            return CreateStatus::Refused(format!("tenant {tenant} is suspended in its primary region"));
-        }
-        match self.check_new_subscription(&name, Durability::Durable, true) {
-            Ok(()) => (),
-            Err((ErrorCode::SubscriptionNotFound, text)) => return CreateStatus::NotFound(text),
-            Err((_, text)) => return CreateStatus::Refused(text),
-        }
-        properties.retain(|name, _| !is_own_property(name));
-        if replicated {
-            api::properties::mark_replicated(&mut properties);
-        }
-        let start = match start {
-            InitialPosition::Earliest => StartAt::Earliest,
-            InitialPosition::Latest => StartAt::Latest,
-            InitialPosition::Time(ms) => StartAt::Time(ms),
-        };
-        self.create_subscription_as(name, start, properties, env);
-        CreateStatus::Creating
+    if subs.has_subscription(&name) {
+        return CreateStatus::Creating;
     }
+    let tenant = log.name.tenant();
+    if env.core.directory.tenant(tenant).is_some_and(tenancy::TenantInfo::is_suspended) {
+        return CreateStatus::Refused(format!("tenant {tenant} is suspended in its primary region"));
+    }
+    match subs.check_new_subscription(&name, Durability::Durable, true, log) {
+        Ok(()) => (),
+        Err((ErrorCode::SubscriptionNotFound, text)) => return CreateStatus::NotFound(text),
+        Err((_, text)) => return CreateStatus::Refused(text),
+    }
+    properties.retain(|name, _| !is_own_property(name));
+    if replicated {
+        api::properties::mark_replicated(&mut properties);
+    }
+    let start = match start {
+        InitialPosition::Earliest => StartAt::Earliest,
+        InitialPosition::Latest => StartAt::Latest,
+        InitialPosition::Time(ms) => StartAt::Time(ms),
+    };
+    subs.create_subscription_as(name, start, properties, log, env);
+    CreateStatus::Creating
 }

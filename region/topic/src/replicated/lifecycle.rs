@@ -14,125 +14,108 @@
 //!
 //! **Tests**  `topic/tests/generations.rs`.
 
-use super::{Attempt, WAITING_MAX, send_sync_reply};
-use crate::{Topic, TopicEnv};
+use crate::TopicEnv;
+use crate::creations::set_unconfirmed;
+use crate::links::Links;
+use crate::replicated::{Attempt, ReplicatedSubs, WAITING_MAX, cursor_view, mark_delete_before, send_sync_reply};
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
 use api::admin_command::StartAt;
 use api::properties::{EPOCH_START, REPLICATED, UNCONFIRMED, mark_replicated};
 use base::{Position, RegionName, SubscriptionName};
 use context::primary::Routing;
 use cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAction, first_after};
-use managed::Cursor;
 use std::collections::BTreeMap;
 use subscription::env::SubId;
 use subscription::{MoveReply, Subscription};
 
-impl Topic {
-    pub(super) fn epoch_start_of(&self, id: SubId) -> EpochState {
-        self.property(id, EPOCH_START).and_then(EpochState::parse).unwrap_or_default()
-    }
-
-    /// The reply is sent once the change is durable.
-    pub(super) fn edit_cursor_properties(
+impl ReplicatedSubs {
+    /// Records a tombstone for a subscription that is about to be deleted, if other regions may have it. Returns true if it did:
+    /// the caller writes a checkpoint before it deletes the cursor, so a crash never leaves the deletion without the tombstone.
+    pub(crate) fn record_deletion(
         &mut self,
         id: SubId,
-        reply: MoveReply,
-        env: &TopicEnv<'_>,
-        change: impl FnOnce(&mut BTreeMap<String, String>),
-    ) {
-        let Some(cursor) = self.subs.by_id.get(&id).map(|sub| sub.cursor()) else { return };
-        let mut properties = self.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
-        change(&mut properties);
-        let ctx = self.requests.context(SubId(0));
-        self.admin.expect_cursor(ctx, reply);
-        self.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut self.ledger_fx);
-    }
-
-    /// Completes the properties of a cursor that is created at `mark_delete`, unless another region has supplied them.
-    pub(crate) fn init_cursor_properties(
-        &self,
-        name: &str,
-        mark_delete: Position,
-        properties: &mut BTreeMap<String, String>,
-    ) {
-        let generation = self.log.tombstones.next_generation(name);
-        if properties.contains_key(EPOCH_START) || (generation == 0 && self.settings.remote_regions.is_empty()) {
-            return;
-        }
-        let base = self.log.origin_index.floors(mark_delete);
-        let standing = EpochState { epoch: Epoch::first_of(generation), start: base.clone(), base };
-        properties.insert(EPOCH_START.to_owned(), standing.to_text());
-        if properties.contains_key(REPLICATED) || self.settings.policies.replicate_subscription_state == Some(true) {
-            self.mark_unconfirmed(properties);
-        }
-    }
-
-    /// Replication of a subscription begins: no other region has confirmed it yet.
-    pub(super) fn mark_unconfirmed(&self, properties: &mut BTreeMap<String, String>) {
-        set_unconfirmed(properties, self.settings.remote_regions.iter().map(RegionName::as_str));
-    }
-
-    /// Records a tombstone for a subscription that is about to be deleted, if other regions may have it. The checkpoint is written
-    /// before the deletion of the cursor, so a crash never leaves the deletion without it.
-    pub(crate) fn record_deletion(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
-        let Some(sub) = self.subs.by_id.get(&id) else { return };
-        let was_replicated = sub.is_replicated() || self.property(id, REPLICATED).is_some();
-        let has_peers = self.property(id, EPOCH_START).is_some() || !self.settings.remote_regions.is_empty();
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        links: &Links,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(sub) = subs.by_id.get(&id) else { return false };
+        let was_replicated = sub.is_replicated() || subs.cursor_property(id, REPLICATED, log).is_some();
+        let has_peers = subs.cursor_property(id, EPOCH_START, log).is_some() || !log.settings.remote_regions.is_empty();
         if was_replicated && has_peers {
-            let generation = self.epoch_start_of(id).epoch.generation();
-            self.log.tombstones.insert(sub.name().as_str(), generation);
+            let generation = epoch_start_of(id, log, subs).epoch.generation();
+            log.state.tombstones.insert(sub.name().as_str(), generation);
             // Otherwise a region learns of it only when it has new acknowledgements to send.
             let declined = ControlFrame::Declined { subscription: sub.name().to_string(), deleted: Some(generation) };
-            for ((region, _), receiver) in self.links.incoming.iter() {
+            for ((region, _), receiver) in links.incoming.iter() {
                 send_sync_reply(env.out, region, receiver.link(), declined.encode());
             }
-            self.checkpoint_now(env);
         }
-        if let Some(replicated) = self.replicated.if_used() {
+        if let Some(replicated) = self.state.if_used() {
             replicated.deleted_in.remove(&id);
         }
+        was_replicated && has_peers
     }
 
-    /// Applies the acknowledgements that another region sent for a subscription.
-    pub(super) fn apply_ack_sync(
+    /// Finds the subscription of an ack sync; `None` if the sync is declined or deferred.
+    pub(crate) fn route_ack_sync(
         &mut self,
         from: &RegionName,
         link: u64,
         sync: AckSync,
-        attempt: Attempt,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
-    ) {
-        let Ok(name) = SubscriptionName::parse(&sync.subscription) else { return };
+    ) -> Option<(SubId, SubscriptionName, AckSync)> {
+        let name = SubscriptionName::parse(&sync.subscription).ok()?;
         let generation = sync.epoch_state.epoch.generation();
         let declined = |deleted| ControlFrame::Declined { subscription: name.to_string(), deleted }.encode();
-        let Some(id) = self.subs.by_name.get(&name).copied() else {
-            if !self.has_subscription(&name) {
-                match self.log.tombstones.generation(name.as_str()).filter(|deleted| *deleted >= generation) {
-                    Some(deleted) => return send_sync_reply(env.out, from, link, declined(Some(deleted))), // I1
-                    None => self.create_from_sync(&name, &sync, env),
+        let Some(id) = subs.by_name.get(&name).copied() else {
+            if !subs.has_subscription(&name) {
+                match log.state.tombstones.generation(name.as_str()).filter(|deleted| *deleted >= generation) {
+                    Some(deleted) => {
+                        send_sync_reply(env.out, from, link, declined(Some(deleted))); // I1
+                        return None;
+                    }
+                    None => create_from_sync(&name, &sync, log, subs, env),
                 }
             }
-            return self.wait_for_cursor(name, from, link, sync);
+            self.wait_for_cursor(name, from, link, sync);
+            return None;
         };
-        let is_local_successor = !self.is_shared(id) && generation < self.epoch_start_of(id).epoch.generation();
-        if is_local_successor || self.property(id, REPLICATED) == Some("0") {
-            return send_sync_reply(env.out, from, link, declined(None)); // I1
+        let is_local_successor = !self.is_shared(id) && generation < epoch_start_of(id, log, subs).epoch.generation();
+        if is_local_successor || subs.cursor_property(id, REPLICATED, log) == Some("0") {
+            send_sync_reply(env.out, from, link, declined(None)); // I1
+            return None;
         }
-        self.request_replication(id, env);
-        if self.subs.by_id.get(&id).is_some_and(Subscription::is_resetting) {
+        Some((id, name, sync))
+    }
+
+    pub(crate) fn merge_ack_sync(
+        &mut self,
+        (id, name): (SubId, SubscriptionName),
+        (from, link): (&RegionName, u64),
+        sync: AckSync,
+        attempt: Attempt,
+        (log, subs): (&mut TopicLog, &mut Subscriptions),
+        env: &mut TopicEnv<'_>,
+    ) {
+        if subs.by_id.get(&id).is_some_and(Subscription::is_resetting) {
             return self.wait_for_cursor(name, from, link, sync);
         }
         // I2: the epochs of two generations differ.
-        match self.with_shared(id, |shared, view| shared.handle_sync(&sync, view)) {
+        match self.with_shared(id, log, subs, |shared, view| shared.handle_sync(&sync, view)) {
             Some(SyncAction::Reply(reply)) => {
                 if reply.epoch == sync.epoch_state.epoch && (sync.up_to.is_some() || !sync.acked.is_empty()) {
-                    self.record_confirmed(id, from, env); // These acknowledgements must not move on to a later generation.
+                    record_confirmed(id, from, log, subs, env); // These acknowledgements must not move on to a later generation.
                 }
-                self.replicated.pending_replies.entry(id).or_default().push((from.clone(), link, reply));
+                self.state.pending_replies.entry(id).or_default().push((from.clone(), link, reply));
             }
             // The cursor could not be reset; the region will resend.
             Some(SyncAction::Seek { .. }) if attempt == Attempt::Retry => (),
             Some(SyncAction::Seek { epoch_state, first }) => {
-                self.follow_epoch(id, epoch_state, first, env);
+                self.follow_epoch(id, epoch_state, first, log, subs, env);
                 self.wait_for_cursor(name, from, link, sync);
             }
             Some(SyncAction::InboxFull) | None => (),
@@ -145,86 +128,99 @@ impl Topic {
         id: SubId,
         mut standing: EpochState,
         mut first: Option<Position>,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(sub) = self.subs.by_id.get(&id) else { return };
-        let (core, namespace) = (env.core, self.name.namespace());
+        let Some(sub) = subs.by_id.get(&id) else { return };
+        let (core, namespace) = (env.core, log.name.namespace());
         let is_primary = core.primary_record(namespace).is_some() && core.consumer_routing(namespace) == Routing::Local;
         let is_recreation = standing.epoch == Epoch::first_of(standing.epoch.generation());
         if is_recreation && (is_primary || sub.is_active()) {
-            let view = self.cursor_view(Some(sub.cursor()));
+            let view = cursor_view(Some(sub.cursor()), log);
             let base = standing.base.clone();
-            standing.limit_base(&self.log.origin_index.floors(view.mark_delete())); // I3
+            standing.limit_base(&log.state.origin_index.floors(view.mark_delete())); // I3
             if is_primary && standing.base != base {
                 standing.epoch = standing.epoch.after(core.options.region);
             }
             first = first_after(&standing.base, &view);
         }
-        let to = self.mark_delete_before(first);
-        self.store_epoch_start(id, &standing.started_at(to, &self.log.origin_index));
-        self.with_sub(id, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
+        let to = mark_delete_before(first, log);
+        self.store_epoch_start(id, &standing.started_at(to, &log.state.origin_index), log, subs);
+        subs.with_sub(id, log, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
     }
 
     /// Defers a region's latest ack sync until the cursor is ready; the region resends the earlier ones.
     fn wait_for_cursor(&mut self, name: SubscriptionName, from: &RegionName, link: u64, sync: AckSync) {
-        if self.replicated.deferred.len() < WAITING_MAX {
-            self.replicated.deferred.insert((name, from.clone()), (link, sync));
-        }
-    }
-
-    /// Creates a subscription that so far exists only in another region.
-    fn create_from_sync(&mut self, name: &SubscriptionName, sync: &AckSync, env: &mut TopicEnv<'_>) {
-        let to = self.mark_delete_before(first_after(&sync.epoch_state.base, &self.cursor_view(None)));
-        let standing = sync.epoch_state.clone().started_at(to, &self.log.origin_index);
-        let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), standing.to_text())]);
-        mark_replicated(&mut properties);
-        self.create_subscription_as(name.clone(), StartAt::After(to), properties, env);
-    }
-
-    fn is_unconfirmed(&self, id: SubId, region: &RegionName) -> bool {
-        self.property(id, UNCONFIRMED).is_some_and(|list| list.split(',').any(|name| name == region.as_str()))
-    }
-
-    /// A region has this subscription: if it reports a deletion later, it has deleted this one.
-    pub(super) fn record_confirmed(&mut self, id: SubId, region: &RegionName, env: &mut TopicEnv<'_>) {
-        if self.is_unconfirmed(id, region) {
-            self.edit_cursor_properties(id, MoveReply::Ignore, env, |properties| {
-                let list = properties.remove(UNCONFIRMED).unwrap_or_default();
-                set_unconfirmed(properties, list.split(',').filter(|name| *name != region.as_str()));
-            });
+        if self.state.deferred.len() < WAITING_MAX {
+            self.state.deferred.insert((name, from.clone()), (link, sync));
         }
     }
 
     /// A region has deleted a subscription of this name. If it never had this one, this one moves on to the next generation, with
     /// its cursor unchanged, and the region then accepts it.
-    pub(super) fn handle_remote_deletion(
+    pub(crate) fn handle_remote_deletion(
         &mut self,
         id: SubId,
         from: &RegionName,
         deleted: u32,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let standing = self.epoch_start_of(id);
-        let is_settled = self.is_shared(id) && self.subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
+        let standing = epoch_start_of(id, log, subs);
+        let is_settled = self.is_shared(id) && subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
         if !is_settled || standing.epoch.generation() > deleted {
             return;
         }
-        if self.is_unconfirmed(id, from) {
+        if is_unconfirmed(id, from, log, subs) {
             let text = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..standing }.to_text();
-            self.edit_cursor_properties(id, MoveReply::Ignore, env, |all| {
+            subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
                 drop(all.insert(EPOCH_START.to_owned(), text))
             });
-            self.replicated.resetting.insert(id);
-            self.replicated.active.insert(id);
+            self.state.resetting.insert(id);
+            subs.active.insert(id);
         } else {
-            self.replicated.deleted_in.entry(id).or_default().insert(from.clone());
+            self.state.deleted_in.entry(id).or_default().insert(from.clone());
         }
     }
 }
 
-fn set_unconfirmed<'a>(properties: &mut BTreeMap<String, String>, regions: impl Iterator<Item = &'a str>) {
-    let list = regions.collect::<Vec<_>>().join(",");
-    if !list.is_empty() {
-        properties.insert(UNCONFIRMED.to_owned(), list);
+pub(crate) fn epoch_start_of(id: SubId, log: &TopicLog, subs: &Subscriptions) -> EpochState {
+    subs.cursor_property(id, EPOCH_START, log).and_then(EpochState::parse).unwrap_or_default()
+}
+
+/// Creates a subscription that so far exists only in another region.
+fn create_from_sync(
+    name: &SubscriptionName,
+    sync: &AckSync,
+    log: &mut TopicLog,
+    subs: &mut Subscriptions,
+    env: &mut TopicEnv<'_>,
+) {
+    let to = mark_delete_before(first_after(&sync.epoch_state.base, &cursor_view(None, log)), log);
+    let standing = sync.epoch_state.clone().started_at(to, &log.state.origin_index);
+    let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), standing.to_text())]);
+    mark_replicated(&mut properties);
+    subs.create_subscription_as(name.clone(), StartAt::After(to), properties, log, env);
+}
+
+fn is_unconfirmed(id: SubId, region: &RegionName, log: &TopicLog, subs: &Subscriptions) -> bool {
+    subs.cursor_property(id, UNCONFIRMED, log).is_some_and(|list| list.split(',').any(|name| name == region.as_str()))
+}
+
+/// A region has this subscription: if it reports a deletion later, it has deleted this one.
+pub(crate) fn record_confirmed(
+    id: SubId,
+    region: &RegionName,
+    log: &mut TopicLog,
+    subs: &Subscriptions,
+    env: &mut TopicEnv<'_>,
+) {
+    if is_unconfirmed(id, region, log, subs) {
+        subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |properties| {
+            let list = properties.remove(UNCONFIRMED).unwrap_or_default();
+            set_unconfirmed(properties, list.split(',').filter(|name| *name != region.as_str()));
+        });
     }
 }

@@ -8,11 +8,12 @@
 //!
 //! **Tests**  `topic/tests/standby.rs`.
 
-use super::{send_sync, send_sync_reply};
-use crate::producers::ProducerSpec;
+use crate::producers::Producers;
 use crate::redirects::{LastSequenceId, redirect_if_remote};
-use crate::takeover::ConnSet;
-use crate::{Topic, TopicEnv, WAITERS_MAX};
+use crate::replicated::{ReplicatedSubs, send_sync, send_sync_reply};
+use crate::spec::ProducerSpec;
+use crate::topic_log::TopicLog;
+use crate::{TopicEnv, WAITERS_MAX};
 use api::client::ProducerKey;
 use api::event::ErrorCode;
 use base::{Mono, RegionName, earliest};
@@ -49,19 +50,11 @@ impl SequenceQueries {
         true
     }
 
-    pub(crate) fn producers(&self) -> impl Iterator<Item = &ProducerSpec> {
-        self.waiting.values().map(|(_, spec)| spec)
-    }
-
-    pub(crate) fn forget(&mut self, key: ProducerKey) {
-        self.waiting.retain(|_, (_, spec)| spec.key != key);
-    }
-
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         earliest(Some(self.waiting.values().next()?.0), self.resend_at)
     }
 
-    pub(super) fn reject_all(&mut self, reason: &str, out: &mut Outbox) {
+    pub(crate) fn reject_all(&mut self, reason: &str, out: &mut Outbox) {
         for (_, spec) in std::mem::take(&mut self.waiting).into_values() {
             reject(&spec, ErrorCode::NotReady, reason.to_owned(), out);
         }
@@ -91,60 +84,77 @@ pub(crate) fn reject(spec: &ProducerSpec, code: ErrorCode, text: String, out: &m
     out.notify(TopicEvent::ProducerGone { conn, producer_id });
 }
 
-/// Sends the requests that are due. After a failover or during a switchover, the waiting producers start over.
-pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
-    if topic.replicated.sequence_queries.waiting.is_empty() {
-        return;
-    }
-    let (core, replicated) = (env.core, &mut *topic.replicated);
-    let Routing::Remote(primary) = core.producer_routing(topic.name.namespace()) else {
-        for (_, spec) in std::mem::take(&mut replicated.sequence_queries.waiting).into_values() {
-            topic.handle_produce(spec, &ConnSet::new(), env);
+impl ReplicatedSubs {
+    /// Sends the requests that are due. After a failover or during a switchover, the waiting producers are returned to start over.
+    pub(crate) fn settle_sequence_queries(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) -> Vec<ProducerSpec> {
+        if self.state.sequence_queries.waiting.is_empty() {
+            return Vec::new();
         }
-        return;
-    };
-    while let Some(spec) = replicated.sequence_queries.pop_expired(env.now.mono) {
-        redirect_if_remote(&topic.name, LastSequenceId::Unknown, &spec, env);
+        let (core, replicated) = (env.core, &mut *self.state);
+        let Routing::Remote(primary) = core.producer_routing(log.name.namespace()) else {
+            return std::mem::take(&mut replicated.sequence_queries.waiting)
+                .into_values()
+                .map(|(_, spec)| spec)
+                .collect();
+        };
+        while let Some(spec) = replicated.sequence_queries.pop_expired(env.now.mono) {
+            redirect_if_remote(&log.name, LastSequenceId::Unknown, &spec, env);
+        }
+        let link = replicated.links.get(primary).copied();
+        let requests = replicated.sequence_queries.poll(env.now.mono, link.is_some());
+        if let Some(link) = link {
+            requests.iter().for_each(|request| send_sync(env.out, primary, link, request.encode()));
+        }
+        Vec::new()
     }
-    let link = replicated.links.get(primary).copied();
-    let requests = replicated.sequence_queries.poll(env.now.mono, link.is_some());
-    if let Some(link) = link {
-        requests.iter().for_each(|request| send_sync(env.out, primary, link, request.encode()));
+
+    /// Handles the response in the standby region.
+    pub(crate) fn handle_sequence_response(
+        &mut self,
+        from: &RegionName,
+        request: u64,
+        (last, in_use): (Option<u64>, bool),
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if env.core.producer_routing(log.name.namespace()) != Routing::Remote(from) {
+            return;
+        }
+        let Some((_, spec)) = self.state.sequence_queries.waiting.remove(&request) else { return };
+        if in_use {
+            let text = format!(
+                "producer {} is already connected to topic {} in the primary region {from}: close it, or use another name",
+                spec.name, log.name
+            );
+            return reject(&spec, ErrorCode::ProducerBusy, text, env.out); // I1
+        }
+        redirect_if_remote(&log.name, LastSequenceId::Known(last), &spec, env);
+    }
+
+    /// The producers that wait for the primary region.
+    pub(crate) fn querying_producers(&self) -> impl Iterator<Item = &ProducerSpec> {
+        self.state.sequence_queries.waiting.values().map(|(_, spec)| spec)
+    }
+
+    /// A waiting producer has closed.
+    pub(crate) fn forget_sequence_query(&mut self, key: ProducerKey) {
+        if let Some(state) = self.state.if_used() {
+            state.sequence_queries.waiting.retain(|_, (_, spec)| spec.key != key);
+        }
     }
 }
 
 /// Handles a query in the primary region. Any other region does not respond, and the query is resent.
-pub(super) fn handle_request(
-    topic: &Topic,
+pub(crate) fn handle_sequence_request(
     (from, link): (&RegionName, u64),
     request: u64,
     producer: &str,
+    log: &TopicLog,
+    producers: &Producers,
     env: &mut TopicEnv<'_>,
 ) {
-    if env.core.producer_routing(topic.name.namespace()) == Routing::Local && !topic.log.dedup.is_in_flight(producer) {
-        let (last, in_use) = (topic.log.dedup.last_persisted(producer), topic.producers.has_name(producer));
+    if env.core.producer_routing(log.name.namespace()) == Routing::Local && !log.state.dedup.is_in_flight(producer) {
+        let (last, in_use) = (log.state.dedup.last_persisted(producer), producers.has_name(producer));
         send_sync_reply(env.out, from, link, ControlFrame::Sequence { request, last, in_use }.encode());
     }
-}
-
-/// Handles the response in the standby region.
-pub(crate) fn handle_response(
-    topic: &mut Topic,
-    from: &RegionName,
-    request: u64,
-    (last, in_use): (Option<u64>, bool),
-    env: &mut TopicEnv<'_>,
-) {
-    if env.core.producer_routing(topic.name.namespace()) != Routing::Remote(from) {
-        return;
-    }
-    let Some((_, spec)) = topic.replicated.sequence_queries.waiting.remove(&request) else { return };
-    if in_use {
-        let text = format!(
-            "producer {} is already connected to topic {} in the primary region {from}: close it, or use another name",
-            spec.name, topic.name
-        );
-        return reject(&spec, ErrorCode::ProducerBusy, text, env.out); // I1
-    }
-    redirect_if_remote(&topic.name, LastSequenceId::Known(last), &spec, env);
 }

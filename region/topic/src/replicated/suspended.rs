@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use subscription::env::SubId;
 
 #[derive(Debug, Default)]
-pub(super) struct Suspended {
+pub(crate) struct Suspended {
     /// Deadlines of subscriptions that wait for a response or for their next send.
     timers: Timers<SubId>,
     /// Subscriptions with acknowledgements of entries that the log did not have when it ended at `log_end`.
@@ -17,12 +17,12 @@ pub(super) struct Suspended {
 }
 
 impl Suspended {
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.timers.next()
     }
 
     /// Replaces what a subscription waits for.
-    pub(super) fn set(&mut self, id: SubId, deadline: Option<Mono>, awaits_entries: bool) {
+    pub(crate) fn set(&mut self, id: SubId, deadline: Option<Mono>, awaits_entries: bool) {
         self.timers.set(id, deadline);
         if awaits_entries {
             self.awaiting_entries.insert(id);
@@ -32,7 +32,7 @@ impl Suspended {
     }
 
     /// Moves the subscriptions that can continue to `active`.
-    pub(super) fn resume(&mut self, now: Mono, log_end: Position, active: &mut BTreeSet<SubId>) {
+    pub(crate) fn resume(&mut self, now: Mono, log_end: Position, active: &mut BTreeSet<SubId>) {
         active.extend(std::iter::from_fn(|| self.timers.pop_due(now)));
         if self.log_end.replace(log_end) != Some(log_end) {
             active.append(&mut self.awaiting_entries);

@@ -1,14 +1,15 @@
 //! View of a cursor and its log for the ack merging state machines (`cursors`).
 
+use crate::foreign_ids::last_entry;
 use base::{LedgerId, Position};
 use cursors::{AckedSet, CursorView, OriginIndex};
 use managed::{Cursor, ManagedLedger};
 
 /// A cursor with its log; without a cursor, only the log.
 pub(crate) struct LocalCursor<'a> {
-    pub(super) ledger: &'a ManagedLedger,
-    pub(super) names: &'a OriginIndex,
-    pub(super) cursor: Option<&'a Cursor>,
+    pub(crate) ledger: &'a ManagedLedger,
+    pub(crate) names: &'a OriginIndex,
+    pub(crate) cursor: Option<&'a Cursor>,
 }
 
 impl CursorView for LocalCursor<'_> {
@@ -17,7 +18,7 @@ impl CursorView for LocalCursor<'_> {
     }
 
     fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)> {
-        self.ledger.ledgers_from(first).filter(|info| info.entries > 0).map(crate::foreign_ids::last_entry)
+        self.ledger.ledgers_from(first).filter(|info| info.entries > 0).map(last_entry)
     }
 
     fn mark_delete(&self) -> Position {

@@ -1,0 +1,168 @@
+//! Admission and removal of a topic's producers and consumers, and the calls that wait for it.
+
+use crate::backlog::BacklogGuard;
+use crate::call::{ClientHandle, TopicCall};
+use crate::creations::PendingSubscriptions;
+use crate::data_path::DataPath;
+use crate::publishing::Publishing;
+use crate::replicated::ReplicatedSubs;
+use crate::subscriptions::Subscriptions;
+use crate::takeover::{Conflict, ConnSet, PendingTakeovers};
+use crate::topic_log::{Phase, TopicLog};
+use crate::{TopicEnv, WAITERS_MAX};
+use api::client::ConsumerKey;
+use api::event::ErrorCode;
+use api::io::ConnId;
+use base::SubscriptionName;
+use subscription::env::SubId;
+
+/// The calls that cannot be served yet.
+#[derive(Debug, Default)]
+pub struct Clients {
+    /// Calls that wait for the topic to open; once it is ready, consumers that wait for a later step (`subscribe` I3).
+    pub(crate) waiters: Vec<TopicCall>,
+    pub takeovers: PendingTakeovers,
+}
+
+impl Clients {
+    /// Closes all producers because the tenant reached its storage quota. They get the reason when they reconnect.
+    pub(crate) fn enforce_storage_quota(
+        &mut self,
+        log: &TopicLog,
+        publishing: &mut Publishing,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if log.is_ready() {
+            self.takeovers.record_departure();
+            publishing.disconnect_producers(env);
+        }
+    }
+
+    /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
+    pub(crate) fn close_consumer(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        replicated: &mut ReplicatedSubs,
+        env: &mut TopicEnv<'_>,
+    ) {
+        self.waiters.retain(|call| call.handle() != Some(ClientHandle::Consumer(key)));
+        self.takeovers.forget(ClientHandle::Consumer(key));
+        subs.forget_creating(name, key);
+        replicated.forget_forwarded(key);
+        subs.searches.forget(key);
+        if let Some(id) = subs.by_name.get(name).copied() {
+            subs.remove_consumer(id, key, log, env);
+        }
+    }
+
+    /// Closes all producers and consumers; their clients repeat the lookup.
+    pub(crate) fn disconnect_all(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        path.publishing.disconnect_producers(env);
+        self.disconnect_consumers(path.log, path.subs, &mut path.replication.replicated, env);
+    }
+
+    pub(crate) fn disconnect_consumers(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        replicated: &mut ReplicatedSubs,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if log.is_ready() {
+            for call in std::mem::take(&mut self.waiters) {
+                call.reject(ErrorCode::NotReady, "the topic is closing; look it up again", env.out);
+            }
+        }
+        let ids: Vec<SubId> = subs.index.connected().collect();
+        for id in ids {
+            subs.with_sub(id, log, env, |sub, sub_env| sub.disconnect_all(sub_env));
+        }
+        // Their cursors may still become durable, and these consumers would then join a closing topic without being notified.
+        for creating in subs.creating.if_used().into_iter().flat_map(PendingSubscriptions::iter_mut) {
+            creating.reject_waiting(ErrorCode::NotReady, "the topic is closing; look it up again", env.out);
+        }
+        replicated.reject_forwarded("the topic is closing; look it up again", env.out);
+        self.takeovers.end(env.out);
+    }
+
+    /// Handles a call that cannot be served now: it waits if the topic is opening.
+    pub(crate) fn queue_or_reject(&mut self, call: TopicCall, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        match &log.phase {
+            Phase::Opening(_) if self.waiters.len() < WAITERS_MAX => self.waiters.push(call),
+            Phase::Opening(_) => {
+                let reason = format!("{WAITERS_MAX} requests already wait for topic {} to open; try again", log.name);
+                call.reject(ErrorCode::TooMany, &reason, env.out);
+            }
+            Phase::Ready | Phase::Closing | Phase::Deleting => {
+                let reason = format!("topic {} is closing; look it up again", log.name);
+                call.reject(ErrorCode::NotReady, &reason, env.out);
+            }
+            Phase::Gone { code, reason } => {
+                let (code, reason) = (*code, reason.clone());
+                call.reject(code, &reason, env.out);
+            }
+        }
+    }
+
+    /// Handles a conflicting call ([`PendingTakeovers::add`]).
+    pub(crate) fn try_takeover(
+        &mut self,
+        call: TopicCall,
+        busy: Conflict,
+        probed: &ConnSet,
+        log: &TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if subs.take_departure() {
+            self.takeovers.record_departure();
+        }
+        self.takeovers.add(log.slot, call, busy, probed, env.out);
+    }
+
+    /// A probed connection is alive: rejects the takeovers that wait for it.
+    pub fn handle_conn_alive(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
+        self.takeovers.reject_waiting_for(conn, env.out);
+    }
+
+    /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
+    pub(crate) fn handle_conn_ended(&mut self, conn: ConnId, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        self.takeovers.forget_conn(conn);
+        for key in path.publishing.producers.keys_of(conn) {
+            self.remove_producer(key, path.log, &mut path.replication.replicated, path.publishing, env);
+        }
+        let consumers = path.subs.connected().flat_map(|sub| sub.consumer_keys_of(conn).map(|key| (sub.id(), key)));
+        for (id, key) in consumers.collect::<Vec<_>>() {
+            path.subs.remove_consumer(id, key, path.log, env);
+        }
+        self.takeovers.record_departure();
+    }
+
+    /// Retries the waiting calls in arrival order; false if no holder has left.
+    pub(crate) fn settle_takeovers(
+        &mut self,
+        path: &mut DataPath<'_>,
+        backlog: &BacklogGuard,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        if path.subs.take_departure() {
+            self.takeovers.record_departure();
+        }
+        let Some(calls) = self.takeovers.take_changed() else { return false };
+        for (call, probed) in calls {
+            match call {
+                TopicCall::Produce(spec) => self.handle_produce(*spec, &probed, path, backlog, env),
+                TopicCall::Subscribe(spec) => self.handle_subscribe(*spec, &probed, path, env),
+                // These calls never conflict.
+                TopicCall::AckFor { .. }
+                | TopicCall::LastMessage { .. }
+                | TopicCall::Admin { .. }
+                | TopicCall::LinkOpen { .. } => (),
+            }
+        }
+        true
+    }
+}

@@ -1,0 +1,204 @@
+//! Procedures that involve producers, subscriptions and replication at once: a change of the primary region, and sync frames.
+
+use crate::TopicEnv;
+use crate::creations::mark_unconfirmed;
+use crate::publishing::Publishing;
+use crate::redirects::{drain_end, redirect_consumers, urls_of};
+use crate::replicated::Attempt;
+use crate::replicated::forward::handle_create_request;
+use crate::replicated::sequence_query::handle_sequence_request;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::topic_log::TopicLog;
+use api::client::Durability;
+use api::event::{ClientEvent, Redirected};
+use api::io::BrokerEffect;
+use api::properties::REPLICATED;
+use base::RegionName;
+use bytes::Bytes;
+use context::outbox::TopicEvent;
+use context::primary::Routing;
+use cursors::{AckSync, ControlFrame, is_position_frame};
+use std::collections::BTreeMap;
+use subscription::MoveReply;
+use subscription::env::SubId;
+
+/// The four components that messages pass through, borrowed for one procedure.
+pub(crate) struct DataPath<'a> {
+    pub(crate) log: &'a mut TopicLog,
+    pub(crate) subs: &'a mut Subscriptions,
+    pub(crate) replication: &'a mut Replication,
+    pub(crate) publishing: &'a mut Publishing,
+}
+
+/// Borrows a topic's [`DataPath`]. A method would borrow its other components too.
+macro_rules! data_path {
+    ($topic:expr) => {
+        $crate::data_path::DataPath {
+            log: &mut $topic.log,
+            subs: &mut $topic.subs,
+            replication: &mut $topic.replication,
+            publishing: &mut $topic.publishing,
+        }
+    };
+}
+pub(crate) use data_path;
+
+impl DataPath<'_> {
+    /// Called when the primary region or the set of replicated subscriptions changed.
+    pub(crate) fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
+        if !self.log.is_ready() {
+            return; // No client is attached yet; waiting ones are checked once the topic is ready.
+        }
+        let (core, namespace) = (env.core, self.log.name.namespace().clone());
+        match core.producer_routing(&namespace) {
+            Routing::Local => (),
+            Routing::Remote(to) => self.redirect_producers(Some(to), env),
+            Routing::Switchover(_, to) => self.redirect_producers(to, env),
+            Routing::Unconfirmed => self.redirect_producers(None, env),
+        }
+        let routing = core.consumer_routing(&namespace);
+        let is_draining = matches!(routing, Routing::Switchover(from, _) if *from == core.options.region_name);
+        self.replication.replicated.drain_until = if is_draining { Some(drain_end(self.log, env)) } else { None };
+        let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
+        for id in subs {
+            let is_affected = self.subs.is_replicated(id) && !self.subs.serves_everywhere(id, self.log);
+            let paused = is_affected && routing != Routing::Local;
+            self.subs.with_sub(id, self.log, env, |sub, sub_env| sub.set_paused(paused, sub_env)); // I5
+            match routing {
+                _ if !paused => (),
+                Routing::Local => (),
+                Routing::Remote(to) => redirect_consumers(id, Some(to), self.log, self.subs, env),
+                Routing::Switchover(..) if is_draining => (),
+                Routing::Switchover(_, to) => redirect_consumers(id, to, self.log, self.subs, env),
+                Routing::Unconfirmed => redirect_consumers(id, None, self.log, self.subs, env),
+            }
+        }
+        self.replication.replicated.settle_drain(self.log, self.subs, env);
+    }
+
+    /// Redirects all producers, each after its last receipt (I6).
+    fn redirect_producers(&mut self, to: Option<&RegionName>, env: &mut TopicEnv<'_>) {
+        let redirect = urls_of(to, self.log, env);
+        self.publishing.reject_unconfirmed("the namespace is served in another region: look the topic up again", env);
+        for key in self.publishing.producers.take_all() {
+            let api::client::ProducerKey { conn, producer_id } = key;
+            env.out.emit(
+                conn,
+                ClientEvent::Redirect { handle: Redirected::Producer(producer_id), urls: redirect.clone() },
+            );
+            env.out.notify(TopicEvent::ProducerGone { conn, producer_id });
+            if let Err(closed) = self.publishing.queue.close_after(key, ClientEvent::ProducerClosed { producer_id }) {
+                env.out.emit(conn, closed);
+            }
+        }
+    }
+
+    /// Enables or disables replication of a subscription. The reply is sent once that is durable.
+    pub(crate) fn set_replicated(&mut self, id: SubId, on: bool, reply: MoveReply, env: &mut TopicEnv<'_>) {
+        let mut changes = BTreeMap::from([(REPLICATED.to_owned(), if on { "1" } else { "0" }.to_owned())]);
+        if on
+            && !self.replication.replicated.is_shared(id)
+            && self.subs.cursor_property(id, REPLICATED, self.log).is_none()
+        {
+            mark_unconfirmed(&mut changes, self.log);
+        }
+        self.subs.edit_cursor_properties(id, reply, self.log, env, |properties| properties.extend(changes));
+        self.replication.replicated.refresh_replicated(id, self.log, self.subs, env);
+        self.apply_primary(env);
+    }
+
+    /// Enables replication of a durable subscription at a client's request.
+    pub(crate) fn request_replication(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+        let durable = self.subs.by_id.get(&id).is_some_and(|sub| sub.durability() == Durability::Durable);
+        if durable && self.subs.cursor_property(id, REPLICATED, self.log) != Some("1") {
+            self.set_replicated(id, true, MoveReply::Ignore, env);
+        }
+    }
+
+    /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
+    pub(crate) fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
+        if !self.log.is_ready() {
+            return;
+        }
+        let Some(receiver) = self
+            .replication
+            .links
+            .incoming_key(from, link)
+            .and_then(|key| self.replication.links.incoming.get_mut(&key))
+        else {
+            return self.replication.links.reject_attempt(from, link, env);
+        };
+        receiver.mark_used();
+        if let Ok(announcement) = cursors::Announcement::decode(payload) {
+            return self.replication.replicated.handle_id_claim(from, link, announcement, self.log, self.subs, env);
+        }
+        match ControlFrame::decode(payload) {
+            Ok(ControlFrame::Create { request, subscription }) => {
+                return handle_create_request((from, link), request, subscription, self.log, self.subs, env);
+            }
+            Ok(ControlFrame::GetSequence { request, producer }) => {
+                return handle_sequence_request(
+                    (from, link),
+                    request,
+                    &producer,
+                    self.log,
+                    &self.publishing.producers,
+                    env,
+                );
+            }
+            _ => (),
+        }
+        if is_position_frame(payload) {
+            return self.replication.links.handle_remote_positions(from, link, payload, self.log, env);
+        }
+        match AckSync::decode(payload) {
+            Ok(sync) => self.apply_ack_sync(from, link, sync, Attempt::First, env),
+            Err(error) => {
+                let text = format!(
+                    "acknowledgements from region {from} for a subscription of {} cannot be read: {error}",
+                    self.log.name
+                );
+                env.out.effect(BrokerEffect::Alarm { text });
+            }
+        }
+    }
+
+    /// Settles the active subscriptions, and retries the deferred ack syncs whose cursors are ready.
+    pub(crate) fn settle_acks(&mut self, env: &mut TopicEnv<'_>) {
+        let found = self.replication.replicated.ready_syncs(self.subs, &self.replication.links);
+        self.replication.replicated.settle_each(self.log, self.subs, env);
+        if !found.is_empty() {
+            for key in found {
+                if let Some((link, sync)) = self.replication.replicated.take_deferred(&key) {
+                    self.apply_ack_sync(&key.1, link, sync, Attempt::Retry, env);
+                }
+            }
+            self.replication.replicated.settle_each(self.log, self.subs, env);
+        }
+    }
+
+    /// Applies the acknowledgements that another region sent for a subscription.
+    fn apply_ack_sync(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        sync: AckSync,
+        attempt: Attempt,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some((id, name, sync)) =
+            self.replication.replicated.route_ack_sync(from, link, sync, self.log, self.subs, env)
+        {
+            self.request_replication(id, env);
+            self.replication.replicated.merge_ack_sync(
+                (id, name),
+                (from, link),
+                sync,
+                attempt,
+                (self.log, self.subs),
+                env,
+            );
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! The write side of a topic: its producers, and their publishes from the send command to the receipt.
+
+use crate::TopicEnv;
+use crate::confirmation::PendingProducers;
+use crate::dedup::{DedupResult, Sequence};
+use crate::dedup_geo::was_delayed;
+use crate::links::Links;
+use crate::log_state::{batch_index, sequence_of};
+use crate::producers::Producers;
+use crate::publish::{OwnedSequence, PublishQueue, REPLICATOR_PREFIX, Source, check};
+use crate::replay::Opening;
+use crate::spec::send_close_producer;
+use crate::topic_log::{Phase, TopicLog};
+use api::client::ProducerKey;
+use api::event::{BrokerError, ErrorCode};
+use api::request::PublishRequest;
+use bytes::Bytes;
+use context::BrokerContext;
+use context::broker_context::LOG_FULL;
+use context::limits::{Charge, Throttle};
+use wire::payload::PayloadHints;
+use wire::stored::Origin;
+
+/// The producers of a topic and their pending publishes.
+#[derive(Debug, Default)]
+pub struct Publishing {
+    pub producers: Producers,
+    pub(crate) awaiting_epoch: PendingProducers,
+    pub queue: PublishQueue,
+}
+
+/// A client's message that is to be appended.
+pub(crate) struct AcceptedPublish {
+    pub(crate) source: Source,
+    pub(crate) messages: u32,
+    /// The index of its last message if it is a batch, and its deduplication key.
+    pub(crate) stored: (i32, Option<OwnedSequence>),
+    /// Its producer's name is also in use in another region.
+    pub(crate) is_conflict: bool,
+}
+
+/// The deduplication key: the command's sequence ids and the producer's local name. A Pulsar replicator forwards messages of many
+/// producers under one name, so the message's own values are used for it.
+fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a PayloadHints) -> Sequence<'a> {
+    let stored = sequence_of(hints);
+    if producer.starts_with(REPLICATOR_PREFIX) {
+        return stored;
+    }
+    let highest = request.sequence_id.max(request.highest_sequence_id.unwrap_or(0));
+    Sequence { producer, highest, ..stored }
+}
+
+impl Publishing {
+    /// Removes a producer and starts the idle time of its name.
+    pub(crate) fn drop_producer(&mut self, key: ProducerKey, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        if let Some(producer) = self.producers.get(key) {
+            log.state.dedup.record_disconnect(&producer.spec.name, env.now.wall_ms);
+            log.schedule_dedup_expiry(env);
+        }
+        self.producers.remove(key);
+    }
+
+    pub(crate) fn disconnect_producers(&mut self, env: &mut TopicEnv<'_>) {
+        for key in self.producers.take_all() {
+            send_close_producer(key, env);
+        }
+        self.disconnect_waiting_producers(env);
+    }
+
+    pub(crate) fn disconnect_waiting_producers(&mut self, env: &mut TopicEnv<'_>) {
+        for spec in self.producers.take_waiting() {
+            send_close_producer(spec.key, env);
+        }
+    }
+
+    pub(crate) fn open_log(&mut self, log: &mut TopicLog) {
+        log.phase = Phase::Opening(Opening::Log);
+        log.terminated = log.record.value.terminated;
+        self.producers = Producers::with_epoch(log.record.value.epoch);
+    }
+
+    /// Validates, admits and deduplicates a message; `None` if it is not to be stored.
+    ///
+    /// # Errors
+    /// The condition that the message must wait for.
+    pub(crate) fn accept_publish(
+        &mut self,
+        key: ProducerKey,
+        request: &PublishRequest,
+        charge: Charge,
+        log: &mut TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<Option<AcceptedPublish>, Throttle> {
+        // While closing: the client will get CloseProducer, and resends after it reconnects.
+        if !log.is_ready() || self.queue.is_closing() || self.producers.get(key).is_none() {
+            return Ok(None);
+        }
+        let hints = match check_publish(request, env.core, log) {
+            Ok(hints) => hints,
+            Err(error) => {
+                self.queue.reject_in_order(key, request, error, log, links, env);
+                return Ok(None);
+            }
+        };
+        let bytes = request.body.len() as u64;
+        self.admit_publish(key, hints.num_messages, bytes, charge, log, env)?;
+        self.count_publish(key, &hints, bytes, log, env);
+        let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);
+        let source =
+            Source::Client { key, sequence_id, highest_sequence_id, only: self.queue.named_regions(&hints, log) };
+        let producer = self.producers.get(key).filter(|_| log.settings.policies.deduplication_enabled);
+        let has_reconnected = producer.as_ref().is_some_and(|producer| producer.spec.epoch > 0);
+        let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, request, &hints));
+        if let Some(sequence) = sequence.filter(|_| has_reconnected && !links.out.is_empty()) {
+            log.state.dedup.rewind_if_reused(sequence, |arrival| was_delayed(links, arrival));
+        }
+        let is_conflict = sequence.is_some_and(|sequence| log.state.dedup.detect_name_conflict(sequence));
+        if let Some(sequence) = sequence
+            && log.state.dedup.push(sequence) == DedupResult::Duplicate
+        {
+            self.queue.respond_in_order(source, bytes, log, links, env);
+            return Ok(None);
+        }
+        let stored = (batch_index(&hints), sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints)));
+        Ok(Some(AcceptedPublish { source, messages: hints.num_messages, stored, is_conflict }))
+    }
+
+    /// Appends an entry from another region, already verified to be the exact successor; false if it is unreadable.
+    pub(crate) fn publish_replicated(
+        &mut self,
+        origin: Origin,
+        body: Bytes,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<bool, String> {
+        let Ok(hints) = PayloadHints::scan(&body) else { return Ok(false) };
+        let stored = (batch_index(&hints), self.track_replicated(&hints, &body, log));
+        self.queue.append(Source::Link, Some(origin), (body, hints.num_messages), stored, log, env).map(|()| true)
+    }
+
+    fn count_publish(
+        &mut self,
+        key: ProducerKey,
+        hints: &PayloadHints,
+        bytes: u64,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let messages = hints.num_messages;
+        env.ingress.charge(key.conn, bytes, env.out);
+        log.meters.record_in(env.now.mono, messages, bytes);
+        if let Some(producer) = self.producers.get(key) {
+            producer.messages.record(env.now.mono, u64::from(messages));
+            producer.bytes.record(env.now.mono, bytes);
+            if let Some(chunk) = &hints.chunk {
+                log.meters.record_chunk();
+                producer.chunked.get_or_insert_default().record(env.now.mono, u64::from(chunk.id == 0));
+            }
+        }
+    }
+}
+
+fn check_publish(request: &PublishRequest, core: &BrokerContext, log: &TopicLog) -> Result<PayloadHints, BrokerError> {
+    if log.terminated.is_some() {
+        return Err((ErrorCode::Terminated, format!("topic {} is terminated", log.name)));
+    }
+    if core.is_log_full() {
+        return Err((ErrorCode::Storage, LOG_FULL.to_owned()));
+    }
+    if let Some(reason) = log.rollover_error() {
+        return Err((ErrorCode::Storage, reason));
+    }
+    let hints = check(request, log.settings.policies.limits.message_bytes)?;
+    if log.settings.policies.encryption_required && !hints.has_encryption_keys {
+        let text = format!("namespace {} requires encrypted messages", log.name.namespace());
+        return Err((ErrorCode::Invalid, text));
+    }
+    if let Some(deliver_at_ms) = hints.deliver_at_ms {
+        log.settings.check_delay(deliver_at_ms.saturating_sub_unsigned(hints.publish_time_ms))?;
+    }
+    Ok(hints)
+}

@@ -1,0 +1,251 @@
+//! The subscriptions of a topic: their set, their creation, and the consumer requests that concern only one of them.
+
+use crate::TopicEnv;
+use crate::creations::PendingSubscriptions;
+use crate::reply::respond_move;
+use crate::subscription_index::SubscriptionIndex;
+use crate::time_search::TimeSearches;
+use crate::topic_log::TopicLog;
+use api::client::Durability;
+use base::lazy_box::LazyBox;
+use base::{Now, Position, SmallMap, SubscriptionName};
+use context::limits::{SubscriptionDispatch, Unlimited};
+use context::primary::is_served_everywhere;
+use context::work::SUBSCRIPTION_UNITS;
+use managed::{Cursor, ManagedLedger};
+use std::collections::{BTreeMap, BTreeSet};
+use subscription::env::{Env, SubId};
+use subscription::{CALL_ENTRIES_MAX, MoveReply, Subscription};
+use tenancy::PublishRates;
+
+/// All subscriptions of a topic. Consumers and deadlines change only within [`Subscriptions::with_sub`], which updates the index.
+#[derive(Debug, Default)]
+pub struct Subscriptions {
+    pub by_id: SmallMap<SubId, Subscription>,
+    pub by_name: SmallMap<SubscriptionName, SubId>,
+    pub creating: LazyBox<PendingSubscriptions>,
+    pub index: LazyBox<SubscriptionIndex>,
+    /// Replicated subscriptions that may have acknowledgements to exchange. The others cost nothing per input.
+    pub active: BTreeSet<SubId>,
+    pub(crate) searches: TimeSearches,
+    /// A consumer has left since [`Subscriptions::take_departure`].
+    has_departure: bool,
+    last_id: u32,
+}
+
+impl Subscriptions {
+    pub(crate) fn fresh_id(&mut self) -> SubId {
+        self.last_id += 1;
+        SubId(self.last_id)
+    }
+
+    /// Whether a consumer has left since the last call, which may resolve a conflict.
+    pub(crate) fn take_departure(&mut self) -> bool {
+        std::mem::take(&mut self.has_departure)
+    }
+
+    pub(crate) fn insert(&mut self, sub: Subscription) {
+        self.index.add(&sub);
+        self.by_name.insert(sub.name().clone(), sub.id());
+        self.by_id.insert(sub.id(), sub);
+    }
+
+    pub fn remove(&mut self, id: SubId) -> Option<Subscription> {
+        let sub = self.by_id.remove(&id)?;
+        self.by_name.remove(sub.name());
+        self.index.remove(&sub);
+        Some(sub)
+    }
+
+    /// The subscriptions that have consumers.
+    pub fn connected(&self) -> impl Iterator<Item = &Subscription> {
+        self.index.connected().filter_map(|id| self.by_id.get(&id))
+    }
+
+    /// The durable subscriptions with their mark-deletes, slowest first.
+    pub(crate) fn slowest(&self, ledger: &ManagedLedger) -> impl Iterator<Item = (Position, SubId)> {
+        ledger.slowest_cursors().filter_map(|(mark, cursor)| Some((mark, self.of_cursor(ledger, cursor)?.id())))
+    }
+
+    /// The subscription that owns a cursor; links and compaction have cursors too.
+    pub(crate) fn of_cursor(&self, ledger: &ManagedLedger, cursor: managed::CursorId) -> Option<&Subscription> {
+        let name = SubscriptionName::parse(ledger.cursor(cursor)?.name()).ok()?;
+        self.by_id.get(self.by_name.get(&name)?).filter(|sub| sub.cursor() == cursor)
+    }
+
+    /// Frees memory that only a busy topic needs.
+    pub(crate) fn shrink(&mut self) {
+        self.by_id.values_mut().for_each(Subscription::shrink);
+        if self.index.is_empty() {
+            self.index = LazyBox::default();
+        }
+        if self.creating.is_empty() {
+            self.creating = LazyBox::default();
+        }
+    }
+
+    pub(crate) fn named(&mut self, name: &SubscriptionName) -> Option<&mut Subscription> {
+        let id = self.by_name.get(name)?;
+        self.by_id.get_mut(id)
+    }
+
+    /// The mark-delete of the slowest durable subscription; `None` without any.
+    pub(crate) fn slowest_mark(&self, log: &TopicLog) -> Option<(Position, SubId)> {
+        self.slowest(&log.ledger).next()
+    }
+
+    /// Bytes after the slowest durable subscription's mark-delete.
+    pub(crate) fn backlog_bytes(&self, log: &TopicLog) -> u64 {
+        self.slowest_mark(log).map_or(0, |(position, _)| log.ledger.bytes_after(position))
+    }
+
+    /// Runs `act` on one subscription with its environment; `None` if it does not exist.
+    pub fn with_sub<R>(
+        &mut self,
+        id: SubId,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+        act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
+    ) -> Option<R> {
+        let partition = log.partition();
+        let sub = self.by_id.get_mut(&id)?;
+        let rate = log.settings.rate_of_subscription(sub.name());
+        let mut published = PublishRates::default();
+        if log.settings.has_relative_rate(rate) {
+            published = log.publish_rate.at(env.now.mono, &log.meters);
+            log.settings.apply_relative_rate(log.slot, published, env.limits);
+        }
+        let mut own = sub.take_limiter(env.now.mono, rate.rate_above(published));
+        let mut limit = SubscriptionDispatch {
+            topic: env.limits.dispatch(log.slot),
+            own: own.as_deref_mut(),
+            was_throttled: false,
+        };
+        let mut sub_env = Env {
+            now: env.now,
+            ledger: &mut log.ledger,
+            ledger_fx: &mut log.ledger_fx,
+            out: &mut *env.out,
+            requests: &mut log.requests,
+            limit: if sub.is_backup() { &mut Unlimited } else { &mut limit },
+            outflow: &mut log.outflow,
+            regions: &env.core.region_names,
+            compaction_cursor: log.compaction_cursor,
+            partition,
+            traced: env.core.options.traces.then(|| (&log.name, sub.name().clone())),
+        };
+        let before = sub.consumer_count();
+        let done = act(sub, &mut sub_env);
+        let has_unread = |next| log.ledger.entries_after(log.ledger.previous_position(next)) > 0;
+        if limit.was_throttled && sub.read_position().is_some_and(has_unread) {
+            let until = own.as_ref().map(|own| own.wait_until(env.now.mono));
+            env.limits.record_dispatch_throttled(env.now, log.slot, &log.name, until);
+        }
+        sub.restore_limiter(own);
+        if let Some(warning) = sub.take_ack_warning(env.now.mono, &log.ledger) {
+            let text = format!("subscription '{}' of topic {} {warning}", sub.name(), log.name);
+            env.out.effect(api::io::BrokerEffect::Alarm { text });
+        }
+        if sub.is_replicated() {
+            self.active.insert(id);
+        }
+        self.index.update(sub, before);
+        let has_yielded = sub.next_deadline() == Some(env.now.mono);
+        env.out.work.add(if has_yielded { CALL_ENTRIES_MAX.into() } else { SUBSCRIPTION_UNITS });
+        self.has_departure |= sub.consumer_count() < before;
+        Some(done)
+    }
+
+    /// Messages and bytes per second, in and out.
+    pub fn traffic(&self, now: Now, log: &TopicLog) -> (f64, f64) {
+        let own = (log.meters.messages_in.rate(now.mono), log.meters.bytes_in.rate(now.mono));
+        self.by_id.values().fold(own, |(messages, bytes), sub| {
+            let (more, larger) = sub.sent_rates(now);
+            (messages + more, bytes + larger)
+        })
+    }
+
+    pub(crate) fn is_replicated(&self, id: SubId) -> bool {
+        self.by_id.get(&id).is_some_and(Subscription::is_replicated)
+    }
+
+    pub(crate) fn serves_everywhere(&self, id: SubId, log: &TopicLog) -> bool {
+        let cursor = self.by_id.get(&id).and_then(|sub| log.ledger.cursor(sub.cursor()));
+        cursor.is_some_and(|cursor| is_served_everywhere(cursor.properties()))
+    }
+
+    pub(crate) fn cursor_property<'a>(&self, id: SubId, name: &str, log: &'a TopicLog) -> Option<&'a str> {
+        let cursor = log.ledger.cursor(self.by_id.get(&id)?.cursor())?;
+        cursor.properties().get(name).map(String::as_str)
+    }
+
+    /// The reply is sent once the change is durable.
+    pub(crate) fn edit_cursor_properties(
+        &self,
+        id: SubId,
+        reply: MoveReply,
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+        change: impl FnOnce(&mut BTreeMap<String, String>),
+    ) {
+        let Some(cursor) = self.by_id.get(&id).map(|sub| sub.cursor()) else { return };
+        let mut properties = log.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
+        change(&mut properties);
+        let ctx = log.requests.context(SubId(0));
+        log.cursor_replies.expect(ctx, reply);
+        log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
+    }
+
+    pub(crate) fn sub_named(&self, name: &str) -> Option<SubId> {
+        self.by_name.get(&SubscriptionName::parse(name).ok()?).copied()
+    }
+
+    pub(crate) fn apply_subscription_options(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let options = log.settings.subscription_options();
+        let subs: Vec<subscription::env::SubId> = self.by_id.keys().copied().collect();
+        for id in subs {
+            self.with_sub(id, log, env, |sub, sub_env| sub.set_options(options, sub_env));
+        }
+    }
+
+    /// Wakes at least one subscription, and more while the step's budget lasts.
+    pub(crate) fn continue_waking(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        while let Some(id) = self.index.if_used().and_then(|index| index.next_to_wake(env.now.mono)) {
+            self.with_sub(id, log, env, |sub, sub_env| sub.wake(sub_env));
+            if env.out.work.is_spent() {
+                return;
+            }
+        }
+    }
+
+    /// Whether `count` subscriptions or consumers reach a limit. Those of backups, one of each, do not count.
+    pub(crate) fn is_at_limit(&self, limit: Option<u32>, count: usize) -> bool {
+        let backups = || self.connected().filter(|sub| sub.is_backup()).count();
+        limit.is_some_and(|max| count >= max as usize && count - backups() >= max as usize)
+    }
+
+    /// A volatile subscription ends with its last consumer.
+    pub(crate) fn drop_volatile_if_idle(&mut self, id: SubId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let sub = self.by_id.get(&id);
+        if sub.is_some_and(|sub| sub.durability() == Durability::NonDurable && sub.is_abandoned(env.now.mono)) {
+            self.remove_subscription(id, log, env);
+        }
+    }
+
+    fn remove_subscription(&mut self, id: SubId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        self.with_sub(id, log, env, Subscription::end);
+        if let Some(sub) = self.remove(id) {
+            log.meters.retain_sent(&sub.traffic(env.now.mono));
+            let ctx = log.requests.context(SubId(0));
+            log.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut log.ledger_fx);
+        }
+    }
+}
+
+/// Responds with an error if an operation could not start because the subscription was deleted meanwhile.
+pub(crate) fn fail_if_deleted(started: Option<()>, reply: MoveReply, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    if started.is_none() {
+        let text = format!("the subscription was deleted meanwhile from topic {}", log.name);
+        respond_move(reply, Err(text), env.out);
+    }
+}
