@@ -1,6 +1,6 @@
 //! Diagnostics for dispatch and for single messages, beyond Pulsar's stats. Derived from existing topic state.
 //!
-//! **Out of scope**  Collecting them (`subscription::diagnostics`, `topic::insight`), explaining them to the user (the CLI).
+//! **Out of scope**  Collecting them (`subscription::diagnostics`, `topic::admin::insight`), explaining them to the user (the CLI).
 
 use base::Position;
 use serde::{Deserialize, Serialize};

@@ -11,9 +11,8 @@ use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
 use base::{NamespaceName, Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
-use topic::call::TopicCall;
-use topic::replay::CreateTopic;
-use topic::reply;
+use topic::call::{TopicCall, reply};
+use topic::log::replay::CreateTopic;
 
 impl Broker {
     pub(crate) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {

@@ -11,9 +11,8 @@
 use crate::deleting_namespaces::DeletingNamespaces;
 use crate::health::Health;
 use crate::maintenance::loader::BackgroundLoader;
-use crate::ownership::BundleEnv;
-use crate::ownership::Bundles;
 use crate::ownership::check::HeldRequest;
+use crate::ownership::{BundleEnv, Bundles};
 use crate::policy_sync::PolicySync;
 use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
@@ -34,7 +33,7 @@ use context::owners::Component;
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
 use topic::call::TopicCall;
-use topic::replay::CreateTopic;
+use topic::log::replay::CreateTopic;
 use topic::settings::SharedSettings;
 use topic::{Topic, TopicEnv};
 

@@ -18,9 +18,9 @@ use parity::Divergence;
 use std::collections::BTreeMap;
 use topic::TopicEnv;
 use topic::call::TopicCall;
-use topic::links::RegionState;
-use topic::replay::CreateTopic;
-use topic::replicas::{CONFLICT, ReplicaState};
+use topic::log::replay::CreateTopic;
+use topic::replication::links::RegionState;
+use topic::replication::links::replicas::{CONFLICT, ReplicaState};
 use wire::region::RegionFrame;
 
 /// Maps replication links to topics.

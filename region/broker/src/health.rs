@@ -31,7 +31,7 @@ use managed::{
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::time::Duration;
 use tenancy::keys;
-use topic::reply;
+use topic::call::reply;
 use topic::settings::replication_of;
 use wire::bookie::{BookieRequest, BookieResponse};
 

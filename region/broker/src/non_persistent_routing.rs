@@ -65,7 +65,7 @@ impl Broker {
         for name in names.collect::<Vec<_>>() {
             let (topics, mut env) = self.topics_at(now);
             if !topics.has(&name) {
-                topics.open(&name, topic::replay::CreateTopic::Never, &mut env);
+                topics.open(&name, topic::log::replay::CreateTopic::Never, &mut env);
             }
         }
     }

@@ -33,7 +33,7 @@ use std::task::Poll;
 use std::time::Duration;
 use tenancy::{SchemaCompatibility, keys};
 use topic::call::{ClientHandle, TopicCall};
-use topic::replay::CreateTopic;
+use topic::log::replay::CreateTopic;
 use wire::pulsar::Schema;
 
 /// Largest schema definition, in bytes.

@@ -17,7 +17,7 @@ use context::outbox::Outbox;
 use membership::BundleId;
 use topic::any::AnyTopic;
 use topic::call::TopicCall;
-use topic::replay::CreateTopic;
+use topic::log::replay::CreateTopic;
 use topic::settings::SharedSettings;
 use topic::{Topic, TopicEnv};
 

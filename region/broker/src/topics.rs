@@ -34,8 +34,8 @@ use topic::accounting::accountant::Accountant;
 use topic::accounting::sweep::Sweep;
 use topic::any::AnyTopic;
 use topic::call::TopicCall;
+use topic::log::replay::CreateTopic;
 use topic::non_persistent::NonPersistentTopic;
-use topic::replay::CreateTopic;
 use topic::{Topic, TopicEnv};
 
 /// Topics that may keep their queues' spare capacity for the next message, a few kilobytes each.

@@ -1,12 +1,12 @@
 //! Broker-wide counters over all topics, including unloaded ones.
 //!
-//! **Out of scope**  Per-topic counters (`topic::meters`), presentation (`admin`).
+//! **Out of scope**  Per-topic counters (`topic::log::meters`), presentation (`admin`).
 
 use api::admin_command::CacheStats;
 use api::stats::RateMeter;
 use base::Mono;
 use managed::ReadCounts;
-use topic::meters::PublishTotals;
+use topic::log::meters::PublishTotals;
 
 /// Counters since the start of the broker.
 #[derive(Debug, Default)]

@@ -10,7 +10,7 @@
 //! - I3  a key is created only in a transaction that finds the region's master key unchanged, so a rewrap misses none.
 //!
 //! **Out of scope**  Ciphers and wrapping (`crypt`), operator commands (`admin`), background writes (`maintenance`), topics
-//! without their key (`topic::encryption`).
+//! without their key (`topic::persistent::encryption`).
 
 use api::event::{BrokerError, ErrorCode};
 use base::{Mono, NodeId, TenantName};

@@ -4,7 +4,7 @@
 //! tombstone in the same transaction; while it exists both are rejected, links permanently. Creating or using the name here
 //! removes the tombstone in the creating transaction. The topic is then a new replica, and other regions send it what they have.
 //!
-//! **Out of scope**  Tombstone storage (`tenancy::Deleted`), the behaviour of a rejected link (`topic::declined`).
+//! **Out of scope**  Tombstone storage (`tenancy::Deleted`), the behaviour of a rejected link (`topic::replication::links::declined`).
 
 use crate::BrokerContext;
 use base::{NamespaceName, Now, RegionId, TopicName};

@@ -8,7 +8,7 @@
 //!   last
 //!   merge: they may cover the new entries.
 //!
-//! **Out of scope**  Origin positions, regions and links (`topic::replicated`).
+//! **Out of scope**  Origin positions, regions and links (`topic::replication::replicated`).
 
 use super::Subscription;
 use super::cursor_ops::Op;

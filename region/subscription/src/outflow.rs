@@ -9,7 +9,7 @@
 //! - I2  an entry is counted at most once per region, however often its link rewinds or restarts.
 //! - I3  at most [`OWED_MAX`] ranges are owed; further ones stay uncounted.
 //!
-//! **Out of scope**  Reading owed entries (`topic::account`).
+//! **Out of scope**  Reading owed entries (`topic::accounting::account`).
 
 use api::client::SubType;
 use api::usage::{Amount, Meter, Usage};

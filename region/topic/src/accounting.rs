@@ -12,10 +12,11 @@
 //! | `accountant`, `flush` | one node's transactions |
 //! | `sweep` | finds topics that a crash left uncounted |
 //! | `view`, `storage_quota` | every node's view of the totals; the quota on stored bytes |
-//! | `topic::account` | accounting for one topic |
+//! | `crate::accounting::account` | accounting for one topic |
 //!
 //! **Tests**  `topic/tests/accounts.rs`, `topic/tests/storage_quota.rs`; `chaos/sim` compares the totals with its history.
 
+pub mod account;
 pub mod accountant;
 pub mod mark;
 pub mod sweep;

@@ -1,18 +1,27 @@
 //! Admin operations on a loaded topic.
 
+pub(crate) mod ack_check;
+mod deletion;
+mod digest;
+mod insight;
+mod log_ops;
+mod reads;
+mod termination;
+mod truncation;
+
 use crate::TopicEnv;
-use crate::admin_reads::{EntryQuery, respond_position};
+use crate::admin::digest::DigestReads;
+use crate::admin::reads::{EntryQuery, respond_position};
+use crate::admin::truncation::Truncation;
 use crate::backlog::BacklogGuard;
+use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
-use crate::digest::DigestReads;
+use crate::clients::seek::reset_subscription;
+use crate::clients::unsubscribe::delete_subscription;
+use crate::log::TopicLog;
 use crate::replication::Replication;
-use crate::reply::{fail, reply};
-use crate::seek::reset_subscription;
 use crate::subscriptions::Subscriptions;
-use crate::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose};
-use crate::topic_log::TopicLog;
-use crate::truncation::Truncation;
-use crate::unsubscribe::delete_subscription;
+use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose};
 use api::admin_command::{AdminReply, FailureKind, Force, LocatedEntry, StartAt};
 use api::io::AdminId;
 use api::properties::is_own_property;
@@ -29,25 +38,25 @@ use wire::stored::StoredHead;
 /// Runs the admin operations of a topic.
 #[derive(Debug, Default)]
 pub struct Admin {
-    pub(crate) pending: LazyBox<AdminPending>,
+    pending: LazyBox<AdminPending>,
 }
 
 /// Admin requests that wait for storage.
 #[derive(Debug, Default)]
-pub(crate) struct AdminPending {
+struct AdminPending {
     reads: FixedMap<ReadId, AdminId>,
     unloading: Vec<AdminId>,
-    pub(crate) deleting: Vec<AdminId>,
+    deleting: Vec<AdminId>,
     /// Set while the topic is deleted for inactivity: further writes for the transaction that deletes its record.
-    pub inactive: Option<Vec<Write>>,
-    pub(crate) terminating: Vec<AdminId>,
+    inactive: Option<Vec<Write>>,
+    terminating: Vec<AdminId>,
     /// The record change that stores the termination; `None` until the last message is known.
-    pub(crate) termination: Option<u64>,
-    pub(crate) digests: DigestReads,
-    pub(crate) entry_queries: FixedMap<ReadId, (AdminId, EntryQuery)>,
-    pub(crate) truncation: Option<Truncation>,
+    termination: Option<u64>,
+    digests: DigestReads,
+    entry_queries: FixedMap<ReadId, (AdminId, EntryQuery)>,
+    truncation: Option<Truncation>,
     /// Requests that wait for a record change, with its number.
-    pub(crate) record_waiters: Vec<(u64, AdminId)>,
+    record_waiters: Vec<(u64, AdminId)>,
 }
 
 untouched!(AdminPending);

@@ -10,13 +10,13 @@
 //!   [`CHECK_INTERVAL`] when its slowest subscription moves.
 
 use crate::TopicEnv;
-use crate::producers::Producers;
-use crate::reply::respond_move;
-use crate::spec::send_close_producer;
+use crate::call::reply::respond_move;
+use crate::call::spec::send_close_producer;
+use crate::call::takeover::PendingTakeovers;
+use crate::log::TopicLog;
+use crate::publishing::producers::Producers;
+use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose, broker_ms};
 use crate::subscriptions::{Subscriptions, fail_if_deleted};
-use crate::takeover::PendingTakeovers;
-use crate::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose, broker_ms};
-use crate::topic_log::TopicLog;
 use api::client::Durability;
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, earliest, untouched};

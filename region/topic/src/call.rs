@@ -1,6 +1,10 @@
 //! Requests to a topic that may have to wait until it is open.
 
-use crate::spec::{ProducerSpec, SubscribeSpec};
+pub mod reply;
+pub mod spec;
+pub mod takeover;
+
+use crate::call::spec::{ProducerSpec, SubscribeSpec};
 use api::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::ErrorCode;

@@ -8,10 +8,12 @@
 //!   that is
 //!   more: producers wait for the replay after a takeover, and saving costs at most about one byte per entry.
 
+mod dedup_policy;
+
 use crate::TopicEnv;
+use crate::log::TopicLog;
 use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
-use crate::topic_log::TopicLog;
 use base::{Mono, Position, earliest};
 use managed::{Checkpoint, CheckpointRule};
 use std::time::Duration;

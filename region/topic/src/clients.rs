@@ -1,14 +1,20 @@
 //! Admission and removal of a topic's producers and consumers, and the calls that wait for it.
 
+mod produce;
+mod revoke;
+pub mod seek;
+mod subscribe;
+pub(crate) mod unsubscribe;
+
 use crate::backlog::BacklogGuard;
+use crate::call::takeover::{Conflict, ConnSet, PendingTakeovers};
 use crate::call::{ClientHandle, TopicCall};
-use crate::creations::PendingSubscriptions;
 use crate::data_path::DataPath;
+use crate::log::{Phase, TopicLog};
 use crate::publishing::Publishing;
-use crate::replicated::ReplicatedSubs;
+use crate::replication::replicated::ReplicatedSubs;
 use crate::subscriptions::Subscriptions;
-use crate::takeover::{Conflict, ConnSet, PendingTakeovers};
-use crate::topic_log::{Phase, TopicLog};
+use crate::subscriptions::creation::PendingSubscriptions;
 use crate::{TopicEnv, WAITERS_MAX};
 use api::client::ConsumerKey;
 use api::event::ErrorCode;

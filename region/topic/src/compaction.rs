@@ -16,10 +16,10 @@
 mod key_index;
 
 use crate::TopicEnv;
+use crate::call::reply::{fail, reply};
 use crate::compaction::key_index::KeyIndex;
-use crate::reply::{fail, reply};
+use crate::log::{COMPACTION_CURSOR, TopicLog};
 use crate::subscriptions::Subscriptions;
-use crate::topic_log::{COMPACTION_CURSOR, TopicLog};
 use api::admin_command::{AdminReply, CompactionStatus, FailureKind, MessageIdView};
 use api::client::ConsumerKey;
 use api::event::ClientEvent;
@@ -281,7 +281,7 @@ impl Compaction {
             }
         }
         if let Step::Create(_) = step {
-            log.apply_retention(env);
+            log.apply_retention(env); // I3
         }
         true
     }

@@ -1,15 +1,15 @@
 //! Procedures that involve producers, subscriptions and replication at once: a change of the primary region, and sync frames.
 
 use crate::TopicEnv;
-use crate::creations::mark_unconfirmed;
+use crate::log::TopicLog;
 use crate::publishing::Publishing;
-use crate::redirects::{drain_end, redirect_consumers, urls_of};
-use crate::replicated::Attempt;
-use crate::replicated::forward::handle_create_request;
-use crate::replicated::sequence_query::handle_sequence_request;
 use crate::replication::Replication;
+use crate::replication::replicated::Attempt;
+use crate::replication::replicated::forward::handle_create_request;
+use crate::replication::replicated::redirects::{drain_end, redirect_consumers, urls_of};
+use crate::replication::replicated::sequence_query::handle_sequence_request;
 use crate::subscriptions::Subscriptions;
-use crate::topic_log::TopicLog;
+use crate::subscriptions::creation::mark_unconfirmed;
 use api::client::Durability;
 use api::event::{ClientEvent, Redirected};
 use api::io::BrokerEffect;
@@ -64,7 +64,7 @@ impl DataPath<'_> {
         for id in subs {
             let is_affected = self.subs.is_replicated(id) && !self.subs.serves_everywhere(id, self.log);
             let paused = is_affected && routing != Routing::Local;
-            self.subs.with_sub(id, self.log, env, |sub, sub_env| sub.set_paused(paused, sub_env)); // I5
+            self.subs.with_sub(id, self.log, env, |sub, sub_env| sub.set_paused(paused, sub_env)); // `redirects` I5
             match routing {
                 _ if !paused => (),
                 Routing::Local => (),
@@ -77,7 +77,7 @@ impl DataPath<'_> {
         self.replication.replicated.settle_drain(self.log, self.subs, env);
     }
 
-    /// Redirects all producers, each after its last receipt (I6).
+    /// Redirects all producers, each after its last receipt (`redirects` I6).
     fn redirect_producers(&mut self, to: Option<&RegionName>, env: &mut TopicEnv<'_>) {
         let redirect = urls_of(to, self.log, env);
         self.publishing.reject_unconfirmed("the namespace is served in another region: look the topic up again", env);
@@ -138,14 +138,8 @@ impl DataPath<'_> {
                 return handle_create_request((from, link), request, subscription, self.log, self.subs, env);
             }
             Ok(ControlFrame::GetSequence { request, producer }) => {
-                return handle_sequence_request(
-                    (from, link),
-                    request,
-                    &producer,
-                    self.log,
-                    &self.publishing.producers,
-                    env,
-                );
+                let in_use = self.publishing.producers.has_name(&producer);
+                return handle_sequence_request((from, link), request, &producer, self.log, in_use, env);
             }
             _ => (),
         }

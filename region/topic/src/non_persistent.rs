@@ -23,13 +23,13 @@ pub mod record;
 
 pub use api::stats::drops::{DropReason, DropStats};
 
-use crate::call::{ClientHandle, TopicCall};
-use crate::meters::TopicMeters;
-use crate::producers::Producers;
-use crate::replay::CreateTopic;
+use crate::call::takeover::{ConnSet, PendingTakeovers};
+use crate::call::{ClientHandle, TopicCall, reply as answers};
+use crate::log::meters::TopicMeters;
+use crate::log::replay::CreateTopic;
+use crate::publishing::producers::Producers;
 use crate::settings::TopicSettings;
-use crate::takeover::{ConnSet, PendingTakeovers};
-use crate::{TopicEnv, WAITERS_MAX, reply as answers};
+use crate::{TopicEnv, WAITERS_MAX};
 use api::client::ProducerKey;
 use api::event::ErrorCode;
 use api::io::AdminId;

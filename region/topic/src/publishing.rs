@@ -1,16 +1,23 @@
 //! The write side of a topic: its producers, and their publishes from the send command to the receipt.
 
+mod confirmation;
+mod dedup_geo;
+pub mod producers;
+pub mod queue;
+mod receipts;
+mod spans;
+
 use crate::TopicEnv;
-use crate::confirmation::PendingProducers;
-use crate::dedup::{DedupResult, Sequence};
-use crate::dedup_geo::was_delayed;
-use crate::links::Links;
-use crate::log_state::{batch_index, sequence_of};
-use crate::producers::Producers;
-use crate::publish::{OwnedSequence, PublishQueue, REPLICATOR_PREFIX, Source, check};
-use crate::replay::Opening;
-use crate::spec::send_close_producer;
-use crate::topic_log::{Phase, TopicLog};
+use crate::call::spec::send_close_producer;
+use crate::log::dedup::{DedupResult, Sequence};
+use crate::log::replay::Opening;
+use crate::log::state::{batch_index, sequence_of};
+use crate::log::{Phase, TopicLog};
+use crate::publishing::confirmation::PendingProducers;
+use crate::publishing::dedup_geo::was_delayed;
+use crate::publishing::producers::Producers;
+use crate::publishing::queue::{OwnedSequence, PublishQueue, REPLICATOR_PREFIX, Source, check};
+use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ErrorCode};
 use api::request::PublishRequest;

@@ -1,7 +1,11 @@
 //! Geo-replication of a topic: its links, and the replicated subscriptions whose acknowledgements travel on them.
 
-use crate::links::Links;
-use crate::replicated::ReplicatedSubs;
+pub mod links;
+pub mod replicated;
+mod senders;
+
+use crate::replication::links::Links;
+use crate::replication::replicated::ReplicatedSubs;
 
 /// Owns both parts and runs the procedures that need both, because a link holds its entries back until the other region has their
 /// acknowledgements.

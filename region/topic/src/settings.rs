@@ -165,7 +165,7 @@ pub fn replication_of(persistence: &tenancy::Persistence, core: &BrokerContext) 
     ReplicationConfig::new(ensemble, write_quorum, ack_quorum).unwrap_or(ReplicationConfig::SINGLE)
 }
 
-/// The retention of a topic's log. With a threshold and no compaction cursor yet, everything is kept for the first run (I3).
+/// The retention of a topic's log. With a threshold and no compaction cursor yet, everything is kept for the first run (`compaction` I3).
 pub(crate) fn log_retention(settings: &TopicSettings, cursor: Option<CursorId>) -> Retention {
     match (settings.policies.storage.compaction_threshold_bytes, cursor) {
         (Some(_), None) => Retention::FOREVER,

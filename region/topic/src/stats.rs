@@ -1,13 +1,19 @@
 //! Stats and metrics of a topic, assembled from its parts.
 
+pub mod divergence;
+pub mod drain_status;
+mod job;
+pub mod lags;
+pub(crate) mod requests;
+
 use crate::TopicEnv;
 use crate::compaction::Compaction;
-use crate::lags::replicator;
-use crate::links::Links;
-use crate::producers::Producer;
+use crate::log::TopicLog;
 use crate::publishing::Publishing;
+use crate::publishing::producers::Producer;
+use crate::replication::links::Links;
+use crate::stats::lags::replicator;
 use crate::subscriptions::Subscriptions;
-use crate::topic_log::TopicLog;
 use api::request::AccessMode;
 use api::stats::{
     CursorInternals, InternalStats, LedgerInternals, PublisherStats, ReplicatorStats, SubscriptionStats, TopicMetrics,

@@ -1,11 +1,16 @@
 //! The subscriptions of a topic: their set, their creation, and the consumer requests that concern only one of them.
 
+pub mod consume;
+pub(crate) mod creation;
+mod index;
+pub mod time_search;
+
 use crate::TopicEnv;
-use crate::creations::PendingSubscriptions;
-use crate::reply::respond_move;
-use crate::subscription_index::SubscriptionIndex;
-use crate::time_search::TimeSearches;
-use crate::topic_log::TopicLog;
+use crate::call::reply::respond_move;
+use crate::log::TopicLog;
+use crate::subscriptions::creation::PendingSubscriptions;
+use crate::subscriptions::index::SubscriptionIndex;
+use crate::subscriptions::time_search::TimeSearches;
 use api::client::Durability;
 use base::lazy_box::LazyBox;
 use base::{Now, Position, SmallMap, SubscriptionName};

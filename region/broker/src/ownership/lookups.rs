@@ -21,7 +21,7 @@ use meta_api::{Compare, MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::keys;
-use topic::reply;
+use topic::call::reply;
 
 /// Maximum number of waiting lookups.
 const WAITING_MAX: usize = 10_000;

@@ -21,7 +21,7 @@ use context::BrokerContext;
 use membership::{BundleId, Owner, OwnerChange};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use tenancy::{PolicyRecord, keys, topic_hash};
-use topic::reply;
+use topic::call::reply;
 
 /// Maximum attempts of a split that conflicts with changes of the namespace record.
 const TRIES_MAX: u32 = 8;

@@ -19,8 +19,8 @@ use base::{Now, SubscriptionName, TopicName};
 use managed::AckSet;
 use subscription::{check_rule, distance};
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
+use topic::call::spec::SubscribeSpec;
 use topic::call::{ClientHandle, TopicCall};
-use topic::spec::SubscribeSpec;
 use topic::{Topic, TopicEnv};
 use wire::pulsar::schema;
 

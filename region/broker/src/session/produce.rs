@@ -13,8 +13,8 @@ use base::{Now, OwnerId, TopicName};
 use context::limits::{Charge, Throttle};
 use std::collections::BTreeMap;
 use tenancy::{Object, Operation, Resource};
+use topic::call::spec::ProducerSpec;
 use topic::call::{ClientHandle, TopicCall};
-use topic::spec::ProducerSpec;
 
 /// Bytes of a producer's or consumer's own metadata.
 const METADATA_BYTES_MAX: usize = 16 * 1024;

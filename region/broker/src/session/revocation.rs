@@ -8,7 +8,7 @@
 //! - I1  a connection is rechecked within [`STEPS`] × [`STEP`] of the change, however many are queued.
 //! - I2  at most [`BATCH`] connections, or as many as I1 needs, are rechecked at once.
 //!
-//! **Out of scope**  Role permissions and the revocation list (`tenancy`), closing (`topic::revoke`).
+//! **Out of scope**  Role permissions and the revocation list (`tenancy`), closing (`topic::clients::revoke`).
 
 use crate::broker::Broker;
 use crate::session::Phase;

@@ -10,8 +10,7 @@ use base::{Now, TopicName};
 use bytes::Bytes;
 use pulsar_protocol::encoder::server_error;
 use tenancy::{Object, Operation};
-use topic::call::{ClientHandle, TopicCall, failure_kind};
-use topic::reply;
+use topic::call::{ClientHandle, TopicCall, failure_kind, reply};
 use wire::commands;
 use wire::pulsar::{CommandGetOrCreateSchema, CommandGetSchema, Schema};
 

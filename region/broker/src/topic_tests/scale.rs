@@ -10,7 +10,7 @@ use subscription::VISITS;
 use tenancy::Policies;
 use topic::Topic;
 use topic::backlog::EXPIRED_AT_ONCE_MAX;
-use topic::topic_log::TopicLog;
+use topic::log::TopicLog;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandCloseConsumer, CommandFlow, CommandProducer, CommandSubscribe, MessageMetadata};
 

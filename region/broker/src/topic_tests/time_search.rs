@@ -106,13 +106,13 @@ fn a_clock_hours_ahead_shifts_a_seek_by_one_second_and_does_not_delay_expiry() {
 fn a_seek_that_hits_the_scan_limit_lands_early_and_never_late() {
     let mut broker = fixture(|_| ());
     let now = broker.now.wall_ms;
-    let large = vec![0; usize::try_from(topic::time_search::SCAN_BYTES).unwrap()];
+    let large = vec![0; usize::try_from(topic::subscriptions::time_search::SCAN_BYTES).unwrap()];
     for sequence in 0..20 {
         let metadata = MessageMetadata { publish_time: now + sequence, ..MessageMetadata::default() };
         broker.send(1, sequence, metadata, &large);
     }
     assert_eq!(first_at(&mut broker, now + 5), EntryId(5));
-    assert_eq!(first_at(&mut broker, now + 19), EntryId(i64::from(topic::time_search::SCANS_MAX)), "I2");
+    assert_eq!(first_at(&mut broker, now + 19), EntryId(i64::from(topic::subscriptions::time_search::SCANS_MAX)), "I2");
 }
 
 #[test]

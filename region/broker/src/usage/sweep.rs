@@ -14,7 +14,7 @@ use tenancy::keys::Key;
 use topic::accounting::accountant::UnloadedTopic;
 use topic::accounting::mark::{LogSummary, PendingUsage, UsageMark};
 use topic::accounting::sweep::{START_DELAY, SweepPass};
-use topic::replay::CreateTopic;
+use topic::log::replay::CreateTopic;
 
 /// Pause between two steps of a sweep.
 const STEP_INTERVAL: Duration = Duration::from_millis(20);

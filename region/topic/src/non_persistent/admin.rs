@@ -1,8 +1,8 @@
 //! Admin operations on a non-persistent topic.
 
 use crate::TopicEnv;
+use crate::call::reply::{fail, reply};
 use crate::non_persistent::NonPersistentTopic;
-use crate::reply::{fail, reply};
 use crate::stats::publisher;
 use api::admin_command::{AdminReply, FailureKind, Force, TopicDrain, TopicOp};
 use api::io::AdminId;

@@ -1,10 +1,10 @@
 //! Consumers of a non-persistent topic. A subscription exists only while it has consumers.
 
 use crate::TopicEnv;
+use crate::call::spec::{SubscribeSpec, reject_consumer};
+use crate::call::takeover::{Conflict, ConnSet};
 use crate::call::{ClientHandle, TopicCall};
 use crate::non_persistent::{NonPersistentTopic, produce};
-use crate::spec::{SubscribeSpec, reject_consumer};
-use crate::takeover::{Conflict, ConnSet};
 use api::client::ConsumerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use base::SubscriptionName;
@@ -103,7 +103,7 @@ impl NonPersistentTopic {
     ) {
         let others = self.subs.get(name).filter(|sub| sub.has(key)).map(|sub| sub.len() - 1);
         match others {
-            None => return env.out.reject(key.conn, request_id, crate::consume::no_consumer()),
+            None => return env.out.reject(key.conn, request_id, crate::subscriptions::consume::no_consumer()),
             Some(others) if others > 0 && force == api::admin_command::Force::No => {
                 let text = format!(
                     "subscription '{name}' has {others} other connected consumers; close them or unsubscribe with force"

@@ -1,12 +1,12 @@
 //! Producer admission on a non-persistent topic. As on a persistent topic, except that epochs are not stored.
 
 use crate::TopicEnv;
+use crate::call::spec::ProducerSpec;
+use crate::call::takeover::ConnSet;
 use crate::call::{ClientHandle, TopicCall};
 use crate::non_persistent::NonPersistentTopic;
-use crate::producers::Admission;
-use crate::redirects::{LastSequenceId, redirect_if_remote, redirect_urls};
-use crate::spec::ProducerSpec;
-use crate::takeover::ConnSet;
+use crate::publishing::producers::Admission;
+use crate::replication::replicated::redirects::{LastSequenceId, redirect_if_remote, redirect_urls};
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady, Redirected};
 use api::io::ConnId;

@@ -8,7 +8,7 @@
 
 use crate::TopicEnv;
 use crate::non_persistent::{DropReason, NonPersistentTopic};
-use crate::publish::{check, reject};
+use crate::publishing::queue::{check, reject};
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::request::PublishRequest;

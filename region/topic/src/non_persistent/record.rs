@@ -5,10 +5,11 @@
 //! **Invariants**
 //! - I5  a node changes the record only while it owns the topic's bundle.
 
+use crate::TopicEnv;
+use crate::call::reply as answers;
+use crate::log::record::TopicRecord;
+use crate::log::replay::CreateTopic;
 use crate::non_persistent::{NonPersistentTopic, Phase};
-use crate::record::TopicRecord;
-use crate::replay::CreateTopic;
-use crate::{TopicEnv, reply as answers};
 use api::admin_command::{AdminReply, FailureKind};
 use api::event::ErrorCode;
 use api::io::BrokerEffect;

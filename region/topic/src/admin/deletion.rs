@@ -1,0 +1,88 @@
+//! Deletion of a topic: first its log, then its record.
+
+use crate::TopicEnv;
+use crate::accounting::account::Account;
+use crate::admin::Admin;
+use crate::call::reply::{fail, reply};
+use crate::clients::Clients;
+use crate::data_path::DataPath;
+use crate::log::TopicLog;
+use crate::replication::links::Links;
+use crate::stats::lags::lags;
+use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force};
+use api::io::{AdminId, BrokerEffect};
+use meta_api::Write;
+
+impl Admin {
+    pub(crate) fn admin_delete(
+        &mut self,
+        id: AdminId,
+        force: Force,
+        path: &mut DataPath<'_>,
+        account: &mut Account,
+        clients: &mut Clients,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let connected = path.subs.by_id.values().any(|sub| sub.consumer_count() > 0);
+        if force == Force::No && (!path.publishing.producers.is_empty() || connected) {
+            let reason = format!("Topic {} has active producers/subscriptions; close them or use force", path.log.name);
+            return fail(env.out, id, FailureKind::Precondition, reason);
+        }
+        if force == Force::No
+            && let Some(link) = lags(env.now, path.log, &path.replication.links, &path.publishing.queue)
+                .into_iter()
+                .find(|link| link.lag.messages > 0)
+        {
+            let failure = AdminFailure::not_replicated(&path.log.name, link.region.as_str(), link.lag.messages);
+            return reply(env.out, id, AdminReply::Failed(failure));
+        }
+        clients.disconnect_all(path, env);
+        path.replication.links.stop("the topic is deleted", env.out);
+        self.pending.deleting.push(id);
+        account.delete_when_counted(path.log, env);
+    }
+
+    /// The log is deleted; next are the topic's record and the metadata that only this topic uses.
+    pub(crate) fn handle_log_deleted(&self, log: &mut TopicLog, account: &Account, env: &mut TopicEnv<'_>) {
+        // The tombstone comes first, so that no reader sees the topic deleted without it.
+        let mut more = env.core.tombstone_topic(env.now, &log.name, None);
+        // A partitioned topic of the same name keeps the policies.
+        if env.core.directory.partitions(&log.name).is_none() {
+            more.push(Write::Delete { key: tenancy::keys::topic_policies_key(&log.name) });
+        }
+        let mut writes = self.pending.inactive.clone().unwrap_or(more);
+        writes.extend(account.mark_deletion(log));
+        let (id, request) = log.record.delete(log.ledger.create_txn(), writes);
+        env.out.effect(BrokerEffect::Meta { id, request });
+    }
+
+    /// The record is deleted: responds to the requesters. False while the topic must stay loaded.
+    pub(crate) fn finish_deletion(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> bool {
+        if self.pending.inactive.is_some() && env.core.directory.has_topic(&log.name) {
+            return false; // `upkeep::inactive` I1
+        }
+        if let Some(claim) = log.record.value.id_claim.take() {
+            env.out.notify(context::outbox::TopicEvent::ClaimedTopicDeleted { topic: log.name.clone(), claim: *claim });
+        }
+        for id in std::mem::take(&mut self.pending.deleting) {
+            reply(env.out, id, AdminReply::Done);
+        }
+        true
+    }
+
+    pub(crate) fn delete_as_inactive(
+        &mut self,
+        extra_writes: Vec<Write>,
+        log: &mut TopicLog,
+        account: &mut Account,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let text =
+            format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", log.name);
+        env.out.effect(BrokerEffect::Alarm { text });
+        links.stop("the topic is deleted", env.out);
+        self.pending.inactive = Some(extra_writes);
+        account.delete_when_counted(log, env);
+    }
+}

@@ -1,0 +1,116 @@
+//! Digests of a topic's log, for comparing regions.
+//!
+//! Each request reads one page of the log and computes its digests (`parity`). The next request continues where the page ended.
+//!
+//! **Invariants**
+//! - I1  a page has at most [`PAGE_ENTRIES`] entries and about [`PAGE_BYTES`], which delays publishers by a few milliseconds.
+//! - I2  all topics of this node together are read at no more than [`context::limits::DIGEST_BYTES_PER_SECOND`]; an earlier request
+//!   only gets the time to wait.
+//!
+//! **Out of scope**  The comparison (`parity::Check`), authorization (`admin`).
+
+use crate::TopicEnv;
+use crate::admin::Admin;
+use crate::call::reply::{fail, reply};
+use crate::log::TopicLog;
+use api::admin_command::{AdminReply, FailureKind};
+use api::io::AdminId;
+use base::{EntryId, FixedMap, Position};
+use managed::{Entry, Read, ReadError, ReadId};
+use parity::{Digest, DigestPage, DigestRequest, DigestRules};
+use std::collections::BTreeMap;
+
+const PAGE_ENTRIES: u32 = 1_000;
+const PAGE_BYTES: u64 = 1 << 20;
+/// Per-entry overhead charged to the rate limit.
+const ENTRY_BYTES: u64 = 256;
+/// How long the requester waits while the log is busy, in milliseconds.
+const BUSY_MS: u64 = 100;
+
+/// Digest requests that wait for a read.
+pub(crate) type DigestReads = FixedMap<ReadId, (AdminId, Box<DigestRequest>)>;
+
+impl Admin {
+    pub(crate) fn admin_digest(
+        &mut self,
+        id: AdminId,
+        request: Box<DigestRequest>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let unknown = request.among.iter().find(|region| env.core.region_number(region).is_none());
+        if let Some(region) = unknown {
+            let reason = format!(
+                "region {region} has no number here: register it with `meridian admin clusters create {region} \
+                 --region-number N`, or leave it out"
+            );
+            return fail(env.out, id, FailureKind::Precondition, reason);
+        }
+        let rest_ms = env.limits.reserve_digest(env.now.mono, PAGE_BYTES); // I2
+        if rest_ms > 0 {
+            return respond_throttled(id, *request, rest_ms, log, env);
+        }
+        let from = request.from.unwrap_or_else(|| log.ledger.first_position());
+        // I1
+        match log.ledger.read(env.now, from, PAGE_ENTRIES, PAGE_BYTES, &mut log.ledger_fx) {
+            Read::Ready(entries) => respond_digest(id, *request, &entries, log, env),
+            Read::AtTail => respond_digest(id, *request, &[], log, env),
+            Read::Pending(read) => {
+                self.pending.digests.insert(read, (id, request));
+            }
+            Read::Busy => respond_throttled(id, *request, BUSY_MS, log, env),
+        }
+    }
+
+    /// Handles a completed read; false if no digest request started it.
+    pub(crate) fn handle_digest_read(
+        &mut self,
+        read: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some((id, request)) = self.pending.if_used().and_then(|admin| admin.digests.remove(&read)) else {
+            return false;
+        };
+        match result.take() {
+            Some(Ok(entries)) => respond_digest(id, *request, &entries, log, env),
+            Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
+            None => (),
+        }
+        true
+    }
+}
+
+fn respond_digest(id: AdminId, request: DigestRequest, entries: &[Entry], log: &TopicLog, env: &mut TopicEnv<'_>) {
+    let bytes: u64 = entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES).sum();
+    env.limits.correct_digest(PAGE_BYTES, bytes);
+    let mut page = empty_page(&request, log, env);
+    let rules = DigestRules {
+        own: page.region,
+        among: page.numbers.clone(),
+        block_entries: request.block_entries,
+        only: request.only,
+    };
+    let mut digest = Digest::resume(request.open);
+    entries.iter().for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
+    digest.finish(&mut page);
+    let last = entries.last().map(|entry| entry.position);
+    page.next = last.map(Position::next).or(request.from);
+    page.is_end = last.is_none_or(|last| log.ledger.entries_after(last) == 0);
+    reply(env.out, id, AdminReply::Digest(Box::new(page)));
+}
+
+fn respond_throttled(id: AdminId, request: DigestRequest, rest_ms: u64, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    let page = DigestPage { open: request.open.clone(), next: request.from, rest_ms, ..empty_page(&request, log, env) };
+    reply(env.out, id, AdminReply::Digest(Box::new(page)));
+}
+
+/// A response without digests.
+fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> DigestPage {
+    let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
+    let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
+    let trimmed = Some(log.ledger.dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
+    let end = Some(log.ledger.last_confirmed()).filter(|end| end.entry > EntryId::NONE);
+    DigestPage { numbers, region: env.core.options.region, trimmed, end, ..DigestPage::default() }
+}

@@ -1,0 +1,168 @@
+//! Admin operations on a topic's log and metadata record.
+//!
+//! **Out of scope**  Operations that read entries (`admin_reads`), truncation (`truncation`).
+
+use crate::TopicEnv;
+use crate::accounting::account::Account;
+use crate::admin::insight::respond_dispatch_state;
+use crate::admin::{Admin, on_sub};
+use crate::call::reply::{fail, reply};
+use crate::checkpoint::Checkpointing;
+use crate::compaction::Compaction;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use api::admin_command::{AdminReply, FailureKind, StartAt};
+use api::io::{AdminId, BrokerEffect};
+use api::log_command::{CursorLayout, LedgerLayout, LogEnd, LogLayout, LogOp, PropertyChange};
+use base::{Position, SubscriptionName};
+use managed::{Cursor, CursorKind};
+use std::ops::Range;
+
+/// Maximum acknowledged ranges shown, over all cursors.
+const RANGES_SHOWN_MAX: usize = 1_000;
+/// The same limit for one page of a complete listing.
+const PAGE_RANGES: usize = 20_000;
+const ALL: Range<Position> = Position::EARLIEST..Position::LATEST;
+
+impl Admin {
+    pub(crate) fn handle_log_op(
+        &mut self,
+        id: AdminId,
+        op: LogOp,
+        (log, subs, compaction, account, replication, checkpointing): (
+            &mut TopicLog,
+            &mut Subscriptions,
+            &Compaction,
+            &mut Account,
+            &mut Replication,
+            &mut Checkpointing,
+        ),
+        env: &mut TopicEnv<'_>,
+    ) {
+        match op {
+            LogOp::Shape => {
+                let ranges_max = RANGES_SHOWN_MAX / log.ledger.cursors().count().max(1);
+                reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, ranges_max, 0, log))));
+            }
+            LogOp::WholeShape => {
+                reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, usize::MAX, usize::MAX, log))))
+            }
+            LogOp::ShapePage(from) => {
+                let listed =
+                    || log.ledger.cursors().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from);
+                let size = PAGE_RANGES / listed().count().max(1);
+                let end = listed().map(|(_, cursor)| cursor.page_end(from, size)).min().unwrap_or(ALL.end);
+                reply(env.out, id, AdminReply::Shape(Box::new(log_shape(from..end, usize::MAX, usize::MAX, log))));
+            }
+            LogOp::BytesFrom(start) => {
+                reply(env.out, id, AdminReply::Size(log.ledger.bytes_after(log.mark_delete_for(start))));
+            }
+            LogOp::Examine { from, nth } => self.examine(id, from, nth, log, env),
+            LogOp::FindIndex(index) => self.find_index(id, index, log, subs, replication, env),
+            LogOp::Analyze { name, from, entries_max } => {
+                self.analyze(id, name, from, entries_max, (log, subs, replication), env)
+            }
+            LogOp::ExpireBefore { name, place } => expire_before(id, &name, place, log, subs, env),
+            LogOp::ResetInBatch { name, position, passed } => {
+                self.reset_in_batch(id, name, cursors::decode_id(position).1, passed, (log, subs, replication), env)
+            }
+            LogOp::Trim => {
+                checkpointing.checkpoint_up_to(log.ledger.last_confirmed(), log, subs, replication, env);
+                account.request_flush();
+                log.ledger.trim_now(env.now, &mut log.ledger_fx);
+                reply(env.out, id, AdminReply::Done);
+            }
+            LogOp::Truncate => self.truncate(id, (log, subs, compaction, account, replication, checkpointing), env),
+            LogOp::ChangeProperties(change) => self.change_properties(id, &change, log, env),
+            LogOp::Dispatching(name) => respond_dispatch_state(id, &name, log, subs, env),
+            LogOp::Follow { id: asked, index } => self.trace_message(id, asked, index, (log, subs, replication), env),
+        }
+    }
+
+    fn examine(&mut self, id: AdminId, from: LogEnd, nth: u64, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let entries = log.ledger.total_entries();
+        let before = match from {
+            LogEnd::Earliest => nth.min(entries).saturating_sub(1),
+            LogEnd::Latest => entries.saturating_sub(nth.max(1)),
+        };
+        let Some(position) = log.ledger.position_at(log.ledger.first_position(), before) else {
+            let reason = format!("Could not examine messages due to the total message is zero: {} is empty", log.name);
+            return fail(env.out, id, FailureKind::Precondition, reason);
+        };
+        self.admin_entry(id, position, log, env);
+    }
+
+    fn change_properties(&mut self, id: AdminId, change: &PropertyChange, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        match change.applied_to(log.record.value.properties.clone()) {
+            Ok(properties) => log.record.value.properties = properties,
+            Err(reason) => return fail(env.out, id, FailureKind::TooMany, reason),
+        }
+        let (change, request) = log.record.changed();
+        if let Some((id, request)) = request {
+            env.out.effect(BrokerEffect::Meta { id, request });
+        }
+        self.pending.record_waiters.push((change, id));
+    }
+
+    /// The record is durable up to `change`.
+    pub(crate) fn handle_properties_stored(&mut self, change: u64, env: &mut TopicEnv<'_>) {
+        let Some(admin) = self.pending.if_used() else { return };
+        for (_, id) in admin.record_waiters.extract_if(.., |(waits, _)| *waits <= change) {
+            reply(env.out, id, AdminReply::Done);
+        }
+    }
+}
+
+/// The limits apply per cursor.
+fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: &TopicLog) -> LogLayout {
+    let ledgers = log.ledger.ledgers().into_iter().map(|info| LedgerLayout {
+        id: info.ledger,
+        entries: info.entries,
+        bytes: info.bytes,
+        closed_ms: info.closed_ms,
+    });
+    let shape_of = |cursor: &Cursor| CursorLayout {
+        mark_delete: cursor.mark_delete(),
+        backlog: cursor.backlog_entries(&log.ledger),
+        acked: cursor.acked_within(page.clone()).take(ranges_max).collect(),
+        batches: cursor
+            .batch_acks_within(page.clone())
+            .take(batches_max)
+            .map(|(at, left)| (at, left.to_wire()))
+            .collect(),
+    };
+    let durable = log.ledger.cursors().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
+    LogLayout {
+        created_ms: log.record.value.created_ms,
+        properties: log.record.value.properties.clone(),
+        terminated: log.terminated,
+        trimmed: Some(log.ledger.trimmed_up_to()),
+        ledgers: ledgers.collect(),
+        cursor_ledger: log.ledger.cursor_ledger(),
+        cursors: durable.map(|(_, cursor)| (cursor.name().to_owned(), shape_of(cursor))).collect(),
+        next_page: (page.end < ALL.end).then_some(page.end),
+    }
+}
+
+fn expire_before(
+    id: AdminId,
+    name: &SubscriptionName,
+    place: StartAt,
+    log: &mut TopicLog,
+    subs: &mut Subscriptions,
+    env: &mut TopicEnv<'_>,
+) {
+    let last = log.ledger.last_confirmed();
+    let is_beyond = matches!(log.local_start(place), StartAt::After(position) if position > last);
+    if (is_beyond || place == StartAt::Latest) && subs.by_name.contains_key(name) {
+        let reason = format!(
+            "Expire message by position not issued on topic {}: the id is after its last message, {last}; \
+                 name one that exists, or clear the backlog",
+            log.name
+        );
+        return fail(env.out, id, FailureKind::AlreadyExists, reason);
+    }
+    let up_to = log.mark_delete_for(place);
+    on_sub(id, name, log, subs, env, |sub, reply, sub_env| sub.expire_up_to(up_to, reply, sub_env));
+}

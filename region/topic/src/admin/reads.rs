@@ -1,0 +1,231 @@
+//! Admin requests that read entries: each reads a little, then responds or reads again.
+//!
+//! The log may be trimmed and the subscription deleted during a read, so a query keeps positions and names and resolves both
+//! again.
+
+use crate::TopicEnv;
+use crate::admin::insight::respond_trace;
+use crate::admin::{Admin, no_such_subscription};
+use crate::call::reply::{fail, reply};
+use crate::clients::seek::reset_subscription;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use api::admin_command::{AdminReply, FailureKind, MessageIdView, StartAt};
+use api::io::AdminId;
+use base::{Position, SubscriptionName};
+use managed::{AckSet, Cursor, Entry, Read, ReadError, ReadId};
+use subscription::{MoveReply, analyze};
+use wire::stored::StoredHead;
+
+/// Limits of one read, after which the query yields.
+const READ_ENTRIES: u32 = 1_000;
+const READ_BYTES: u64 = 1 << 20;
+
+/// The purpose of a read.
+#[derive(Debug)]
+pub(crate) enum EntryQuery {
+    Index(IndexSearch),
+    Analysis(SubscriptionName),
+    Reset { name: SubscriptionName, position: Position, passed: u32 },
+    Trace { position: Position, index: Option<u32> },
+}
+
+/// A binary search: the message with `index` lies in (`after`, `up_to`], if the log still has it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct IndexSearch {
+    index: u64,
+    after: Position,
+    up_to: Position,
+}
+
+impl Admin {
+    pub(crate) fn find_index(
+        &mut self,
+        id: AdminId,
+        index: u64,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        replication: &mut Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if index >= log.state.next_index || log.ledger.total_entries() == 0 {
+            let reason = format!("Message not found for index {index} in topic {}", log.name);
+            return fail(env.out, id, FailureKind::NotFound, reason);
+        }
+        self.bisect(
+            id,
+            IndexSearch { index, after: Position::EARLIEST, up_to: log.ledger.last_confirmed() },
+            log,
+            subs,
+            replication,
+            env,
+        );
+    }
+
+    pub(crate) fn analyze(
+        &mut self,
+        id: AdminId,
+        name: SubscriptionName,
+        from: StartAt,
+        entries_max: u64,
+        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(cursor) = cursor_named(&name, log, subs) else { return no_such_subscription(id, &name, log, env) };
+        let first = log.ledger.next_position(log.mark_delete_for(from).max(cursor.mark_delete()));
+        let first = cursor.acked_through(first).map_or(first, Position::next);
+        let entries = u32::try_from(entries_max).unwrap_or(u32::MAX).clamp(1, READ_ENTRIES);
+        self.start_query(id, EntryQuery::Analysis(name), first, entries, (log, subs, replication), env);
+    }
+
+    pub(crate) fn reset_in_batch(
+        &mut self,
+        id: AdminId,
+        name: SubscriptionName,
+        position: Position,
+        passed: u32,
+        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        env: &mut TopicEnv<'_>,
+    ) {
+        self.start_query(id, EntryQuery::Reset { name, position, passed }, position, 1, (log, subs, replication), env);
+    }
+
+    /// Handles a completed read; false if no query started it.
+    pub(crate) fn handle_query_read(
+        &mut self,
+        read: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        replication: &mut Replication,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let waiting = self.pending.if_used().and_then(|admin| admin.entry_queries.remove(&read));
+        let Some((id, query)) = waiting else { return false };
+        match result.take() {
+            Some(Ok(entries)) => self.resume_query(id, query, &entries, (log, subs, replication), env),
+            Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
+            None => (),
+        }
+        true
+    }
+
+    pub(crate) fn start_query(
+        &mut self,
+        id: AdminId,
+        query: EntryQuery,
+        from: Position,
+        entries: u32,
+        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        env: &mut TopicEnv<'_>,
+    ) {
+        match log.ledger.read(env.now, from, entries, READ_BYTES, &mut log.ledger_fx) {
+            Read::Ready(entries) => self.resume_query(id, query, &entries, (log, subs, replication), env),
+            Read::AtTail => self.resume_query(id, query, &[], (log, subs, replication), env),
+            Read::Pending(read) => drop(self.pending.entry_queries.insert(read, (id, query))),
+            Read::Busy => fail(env.out, id, FailureKind::Unavailable, "the log is busy; try again"),
+        }
+    }
+
+    fn resume_query(
+        &mut self,
+        id: AdminId,
+        query: EntryQuery,
+        entries: &[Entry],
+        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        env: &mut TopicEnv<'_>,
+    ) {
+        let first =
+            entries.first().and_then(|entry| Some((entry.position, StoredHead::decode(&entry.data.head).ok()?)));
+        match query {
+            EntryQuery::Index(search) => match first {
+                Some((after, head)) if head.index < search.index => {
+                    self.bisect(id, IndexSearch { after, ..search }, log, subs, replication, env)
+                }
+                Some((position, head)) if head.index - search.index >= u64::from(head.messages) => {
+                    self.bisect(
+                        id,
+                        IndexSearch { up_to: position.previous().min(search.up_to), ..search },
+                        log,
+                        subs,
+                        replication,
+                        env,
+                    );
+                }
+                Some((position, _)) => respond_position(id, position, log, env),
+                None => {
+                    let reason = format!("an entry of topic {} could not be read; try again", log.name);
+                    fail(env.out, id, FailureKind::Unavailable, reason);
+                }
+            },
+            EntryQuery::Trace { position, index } => {
+                respond_trace(
+                    id,
+                    position,
+                    index,
+                    entries.first().filter(|entry| entry.position == position),
+                    (log, subs, &replication.links),
+                    env,
+                );
+            }
+            EntryQuery::Analysis(name) => {
+                let Some(cursor) = cursor_named(&name, log, subs) else {
+                    return no_such_subscription(id, &name, log, env);
+                };
+                let mut analysis = analyze(cursor, entries);
+                analysis.next = analysis.next.filter(|next| *next <= log.ledger.last_confirmed());
+                reply(env.out, id, AdminReply::Analysis(Box::new(analysis)));
+            }
+            EntryQuery::Reset { name, position, passed } => {
+                let Some(&sub) = subs.by_name.get(&name) else { return no_such_subscription(id, &name, log, env) };
+                let (start, left) = match first.filter(|(read, _)| *read == position && log.ledger.contains(position)) {
+                    Some((_, head)) if passed >= head.messages => (StartAt::After(position), None),
+                    Some((_, head)) => (StartAt::Position(position), Some(unacked_after(head.messages, passed))),
+                    None => (StartAt::Position(position), None),
+                };
+                reset_subscription(
+                    sub,
+                    start,
+                    left,
+                    MoveReply::Admin(id),
+                    (log, subs, &mut replication.replicated),
+                    env,
+                );
+            }
+        }
+    }
+
+    fn bisect(
+        &mut self,
+        id: AdminId,
+        search: IndexSearch,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        replication: &mut Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let left = log.ledger.entries_after(search.after).saturating_sub(log.ledger.entries_after(search.up_to));
+        match log.ledger.position_at(search.after.next(), left / 2).filter(|_| left > 0) {
+            Some(middle) => self.start_query(id, EntryQuery::Index(search), middle, 1, (log, subs, replication), env),
+            // The message was trimmed; a seek to this position starts at the oldest remaining one.
+            None => respond_position(id, Position::EARLIEST, log, env),
+        }
+    }
+}
+
+pub(crate) fn respond_position(id: AdminId, position: Position, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    let view = MessageIdView { position, partition: log.partition(), batch_index: -1 };
+    reply(env.out, id, AdminReply::MessageId(view));
+}
+
+fn cursor_named<'a>(name: &SubscriptionName, log: &'a TopicLog, subs: &Subscriptions) -> Option<&'a Cursor> {
+    log.ledger.cursor(subs.by_id.get(subs.by_name.get(name)?)?.cursor())
+}
+
+/// The ack set of a batch whose first `passed` messages are acknowledged.
+fn unacked_after(messages: u32, passed: u32) -> AckSet {
+    let mut left = AckSet::all_unacked(messages);
+    (0..passed).for_each(|index| left.ack(index));
+    left
+}

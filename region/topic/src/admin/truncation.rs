@@ -1,0 +1,156 @@
+//! Topic truncation: deletes all messages regardless of retention, and keeps the topic, its subscriptions and its clients.
+//!
+//! **States**  roll the newest ledger over → subscriptions, compaction and checkpoint pass its end → the ledgers are deleted.
+//! Progress is polled every [`POLL_INTERVAL`], which keeps truncation out of the message path.
+//!
+//! **Invariants**
+//! - I1  link cursors are never moved: entries that another region lacks are kept.
+//! - I2  success is reported only once the deletion of the ledgers is durable.
+
+use crate::TopicEnv;
+use crate::accounting::account::Account;
+use crate::admin::Admin;
+use crate::call::reply::{fail, reply};
+use crate::checkpoint::Checkpointing;
+use crate::compaction::Compaction;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::replication::links::CURSOR_PREFIX;
+use crate::subscriptions::Subscriptions;
+use api::admin_command::{AdminReply, CompactionStatus, FailureKind};
+use api::io::AdminId;
+use base::{Mono, Position, RegionName};
+use std::time::Duration;
+use subscription::env::SubId;
+use subscription::{MoveReply, Subscription};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Shorter than the timeout of a request forwarded between nodes.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(8);
+
+/// A truncation in progress.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Truncation {
+    pub id: AdminId,
+    /// The last entry at the start. Entries that were in flight to the same ledger are deleted too.
+    last: Position,
+    pub due: Mono,
+    until: Mono,
+}
+
+impl Admin {
+    pub(crate) fn truncate(
+        &mut self,
+        id: AdminId,
+        (log, subs, compaction, account, replication, checkpointing): (
+            &mut TopicLog,
+            &mut Subscriptions,
+            &Compaction,
+            &mut Account,
+            &Replication,
+            &mut Checkpointing,
+        ),
+        env: &mut TopicEnv<'_>,
+    ) {
+        let last = log.ledger.last_confirmed();
+        if self.pending.truncation.is_some() || compaction.status() == CompactionStatus::Running {
+            let reason = format!("topic {} is being truncated or compacted; try again when that is done", log.name);
+            return fail(env.out, id, FailureKind::AlreadyExists, reason);
+        }
+        if let Some(region) = regions_behind(last, log).find(|region| !env.core.is_region_up(region)) {
+            let reason = format!(
+                "topic {} is not truncated: region {region} lacks messages of it and is not connected; wait for it, or \
+                 take it out of the replication clusters",
+                log.name
+            );
+            return fail(env.out, id, FailureKind::Precondition, reason); // I1
+        }
+        log.ledger.roll_over(env.now, &mut log.ledger_fx);
+        self.advance_truncation(
+            Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT },
+            (log, subs, account, replication, checkpointing),
+            env,
+        );
+    }
+
+    pub(crate) fn on_truncation_deadline(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        account: &mut Account,
+        replication: &Replication,
+        checkpointing: &mut Checkpointing,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let due = self.pending.if_used().and_then(|admin| admin.truncation.take_if(|one| one.due <= env.now.mono));
+        if let Some(truncation) = due {
+            self.advance_truncation(truncation, (log, subs, account, replication, checkpointing), env);
+        }
+    }
+
+    fn advance_truncation(
+        &mut self,
+        truncation: Truncation,
+        (log, subs, account, replication, checkpointing): (
+            &mut TopicLog,
+            &mut Subscriptions,
+            &mut Account,
+            &Replication,
+            &mut Checkpointing,
+        ),
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Truncation { id, last, until, .. } = truncation;
+        if log.ledger.trimmed_up_to() >= last {
+            account.request_flush();
+            return reply(env.out, id, AdminReply::Done); // I2
+        }
+        let end = log.ledger.end_of_closed(last.ledger);
+        if env.now.mono >= until {
+            let cause = match regions_behind(end.unwrap_or(last), log).next() {
+                Some(region) => format!("region {region} still lacks them"),
+                None => "the storage is slow".to_owned(),
+            };
+            let reason = format!(
+                "topic {} still holds messages, which its subscriptions may have skipped: {cause}; truncate it again",
+                log.name
+            );
+            return fail(env.out, id, FailureKind::Unavailable, reason);
+        }
+        if let Some(end) = end {
+            advance_all_to(end, log, subs, account, replication, checkpointing, env);
+            log.ledger.trim_despite_retention(env.now, end, &mut log.ledger_fx);
+        }
+        self.pending.truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
+    }
+}
+
+/// Advances everything that prevents trimming, except links (I1).
+fn advance_all_to(
+    end: Position,
+    log: &mut TopicLog,
+    subs: &mut Subscriptions,
+    account: &mut Account,
+    replication: &Replication,
+    checkpointing: &mut Checkpointing,
+    env: &mut TopicEnv<'_>,
+) {
+    let is_behind = |id| log.ledger.cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
+    let behind = subs.by_id.values().filter(|sub| is_behind(sub.cursor()));
+    let ids: Vec<SubId> = behind.map(Subscription::id).collect();
+    if let Some(cursor) = log.compaction_cursor.filter(|id| is_behind(*id)) {
+        let ctx = log.requests.context(SubId(0));
+        log.ledger.ack_up_to(env.now, cursor, end, None, ctx, &mut log.ledger_fx);
+    }
+    for sub in ids {
+        subs.with_sub(sub, log, env, |sub, sub_env| sub.mark_delete_to(end, MoveReply::Ignore, sub_env));
+    }
+    checkpointing.checkpoint_up_to(end, log, subs, replication, env);
+    account.request_flush();
+}
+
+/// The regions whose links have not passed a position.
+fn regions_behind(position: Position, log: &TopicLog) -> impl Iterator<Item = RegionName> + '_ {
+    let behind = log.ledger.cursors().filter(move |(_, cursor)| cursor.mark_delete() < position);
+    behind.filter_map(|(_, cursor)| RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok())
+}

@@ -1,0 +1,54 @@
+//! Deduplication policy: enabling and disabling it on a topic.
+//!
+//! It can be toggled while producers are connected, and applies to later publishes. Messages stored while it was off are ignored,
+//! because restarted producers reuse sequence ids for different messages.
+//!
+//! **Out of scope**  Detecting duplicates (`dedup`), saving the state (`checkpoint`).
+//!
+//! **Tests**  `topic/tests/deduplication.rs`.
+
+use crate::TopicEnv;
+use crate::checkpoint::Checkpointing;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use managed::CheckpointRule;
+
+impl Checkpointing {
+    /// Called after the policies were reloaded.
+    pub(crate) fn apply_dedup_policy(
+        &mut self,
+        was_enabled: bool,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if !log.is_ready() {
+            return;
+        }
+        if was_enabled == log.is_dedup_enabled() {
+            return self.reschedule_checkpoint(log, subs, replication, env); // The snapshot interval may have become shorter.
+        }
+        let rule = if log.settings.derives_state() { CheckpointRule::Required } else { CheckpointRule::Unused };
+        log.ledger.set_checkpoint_rule(env.now, rule, &mut log.ledger_fx);
+        log.state.dedup.clear();
+        self.checkpoint_change(log, subs, replication, env); // So that a restart neither restores the cleared state nor replays the whole log.
+    }
+
+    /// Called when the topic is open. Clears state left from a time when deduplication was on.
+    pub(crate) fn init_dedup(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if !log.is_dedup_enabled() && !log.state.dedup.is_empty() {
+            log.state.dedup.clear();
+            self.checkpoint_change(log, subs, replication, env);
+        }
+        log.state.dedup.record_all_disconnected(env.now.wall_ms);
+        log.schedule_dedup_expiry(env);
+    }
+}

@@ -1,0 +1,79 @@
+//! Closing of producers and consumers whose role lost its permission.
+//!
+//! **Invariants**
+//! - I1  a producer's earlier messages get their responses before it is closed, because they may be in the log.
+//! - I2  a producer that is not admitted yet is rejected instead: its client still waits for the response to that request.
+//!
+//! **Out of scope**  Finding the affected clients (`session::revoked`).
+
+use crate::TopicEnv;
+use crate::clients::Clients;
+use crate::log::TopicLog;
+use crate::publishing::Publishing;
+use crate::replication::replicated::ReplicatedSubs;
+use crate::subscriptions::Subscriptions;
+use api::client::{ConsumerKey, ProducerKey};
+use api::event::{ClientEvent, ErrorCode};
+use api::io::ConnId;
+use base::SubscriptionName;
+use context::outbox::TopicEvent;
+
+/// Sends the reason as an unsolicited error, which clients log. The close commands have no field for it.
+fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
+    if let Some(reason) = reason {
+        env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
+    }
+}
+
+impl Clients {
+    /// Closes a producer from the broker's side; false if the topic is not ready.
+    pub(crate) fn revoke_producer(
+        &mut self,
+        key: ProducerKey,
+        reason: Option<&str>,
+        log: &mut TopicLog,
+        replicated: &mut ReplicatedSubs,
+        publishing: &mut Publishing,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        if !log.is_ready() {
+            return false;
+        }
+        let event = TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id };
+        if let Some(request_id) = self.pending_request_id(key, replicated, publishing) {
+            let reason = reason.unwrap_or("the permission to produce was revoked");
+            env.out.reject(key.conn, request_id, (ErrorCode::Unauthorized, reason.to_owned()));
+            self.remove_producer(key, log, replicated, publishing, env);
+            env.out.notify(event);
+            return true; // I2
+        }
+        send_revoke_reason(key.conn, reason, env);
+        self.remove_producer(key, log, replicated, publishing, env);
+        let closed = ClientEvent::ProducerClosed { producer_id: key.producer_id };
+        // I1
+        if let Err(closed) = publishing.queue.close_after(key, closed) {
+            env.out.emit(key.conn, closed);
+        }
+        env.out.notify(event);
+        true
+    }
+
+    /// Closes a consumer from the broker's side; false while it has not joined its subscription.
+    pub(crate) fn revoke_consumer(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        reason: Option<&str>,
+        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        if !log.is_ready() || !subs.has_consumer(name, key) {
+            return false;
+        }
+        send_revoke_reason(key.conn, reason, env);
+        self.close_consumer(name, key, log, subs, replicated, env);
+        env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id: key.consumer_id });
+        env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+        true
+    }
+}

@@ -1,0 +1,265 @@
+//! Subscribe path: finding or creating the subscription, and adding the consumer to it.
+//!
+//! **States**  (by time: search →) cursor being created → subscription exists → consumer added.
+//!
+//! **Invariants**
+//! - I1  a durable subscription responds with Success only after its cursor is durable.
+//! - I2  consumers that arrive while the cursor is being created wait for it and are served in order.
+//! - I3  consumers beyond a step's budget join in later steps, in order: all consumers of a topic reconnect at once when it
+//!   moves.
+
+use crate::TopicEnv;
+use crate::call::TopicCall;
+use crate::call::spec::{SubscribeSpec, reject_consumer};
+use crate::call::takeover::{Conflict, ConnSet};
+use crate::clients::Clients;
+use crate::clients::seek::reset_to_found;
+use crate::data_path::DataPath;
+use crate::log::TopicLog;
+use crate::replication::replicated::ReplicatedSubs;
+use crate::replication::replicated::redirects::store_served_property;
+use crate::subscriptions::Subscriptions;
+use crate::subscriptions::creation::{CreationWaiter, make_subscription};
+use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarget};
+use api::admin_command::{AdminReply, StartAt};
+use api::client::{Durability, SubType};
+use api::event::{ClientEvent, ErrorCode};
+use api::io::BrokerEffect;
+use api::properties::mark_replicated;
+use api::request::ONLY_EXISTING;
+use base::{ErrorClass, Position};
+use context::work::{HANDLE_UNITS, SUBSCRIPTION_UNITS};
+use managed::CursorError;
+use subscription::env::SubId;
+
+impl Clients {
+    /// Serves a consumer in this step if the budget allows it and no other consumer waits (I3).
+    pub(crate) fn admit_consumer(&mut self, spec: Box<SubscribeSpec>, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        if self.waiters.is_empty() && !env.out.work.is_spent() {
+            return self.handle_subscribe(*spec, &ConnSet::new(), path, env);
+        }
+        self.waiters.push(TopicCall::Subscribe(spec));
+        path.subs.index.joins_due.get_or_insert(env.now.mono);
+    }
+
+    /// Serves at least one waiting consumer, and more while the step's budget lasts.
+    pub(crate) fn continue_joining(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        if path.subs.index.if_used().and_then(|index| index.joins_due.take()).is_none() {
+            return;
+        }
+        let mut waiting = std::mem::take(&mut self.waiters).into_iter();
+        for call in waiting.by_ref() {
+            match call {
+                TopicCall::Subscribe(spec) if path.log.is_ready() && !path.publishing.queue.is_closing() => {
+                    env.out.work.add(SUBSCRIPTION_UNITS);
+                    self.handle_subscribe(*spec, &ConnSet::new(), path, env);
+                }
+                refused => self.queue_or_reject(refused, path.log, env),
+            }
+            if env.out.work.is_spent() && path.log.is_ready() {
+                break;
+            }
+        }
+        self.waiters.extend(waiting);
+        path.subs.index.joins_due = (!self.waiters.is_empty()).then_some(env.now.mono);
+    }
+
+    /// Handles a subscribe request.
+    pub(crate) fn handle_subscribe(
+        &mut self,
+        spec: SubscribeSpec,
+        probed: &ConnSet,
+        path: &mut DataPath<'_>,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if path.replication.replicated.redirect_new_consumer(&spec, path.log, path.subs, &path.replication.links, env) {
+            return;
+        }
+        if let Some(id) = path.subs.by_name.get(&spec.name).copied() {
+            if spec.replicated {
+                path.request_replication(id, env);
+            }
+            return self.add_consumer(id, spec, probed, (path.log, path.subs, &mut path.replication.replicated), env);
+        }
+        if let Some(creating) = path.subs.creating.if_used().and_then(|all| all.named(&spec.name)) {
+            creating.waiting.push(CreationWaiter::Consumer(Box::new(spec))); // I2
+            return;
+        }
+        let may_create = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
+        if !spec.consumer.is_backup
+            && let Err((code, text)) =
+                path.subs.check_new_subscription(&spec.name, spec.durability, may_create, path.log)
+        {
+            return reject_consumer(&spec.consumer, code, &text, env.out);
+        }
+        match spec.durability {
+            Durability::Durable => {
+                let (name, start, mut properties) = (spec.name.clone(), spec.start, spec.properties.clone());
+                if spec.replicated {
+                    mark_replicated(&mut properties);
+                }
+                path.subs.create_subscription(
+                    name,
+                    start,
+                    properties,
+                    CreationWaiter::Consumer(Box::new(spec)),
+                    path.log,
+                    env,
+                );
+            }
+            Durability::NonDurable => match spec.start {
+                StartAt::Time(ms) => {
+                    let purpose = SearchPurpose::Start(StartTarget::Volatile(Box::new(spec)));
+                    if let Some((outcome, SearchPurpose::Start(start))) =
+                        path.subs.search_time(ms, purpose, path.log, env)
+                    {
+                        self.handle_start_found(outcome, start, path, env);
+                    }
+                }
+                start => {
+                    let position = path.log.mark_delete_for(start);
+                    self.add_volatile(spec, position, path.log, path.subs, &mut path.replication.replicated, env);
+                }
+            },
+        }
+    }
+
+    /// The outcome of a cursor's creation; false when `id` is not being created.
+    pub(crate) fn handle_created(
+        &mut self,
+        id: SubId,
+        ctx: u64,
+        result: &Result<(), CursorError>,
+        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        if !subs.creating.is_created_by(id, ctx) {
+            return false;
+        }
+        let Some(creating) = subs.creating.remove(id) else { return false };
+        match (result, creating.cursor) {
+            (Ok(()), Some(cursor)) => {
+                // I1
+                let sub = make_subscription(id, creating.name.clone(), cursor, Durability::Durable, log);
+                subs.insert(sub);
+                replicated.refresh_replicated(id, log, subs, env);
+                let mut deferred = Vec::new();
+                for (nth, waiter) in creating.waiting.into_iter().enumerate() {
+                    match waiter {
+                        CreationWaiter::Consumer(spec) if nth > 0 && env.out.work.is_spent() && log.is_ready() => {
+                            deferred.push(TopicCall::Subscribe(spec));
+                        }
+                        CreationWaiter::Consumer(spec) => {
+                            self.add_consumer(id, *spec, &ConnSet::new(), (log, subs, replicated), env)
+                        }
+                        CreationWaiter::Admin(admin) => {
+                            env.out.effect(BrokerEffect::Admin { id: admin, reply: AdminReply::Done });
+                        }
+                        CreationWaiter::Internal => (),
+                    }
+                }
+                if !deferred.is_empty() {
+                    self.waiters.splice(..0, deferred); // I3
+                    subs.index.joins_due.get_or_insert(env.now.mono);
+                }
+            }
+            (Err(error), _) => {
+                let is_transient = matches!(error.class(), ErrorClass::Retry { .. });
+                creating.reject(
+                    if is_transient { ErrorCode::NotReady } else { ErrorCode::Storage },
+                    &error.to_string(),
+                    env.out,
+                );
+            }
+            (Ok(()), None) => creating.reject(ErrorCode::Failed, "the cursor was never created", env.out),
+        }
+        true
+    }
+
+    fn add_volatile(
+        &mut self,
+        spec: SubscribeSpec,
+        mark_delete: Position,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        replicated: &mut ReplicatedSubs,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let id = subs.fresh_id();
+        let properties = spec.properties.clone();
+        let cursor = log.ledger.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
+        let sub = make_subscription(id, spec.name.clone(), cursor, Durability::NonDurable, log);
+        subs.insert(sub);
+        replicated.continue_ids_above(id, spec.start, log, subs, env);
+        subs.keep_start_id(id, spec.start, mark_delete, log);
+        self.add_consumer(id, spec, &ConnSet::new(), (log, subs, replicated), env);
+        subs.drop_volatile_if_idle(id, log, env);
+    }
+
+    fn add_consumer(
+        &mut self,
+        id: SubId,
+        spec: SubscribeSpec,
+        probed: &ConnSet,
+        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Err((code, text)) = subs.check_consumer(id, &spec, log, env) {
+            return reject_consumer(&spec.consumer, code, &text, env.out);
+        }
+        store_served_property(id, &spec, log, subs, env);
+        replicated.claim_ids_for(id, spec.consumer.sub_type, log, subs, env);
+        if spec.consumer.sub_type == SubType::KeyShared {
+            env.out.work.add(HANDLE_UNITS);
+        }
+        let consumer = spec.consumer.clone();
+        let added = subs.with_sub(id, log, env, |sub, sub_env| {
+            let result = sub.add_consumer(consumer, sub_env);
+            if result.is_ok() {
+                sub_env.out.emit(spec.consumer.key.conn, ClientEvent::Success { request_id: spec.consumer.request_id });
+                sub.after_added(sub_env);
+            }
+            result
+        });
+        match added {
+            Some(Ok(())) => (),
+            Some(Err(error)) => {
+                let keys = subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, &error));
+                let holders = keys.into_iter().flatten().map(|key| key.conn).collect();
+                let busy = Conflict { code: error.code, text: error.message, holders };
+                self.try_takeover(TopicCall::Subscribe(Box::new(spec)), busy, probed, log, subs, env);
+            }
+            None => reject_consumer(&spec.consumer, ErrorCode::NotReady, "the subscription is gone", env.out),
+        }
+    }
+
+    /// Handles the result of a search by time; `None` means after the last entry.
+    pub(crate) fn handle_start_found(
+        &mut self,
+        outcome: SearchOutcome,
+        start: StartTarget,
+        path: &mut DataPath<'_>,
+        env: &mut TopicEnv<'_>,
+    ) {
+        match (start, outcome) {
+            (StartTarget::Create(id), outcome) => path.subs.create_at_found(id, outcome, path.log, env),
+            (StartTarget::Volatile(spec), Ok(_)) if path.subs.has_subscription(&spec.name) => {
+                self.handle_subscribe(*spec, &ConnSet::new(), path, env); // Another request created it meanwhile.
+            }
+            (StartTarget::Volatile(spec), Ok(found)) => self.add_volatile(
+                *spec,
+                path.log.mark_delete_for_found(found),
+                path.log,
+                path.subs,
+                &mut path.replication.replicated,
+                env,
+            ),
+            (StartTarget::Volatile(spec), Err(text)) => {
+                reject_consumer(&spec.consumer, ErrorCode::Storage, &text, env.out);
+            }
+            (StartTarget::Reset { sub, reply }, outcome) => {
+                reset_to_found(sub, reply, outcome, path.log, path.subs, &mut path.replication.replicated, env)
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Deleting a subscription at the request of a client, an operator or a policy.
+
+use crate::TopicEnv;
+use crate::checkpoint::Checkpointing;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::subscriptions::Subscriptions;
+use crate::subscriptions::consume::no_consumer;
+use api::admin_command::Force;
+use api::client::ConsumerKey;
+use api::io::BrokerEffect;
+use base::SubscriptionName;
+use context::outbox::TopicEvent;
+use subscription::env::SubId;
+use subscription::{MoveReply, Subscription};
+
+pub(crate) fn unsubscribe(
+    name: &SubscriptionName,
+    key: ConsumerKey,
+    request_id: u64,
+    force: Force,
+    (log, subs, replication, checkpointing): (&mut TopicLog, &mut Subscriptions, &mut Replication, &mut Checkpointing),
+    env: &mut TopicEnv<'_>,
+) {
+    match subs.by_name.get(name).copied() {
+        Some(id) => handle_unsubscribe(id, key, request_id, force, (log, subs, replication, checkpointing), env),
+        None => env.out.reject(key.conn, request_id, no_consumer()),
+    }
+}
+
+pub(crate) fn expire_subscription(
+    id: SubId,
+    log: &mut TopicLog,
+    subs: &mut Subscriptions,
+    replication: &mut Replication,
+    checkpointing: &mut Checkpointing,
+    env: &mut TopicEnv<'_>,
+) {
+    let Some(name) = subs.by_id.get(&id).map(Subscription::name) else { return };
+    let text = format!(
+        "subscription {:?} of topic {} is deleted: it had no consumer for its subscriptionExpirationTime",
+        name.as_str(),
+        log.name
+    );
+    env.out.effect(BrokerEffect::Alarm { text });
+    delete_subscription(id, MoveReply::Ignore, None, (log, subs, replication, checkpointing), env);
+}
+
+/// Handles a client's unsubscribe request.
+fn handle_unsubscribe(
+    id: SubId,
+    key: ConsumerKey,
+    request_id: u64,
+    force: Force,
+    (log, subs, replication, checkpointing): (&mut TopicLog, &mut Subscriptions, &mut Replication, &mut Checkpointing),
+    env: &mut TopicEnv<'_>,
+) {
+    let Some(sub) = subs.by_id.get(&id) else {
+        return env.out.reject(key.conn, request_id, no_consumer());
+    };
+    if let Err(error) = sub.can_unsubscribe(key, force) {
+        return env.out.reject(key.conn, request_id, (error.code, error.message));
+    }
+    delete_subscription(
+        id,
+        MoveReply::Unsubscribe { key, request_id },
+        Some(key),
+        (log, subs, replication, checkpointing),
+        env,
+    );
+}
+
+/// Deletes a subscription. The reply is sent once that is durable.
+pub(crate) fn delete_subscription(
+    id: SubId,
+    reply: MoveReply,
+    by: Option<ConsumerKey>,
+    (log, subs, replication, checkpointing): (&mut TopicLog, &mut Subscriptions, &mut Replication, &mut Checkpointing),
+    env: &mut TopicEnv<'_>,
+) {
+    if let Some(key) = by {
+        subs.with_sub(id, log, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
+        env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+    }
+    subs.with_sub(id, log, env, |sub, sub_env| {
+        sub.disconnect_all(sub_env);
+        sub.end(sub_env);
+    });
+    if replication.replicated.record_deletion(id, log, subs, &replication.links, env) {
+        checkpointing.checkpoint_now(log, subs, replication, env);
+    }
+    let Some(sub) = subs.remove(id) else { return };
+    log.meters.retain_sent(&sub.traffic(env.now.mono));
+    let ctx = log.requests.context(SubId(0));
+    log.cursor_replies.expect(ctx, reply);
+    log.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut log.ledger_fx);
+}

@@ -1,0 +1,241 @@
+//! The base that all components of a topic share: its identity, phase, settings, metadata record and log.
+//!
+//! It calls no component. Where it cannot continue, it returns the reason to its caller.
+
+mod cursor_replies;
+pub mod dedup;
+mod dispatch_rates;
+pub mod foreign_ids;
+pub mod meters;
+pub mod record;
+pub mod replay;
+pub mod state;
+mod tombstones;
+
+use crate::TopicEnv;
+use crate::log::cursor_replies::CursorReplies;
+use crate::log::dispatch_rates::PublishRateSample;
+use crate::log::meters::TopicMeters;
+use crate::log::record::{RecordStore, TopicRecord};
+use crate::log::replay::{CreateTopic, Opening};
+use crate::log::state::LogState;
+use crate::settings::{TopicSettings, log_retention};
+use api::admin_command::MessageIdView;
+use api::event::{BrokerError, ErrorCode};
+use base::lazy_box::LazyBox;
+use base::{Effects, LedgerId, Mono, NodeId, OwnerId, Position, RequestId, Rng, TopicName};
+use managed::{CursorId, ManagedEffect, ManagedLedger, OpenMode};
+use meta_api::MetaResponse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use subscription::env::StorageRequests;
+use subscription::outflow::Outflow;
+use wire::bookie::BookieResponse;
+
+/// A topic's log, with the state that is derived from it or needed to use it.
+pub struct TopicLog {
+    pub slot: OwnerId,
+    pub name: TopicName,
+    pub phase: Phase,
+    pub(crate) record: Box<RecordStore>,
+    pub settings: Arc<TopicSettings>,
+    pub ledger: ManagedLedger,
+    pub ledger_fx: Effects<ManagedEffect>,
+    pub(crate) state: LogState,
+    /// An entry became durable since subscriptions and links were last woken.
+    pub(crate) has_grown: bool,
+    pub(crate) terminated: Option<Position>,
+    /// The termination is not stored yet.
+    pub(crate) is_terminating: bool,
+    /// When deduplication next expires idle producer names.
+    pub(crate) dedup_expiry: Option<Mono>,
+    /// The cursor that hides superseded messages from consumers with `readCompacted`.
+    pub compaction_cursor: Option<CursorId>,
+    pub(crate) requests: StorageRequests,
+    pub(crate) cursor_replies: CursorReplies,
+    pub meters: TopicMeters,
+    pub(crate) outflow: LazyBox<Outflow>,
+    pub(crate) publish_rate: LazyBox<PublishRateSample>,
+    pub(crate) rng: Rng,
+}
+
+impl TopicLog {
+    /// Starts reading the topic's record.
+    pub(crate) fn open(slot: OwnerId, name: TopicName, create: CreateTopic, rng: Rng, env: &mut TopicEnv<'_>) -> Self {
+        let settings = env.settings.of(&name, env.core);
+        let mut record = Box::new(RecordStore::new(slot, tenancy::keys::topic_key(&name)));
+        let (id, request) = record.read();
+        env.out.effect(api::io::BrokerEffect::Meta { id, request });
+        env.limits.attach(slot, &name, env.core);
+        // The log's first request waits in `ledger_fx` until the record shows that the topic exists (`settle`).
+        let mut ledger_fx = Effects::new();
+        let mut ledger = ManagedLedger::open(
+            slot,
+            tenancy::keys::managed_ledger_key(&name),
+            OpenMode::CreateIfAbsent,
+            env.settings.intern_options(settings.managed_options(&name, env.core)),
+            env.core.bookies.clone(),
+            env.now,
+            &mut ledger_fx,
+        );
+        ledger.set_zones(env.core.zones_of(name.namespace()));
+        ledger.keep_after(env.now, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
+        Self {
+            slot,
+            phase: Phase::Opening(Opening::Record { create }),
+            record,
+            ledger,
+            ledger_fx,
+            state: LogState::new(env.core.options.region),
+            has_grown: false,
+            terminated: None,
+            is_terminating: false,
+            dedup_expiry: None,
+            compaction_cursor: None,
+            requests: StorageRequests::default(),
+            cursor_replies: CursorReplies::default(),
+            meters: TopicMeters::default(),
+            outflow: LazyBox::default(),
+            publish_rate: LazyBox::default(),
+            settings,
+            name,
+            rng,
+        }
+    }
+
+    pub(crate) fn last_message_id(&self) -> MessageIdView {
+        let partition = self.partition();
+        match self.state.last {
+            Some(last) => MessageIdView { position: last.position, partition, batch_index: last.batch_index },
+            None => MessageIdView { position: Position::EARLIEST, partition, batch_index: -1 },
+        }
+    }
+
+    /// Whether a restart would find the topic terminated.
+    pub(crate) fn is_terminated_durably(&self) -> bool {
+        self.terminated.is_some() && !self.is_terminating
+    }
+
+    /// Called when the policies change and when the compaction cursor comes or goes.
+    pub(crate) fn apply_retention(&mut self, env: &TopicEnv<'_>) {
+        let retention = log_retention(&self.settings, self.compaction_cursor);
+        self.ledger.set_retention(env.now, retention, &mut self.ledger_fx);
+    }
+
+    /// Whether the topic is a table of latest values, which is never deleted as inactive.
+    pub(crate) fn keeps_latest_values(&self) -> bool {
+        self.compaction_cursor.is_some() || self.settings.policies.storage.compaction_threshold_bytes.is_some()
+    }
+
+    pub(crate) fn is_dedup_enabled(&self) -> bool {
+        self.settings.policies.deduplication_enabled
+    }
+
+    /// Schedules the expiry of idle names, if any name is tracked.
+    pub(crate) fn schedule_dedup_expiry(&mut self, env: &TopicEnv<'_>) {
+        if self.dedup_expiry.is_none() && !self.state.dedup.is_empty() {
+            self.dedup_expiry = Some(env.now.mono + idle_max(env));
+        }
+    }
+
+    pub(crate) fn key_error(&self, env: &TopicEnv<'_>) -> Option<BrokerError> {
+        let (code, reason) = env.core.keyring.key_error(self.name.tenant(), self.ledger.missing_key())?;
+        Some((code, format!("topic {} is locked: {reason}", self.name)))
+    }
+
+    pub fn expiry(&self) -> Option<Duration> {
+        let minutes = self.settings.policies.storage.subscription_expiration_minutes?;
+        Some(Duration::from_secs(u64::from(minutes) * 60))
+    }
+
+    pub fn is_ready(&self) -> bool {
+        matches!(self.phase, Phase::Ready)
+    }
+
+    pub fn is_gone(&self) -> bool {
+        matches!(self.phase, Phase::Gone { .. })
+    }
+
+    /// The partition index; −1 for a non-partitioned topic.
+    pub(crate) fn partition(&self) -> i32 {
+        self.name.partition().and_then(|index| i32::try_from(index).ok()).unwrap_or(-1)
+    }
+
+    pub(crate) fn last_position(&self) -> Position {
+        self.state.last.map_or(Position::EARLIEST, |last| last.position)
+    }
+
+    /// The error for new messages while the metadata store rejects the topic's next ledger.
+    pub(crate) fn rollover_error(&self) -> Option<String> {
+        self.ledger.rollover_error().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
+    }
+
+    /// Passes the new set of writable bookies to the log, for its next ledger and for ensemble changes.
+    pub fn handle_bookies_changed(&mut self, env: &mut TopicEnv<'_>) {
+        if self.is_gone() {
+            return;
+        }
+        self.ledger.set_replication(self.settings.replication(env.core));
+        self.ledger.set_zones(env.core.zones_of(self.name.namespace()));
+        self.ledger.set_bookies(env.now, env.core.bookies.clone(), &mut self.ledger_fx);
+    }
+
+    pub fn handle_bookie(&mut self, from: NodeId, response: BookieResponse, env: &mut TopicEnv<'_>) {
+        if !self.is_gone() {
+            self.ledger.handle_bookie(env.now, from, response, &mut self.ledger_fx);
+        }
+    }
+
+    /// Handles the response to a metadata request of the log.
+    pub fn handle_log_meta(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
+        if !self.is_gone() {
+            self.ledger.handle_meta(env.now, id, response, &mut self.ledger_fx);
+        }
+    }
+
+    pub fn handle_ledger_id(&mut self, id: RequestId, ledger: LedgerId, env: &mut TopicEnv<'_>) {
+        if !self.is_gone() {
+            self.ledger.handle_ledger_id(env.now, id, ledger, &mut self.ledger_fx);
+        }
+    }
+
+    /// Creates the records of the topic and its log.
+    pub(crate) fn create_record(&mut self, properties: BTreeMap<String, String>, env: &mut TopicEnv<'_>) {
+        let record = TopicRecord {
+            created_ms: env.now.wall_ms,
+            incarnation: self.rng.range(1, u64::MAX >> 11),
+            properties,
+            id_claim: env.core.deleted_claims.get(&self.name).map(Box::new),
+            ..TopicRecord::default()
+        };
+        let namespace = tenancy::keys::namespace_key(self.name.namespace());
+        self.record.write_at_creation(env.core.clear_topic_tombstone(&self.name));
+        let (id, request) = self.record.create(record, namespace, self.ledger.create_txn());
+        env.out.effect(api::io::BrokerEffect::Meta { id, request });
+    }
+}
+
+/// Lifecycle state of a topic.
+#[derive(Debug)]
+pub enum Phase {
+    Opening(Opening),
+    Ready,
+    /// Closing the log after an unload or before a reopen.
+    Closing,
+    /// Deleting the log and then the record; the requester gets its response at the end.
+    Deleting,
+    /// Finished; the broker drops the topic. `code` tells waiting clients whether to retry.
+    Gone {
+        code: ErrorCode,
+        reason: String,
+    },
+}
+
+/// Name of the compaction cursor, as in Pulsar.
+pub const COMPACTION_CURSOR: &str = "__compaction";
+
+/// How long an unused producer name is remembered.
+pub(crate) fn idle_max(env: &TopicEnv<'_>) -> Duration {
+    Duration::from_secs(60 * u64::from(env.core.directory.defaults().deduplication_inactivity_minutes))
+}

@@ -1,0 +1,153 @@
+//! Translation of message ids that clients got in another region.
+//!
+//! An id contains a ledger id, which identifies its region. Each region reports to the others where it stored their entries and
+//! those of third regions. So an id, and the entries that preceded it there, can be resolved here even after that region is lost.
+//!
+//! **Invariants**
+//! - I1  resuming from a foreign id delivers every entry that did not precede it in the region that issued it. If two regions
+//!   publish, their entries are ordered differently here, so some may be redelivered.
+//! - I2  a cumulative acknowledgement covers exactly the entries up to its id in the region that issued it.
+//! - I3  after a start by id, the entry that it names is delivered under that id, and later entries under higher ids.
+
+use crate::log::TopicLog;
+use api::admin_command::StartAt;
+use api::request::{AckedId, AckedIds};
+use base::{LedgerId, Position};
+use cursors::{IdRange, OriginLookup, decode_id};
+use managed::CursorId;
+
+/// Maximum entries that one cumulative acknowledgement of a foreign id covers.
+pub const ENTRIES_MAX: usize = 100_000;
+
+impl TopicLog {
+    /// Whether another region issued this id. "Earliest" and "latest" belong to no region.
+    fn is_foreign(&self, id: Position) -> bool {
+        IdRange::of(id).is_some_and(|range| range.region != self.state.origin_index.own())
+    }
+
+    /// The entry that an id names, whichever region issued it and in whichever generation.
+    pub(crate) fn find_by_id(&self, id: Position) -> OriginLookup {
+        let (_, id) = decode_id(id);
+        let remote = self.state.remote_indexes.get(&id.ledger.region());
+        self.state.origin_index.find(remote.and_then(|remote| remote.origin_of(id)).unwrap_or(id))
+    }
+
+    /// The position of the entry that an id names; its position in the other region if the entry is not found here.
+    pub(crate) fn local_position(&self, id: Position) -> Position {
+        match self.is_foreign(id).then(|| self.find_by_id(id)) {
+            Some(OriginLookup::At(position)) => position,
+            _ => decode_id(id).1,
+        }
+    }
+
+    pub(crate) fn local_positions(&self, ids: &[Position]) -> Vec<Position> {
+        ids.iter().map(|id| self.local_position(*id)).collect()
+    }
+
+    /// Per origin region, the last entry at or before `id` in the issuing region. Always known for that region's own entries.
+    fn remote_floors(&self, id: Position) -> Vec<Position> {
+        self.state.remote_indexes.get(&id.ledger.region()).map_or_else(|| vec![id], |remote| remote.floors(id))
+    }
+
+    /// Translates a start position into local positions.
+    pub(crate) fn local_start(&self, start: StartAt) -> StartAt {
+        let (start, before) = match start {
+            StartAt::Position(id) => {
+                let (_, at) = decode_id(id);
+                (StartAt::Position(at), Position::new(at.ledger, at.entry.0 - 1))
+            }
+            StartAt::After(id) => (StartAt::After(decode_id(id).1), decode_id(id).1),
+            StartAt::Earliest | StartAt::Latest | StartAt::Time(_) => return start,
+        };
+        if !self.is_foreign(before) {
+            return start;
+        }
+        let (names, last) = (&self.state.origin_index, self.ledger.last_confirmed());
+        let (own, mut floors): (Vec<_>, Vec<_>) =
+            self.remote_floors(before).into_iter().partition(|floor| floor.ledger.region() == names.own());
+        // This region's next entry is not simply the one after its floor: entries of other regions may lie between.
+        let after = own.first().copied().unwrap_or(Position::EARLIEST);
+        let next_own = names.first_own_after(after, self.ledger.ledgers_from(after.ledger).map(last_entry));
+        floors.push(next_own.map_or(last, Position::previous));
+        names.first_above(&floors, last).map_or(StartAt::Latest, StartAt::Position) // I1
+    }
+
+    /// The position of the entry that `start` names, if that is the first one after `mark_delete`. It keeps that id (I3).
+    pub(crate) fn named_start(&self, start: StartAt, mark_delete: Position) -> Option<Position> {
+        let StartAt::Position(id) = start else { return None };
+        Some(self.local_position(id)).filter(|position| *position == self.ledger.next_position(mark_delete))
+    }
+
+    /// Translates an acknowledgement into local positions.
+    pub(crate) fn local_ack(&self, acked: AckedIds, cursor: CursorId) -> AckedIds {
+        match acked {
+            AckedIds::Individual(ids) => AckedIds::Individual(self.local_ack_ids(ids)),
+            AckedIds::Cumulative(id) => {
+                let id = AckedId { position: decode_id(id.position).1, ..id };
+                match self.is_foreign(id.position).then(|| self.find_by_id(id.position)) {
+                    None => AckedIds::Cumulative(id),
+                    Some(OriginLookup::At(local)) => {
+                        AckedIds::Individual(self.expand_cumulative_ack(&id, local, cursor))
+                    }
+                    Some(OriginLookup::Before(_) | OriginLookup::Within(..)) => AckedIds::Individual(vec![id]),
+                }
+            }
+        }
+    }
+
+    pub(crate) fn local_ack_ids(&self, mut ids: Vec<AckedId>) -> Vec<AckedId> {
+        for id in &mut ids {
+            id.position = self.local_position(id.position);
+        }
+        ids
+    }
+
+    /// Expands a cumulative acknowledgement of a foreign id into individual ones (I2).
+    fn expand_cumulative_ack(&self, last: &AckedId, local: Position, cursor: CursorId) -> Vec<AckedId> {
+        let cursor = self.ledger.cursor(cursor);
+        let mark_delete = cursor.map_or(Position::EARLIEST, managed::Cursor::mark_delete);
+        let known = self.state.origin_index.floors(mark_delete);
+        let mut ids = Vec::new();
+        for floor in self.remote_floors(last.position) {
+            let region = floor.ledger.region();
+            let after = known.iter().find(|known| known.ledger.region() == region).copied();
+            let after = after.unwrap_or_else(|| Position::new(LedgerId::compose(region, 0), -1));
+            let places =
+                self.state.origin_index.between(after, floor, self.ledger.ledgers_from(after.ledger).map(last_entry));
+            let entries = places
+                .ranges()
+                .flat_map(|(ledger, start, end)| (start..=end).map(move |entry| Position::new(ledger, entry)));
+            let open = entries.filter(|at| *at != local && cursor.is_some_and(|cursor| !cursor.is_acked(*at)));
+            let capacity = ENTRIES_MAX.saturating_sub(ids.len());
+            ids.extend(open.take(capacity).map(|position| AckedId { position, ack_set: Vec::new() }));
+        }
+        ids.push(AckedId { position: local, ack_set: last.ack_set.clone() });
+        ids
+    }
+
+    /// The mark-delete that makes `start` the next entry read. A time must be searched for instead.
+    pub(crate) fn mark_delete_for(&self, start: StartAt) -> Position {
+        let start = self.local_start(start);
+        let first = self.ledger.previous_position(self.ledger.first_position());
+        let last = self.ledger.last_confirmed();
+        let wanted = match start {
+            StartAt::Earliest => first,
+            StartAt::Latest | StartAt::Time(_) => last,
+            StartAt::Position(position) if position == Position::EARLIEST => first,
+            StartAt::Position(position) if position >= Position::LATEST => last,
+            StartAt::Position(position) => self.ledger.previous_position(position),
+            StartAt::After(position) => position,
+        };
+        wanted.clamp(first, last.max(first))
+    }
+
+    /// Like [`Self::mark_delete_for`], for the result of a search by time.
+    pub(crate) fn mark_delete_for_found(&self, found: Option<Position>) -> Position {
+        self.mark_delete_for(found.map_or(StartAt::Latest, StartAt::Position))
+    }
+}
+
+/// A ledger and its last entry.
+pub(crate) fn last_entry(info: managed::LedgerInfo) -> (LedgerId, i64) {
+    (info.ledger, i64::try_from(info.entries).unwrap_or(i64::MAX) - 1)
+}

@@ -1,0 +1,180 @@
+//! The steps of opening a log, and the replay that rebuilds the state derived from it.
+//!
+//! **Invariants**
+//! - I1  the replay starts right after the checkpoint, or at the first entry, and ends at the last entry confirmed when the log
+//!   opened; nothing is added meanwhile. If only deduplication needs it and there is no checkpoint, only the tail is replayed.
+
+use crate::TopicEnv;
+use crate::log::state::{LogState, Track};
+use crate::log::{Phase, TopicLog};
+use base::{Mono, Position};
+use managed::{Checkpoint, Entry, Read, ReadError, ReadId};
+use wire::payload::PayloadHints;
+use wire::stored::StoredHead;
+
+/// How far the replay got.
+#[derive(Debug)]
+pub(crate) enum ReplayProgress {
+    /// It waits for a read.
+    Waiting,
+    Done,
+    /// The log cannot be read now; the next attempt to open it may succeed.
+    Unreadable(String),
+    Corrupt(String),
+}
+
+/// Limits of one read during replay.
+const REPLAY_ENTRIES: u32 = 1_000;
+
+const REPLAY_BYTES: u64 = 4 << 20;
+
+/// Limits of the tail replayed without a checkpoint. A topic that has had deduplication on for longer has a checkpoint.
+const UNSAVED_ENTRIES_MAX: u64 = 200_000;
+
+const UNSAVED_BYTES_MAX: u64 = 1 << 30;
+
+/// The current step of opening.
+#[derive(Debug)]
+pub enum Opening {
+    Record {
+        create: CreateTopic,
+    },
+    Log,
+    Replay(Replay),
+    /// The subscriptions are being built from the cursors; `due` is the time of the next step.
+    Subscriptions {
+        due: Mono,
+    },
+}
+
+/// What to do when the record does not exist.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CreateTopic {
+    Never,
+    IfAbsent { properties: std::collections::BTreeMap<String, String> },
+}
+
+/// The part of the log still to be observed.
+#[derive(Debug)]
+pub struct Replay {
+    next: Position,
+    until: Position,
+    reading: Option<ReadId>,
+    mode: ReplayMode,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ReplayMode {
+    /// Replay every entry.
+    All,
+    /// Only the message index is derived, so the last entry is enough.
+    LastOnly,
+}
+
+impl TopicLog {
+    /// The log is open: restore the checkpoint, then replay what came after it.
+    pub(crate) fn start_replay(&mut self, checkpoint: Option<Checkpoint>, env: &TopicEnv<'_>) -> ReplayProgress {
+        let had_checkpoint = checkpoint.is_some();
+        if let Some(checkpoint) = checkpoint {
+            match LogState::restore(env.core.options.region, checkpoint.position, &checkpoint.bytes) {
+                Some(state) => self.state = state,
+                None => {
+                    let reason = format!("the checkpoint of topic {} at {} is damaged", self.name, checkpoint.position);
+                    return ReplayProgress::Corrupt(reason);
+                }
+            }
+        }
+        let until = self.ledger.last_confirmed();
+        let all = had_checkpoint || self.settings.derives_state();
+        let mode = if all { ReplayMode::All } else { ReplayMode::LastOnly };
+        let next = match mode {
+            ReplayMode::All if had_checkpoint || !self.settings.remote_regions.is_empty() => {
+                self.ledger.next_position(self.state.observed()) // I1
+            }
+            ReplayMode::All => self.replay_start_without_checkpoint(),
+            ReplayMode::LastOnly => until,
+        };
+        // The checkpoint may cover everything, but it never describes the last entry.
+        let (next, mode) = if next > until { (until, ReplayMode::LastOnly) } else { (next, mode) };
+        let replay = Replay { next, until, reading: None, mode };
+        self.phase = Phase::Opening(Opening::Replay(replay));
+        self.continue_replay(env)
+    }
+
+    /// Where the replay starts in a log without a checkpoint.
+    fn replay_start_without_checkpoint(&self) -> Position {
+        let (entries, first) = (self.ledger.total_entries(), self.ledger.next_position(self.state.observed()));
+        let by_bytes = UNSAVED_BYTES_MAX / (self.ledger.total_bytes() / entries.max(1)).max(1);
+        let skipped = entries.saturating_sub(UNSAVED_ENTRIES_MAX.min(by_bytes.max(1)));
+        self.ledger.position_at(first, skipped).unwrap_or(first)
+    }
+
+    /// Reads until the end, a pending read or a failure.
+    fn continue_replay(&mut self, env: &TopicEnv<'_>) -> ReplayProgress {
+        loop {
+            let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return ReplayProgress::Waiting };
+            if replay.next > replay.until || replay.until.entry == base::EntryId::NONE {
+                return ReplayProgress::Done;
+            }
+            match self.ledger.read(env.now, replay.next, REPLAY_ENTRIES, REPLAY_BYTES, &mut self.ledger_fx) {
+                Read::Ready(entries) => {
+                    if let Err(reason) = self.observe_replayed(entries) {
+                        return ReplayProgress::Corrupt(reason);
+                    }
+                }
+                Read::Pending(id) => {
+                    replay.reading = Some(id);
+                    return ReplayProgress::Waiting;
+                }
+                // The last confirmed entry may be trimmed: then there is nothing left to observe.
+                Read::AtTail => return ReplayProgress::Done,
+                Read::Busy => return ReplayProgress::Unreadable("the log is not readable after opening".to_owned()),
+            }
+        }
+    }
+
+    /// Handles a completed read; `None` if the replay did not start it.
+    pub(crate) fn handle_replay_read(
+        &mut self,
+        id: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        env: &TopicEnv<'_>,
+    ) -> Option<ReplayProgress> {
+        let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return None };
+        replay.reading.take_if(|reading| *reading == id)?;
+        Some(match result.take()?.map(|entries| self.observe_replayed(entries)) {
+            Ok(Ok(())) => self.continue_replay(env),
+            Ok(Err(reason)) => ReplayProgress::Corrupt(reason),
+            Err(error) => ReplayProgress::Unreadable(format!("the log cannot be replayed: {error}")),
+        })
+    }
+
+    fn observe_replayed(&mut self, entries: Vec<Entry>) -> Result<(), String> {
+        for entry in entries {
+            let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { break };
+            if entry.position > replay.until {
+                break;
+            }
+            let mode = replay.mode;
+            replay.next = entry.position.next();
+            let (head, hints) = match (StoredHead::decode(&entry.data.head), PayloadHints::scan(&entry.data.body)) {
+                (Ok(head), Ok(hints)) => (head, hints),
+                (Err(error), _) => {
+                    return Err(format!("entry {} has no readable head: {error}", entry.position));
+                }
+                (_, Err(error)) => {
+                    return Err(format!("entry {} has no readable metadata: {error}", entry.position));
+                }
+            };
+            match mode {
+                ReplayMode::All => {
+                    let track =
+                        if self.settings.policies.deduplication_enabled { Track::Producers } else { Track::Nothing };
+                    self.state.observe(&entry, &head, &hints, track);
+                }
+                ReplayMode::LastOnly => self.state.skip_to(&entry, &head, &hints),
+            }
+        }
+        Ok(())
+    }
+}

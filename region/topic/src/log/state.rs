@@ -1,0 +1,260 @@
+//! State that a topic derives from its log: message indexes, the last message, deduplication, origin watermarks and the local
+//! positions of replicated entries.
+//!
+//! Each entry is observed once, in log order: when it becomes durable, or during the replay from the last checkpoint on open. So
+//! this state can never disagree with the log.
+//!
+//! **Invariants**
+//! - I1  entries are observed in position order, none twice.
+//! - I2  a checkpoint covers exactly the entries up to `observed`.
+//!
+//! **Tests**  `chaos/sim` restarts brokers between any two effects.
+
+use crate::log::dedup::{Arrival, Chunk, Dedup, Sequence};
+use crate::log::tombstones::Tombstones;
+use base::{Position, RegionId};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD_NO_PAD;
+use bytes::Bytes;
+use cursors::OriginIndex;
+use link::OriginTracker;
+use managed::{CHECKPOINT_BYTES_MAX, Entry};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use wire::payload::{PayloadHints, last_sequence_id};
+use wire::stored::StoredHead;
+
+/// The newest durable entry, for last-message-id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LastEntry {
+    pub position: Position,
+    /// Index of the last message of a batch; −1 if the entry is not a batch.
+    pub batch_index: i32,
+    /// Broker timestamp in this region.
+    pub broker_ms: u64,
+}
+
+/// State derived from the log.
+#[derive(Debug)]
+pub struct LogState {
+    /// Index (0-based) of the next message to become durable.
+    pub next_index: u64,
+    pub last: Option<LastEntry>,
+    pub dedup: Dedup,
+    pub origins: OriginTracker,
+    pub origin_index: OriginIndex,
+    /// Each remote region's positions of replicated entries, as it reported them.
+    pub remote_indexes: BTreeMap<RegionId, OriginIndex>,
+    /// Replicated subscriptions that were deleted here: other regions may still have them.
+    pub tombstones: Tombstones,
+    /// When the last entry of each region was stored here; not saved.
+    pub received_ms: BTreeMap<RegionId, u64>,
+    observed: Position,
+}
+
+#[derive(Serialize, Deserialize)]
+struct SavedState {
+    format: u8,
+    next_index: u64,
+    dedup: Dedup,
+    origins: Vec<u8>,
+    /// The origin index in Base64; absent in checkpoints of older versions.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    names: String,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    elsewhere: BTreeMap<u8, String>,
+    #[serde(flatten)]
+    ended: Tombstones,
+}
+
+pub const FORMAT: u8 = 1;
+
+impl LogState {
+    pub(crate) fn new(own: RegionId) -> Self {
+        Self {
+            next_index: 0,
+            last: None,
+            dedup: Dedup::default(),
+            origins: OriginTracker::new(),
+            origin_index: OriginIndex::new(own),
+            remote_indexes: BTreeMap::new(),
+            tombstones: Tombstones::default(),
+            received_ms: BTreeMap::new(),
+            observed: Position::EARLIEST,
+        }
+    }
+
+    /// Decodes a checkpoint; `None` if it is corrupt or has an unknown format.
+    pub(crate) fn restore(own: RegionId, position: Position, bytes: &[u8]) -> Option<Self> {
+        let saved: SavedState = serde_json::from_slice(bytes).ok()?;
+        if saved.format != FORMAT {
+            return None;
+        }
+        let origins = OriginTracker::decode(&saved.origins).ok()?;
+        let origin_index = match saved.names.as_str() {
+            "" => OriginIndex::unknown(own, origins.iter().map(|origin| origin.region)),
+            text => decode_index(own, text)?,
+        };
+        let remote_indexes = saved.elsewhere.iter().map(|(region, text)| {
+            let region = RegionId(*region);
+            Some((region, decode_index(region, text)?))
+        });
+        let remote_indexes = remote_indexes.collect::<Option<_>>()?;
+        let (next_index, dedup, tombstones) = (saved.next_index, saved.dedup, saved.ended);
+        Some(Self {
+            next_index,
+            last: None,
+            dedup,
+            origins,
+            origin_index,
+            remote_indexes,
+            tombstones,
+            received_ms: BTreeMap::new(),
+            observed: position,
+        })
+    }
+
+    /// Bytes for a checkpoint at [`LogState::observed`].
+    pub(crate) fn save(&self) -> Bytes {
+        let mut dedup = self.dedup.clone();
+        dedup.forget_unpersisted(); // I2
+        let (origins, names) = (self.origins.encode(), STANDARD_NO_PAD.encode(self.origin_index.encode()));
+        let text = |(region, index): (&RegionId, &OriginIndex)| (region.0, STANDARD_NO_PAD.encode(index.encode()));
+        let elsewhere = self.remote_indexes.iter().map(text).collect();
+        let (next_index, ended) = (self.next_index, self.tombstones.clone());
+        let mut saved = SavedState { format: FORMAT, next_index, dedup, origins, names, elsewhere, ended };
+        // Strings, numbers and byte lists always serialise.
+        let mut bytes = serde_json::to_vec(&saved).unwrap_or_default();
+        if bytes.len() > CHECKPOINT_BYTES_MAX {
+            saved.elsewhere.clear(); // Other regions report it again.
+            bytes = serde_json::to_vec(&saved).unwrap_or_default();
+        }
+        while bytes.len() > CHECKPOINT_BYTES_MAX && !saved.dedup.is_empty() {
+            saved.dedup.evict_idle_half(); // A restart will know fewer producers.
+            bytes = serde_json::to_vec(&saved).unwrap_or_default();
+        }
+        Bytes::from(bytes)
+    }
+
+    /// Everything up to and including this position is in the state.
+    pub(crate) fn observed(&self) -> Position {
+        self.observed
+    }
+
+    /// Whether there is state that a replay could not rebuild once the log is trimmed.
+    pub(crate) fn needs_checkpoint(&self) -> bool {
+        !self.dedup.is_empty() || self.origins.iter().next().is_some() || !self.remote_indexes.is_empty()
+    }
+
+    /// Applies a replayed entry. `track`: whether producer names are remembered.
+    pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, hints: &PayloadHints, track: Track) {
+        assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
+        self.observed = entry.position;
+        self.next_index = head.index + 1;
+        self.last = Some(last_entry(entry.position, head, hints));
+        if let Some(origin) = head.origin {
+            self.origins.observe(origin);
+            self.origin_index.observe(origin.position, entry.position);
+            self.received_ms.insert(origin.region, head.broker_timestamp_ms);
+        }
+        if track == Track::Nothing {
+            return;
+        }
+        let sequence = match head.origin {
+            Some(_) => stored_sequence(hints, &entry.data.body),
+            None => sequence_as_sent(&entry.data.head, hints),
+        };
+        match head.origin {
+            Some(_) => self.dedup.replay_replicated(sequence),
+            None => self.dedup.replay(sequence),
+        }
+        self.dedup.record_arrival(sequence, arrival(head, entry.position), head.broker_timestamp_ms);
+    }
+
+    /// Applies an entry that this broker just stored; its head and hints are known from the publish.
+    pub(crate) fn observe_stored(&mut self, position: Position, stored: &StoredEntry<'_>) {
+        assert!(position > self.observed, "LogState I1: {position} after {}", self.observed);
+        self.observed = position;
+        self.next_index = stored.head.index + 1;
+        let broker_ms = stored.head.broker_timestamp_ms;
+        self.last = Some(LastEntry { position, batch_index: stored.batch_index, broker_ms });
+        if let Some(origin) = stored.head.origin {
+            self.origins.persisted(origin);
+            self.origin_index.observe(origin.position, position);
+            self.received_ms.insert(origin.region, broker_ms);
+        }
+        if let Some(sequence) = stored.sequence {
+            self.dedup.observe(sequence, broker_ms);
+            self.dedup.record_arrival(sequence, arrival(&stored.head, position), broker_ms);
+        }
+    }
+
+    /// Sets the newest entry without replaying what lies before it.
+    pub(crate) fn skip_to(&mut self, entry: &Entry, head: &StoredHead, hints: &PayloadHints) {
+        self.observed = entry.position;
+        self.next_index = head.index + 1;
+        self.last = Some(last_entry(entry.position, head, hints));
+    }
+}
+
+/// The data that a publish keeps about an entry until it is durable.
+#[derive(Clone, Copy, Debug)]
+pub struct StoredEntry<'a> {
+    pub head: StoredHead,
+    pub batch_index: i32,
+    /// `Some` if deduplication is on and the sequence id counts in this region.
+    pub sequence: Option<Sequence<'a>>,
+}
+
+fn arrival(head: &StoredHead, position: Position) -> Arrival {
+    if head.origin.is_some() { Arrival::Replicated } else { Arrival::Local(position) }
+}
+
+/// Decodes a saved origin index.
+fn decode_index(region: RegionId, text: &str) -> Option<OriginIndex> {
+    OriginIndex::decode(region, &STANDARD_NO_PAD.decode(text).ok()?).ok()
+}
+
+/// Whether producer names are remembered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Track {
+    Producers,
+    Nothing,
+}
+
+/// Index of the last message of a batch; −1 if the entry is not a batch.
+pub fn batch_index(hints: &PayloadHints) -> i32 {
+    if hints.is_batch { i32::try_from(hints.num_messages).unwrap_or(i32::MAX) - 1 } else { -1 }
+}
+
+/// The deduplication key that a local entry had at publish time: the send command's values, which the head stores if they differ
+/// from the message's own.
+fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a PayloadHints) -> Sequence<'a> {
+    let own = sequence_of(hints);
+    match StoredHead::decode_with_dedup_key(head) {
+        Ok((_, Some(sent))) => Sequence { producer: sent.producer, highest: sent.highest_sequence_id, ..own },
+        Ok((_, None)) | Err(_) => own,
+    }
+}
+
+/// The deduplication key from the message's own metadata.
+pub fn sequence_of(hints: &PayloadHints) -> Sequence<'_> {
+    let chunk = hints.chunk.as_ref();
+    let chunk = chunk.map(|chunk| Chunk { uuid: text(&chunk.uuid), id: chunk.id, count: chunk.count });
+    let highest = hints.sequence_id.max(hints.highest_sequence_id.unwrap_or(0));
+    Sequence { producer: text(&hints.producer_name), highest, published_ms: hints.publish_time_ms, chunk }
+}
+
+/// Like `sequence_of`, but with the sequence ids of all messages in a batch, as far as they can be decoded.
+pub fn stored_sequence<'a>(hints: &'a PayloadHints, body: &[u8]) -> Sequence<'a> {
+    Sequence { highest: last_sequence_id(body, hints), ..sequence_of(hints) }
+}
+
+/// Names are compared as text; one that is not UTF-8 counts as the empty name.
+fn text(bytes: &Bytes) -> &str {
+    std::str::from_utf8(bytes).unwrap_or_default()
+}
+
+fn last_entry(position: Position, head: &StoredHead, hints: &PayloadHints) -> LastEntry {
+    LastEntry { position, batch_index: batch_index(hints), broker_ms: head.broker_timestamp_ms }
+}

@@ -1,0 +1,51 @@
+//! The persistent topic: it owns the components, routes inputs to them, and opens, settles and closes them.
+//!
+//! **States**  Record → Log → Replay → Ready → Closing | Deleting → Gone. On an unrecoverable error a topic goes straight to
+//! Gone; the broker drops it, and the next use reopens it from the log.
+//!
+//! **Invariants**
+//! - I1  nothing is served before Ready: at most [`crate::WAITERS_MAX`] calls wait.
+//! - I2  a topic that is Gone sends nothing more to storage.
+//!
+//! **Tests**  `session/tests/` drives whole brokers; `chaos/sim` crashes them.
+
+mod admin_routing;
+mod close;
+mod encryption;
+mod inactivity;
+mod inputs;
+mod open;
+mod policies;
+mod settle;
+
+use crate::accounting::account::Account;
+use crate::admin::Admin;
+use crate::backlog::BacklogGuard;
+use crate::checkpoint::Checkpointing;
+use crate::clients::Clients;
+use crate::compaction::Compaction;
+use crate::log::TopicLog;
+use crate::persistent::open::SubscriptionLoad;
+use crate::publishing::Publishing;
+use crate::replication::Replication;
+use crate::stats::requests::StatsRequests;
+use crate::subscriptions::Subscriptions;
+
+/// One loaded topic. Calls wait in `clients` until it is ready (I1), and `end` drops the effects of its log (I2).
+pub struct Topic {
+    pub log: TopicLog,
+    pub subs: Subscriptions,
+    pub compaction: Compaction,
+    pub account: Box<Account>,
+    pub replication: Replication,
+    checkpointing: Checkpointing,
+    pub publishing: Publishing,
+    pub backlog: BacklogGuard,
+    pub clients: Clients,
+    stats_requests: StatsRequests,
+    pub admin: Admin,
+    /// Set while the subscriptions are loaded in several steps.
+    loading: Option<Box<SubscriptionLoad>>,
+    /// Whether the topic is among those that may keep spare buffer capacity (`Topics` I4).
+    pub has_spare_capacity: bool,
+}

@@ -1,0 +1,88 @@
+//! Routes admin requests to the topic's components.
+
+use crate::admin::ack_check::admin_ack_check;
+use crate::admin::{
+    admin_expire, admin_first_at, admin_reset, admin_unsubscribe, find_subscription, list_subscriptions, on_sub,
+    set_properties,
+};
+use crate::call::reply::{fail, reply};
+use crate::data_path::data_path;
+use crate::log::COMPACTION_CURSOR;
+use crate::stats::drain_status::{drain_status, origin_watermarks};
+use crate::{Topic, TopicEnv};
+use api::admin_command::{AdminReply, FailureKind, TopicOp};
+use api::io::AdminId;
+use subscription::MoveReply;
+
+impl Topic {
+    pub(crate) fn handle_admin(&mut self, id: AdminId, op: TopicOp, env: &mut TopicEnv<'_>) {
+        let Self { compaction, account, checkpointing, backlog, clients, stats_requests, admin, .. } = self;
+        let path = &mut data_path!(self);
+        match op {
+            TopicOp::Create { .. } => {
+                fail(env.out, id, FailureKind::AlreadyExists, format!("topic {} exists already", path.log.name));
+            }
+            TopicOp::Delete { force } => admin.admin_delete(id, force, path, account, clients, env),
+            TopicOp::Unload => {
+                admin.expect_unload(id);
+                self.begin_close(env);
+            }
+            TopicOp::Stats => stats_requests.admin_stats(id, None, path, compaction, env),
+            TopicOp::DatedStats(dated) => stats_requests.admin_stats(id, Some(dated), path, compaction, env),
+            TopicOp::InternalStats => stats_requests.admin_internal_stats(id, path, compaction, env),
+            TopicOp::Subscriptions => list_subscriptions(id, path.subs, env),
+            TopicOp::CreateSubscription { name, start, properties } => {
+                path.subs.admin_create_subscription(id, name, start, properties, path.log, env);
+            }
+            TopicOp::DeleteSubscription { name, .. } if name.as_str() == COMPACTION_CURSOR => {
+                compaction.delete_compaction(id, path.log, env);
+            }
+            TopicOp::DeleteSubscription { name, force } => {
+                admin_unsubscribe(id, &name, force, (path.log, path.subs, path.replication, checkpointing), env);
+            }
+            TopicOp::SkipAll { name } => {
+                let last = path.log.ledger.last_confirmed();
+                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.mark_delete_to(last, reply, e));
+            }
+            TopicOp::Skip { name, entries } => {
+                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.skip(entries, reply, e));
+            }
+            TopicOp::Expire { name, older_than_s } => {
+                admin_expire(id, name, older_than_s, path.log, path.subs, backlog, env)
+            }
+            TopicOp::Reset { name, to } => admin_reset(id, &name, to, path.log, path.subs, path.replication, env),
+            TopicOp::SetSubscriptionProperties { name, properties } => {
+                let Some(sub) = find_subscription(id, &name, path.log, path.subs, env) else { return };
+                set_properties(sub, properties, MoveReply::Admin(id), path.log, path.subs, env);
+            }
+            TopicOp::SetReplicated { name, on } => {
+                let Some(sub) = find_subscription(id, &name, path.log, path.subs, env) else { return };
+                path.set_replicated(sub, on, MoveReply::Admin(id), env);
+            }
+            TopicOp::Peek { name, nth } => admin.admin_peek(id, &name, nth, path.log, path.subs, env),
+            TopicOp::Entry { position } => admin.admin_entry(id, path.log.local_position(position), path.log, env),
+            TopicOp::FirstAt { publish_time_ms } => admin_first_at(id, publish_time_ms, path.log, path.subs, env),
+            TopicOp::LastMessageId => reply(env.out, id, AdminReply::MessageId(path.log.last_message_id())),
+            TopicOp::Log(op) => {
+                admin.handle_log_op(
+                    id,
+                    op,
+                    (path.log, path.subs, compaction, account, path.replication, checkpointing),
+                    env,
+                );
+            }
+            TopicOp::Digest(request) => admin.admin_digest(id, request, path.log, env),
+            TopicOp::Acked(request) => {
+                admin_ack_check(id, &request, path.log, path.subs, &path.replication.replicated, env);
+            }
+            TopicOp::Drain => {
+                let status = drain_status(path.log, path.subs, path.replication, path.publishing, env);
+                reply(env.out, id, AdminReply::Drain(Box::new(status)));
+            }
+            TopicOp::Heard => reply(env.out, id, AdminReply::Heard(origin_watermarks(path.log, env))),
+            TopicOp::Terminate => admin.admin_terminate(id, path.log, path.publishing, env),
+            TopicOp::Compact => compaction.admin_compact(id, path.log, env),
+            TopicOp::Compaction => reply(env.out, id, AdminReply::Compaction(compaction.status())),
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Closing a topic, gracefully or after an unrecoverable error.
+
+use crate::data_path::data_path;
+use crate::log::Phase;
+use crate::subscriptions::creation::PendingSubscriptions;
+use crate::{Topic, TopicEnv};
+use api::event::ErrorCode;
+use base::Mono;
+use context::outbox::TopicEvent;
+
+impl Topic {
+    /// Ends the topic once its record is deleted.
+    pub fn handle_record_deleted(&mut self, env: &mut TopicEnv<'_>) {
+        if self.admin.finish_deletion(&mut self.log, env) {
+            self.end(ErrorCode::TopicNotFound, format!("topic {} was deleted", self.log.name), env);
+        }
+    }
+
+    /// Frees memory that only a busy topic needs, and the cache if there are no consumers or links.
+    pub fn shrink(&mut self) {
+        if self.replication.links.out.is_empty() && self.subs.index.consumers() == 0 {
+            self.log.ledger.evict_to(0);
+        }
+        self.log.ledger.shrink();
+        self.publishing.queue.shrink();
+        self.log.outflow.if_used().into_iter().for_each(|outflow| outflow.prune(&self.log.ledger));
+        self.subs.shrink();
+    }
+
+    /// Ends the topic after an unrecoverable error. Clients reconnect, which reopens it from its log.
+    pub fn abort(&mut self, reason: String, env: &mut TopicEnv<'_>) {
+        if self.log.is_gone() {
+            return;
+        }
+        self.publishing.handle_adds_unknown(&mut self.log, env);
+        self.clients.disconnect_all(&mut data_path!(self), env);
+        self.replication.links.stop(&reason, env.out);
+        self.end(ErrorCode::NotReady, reason, env);
+    }
+
+    /// Enters Gone and rejects all waiting requests.
+    pub(crate) fn end(&mut self, code: ErrorCode, reason: String, env: &mut TopicEnv<'_>) {
+        for call in std::mem::take(&mut self.clients.waiters) {
+            call.reject(code, &reason, env.out);
+        }
+        self.admin.fail_all(&reason, env.out);
+        self.log.cursor_replies.fail_all(&reason, env.out);
+        for creating in
+            std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)
+        {
+            creating.reject_waiting(code, &reason, env.out);
+        }
+        self.backlog.fail_expiries(&reason, env);
+        self.stats_requests.fail_collecting(&reason, env);
+        self.replication.replicated.reject_forwarded(&reason, env.out);
+        self.stats_requests.expire_age_requests(Mono(u64::MAX), &self.log, env);
+        self.publishing.queue.forget_receipts(|_| true, &self.log, env);
+        self.log.phase = Phase::Gone { code, reason };
+        self.log.ledger_fx.take(); // `Topic` I2
+        env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot });
+    }
+
+    /// Starts a graceful close: consumers are closed at once, and the log finishes pending adds. Producers are closed after their
+    /// last receipts, so that they do not resend stored messages.
+    pub fn begin_close(&mut self, env: &mut TopicEnv<'_>) {
+        match self.log.phase {
+            Phase::Ready => {
+                self.publishing.disconnect_waiting_producers(env);
+                self.clients.disconnect_consumers(&mut self.log, &mut self.subs, &mut self.replication.replicated, env);
+                if !self.publishing.queue.wait_for_receipts(env) {
+                    self.close_log(env);
+                }
+            }
+            Phase::Opening(_) => self.abort("the topic is unloaded".to_owned(), env),
+            Phase::Closing | Phase::Deleting | Phase::Gone { .. } => (),
+        }
+    }
+
+    pub(crate) fn close_log(&mut self, env: &mut TopicEnv<'_>) {
+        self.replication.save_link_cursors(&mut self.log, &mut self.subs, env);
+        self.replication.links.stop("the topic is unloaded", env.out);
+        self.log.phase = Phase::Closing;
+        self.log.ledger.begin_close(&mut self.log.ledger_fx);
+        // A log with pending adds bypasses the close limiter: it may wait for bookies and would block other topics.
+        if self.log.ledger.pending_adds() > 0 || env.close_limiter.try_begin(self.log.slot) {
+            self.handle_close_permit(env);
+        }
+    }
+
+    pub fn handle_close_permit(&mut self, env: &mut TopicEnv<'_>) {
+        if matches!(self.log.phase, Phase::Closing) {
+            self.log.ledger.close(env.now, &mut self.log.ledger_fx);
+        }
+    }
+}

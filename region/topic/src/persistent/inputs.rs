@@ -1,0 +1,332 @@
+//! Routes the requests of clients, other regions and the broker to the topic's components.
+
+use crate::accounting::mark::{MarkUpdate, UpdateOutcome};
+use crate::call::TopicCall;
+use crate::call::takeover::ConnSet;
+use crate::clients::seek::seek;
+use crate::clients::unsubscribe::{expire_subscription, unsubscribe};
+use crate::data_path::data_path;
+use crate::log::Phase;
+use crate::publishing::AcceptedPublish;
+use crate::replication::links::{RegionState, send_all};
+use crate::stats::divergence::link_statuses;
+use crate::stats::{counters, metrics, stats};
+use crate::{Topic, TopicEnv};
+use api::admin_command::{Force, StartAt};
+use api::client::{ConsumerKey, ProducerKey};
+use api::io::ConnId;
+use api::request::PublishRequest;
+use api::stats::{TopicMetrics, TopicStats};
+use base::{Effects, EntryData, Now, Position, RegionName, SubscriptionName};
+use bytes::Bytes;
+use context::BrokerContext;
+use context::limits::{Charge, Throttle};
+use link::EntryAction;
+use managed::AckSet;
+use meta_api::Write;
+use parity::TopicLink;
+use subscription::env::SubId;
+use wire::region::RegionFrame;
+use wire::stored::{Origin, StoredHead};
+
+impl Topic {
+    /// Handles the outcome of the update that [`Account::take_mark_update`] returned.
+    pub fn handle_update_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome, env: &mut TopicEnv<'_>) {
+        self.account.apply_update_outcome(update, outcome, &mut self.log);
+        // Covers a producer that was being admitted when the tenant reached its limit.
+        if !self.publishing.producers.is_empty() && env.core.check_storage_quota(self.log.name.tenant()).is_err() {
+            self.clients.enforce_storage_quota(&self.log, &mut self.publishing, env);
+        }
+    }
+
+    /// Responds immediately, or as soon as the topic is open.
+    pub fn handle_last_message(
+        &mut self,
+        key: ConsumerKey,
+        request_id: u64,
+        name: &SubscriptionName,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if matches!(self.log.phase, Phase::Opening(_)) {
+            let subscription = name.clone();
+            return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
+        }
+        self.compaction.send_last_message(key, request_id, name, &self.log, &self.subs, env);
+    }
+
+    /// Handles an entry from a remote region.
+    pub fn handle_link_entry(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        previous: Position,
+        position: Position,
+        data: EntryData,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(key) = self.replication.links.incoming_key(from, link) else {
+            return self.replication.links.reject_attempt(from, link, env);
+        };
+        let Some(mut receiver) = self.replication.links.incoming.remove(&key) else { return };
+        // Termination stops producers only, but it is stored only once no append is in flight.
+        if self.log.is_ready() && (self.log.terminated.is_none() || self.log.is_terminated_durably()) {
+            let mut fx = Effects::new();
+            let action = receiver.handle_entry(env.now, &self.log.state.origins, previous, position, &data, &mut fx);
+            if action == EntryAction::Store {
+                let origin = Origin { region: receiver.region(), position };
+                let is_added = self
+                    .publishing
+                    .publish_replicated(origin, data.body.clone(), &mut self.log, env)
+                    .unwrap_or_else(|reason| {
+                        self.abort(reason, env);
+                        false
+                    });
+                if is_added {
+                    receiver.handle_added(&mut self.log.state.origins, position, &data);
+                    let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
+                    self.log.meters.link(from).received.record(env.now.mono, messages, data.body.len() as u64);
+                } else {
+                    receiver.handle_refused(env.now);
+                }
+            }
+            send_all(env.out, from, fx);
+        }
+        if !self.log.is_gone() {
+            self.replication.links.incoming.insert(key, receiver);
+        }
+    }
+
+    /// The connection to a region came up or went down.
+    pub fn handle_region(&mut self, region: &RegionName, up: RegionState, env: &mut TopicEnv<'_>) {
+        if up == RegionState::Down {
+            // Link numbers restart with each process. If an open request from a dead connection were handled once the topic is
+            // open, all requests from the next process would look stale for ever.
+            self.clients.waiters.retain(|call| !matches!(call, TopicCall::LinkOpen { from, .. } if from == region));
+        }
+        self.replication.apply_region_state(region, up, &mut self.log, &mut self.subs, env);
+    }
+
+    /// Handles a published message. The session has checked that the producer id belongs to this topic.
+    ///
+    /// # Errors
+    /// The condition that the message must wait for.
+    pub fn handle_publish(
+        &mut self,
+        key: ProducerKey,
+        request: &PublishRequest,
+        charge: Charge,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), Throttle> {
+        let Some(accepted) =
+            self.publishing.accept_publish(key, request, charge, &mut self.log, &mut self.replication.links, env)?
+        else {
+            return Ok(());
+        };
+        if accepted.is_conflict {
+            self.publishing.report_name_conflict(key, &self.log, env);
+            // At once, because a replay could not detect the conflict.
+            self.checkpointing.checkpoint_change(&mut self.log, &self.subs, &self.replication, env);
+        }
+        let AcceptedPublish { source, messages, stored, .. } = accepted;
+        let (queue, body) = (&mut self.publishing.queue, request.body.clone());
+        if let Err(reason) = queue.append(source, None, (body, messages), stored, &mut self.log, env) {
+            self.abort(reason, env);
+        }
+        Ok(())
+    }
+
+    /// Fails the publishes that have waited too long for space.
+    pub fn fail_overdue(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        self.publishing.queue.reject_overdue(reason, env);
+        self.admin.settle_termination(&mut self.log, &mut self.publishing, env);
+    }
+
+    pub fn is_ready(&self) -> bool {
+        self.log.is_ready()
+    }
+
+    pub fn is_gone(&self) -> bool {
+        self.log.is_gone()
+    }
+
+    /// Handles a request now, or queues it until the topic is ready.
+    pub fn handle_call(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
+        self.account.is_sweep_load = false;
+        if !self.log.is_ready() || self.publishing.queue.is_closing() {
+            return self.clients.queue_or_reject(call, &self.log, env);
+        }
+        match call {
+            TopicCall::Produce(spec) => {
+                self.clients.handle_produce(*spec, &ConnSet::new(), &mut data_path!(self), &self.backlog, env)
+            }
+            TopicCall::Subscribe(spec) => self.clients.admit_consumer(spec, &mut data_path!(self), env),
+            TopicCall::AckFor { conn, request_id, subscription, ids } => {
+                self.subs.handle_ack_for((conn, request_id), &subscription, &ids, &mut self.log, env);
+            }
+            TopicCall::LastMessage { key, request_id, subscription } => {
+                self.compaction.send_last_message(key, request_id, &subscription, &self.log, &self.subs, env);
+            }
+            TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
+            TopicCall::LinkOpen { from, link, origin } => {
+                self.replication.handle_link_open(from, link, origin, &mut self.log, &mut self.subs, env)
+            }
+        }
+    }
+
+    /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
+    pub fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
+        self.clients.close_consumer(name, key, &mut self.log, &mut self.subs, &mut self.replication.replicated, env);
+    }
+
+    pub fn unsubscribe(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        request_id: u64,
+        force: Force,
+        env: &mut TopicEnv<'_>,
+    ) {
+        unsubscribe(
+            name,
+            key,
+            request_id,
+            force,
+            (&mut self.log, &mut self.subs, &mut self.replication, &mut self.checkpointing),
+            env,
+        );
+    }
+
+    pub fn seek(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        request_id: u64,
+        to: (StartAt, Option<AckSet>),
+        env: &mut TopicEnv<'_>,
+    ) {
+        seek(name, key, request_id, to, (&mut self.log, &mut self.subs, &mut self.replication.replicated), env);
+    }
+
+    /// Removes a producer that closed or lost its connection, and admits the next waiting one.
+    pub fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
+        self.clients.remove_producer(key, &mut self.log, &mut self.replication.replicated, &mut self.publishing, env);
+    }
+
+    /// Closes a producer at its client's request. The response follows those to its earlier messages.
+    pub fn close_producer(&mut self, key: ProducerKey, request_id: u64, env: &mut TopicEnv<'_>) {
+        self.clients.close_producer(
+            key,
+            request_id,
+            &mut self.log,
+            &mut self.replication.replicated,
+            &mut self.publishing,
+            env,
+        );
+    }
+
+    /// Closes a producer from the broker's side; false if the topic is not ready.
+    pub fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
+        self.clients.revoke_producer(
+            key,
+            reason,
+            &mut self.log,
+            &mut self.replication.replicated,
+            &mut self.publishing,
+            env,
+        )
+    }
+
+    /// Closes a consumer from the broker's side; false while it has not joined its subscription.
+    pub fn revoke_consumer(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        reason: Option<&str>,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        self.clients.revoke_consumer(
+            name,
+            key,
+            reason,
+            (&mut self.log, &mut self.subs, &mut self.replication.replicated),
+            env,
+        )
+    }
+
+    /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
+    pub fn handle_conn_ended(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
+        self.clients.handle_conn_ended(conn, &mut data_path!(self), env);
+    }
+
+    /// Closes all producers because the tenant reached its storage quota. They get the reason when they reconnect.
+    pub fn enforce_storage_quota(&mut self, env: &mut TopicEnv<'_>) {
+        self.clients.enforce_storage_quota(&self.log, &mut self.publishing, env);
+    }
+
+    /// Called when the primary region or the set of replicated subscriptions changed.
+    pub fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
+        data_path!(self).apply_primary(env);
+    }
+
+    /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
+    pub fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
+        data_path!(self).handle_sync(from, link, payload, env);
+    }
+
+    /// Handles a region's reply to a sync frame on our link.
+    pub fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
+        self.replication.handle_sync_reply(from, link, payload, &mut self.log, &mut self.subs, env);
+    }
+
+    /// Runs the check immediately, for an admin request.
+    pub fn check_backlog_now(&mut self, env: &mut TopicEnv<'_>) {
+        self.backlog.check_backlog_now(
+            &mut self.log,
+            &mut self.subs,
+            &mut self.publishing.producers,
+            &mut self.clients.takeovers,
+            env,
+        );
+    }
+
+    pub fn delete_as_inactive(&mut self, extra_writes: Vec<Write>, env: &mut TopicEnv<'_>) {
+        self.admin.delete_as_inactive(extra_writes, &mut self.log, &mut self.account, &mut self.replication.links, env);
+    }
+
+    pub fn expire_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
+        expire_subscription(id, &mut self.log, &mut self.subs, &mut self.replication, &mut self.checkpointing, env);
+    }
+
+    /// Collects the full stats in one step.
+    pub fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
+        stats(&self.log, &self.subs, &self.compaction, &self.replication.links, &self.publishing, env)
+    }
+
+    pub fn metrics(&self, env: &TopicEnv<'_>) -> TopicMetrics {
+        metrics(&self.log, &self.subs, &self.replication.links, &self.publishing, env)
+    }
+
+    /// Only the metrics that the namespace's counters need, which cost little per subscription.
+    pub fn counters(&self, env: &TopicEnv<'_>) -> TopicMetrics {
+        counters(&self.log, &self.subs, &self.replication.links, env)
+    }
+
+    /// The topic's links, including differences that do not show as replication lag.
+    pub fn link_statuses(&self, now: Now, core: &BrokerContext) -> Vec<TopicLink> {
+        link_statuses(now, core, &self.log, &self.subs, &self.replication, &self.publishing.queue)
+    }
+
+    /// Handles a response frame on one of our outgoing links.
+    pub fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
+        self.replication.handle_sender_frame(region, frame, &mut self.log, &mut self.subs, env);
+    }
+
+    pub fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
+        self.replication.suspend_links(&mut self.log, &mut self.subs, env);
+    }
+
+    /// Resumes the links; false if none was suspended.
+    pub fn resume_links(&mut self, env: &mut TopicEnv<'_>) -> bool {
+        self.replication.resume_links(&mut self.log, &mut self.subs, env)
+    }
+}

@@ -1,0 +1,181 @@
+//! Opening a topic: record, log, replay.
+//!
+//! **States**  Record (read the metadata record, or create it together with the log's) → Log (the managed ledger recovers, unless
+//! it is new) → Replay (rebuild the state derived from the log) → Subscriptions (one per cursor, in several steps if there are
+//! thousands) → Ready.
+
+use crate::admin::Admin;
+use crate::backlog::BacklogGuard;
+use crate::checkpoint::Checkpointing;
+use crate::clients::Clients;
+use crate::compaction::Compaction;
+use crate::log::record::RecordEvent;
+use crate::log::replay::{CreateTopic, Opening, ReplayProgress};
+use crate::log::{COMPACTION_CURSOR, Phase, TopicLog};
+use crate::publishing::Publishing;
+use crate::publishing::queue::PublishQueue;
+use crate::replication::Replication;
+use crate::replication::links::CURSOR_PREFIX;
+use crate::stats::requests::StatsRequests;
+use crate::subscriptions::Subscriptions;
+use crate::subscriptions::creation::make_subscription;
+use crate::{Topic, TopicEnv};
+use api::client::Durability;
+use api::event::ErrorCode;
+use base::{Effects, OwnerId, RequestId, Rng, SubscriptionName, TopicName};
+use context::outbox::TopicEvent;
+use context::work::{STEP_UNITS_MAX, SUBSCRIPTIONS_PER_STEP};
+use managed::{Cursor, CursorId};
+use meta_api::MetaResponse;
+use subscription::SubscriptionOptions;
+
+/// The subscriptions built from the log's cursors so far. Kept separate until the topic is ready, so that no request finds them.
+#[derive(Debug)]
+pub(crate) struct SubscriptionLoad {
+    subs: Subscriptions,
+    remaining: std::vec::IntoIter<CursorId>,
+    /// The options at the start of loading; policies may change before it ends.
+    options: SubscriptionOptions,
+}
+
+impl Topic {
+    /// Starts opening a topic.
+    pub fn open(slot: OwnerId, name: TopicName, create: CreateTopic, rng: Rng, env: &mut TopicEnv<'_>) -> Self {
+        Self {
+            log: TopicLog::open(slot, name, create, rng, env),
+            subs: Subscriptions::default(),
+            compaction: Compaction::default(),
+            account: Box::default(),
+            replication: Replication::default(),
+            checkpointing: Checkpointing::default(),
+            publishing: Publishing::default(),
+            backlog: BacklogGuard::default(),
+            clients: Clients::default(),
+            stats_requests: StatsRequests::default(),
+            admin: Admin::default(),
+            loading: None,
+            has_spare_capacity: false,
+        }
+    }
+
+    /// Handles a metadata response for the topic's own record.
+    pub fn handle_record(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
+        let Some((event, next)) = self.log.record.handle_response(id, response) else { return };
+        if let Some((id, request)) = next {
+            env.out.effect(api::io::BrokerEffect::Meta { id, request });
+        }
+        match event {
+            RecordEvent::Loaded => self.publishing.open_log(&mut self.log),
+            RecordEvent::Created { log_version } => {
+                self.publishing.open_log(&mut self.log);
+                self.log.ledger_fx = Effects::new(); // A new log does not need to read its record.
+                self.log.ledger.open_created(env.now, log_version, &mut self.log.ledger_fx);
+            }
+            RecordEvent::LogExists => {
+                let (id, request) =
+                    self.log.record.create_alone(tenancy::keys::namespace_key(self.log.name.namespace()));
+                env.out.effect(api::io::BrokerEffect::Meta { id, request });
+            }
+            RecordEvent::Stored { change } => {
+                self.publishing.confirm_stored_epochs(change, &self.log, env);
+                self.admin.handle_terminated_stored(
+                    change,
+                    &mut self.log,
+                    &mut self.subs,
+                    &self.replication.links,
+                    env,
+                );
+                self.admin.handle_properties_stored(change, env);
+                self.replication.replicated.handle_id_claim_stored(change, &mut self.log, &mut self.subs, env);
+            }
+            RecordEvent::Deleted => self.handle_record_deleted(env),
+            RecordEvent::Lost { reason } => self.handle_record_lost(reason, env),
+            RecordEvent::Rejected { reason } => {
+                self.end(ErrorCode::NotAllowed, format!("topic {} cannot be created: {reason}", self.log.name), env)
+            }
+            RecordEvent::Retry { reason } => self.abort(reason, env),
+        }
+    }
+
+    fn handle_record_lost(&mut self, reason: String, env: &mut TopicEnv<'_>) {
+        let Phase::Opening(Opening::Record { create }) = &mut self.log.phase else {
+            return self.abort(reason, env);
+        };
+        match std::mem::replace(create, CreateTopic::Never) {
+            CreateTopic::IfAbsent { properties } => self.log.create_record(properties, env),
+            CreateTopic::Never => {
+                let reason = format!("topic {} cannot be opened: {reason}", self.log.name);
+                self.end(ErrorCode::TopicNotFound, reason, env);
+            }
+        }
+    }
+
+    pub(crate) fn handle_replay(&mut self, progress: ReplayProgress, env: &mut TopicEnv<'_>) {
+        match progress {
+            ReplayProgress::Waiting => (),
+            ReplayProgress::Done => {
+                let remaining = self.log.ledger.cursors().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
+                let options = self.log.settings.subscription_options();
+                self.loading = Some(Box::new(SubscriptionLoad { subs: Subscriptions::default(), remaining, options }));
+                self.load_subscriptions(env);
+            }
+            ReplayProgress::Unreadable(reason) => self.abort(reason, env),
+            ReplayProgress::Corrupt(reason) => self.end(ErrorCode::Storage, reason, env),
+        }
+    }
+
+    /// Runs the next step of loading the subscriptions, if the topic is at that stage.
+    pub(crate) fn load_subscriptions(&mut self, env: &mut TopicEnv<'_>) {
+        let Some(mut load) = self.loading.take().filter(|_| matches!(self.log.phase, Phase::Opening(_))) else {
+            return;
+        };
+        for cursor in load.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
+            let name = self.log.ledger.cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
+            if let Some(name) = name.and_then(|name| SubscriptionName::parse(name).ok()) {
+                let id = load.subs.fresh_id();
+                load.subs.insert(make_subscription(id, name, cursor, Durability::Durable, &self.log));
+            }
+        }
+        if load.remaining.as_slice().is_empty() {
+            self.become_ready(*load, env);
+        } else {
+            env.out.work.add(STEP_UNITS_MAX);
+            self.log.phase = Phase::Opening(Opening::Subscriptions { due: env.now.mono });
+            self.loading = Some(load);
+        }
+    }
+
+    fn become_ready(&mut self, load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
+        self.log.phase = Phase::Ready;
+        self.account.open_account(&mut self.log, env);
+        self.publishing.queue = PublishQueue::after(self.log.state.next_index, self.log.state.last);
+        self.subs = load.subs;
+        let internal = self.log.ledger.cursors().filter(|(_, cursor)| is_internal_cursor(cursor.name()));
+        let cursors: Vec<(CursorId, String)> = internal.map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
+        for (cursor, name) in cursors {
+            if let Some(region) = name.strip_prefix(CURSOR_PREFIX) {
+                self.replication.links.recovered(region, cursor);
+            } else {
+                self.compaction.adopt_compaction(cursor, &mut self.log, env);
+            }
+        }
+        if load.options != self.log.settings.subscription_options() {
+            self.subs.apply_subscription_options(&mut self.log, env);
+        }
+        self.publishing.queue.apply_durability(&self.log, env);
+        self.checkpointing.init_dedup(&mut self.log, &self.subs, &self.replication, env);
+        self.replication.replicated.refresh_all_replicated(&self.log, &mut self.subs, env);
+        self.replication.reconcile_links(&mut self.log, &mut self.subs, env);
+        self.compaction.consider_compaction(&mut self.log, env);
+        for call in std::mem::take(&mut self.clients.waiters) {
+            // An earlier call may be an unload, after which the others must repeat the lookup.
+            self.handle_call(call, env);
+        }
+        env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot });
+    }
+}
+
+/// Whether the cursor belongs to a replication link or to compaction.
+fn is_internal_cursor(name: &str) -> bool {
+    name.starts_with(CURSOR_PREFIX) || name == COMPACTION_CURSOR
+}

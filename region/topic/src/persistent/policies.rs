@@ -1,0 +1,37 @@
+//! Applies changed policies to the topic's components.
+
+use crate::data_path::data_path;
+use crate::log::Phase;
+use crate::{Topic, TopicEnv};
+
+impl Topic {
+    /// Applies changed policies: rates, limits, retention and links follow at once.
+    pub fn handle_policies_changed(&mut self, env: &mut TopicEnv<'_>) {
+        self.apply_keys(env);
+        let (derived, deduplicated) =
+            (self.log.settings.derives_state(), self.log.settings.policies.deduplication_enabled);
+        self.log.settings = env.settings.of(&self.log.name, env.core);
+        env.limits.reconfigure(self.log.slot, &self.log.name, &self.log.settings.policies.rates, env.core);
+        if self.log.is_ready() && !self.log.settings.remote_regions.is_empty() && !derived {
+            // Reopen, because exact replication needs a replay of the stored entries. In-flight publishes get their receipts as
+            // before: there is no link to wait for yet.
+            return self.begin_close(env);
+        }
+        self.checkpointing.apply_dedup_policy(deduplicated, &mut self.log, &self.subs, &self.replication, env);
+        self.publishing.queue.apply_durability(&self.log, env);
+        if matches!(self.log.phase, Phase::Opening(_) | Phase::Ready) {
+            self.log.ledger.set_replication(self.log.settings.replication(env.core));
+            self.log.apply_retention(env);
+        }
+        if !self.log.is_ready() {
+            return;
+        }
+        self.subs.apply_subscription_options(&mut self.log, env);
+        self.replication.replicated.refresh_all_replicated(&self.log, &mut self.subs, env);
+        self.replication.links.declined.if_used().into_iter().for_each(|unwanted| unwanted.retry_all());
+        self.replication.reconcile_links(&mut self.log, &mut self.subs, env);
+        self.backlog.arm_backlog(&self.log, &self.subs, env);
+        data_path!(self).apply_primary(env);
+        self.wake_all(env);
+    }
+}

@@ -1,0 +1,410 @@
+//! Publish path of a persistent topic, from the send command to the receipt.
+//!
+//! A message is validated, charged to quotas, deduplicated and added to the log. Its receipt is sent once the log reports it
+//! durable and, if the policy requires it, other regions have confirmed it (`geo_durability`). Responses keep the send order per
+//! topic.
+//!
+//! **Invariants**
+//! - I1  `pending` is in add order and the log confirms in that order, so a confirmed entry is the first stored one.
+//! - I2  a receipt is sent only after the log confirmed the entry. The response to a duplicate or rejected message follows those
+//!   to all earlier ones.
+//! - I3  every byte charged to a connection is released once.
+//! - I4  broker timestamps never decrease within a log, whichever node assigned them: searches by time see them in order, and a
+//!   slow clock never makes an entry look older than it is.
+
+mod admission;
+mod geo_durability;
+mod overdue;
+
+use crate::TopicEnv;
+use crate::accounting::account::Account;
+use crate::log::TopicLog;
+use crate::log::dedup::{Chunk, Sequence};
+use crate::log::state::{LastEntry, StoredEntry, sequence_of};
+use crate::publishing::Publishing;
+use crate::publishing::queue::geo_durability::{ProducerResponse, ResponseKind};
+use crate::publishing::receipts::Receipts;
+use crate::publishing::spans::Traced;
+use crate::replication::links::Links;
+use api::client::ProducerKey;
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::request::PublishRequest;
+use base::{EntryData, Mono, Position, RegionName};
+use bytes::{Bytes, BytesMut};
+use std::collections::VecDeque;
+use wire::payload;
+use wire::payload::{PayloadHints, body_bytes_max};
+use wire::stored::{DedupKey, EntryFormat, Origin, StoredHead};
+
+/// Maximum size of an entry's head, in bytes.
+const HEAD_BYTES: usize = 40;
+
+/// Minimum bytes charged for a rejected message while its error is queued.
+const REJECTED_BYTES_MIN: u64 = 256;
+
+/// Name prefix of the producers of Pulsar's replicators.
+pub(crate) const REPLICATOR_PREFIX: &str = "pulsar.repl";
+
+/// The party that waits for the outcome of an add.
+#[derive(Clone, Debug)]
+pub enum Source {
+    Client {
+        key: ProducerKey,
+        sequence_id: u64,
+        highest_sequence_id: Option<u64>,
+        /// The target regions, if the message names them and receipts wait for regions.
+        only: Option<Box<[RegionName]>>,
+    },
+    /// A client whose message is rejected. The error follows the responses to its earlier messages.
+    Rejected {
+        key: ProducerKey,
+        error: Box<ClientEvent>,
+    },
+    Link,
+    /// A client that already got an error for an overdue add; the entry may still be stored.
+    TimedOut,
+}
+
+impl Source {
+    /// The producer that waits for a response.
+    fn producer(&self) -> Option<ProducerKey> {
+        match self {
+            Self::Client { key, .. } | Self::Rejected { key, .. } => Some(*key),
+            Self::Link | Self::TimedOut => None,
+        }
+    }
+}
+
+/// An in-flight publish.
+#[derive(Debug)]
+struct PendingPublish {
+    source: Source,
+    bytes: u64,
+    stored: Option<PendingEntry>,
+    since: Mono,
+    /// The producer's close event, sent after this response.
+    on_close: Option<Box<ClientEvent>>,
+}
+
+/// Data for the log state once the entry is durable; absent for a duplicate, which is not stored.
+#[derive(Debug)]
+pub struct PendingEntry {
+    ctx: u64,
+    head: StoredHead,
+    batch_index: i32,
+    sequence: Option<OwnedSequence>,
+    traced: Option<Box<Traced>>,
+}
+
+#[derive(Debug)]
+pub struct OwnedSequence {
+    producer: String,
+    highest: u64,
+    published_ms: u64,
+    chunk: Option<(String, i32, i32)>,
+    /// The message's metadata has different values, so the entry's head must store these.
+    differs_from_message: bool,
+}
+
+impl OwnedSequence {
+    pub(crate) fn new(sequence: Sequence<'_>) -> Self {
+        Self {
+            producer: sequence.producer.to_owned(),
+            highest: sequence.highest,
+            published_ms: sequence.published_ms,
+            chunk: sequence.chunk.map(|chunk| (chunk.uuid.to_owned(), chunk.id, chunk.count)),
+            differs_from_message: false,
+        }
+    }
+
+    /// Like `new`, for a message from a client.
+    pub(crate) fn of_send(sequence: Sequence<'_>, hints: &PayloadHints) -> Self {
+        let own = sequence_of(hints);
+        let differs_from_message = (own.producer, own.highest) != (sequence.producer, sequence.highest);
+        Self { differs_from_message, ..Self::new(sequence) }
+    }
+
+    fn sent_as(&self) -> Option<DedupKey<'_>> {
+        self.differs_from_message.then_some(DedupKey { highest_sequence_id: self.highest, producer: &self.producer })
+    }
+
+    fn as_ref(&self) -> Sequence<'_> {
+        let chunk = self.chunk.as_ref().map(|(uuid, id, count)| Chunk { uuid, id: *id, count: *count });
+        Sequence { producer: &self.producer, highest: self.highest, published_ms: self.published_ms, chunk }
+    }
+}
+
+/// A topic's publishes that have no response yet.
+#[derive(Debug, Default)]
+pub struct PublishQueue {
+    pending: VecDeque<PendingPublish>,
+    next_ctx: u64,
+    /// Message index after the last pending entry.
+    next_index: u64,
+    /// Broker timestamp of the last pending entry.
+    broker_ms: u64,
+    /// Receipts of locally durable messages that wait for other regions.
+    receipts: Receipts<ProducerResponse>,
+    /// A producer's close is, or was, queued behind its receipts.
+    has_closing_producers: bool,
+    /// Set while the topic waits for these receipts in order to close: the deadline for closing.
+    close_by: Option<Mono>,
+}
+
+impl PublishQueue {
+    /// A queue that continues after the stored entries.
+    pub(crate) fn after(next_index: u64, last: Option<LastEntry>) -> Self {
+        Self { next_index, broker_ms: last.map_or(0, |last| last.broker_ms), ..Self::default() }
+    }
+
+    /// Frees the capacity of an empty queue.
+    pub(crate) fn shrink(&mut self) {
+        base::release_if_empty(&mut self.pending);
+    }
+
+    /// Number of client messages without a response.
+    pub(crate) fn unanswered(&self) -> u64 {
+        self.pending.iter().filter(|pending| matches!(pending.source, Source::Client { .. })).count() as u64
+    }
+
+    /// Whether any producer waits for a response. Timed-out publishes precede all others.
+    fn is_awaited(&self) -> bool {
+        let mut from_clients = self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link));
+        from_clients.next().is_some_and(|last| last.source.producer().is_some())
+    }
+
+    /// Delays `response` until this producer's last publish has been responded to.
+    ///
+    /// # Errors
+    /// Returns `response` if no publish is in flight.
+    pub(crate) fn close_after(&mut self, key: ProducerKey, response: ClientEvent) -> Result<(), ClientEvent> {
+        self.has_closing_producers = true;
+        match self.pending.iter_mut().rev().find(|pending| pending.source.producer() == Some(key)) {
+            Some(pending) => {
+                pending.on_close = Some(Box::new(response));
+                Ok(())
+            }
+            None => self.close_after_receipts(key, response),
+        }
+    }
+
+    fn head(
+        &self,
+        wall_ms: u64,
+        messages: u32,
+        origin: Option<Origin>,
+        sent: Option<DedupKey<'_>>,
+    ) -> (StoredHead, Bytes) {
+        let index = self.next_index + u64::from(messages) - 1;
+        let broker_ms = self.broker_ms.max(wall_ms); // I4
+        let head = StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: broker_ms, index, messages, origin };
+        // It lives as long as the entry, so it gets a small allocation of its own.
+        let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
+        match sent {
+            Some(sent) => head.encode_with_dedup_key(sent, &mut encoded),
+            None => head.encode(&mut encoded),
+        }
+        (head, encoded.freeze())
+    }
+
+    /// Adds an entry to the log. After an error the caller must abort the topic.
+    pub(crate) fn append(
+        &mut self,
+        source: Source,
+        origin: Option<Origin>,
+        (body, messages): (Bytes, u32),
+        (batch_index, sequence): (i32, Option<OwnedSequence>),
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), String> {
+        let bytes = body.len() as u64;
+        let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
+        let (head, encoded) = self.head(env.now.wall_ms, messages, origin, sent);
+        self.next_ctx += 1;
+        let ctx = self.next_ctx;
+        let traced = Traced::find(env.core, &body);
+        let data = match source {
+            Source::Client { .. } => payload::verified_entry(encoded, body),
+            Source::Link | Source::Rejected { .. } | Source::TimedOut => EntryData::new(encoded, body),
+        };
+        if let Err(refused) = log.ledger.add(env.now, ctx, data, &mut log.ledger_fx) {
+            // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
+            // and resend; none of these messages got a response.
+            release(&source, bytes, env);
+            return Err(format!("the log rejected an entry: {refused}"));
+        }
+        (self.next_index, self.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
+        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, traced });
+        self.pending.push_back(PendingPublish { source, bytes, stored, since: env.now.mono, on_close: None });
+        Ok(())
+    }
+
+    /// Clients match an error to their oldest pending message, so it must be sent in order.
+    pub(crate) fn reject_in_order(
+        &mut self,
+        key: ProducerKey,
+        request: &PublishRequest,
+        error: BrokerError,
+        log: &TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let error = Box::new(not_stored(key, request, error));
+        if !self.is_awaited() {
+            return self.respond_when_confirmed(
+                ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: None },
+                None,
+                log,
+                env,
+            );
+        }
+        let bytes = REJECTED_BYTES_MIN.max(request.body.len() as u64);
+        env.ingress.charge(key.conn, bytes, env.out);
+        self.respond_in_order(Source::Rejected { key, error }, bytes, log, links, env);
+    }
+
+    /// Queues the response to a duplicate or rejected message behind all earlier publishes.
+    pub(crate) fn respond_in_order(
+        &mut self,
+        source: Source,
+        bytes: u64,
+        log: &TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let pending = PendingPublish { source, bytes, stored: None, since: env.now.mono, on_close: None };
+        if self.pending.is_empty() {
+            self.respond(pending, None, log, links, env);
+        } else {
+            self.pending.push_back(pending);
+        }
+    }
+
+    fn respond(
+        &mut self,
+        pending: PendingPublish,
+        position: Option<Position>,
+        log: &TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        release(&pending.source, pending.bytes, env);
+        match pending.source {
+            Source::Client { key, sequence_id, highest_sequence_id, only } => {
+                let kind = ResponseKind::Stored { sequence_id, highest_sequence_id, position };
+                let response = ProducerResponse { key, kind, on_close: pending.on_close };
+                self.respond_to_client(response, only, pending.since, log, env);
+            }
+            Source::Rejected { key, error } => {
+                self.respond_when_confirmed(
+                    ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: pending.on_close },
+                    None,
+                    log,
+                    env,
+                );
+            }
+            Source::Link => links.handle_link_stored(log, env),
+            Source::TimedOut => (),
+        }
+    }
+}
+
+/// Validates a message and extracts the metadata that the broker needs.
+pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<PayloadHints, BrokerError> {
+    let body = &request.body;
+    if let Some(highest) = request.highest_sequence_id
+        && highest != 0
+        && request.sequence_id > highest
+    {
+        let text = format!("sequence id {} is above the batch's highest sequence id {highest}", request.sequence_id);
+        return Err((ErrorCode::Invalid, text));
+    }
+    let most = body_bytes_max(message_bytes_max);
+    if body.len() as u64 > u64::from(most) {
+        let text = format!(
+            "message of {} bytes exceeds the maximum message size: maxMessageSize of the broker, the tenant or the topic is \
+             {message_bytes_max}, and with metadata {most} bytes are taken; send smaller messages, enable chunking or raise it",
+            body.len()
+        );
+        return Err((ErrorCode::NotAllowed, text));
+    }
+    payload::verify_checksum(body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
+    let hints = PayloadHints::scan(body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?;
+    api::message_size::check(body, &hints, message_bytes_max)?;
+    Ok(hints)
+}
+
+impl Publishing {
+    /// The log confirmed the oldest add.
+    pub(crate) fn handle_persisted(
+        &mut self,
+        ctx: u64,
+        position: Position,
+        log: &mut TopicLog,
+        account: &mut Account,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(pending) = self.queue.pending.pop_front() else { return };
+        let stored = pending.stored.as_ref();
+        let expected = stored.map(|stored| stored.ctx);
+        assert_eq!(expected, Some(ctx), "PublishQueue I1: the log confirms in the order of the adds");
+        let is_dedup_on = log.settings.policies.deduplication_enabled;
+        if let Some(stored) = stored {
+            let now = StoredEntry {
+                head: stored.head,
+                batch_index: stored.batch_index,
+                // Skip if deduplication was disabled meanwhile.
+                sequence: stored.sequence.as_ref().filter(|_| is_dedup_on).map(OwnedSequence::as_ref),
+            };
+            log.state.observe_stored(position, &now);
+            account.count_stored(position, &stored.head, pending.bytes);
+            if let Some(traced) = &stored.traced {
+                traced.stored(&log.name, position, &stored.head, env.now.mono.since(pending.since), env);
+            }
+        }
+        log.meters.record_written(env.now.mono, env.now.mono.since(pending.since), pending.bytes);
+        log.meters.last_publish_ms = env.now.wall_ms;
+        let name = stored.and_then(|stored| stored.sequence.as_ref()).filter(|_| !self.awaiting_epoch.is_empty());
+        let is_last_of_name = name.is_some_and(|sequence| !log.state.dedup.is_in_flight(&sequence.producer));
+        self.queue.respond(pending, Some(position), log, links, env); // I2
+        if is_last_of_name {
+            self.confirm_pending_producers(log, env);
+        }
+        while self.queue.pending.front().is_some_and(|next| next.stored.is_none()) {
+            if let Some(unstored) = self.queue.pending.pop_front() {
+                self.queue.respond(unstored, None, log, links, env);
+            }
+        }
+        log.has_grown = true;
+    }
+
+    /// The outcome of the pending adds is unknown, so they get no response: clients resend and links rewind. A closing producer
+    /// does neither and gets its close event.
+    pub(crate) fn handle_adds_unknown(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        for pending in std::mem::take(&mut self.queue.pending) {
+            release(&pending.source, pending.bytes, env);
+            if let (Some(key), Some(then)) = (pending.source.producer(), pending.on_close) {
+                env.out.emit(key.conn, *then);
+            }
+        }
+        log.state.dedup.forget_unpersisted();
+        self.reject_pending_producers("the topic is reloading; look it up again", env);
+    }
+}
+
+pub(crate) fn release(source: &Source, bytes: u64, env: &mut TopicEnv<'_>) {
+    if let Some(key) = source.producer() {
+        env.ingress.release(key.conn, bytes, env.out); // I3
+    }
+}
+
+/// Rejects a message of a non-persistent topic immediately.
+pub fn reject(env: &mut TopicEnv<'_>, key: ProducerKey, request: &PublishRequest, error: BrokerError) {
+    env.out.emit(key.conn, not_stored(key, request, error));
+}
+
+fn not_stored(key: ProducerKey, request: &PublishRequest, (code, text): BrokerError) -> ClientEvent {
+    let sequence_id = request.sequence_id.max(request.highest_sequence_id.unwrap_or(0));
+    ClientEvent::SendError { producer_id: key.producer_id, sequence_id, code, text }
+}

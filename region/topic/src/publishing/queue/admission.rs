@@ -1,0 +1,49 @@
+//! Admission control before a message is added to the log: rate limits, pending adds and the tenant's fair share.
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::publishing::Publishing;
+use api::client::ProducerKey;
+use context::limits::shares::ShareClaim;
+use context::limits::throttle_history::ThrottleReason;
+use context::limits::{Charge, PublishCharge, Throttle};
+use std::time::Duration;
+
+/// Pending entries and bytes of a topic's log at which clients must wait. The log accepts far more; the rest is reserved for
+/// other regions, whose windows bound it.
+const PENDING_ENTRIES_MAX: usize = 16_384;
+const PENDING_BYTES_MAX: u64 = 48 << 20;
+/// Retry delay for a message that hit these limits.
+const PENDING_RETRY: Duration = Duration::from_millis(5);
+
+impl Publishing {
+    /// # Errors
+    /// The condition that the message must wait for.
+    pub(crate) fn admit_publish(
+        &mut self,
+        key: ProducerKey,
+        messages: u32,
+        bytes: u64,
+        charge: Charge,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), Throttle> {
+        let Some(producer) = self.producers.get(key) else { return Ok(()) };
+        let (rate, own) = (log.settings.policies.rates.producer_publish, &mut producer.limiter);
+        let publish = PublishCharge { slot: log.slot, topic: &log.name, rate, own, messages, bytes };
+        if let Err(wait) = env.limits.charge_publish(env.now, publish, charge) {
+            log.meters.publish_rate_limited += u64::from(charge == Charge::Due);
+            return Err(wait);
+        }
+        if log.ledger.pending_adds() >= PENDING_ENTRIES_MAX || log.ledger.pending_bytes() >= PENDING_BYTES_MAX {
+            return Err(Throttle::Capacity(env.now.mono + PENDING_RETRY));
+        }
+        let weight = log.settings.policies.rates.share_weight;
+        let claim = ShareClaim { tenant: log.name.tenant(), weight, slot: log.slot, producer: key, bytes };
+        if !env.limits.shares.try_take(env.now.mono, env.core.directory.defaults().shared_window_bytes, &claim) {
+            env.limits.throttles.record(env.now, &log.name, ThrottleReason::Share, env.now.mono);
+            return Err(Throttle::Share);
+        }
+        Ok(())
+    }
+}

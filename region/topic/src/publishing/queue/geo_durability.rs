@@ -1,0 +1,297 @@
+//! Geo durability: receipts that wait for confirmation from other regions.
+//!
+//! Connects [`Receipts`], which decides when a receipt may be sent, to the topic: links supply what each region has confirmed,
+//! clients get their responses, and operators get the reason why publishing is blocked.
+//!
+//! **Invariants**
+//! - R1  a closing topic gives its producers up to [`CLOSE_GRACE`] to get their receipts, so that they need not resend. A topic
+//!   that
+//!   is gone, or moves to another node, sends no receipt for an unconfirmed message.
+//! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
+//!
+//! **Tests**  `topic/tests/receipts.rs`.
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::publishing::queue::PublishQueue;
+use crate::publishing::receipts::{BlockReason, Confirmed, Receipt};
+use crate::replication::links::Links;
+use api::client::ProducerKey;
+use api::event::{ClientEvent, ErrorCode, ProducerReady};
+use api::io::BrokerEffect;
+use base::{Mono, Now, Position, RegionName, earliest};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tenancy::GeoDurability;
+use wire::payload::PayloadHints;
+
+/// How long a closing topic waits for other regions: a few intercontinental round trips.
+const CLOSE_GRACE: Duration = Duration::from_secs(1);
+
+/// A queued response to a producer.
+#[derive(Debug)]
+pub(crate) struct ProducerResponse {
+    pub(crate) key: ProducerKey,
+    pub(crate) kind: ResponseKind,
+    /// The producer's close event, sent after this response.
+    pub(crate) on_close: Option<Box<ClientEvent>>,
+}
+
+#[derive(Debug)]
+pub(crate) enum ResponseKind {
+    /// A receipt. `position` is `None` for a duplicate.
+    Stored { sequence_id: u64, highest_sequence_id: Option<u64>, position: Option<Position> },
+    /// A send error.
+    Rejected(Box<ClientEvent>),
+    /// The response to producer creation, with the last sequence id stored under its name.
+    Ready(Box<ProducerReady>),
+}
+
+impl ProducerResponse {
+    fn send(self, env: &mut TopicEnv<'_>) {
+        let Self { key: ProducerKey { conn, producer_id }, kind, on_close } = self;
+        env.out.emit(
+            conn,
+            match kind {
+                ResponseKind::Stored { sequence_id, highest_sequence_id, position } => {
+                    ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position }
+                }
+                ResponseKind::Rejected(error) => *error,
+                ResponseKind::Ready(ready) => ClientEvent::ProducerReady(ready),
+            },
+        );
+        if let Some(on_close) = on_close {
+            env.out.emit(conn, *on_close);
+        }
+    }
+}
+
+impl PublishQueue {
+    /// Like [`PublishQueue::close_after`], for locally durable messages.
+    pub(crate) fn close_after_receipts(&mut self, key: ProducerKey, response: ClientEvent) -> Result<(), ClientEvent> {
+        match self.receipts.responses_mut().rev().find(|own| own.key == key) {
+            Some(last) => {
+                last.on_close = Some(Box::new(response));
+                Ok(())
+            }
+            None => Err(response),
+        }
+    }
+
+    /// Whether the topic closes as soon as its producers have their receipts.
+    pub(crate) fn is_closing(&self) -> bool {
+        self.close_by.is_some()
+    }
+
+    /// Whether a producer may still get its receipt.
+    fn has_pending_receipts(&self) -> bool {
+        self.receipts.len() > 0 || !self.pending.is_empty()
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.receipts.next_deadline(), self.close_by)
+    }
+
+    /// Applies the geo durability policy immediately, after the policies were reloaded.
+    pub(crate) fn apply_durability(&mut self, log: &TopicLog, env: &TopicEnv<'_>) {
+        let last = log.last_position();
+        let policy = if log.name.is_persistent() { log.settings.policies.geo_durability } else { GeoDurability::Async };
+        self.receipts.set_policy(env.now.mono, policy, &log.settings.remote_regions, last);
+    }
+
+    /// The target regions of a message, if its producer named them and receipts wait for regions.
+    pub(crate) fn named_regions(&self, hints: &PayloadHints, log: &TopicLog) -> Option<Box<[RegionName]>> {
+        if hints.replicate_to.is_empty() || self.receipts.policy() == GeoDurability::Async {
+            return None;
+        }
+        let named = |region: &&RegionName| hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
+        Some(log.settings.remote_regions.iter().filter(named).cloned().collect())
+    }
+
+    /// Responds to a client's message that is locally durable or a duplicate.
+    pub(crate) fn respond_to_client(
+        &mut self,
+        response: ProducerResponse,
+        only: Option<Box<[RegionName]>>,
+        accepted: Mono,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let ResponseKind::Stored { position: Some(position), .. } = response.kind {
+            self.receipts.record_stored(accepted, position);
+        }
+        self.respond_when_confirmed(response, only, log, env);
+    }
+
+    /// Confirms a new producer. Its last sequence id acts as a receipt, so it waits for other regions like one.
+    pub(crate) fn send_producer_ready(
+        &mut self,
+        key: ProducerKey,
+        ready: Box<ProducerReady>,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if ready.last_sequence_id.is_none() {
+            return env.out.emit(key.conn, ClientEvent::ProducerReady(ready));
+        }
+        self.respond_when_confirmed(
+            ProducerResponse { key, kind: ResponseKind::Ready(ready), on_close: None },
+            None,
+            log,
+            env,
+        );
+    }
+
+    pub(crate) fn respond_when_confirmed(
+        &mut self,
+        response: ProducerResponse,
+        only: Option<Box<[RegionName]>>,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.receipts.is_pass_through() {
+            return response.send(env);
+        }
+        let position = match response.kind {
+            ResponseKind::Stored { position: Some(position), .. } => position,
+            // A previously stored message is at or before the last entry.
+            ResponseKind::Stored { position: None, .. } | ResponseKind::Rejected(_) | ResponseKind::Ready(_) => {
+                log.last_position()
+            }
+        };
+        env.ingress.hold_receipt(response.key.conn, env.out);
+        self.receipts.push(env.now.mono, Receipt { response, position, only });
+    }
+
+    /// Sends the receipts that are confirmed; true if the topic waited for them and must close its log now.
+    pub(crate) fn settle_receipts(&mut self, log: &TopicLog, links: &Links, env: &mut TopicEnv<'_>) -> bool {
+        if self.receipts.is_pass_through() && !self.is_closing() {
+            return false;
+        }
+        if log.is_ready() {
+            self.receipts.update_confirmed(|region| links.confirmed(region));
+        }
+        while let Some(response) = self.receipts.pop(env.now) {
+            env.ingress.release_receipt(response.key.conn, env.out);
+            response.send(env);
+        }
+        if self.receipts.is_alarmed() && std::mem::take(&mut self.has_closing_producers) {
+            self.release_closing_producers(log, env);
+        }
+        let by = self.close_by;
+        let is_over = by.is_some_and(|by| by <= env.now.mono || !self.has_pending_receipts()) && log.is_ready();
+        if is_over {
+            self.close_by = None;
+        }
+        is_over
+    }
+
+    /// Drops the receipts of closing producers, so that they close at once (R2).
+    fn release_closing_producers(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        let waiting = self.receipts.responses_mut().filter(|response| response.on_close.is_some());
+        let closing: BTreeSet<ProducerKey> = waiting.map(|response| response.key).collect();
+        self.forget_receipts(|own| closing.contains(&own), log, env);
+    }
+
+    /// Drops a producer's receipts if its connection is closed.
+    pub(crate) fn forget_receipts_of(&mut self, key: ProducerKey, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if !env.out.is_open(key.conn) {
+            self.forget_receipts(|own| own == key, log, env);
+        }
+    }
+
+    /// Drops the matching receipts. Their messages are locally durable, but not confirmed by other regions.
+    pub(crate) fn forget_receipts(
+        &mut self,
+        target: impl Fn(ProducerKey) -> bool,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.receipts.len() == 0 {
+            return;
+        }
+        for response in self.receipts.take_if(|response| target(response.key)) {
+            env.ingress.release_receipt(response.key.conn, env.out);
+            if let ResponseKind::Ready(ready) = response.kind {
+                let text = format!("topic {} is closing; look it up again", log.name);
+                env.out.reject(response.key.conn, ready.request_id, (ErrorCode::NotReady, text));
+            }
+            if let Some(then) = response.on_close {
+                env.out.emit(response.key.conn, *then);
+            }
+        }
+    }
+
+    /// Whether the topic waits for pending receipts before it closes (R1).
+    pub(crate) fn wait_for_receipts(&mut self, env: &TopicEnv<'_>) -> bool {
+        if self.close_by.is_none() {
+            let wanted = self.receipts.policy() != GeoDurability::Async || self.receipts.len() > 0;
+            if !wanted || !self.has_pending_receipts() || self.receipts.block_reason(env.now).is_some() {
+                return false;
+            }
+            self.close_by = Some(env.now.mono + CLOSE_GRACE);
+        }
+        true
+    }
+
+    pub(crate) fn on_receipts_deadline(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(block) = self.receipts.on_deadline(env.now)
+            && env.core.may_raise_hold_alarm(env.now.mono)
+        {
+            let text =
+                format!("{}; `meridian geo status` counts all topics that wait", self.describe_block(&block, log, env));
+            env.out.effect(BrokerEffect::Alarm { text });
+        }
+    }
+
+    /// Why publishing is blocked by other regions, and the remedy.
+    pub(crate) fn blocked_reason(&self, log: &TopicLog, env: &TopicEnv<'_>) -> Option<String> {
+        self.receipts.block_reason(env.now).map(|block| self.describe_block(&block, log, env))
+    }
+
+    /// Whether this region blocks publishing.
+    pub(crate) fn is_blocked_by(&self, region: &RegionName, now: Now) -> bool {
+        self.receipts.is_blocked_by(region, now)
+    }
+
+    fn describe_block(&self, block: &BlockReason, log: &TopicLog, env: &TopicEnv<'_>) -> String {
+        let seconds = |time: &Duration| format!("{:.1} s", time.as_secs_f64());
+        let cause = match block {
+            BlockReason::Behind { region, waited: Some(waited) } => {
+                format!("region {region} has lacked a message for {}", seconds(waited))
+            }
+            BlockReason::Behind { region, waited: None } => {
+                format!("region {region} has not reported its position yet")
+            }
+            BlockReason::Unconfirmed { by, waited } => {
+                let names: Vec<&str> = by.iter().map(RegionName::as_str).collect();
+                format!("a message has not been confirmed by {} for {}", names.join(", "), seconds(waited))
+            }
+            BlockReason::TooFew { regions } => format!("it is replicated to {regions} other regions"),
+        };
+        let own = env.core.directory.topic_policies(&log.name);
+        let (noun, target) = match own.is_some_and(|own| own.policies.geo_durability.is_some()) {
+            true => ("topics", log.name.partitioned().to_string()),
+            false => ("namespaces", log.name.namespace().to_string()),
+        };
+        format!(
+            "publishing to {} waits for other regions: {cause}, and geoDurability is {}. Publishing resumes when \
+             they have confirmed; to continue without them: meridian admin {noun} set-geo-durability {target} --mode \
+             async",
+            log.name,
+            self.receipts.policy()
+        )
+    }
+}
+
+impl Links {
+    /// What a region has confirmed for this topic, according to its link.
+    fn confirmed(&self, region: &RegionName) -> Confirmed {
+        let Some(link) = self.out.get(region) else {
+            return Confirmed { is_exempt: self.declined.contains(region), ..Confirmed::default() };
+        };
+        let known = Confirmed { is_exempt: link.is_catching_up, ..Confirmed::default() };
+        let Some(sender) = &link.sender else { return known };
+        Confirmed { up_to: sender.resume().mark_delete, waiting_since_ms: sender.waiting_since_ms(), ..known }
+    }
+}

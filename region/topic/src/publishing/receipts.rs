@@ -1,0 +1,319 @@
+//! Receipt queue that enforces a topic's geo durability policy.
+//!
+//! A locally durable message normally gets its receipt at once. If the policy requires more, [`Receipts`] holds receipts until
+//! other regions have confirmed enough, and reports when publishing is blocked and by which regions.
+//!
+//! **Invariants**
+//! - I1  receipts are sent in arrival order.
+//! - I2  bounded: when a receipt is sent, each non-exempt region has that message and all before it, or lacks none that was
+//!   accepted longer ago than the bound.
+//! - I3  sync: when a receipt is sent, as many regions as the policy requires have the message, or all that its producer named if
+//!   fewer.
+//! - I4  a region whose state is unknown is assumed to lack everything.
+//! - I5  message ages take at most [`BUCKETS_MAX`] buckets, however long publishing is blocked.
+//!
+//! **Out of scope**  Link state (`link`), responses and alarms (`publish::geo_durability`), the limit on waiting receipts
+//! (`ingress`).
+//!
+//! **Tests**  `receipts/tests.rs`.
+
+#[cfg(test)]
+mod tests;
+
+use base::{Mono, Now, Position, RegionName};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+use tenancy::GeoDurability;
+
+/// Resolution of message ages: this many buckets per bound.
+pub(crate) const BUCKETS_PER_BOUND: u32 = 32;
+/// Covers twice the bound. Messages accepted later, while publishing is blocked, join the last bucket.
+pub(crate) const BUCKETS_MAX: usize = 64;
+/// Publishing counts as blocked once a receipt has waited this long.
+pub(crate) const BLOCKED_AFTER: Duration = Duration::from_secs(1);
+
+/// The replication progress of a remote region. The default means unknown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Confirmed {
+    /// The region has all entries meant for it up to this position.
+    pub up_to: Position,
+    /// Broker timestamp of the first entry after `up_to`, in Unix milliseconds, if known.
+    pub waiting_since_ms: Option<u64>,
+    /// The bound does not apply: the region has deleted the topic, or is new and still catching up.
+    pub is_exempt: bool,
+}
+
+impl Default for Confirmed {
+    fn default() -> Self {
+        Self { up_to: Position::EARLIEST, waiting_since_ms: None, is_exempt: false }
+    }
+}
+
+/// A waiting receipt.
+#[derive(Debug)]
+pub(crate) struct Receipt<T> {
+    pub response: T,
+    /// The position that other regions must confirm.
+    pub position: Position,
+    /// The regions that the producer named; `None` for all.
+    pub only: Option<Box<[RegionName]>>,
+}
+
+/// Why publishing is blocked.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum BlockReason {
+    /// This region's lag exceeds the bound; `waited` is the lag, if known.
+    Behind { region: RegionName, waited: Option<Duration> },
+    /// These regions have not confirmed the message of the next receipt.
+    Unconfirmed { by: Vec<RegionName>, waited: Duration },
+    /// The topic is replicated to fewer regions than the policy requires.
+    TooFew { regions: usize },
+}
+
+/// Consecutive entries accepted within a short time.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct AgeBucket {
+    since: Mono,
+    until: Mono,
+    last: Position,
+}
+
+/// The age of the oldest entry that a region lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum RegionLag {
+    Zero,
+    For(Duration),
+    Unknown,
+}
+
+/// The waiting receipts of one topic. `T` is the response to send.
+#[derive(Debug)]
+pub(crate) struct Receipts<T> {
+    policy: GeoDurability,
+    regions: BTreeMap<RegionName, Confirmed>,
+    waiting: VecDeque<(Mono, Receipt<T>)>,
+    pub buckets: VecDeque<AgeBucket>,
+    /// Entries up to here have no bucket: they predate this policy, or all non-exempt regions had them.
+    tracked_after: Position,
+    /// Entries up to `tracked_after` were accepted at or before this time.
+    tracked_since: Mono,
+    /// The alarm that publishing is blocked has been raised.
+    alarmed: bool,
+}
+
+impl<T> Default for Receipts<T> {
+    fn default() -> Self {
+        Self {
+            policy: GeoDurability::Async,
+            regions: BTreeMap::new(),
+            waiting: VecDeque::new(),
+            buckets: VecDeque::new(),
+            tracked_after: Position::EARLIEST,
+            tracked_since: Mono(0),
+            alarmed: false,
+        }
+    }
+}
+
+impl<T> Receipts<T> {
+    /// Sets the policy. `last` is the newest durable entry.
+    pub(crate) fn set_policy(
+        &mut self,
+        now: Mono,
+        policy: GeoDurability,
+        regions: &BTreeSet<RegionName>,
+        last: Position,
+    ) {
+        let is_bounded = |policy| matches!(policy, GeoDurability::Bounded { .. });
+        if !(is_bounded(policy) && is_bounded(self.policy)) {
+            self.buckets.clear();
+            (self.tracked_after, self.tracked_since) = (last, now);
+        }
+        self.policy = policy;
+        let is_tracked = |region: &RegionName| policy != GeoDurability::Async && regions.contains(region);
+        self.regions.retain(|region, _| is_tracked(region));
+        for region in regions.iter().filter(|region| is_tracked(region)) {
+            self.regions.entry(region.clone()).or_default(); // I4
+        }
+    }
+
+    /// Whether a receipt may be sent without any check.
+    pub(crate) fn is_pass_through(&self) -> bool {
+        self.policy == GeoDurability::Async && self.waiting.is_empty()
+    }
+
+    pub(crate) fn policy(&self) -> GeoDurability {
+        self.policy
+    }
+
+    /// Updates what each region has confirmed.
+    pub(crate) fn update_confirmed(&mut self, mut of: impl FnMut(&RegionName) -> Confirmed) {
+        self.regions.iter_mut().for_each(|(region, confirmed)| *confirmed = of(region));
+        let counted = self.regions.values().filter(|confirmed| !confirmed.is_exempt);
+        let by_all = counted.map(|confirmed| confirmed.up_to).min().unwrap_or(Position::LATEST);
+        while let Some(first) = self.buckets.front().filter(|first| first.last <= by_all) {
+            (self.tracked_after, self.tracked_since) = (first.last, first.until);
+            self.buckets.pop_front();
+        }
+    }
+
+    /// Records a locally durable message that was accepted at `taken`. Positions and times must ascend.
+    pub(crate) fn record_stored(&mut self, taken: Mono, position: Position) {
+        let GeoDurability::Bounded { seconds } = self.policy else { return };
+        let length = Duration::from_secs(u64::from(seconds)) / BUCKETS_PER_BOUND;
+        let is_full = self.buckets.len() >= BUCKETS_MAX; // I5
+        match self.buckets.back_mut() {
+            Some(last) if is_full || taken < last.since + length => (last.until, last.last) = (taken, position),
+            Some(_) | None => self.buckets.push_back(AgeBucket { since: taken, until: taken, last: position }),
+        }
+    }
+
+    /// Queues the receipt of a locally durable message.
+    pub(crate) fn push(&mut self, now: Mono, receipt: Receipt<T>) {
+        self.waiting.push_back((now, receipt));
+    }
+
+    /// The next receipt, if it may be sent.
+    pub(crate) fn pop(&mut self, now: Now) -> Option<T> {
+        let (_, next) = self.waiting.front()?;
+        if !self.may_send(next, now) {
+            return None; // I1
+        }
+        let (_, receipt) = self.waiting.pop_front()?;
+        self.alarmed &= !self.waiting.is_empty();
+        Some(receipt.response)
+    }
+
+    fn may_send(&self, receipt: &Receipt<T>, now: Now) -> bool {
+        match self.policy {
+            GeoDurability::Async => true,
+            // I2
+            GeoDurability::Bounded { seconds } => self.regions.values().all(|confirmed| {
+                confirmed.is_exempt
+                    || confirmed.up_to >= receipt.position
+                    || !self.exceeds_bound(confirmed, seconds, now)
+            }),
+            // I3
+            GeoDurability::Sync { regions } => {
+                let have = self.targets(receipt).filter(|(_, confirmed)| confirmed.up_to >= receipt.position).count();
+                let named = receipt.only.as_ref().map(|_| self.targets(receipt).count());
+                have >= named.unwrap_or(usize::MAX).min(count(regions))
+            }
+        }
+    }
+
+    /// The regions that get the message.
+    fn targets<'a>(&'a self, receipt: &'a Receipt<T>) -> impl Iterator<Item = (&'a RegionName, &'a Confirmed)> {
+        self.regions.iter().filter(|(region, _)| receipt.only.as_ref().is_none_or(|only| only.contains(region)))
+    }
+
+    fn exceeds_bound(&self, confirmed: &Confirmed, seconds: u32, now: Now) -> bool {
+        match self.lag_of(confirmed, now) {
+            RegionLag::Zero => false,
+            RegionLag::For(time) => time > Duration::from_secs(u64::from(seconds)),
+            RegionLag::Unknown => true, // I4
+        }
+    }
+
+    /// The age of the oldest entry that the region should have and lacks.
+    fn lag_of(&self, confirmed: &Confirmed, now: Now) -> RegionLag {
+        if confirmed.up_to < self.tracked_after {
+            // Another process may have accepted it, so use the wall clock.
+            let Some(since_ms) = confirmed.waiting_since_ms else { return RegionLag::Unknown };
+            let time = Duration::from_millis(now.wall_ms.saturating_sub(since_ms));
+            return RegionLag::For(time.max(now.mono.since(self.tracked_since)));
+        }
+        let first = self.buckets.iter().find(|bucket| bucket.last > confirmed.up_to);
+        first.map_or(RegionLag::Zero, |bucket| RegionLag::For(now.mono.since(bucket.since)))
+    }
+
+    /// The next receipt, if it has waited long enough for publishing to count as blocked.
+    fn blocked_receipt(&self, now: Now) -> Option<(Duration, &Receipt<T>)> {
+        let (since, next) = self.waiting.front()?;
+        Some((now.mono.since(*since), next)).filter(|(waited, _)| *waited >= BLOCKED_AFTER)
+    }
+
+    /// Whether this region blocks publishing, or would block the next publish.
+    pub(crate) fn is_blocked_by(&self, region: &RegionName, now: Now) -> bool {
+        let Some(confirmed) = self.regions.get(region) else { return false };
+        match self.policy {
+            GeoDurability::Async => false,
+            GeoDurability::Bounded { .. } if confirmed.is_exempt => false,
+            GeoDurability::Bounded { seconds } => match self.lag_of(confirmed, now) {
+                // Do not report a region whose state will be known in a moment.
+                RegionLag::Unknown => self.blocked_receipt(now).is_some(),
+                RegionLag::For(_) | RegionLag::Zero => self.exceeds_bound(confirmed, seconds, now),
+            },
+            GeoDurability::Sync { .. } => self.blocked_receipt(now).is_some_and(|(_, next)| {
+                self.targets(next).any(|(own, confirmed)| own == region && confirmed.up_to < next.position)
+            }),
+        }
+    }
+
+    /// Why publishing is blocked, or why the next publish would be.
+    pub(crate) fn block_reason(&self, now: Now) -> Option<BlockReason> {
+        let by = self.regions.iter().filter(|(region, _)| self.is_blocked_by(region, now));
+        match self.policy {
+            GeoDurability::Async => None,
+            GeoDurability::Bounded { .. } => {
+                let lacking = by.map(|(region, confirmed)| match self.lag_of(confirmed, now) {
+                    RegionLag::For(time) => (Some(time), region),
+                    RegionLag::Zero | RegionLag::Unknown => (None, region),
+                });
+                let (waited, region) = lacking.max()?;
+                Some(BlockReason::Behind { region: region.clone(), waited })
+            }
+            GeoDurability::Sync { regions } => {
+                let (waited, next) = self.blocked_receipt(now)?;
+                if next.only.is_none() && self.regions.len() < count(regions) {
+                    return Some(BlockReason::TooFew { regions: self.regions.len() });
+                }
+                Some(BlockReason::Unconfirmed { by: by.map(|(region, _)| region.clone()).collect(), waited })
+            }
+        }
+    }
+
+    /// When to raise the alarm that publishing is blocked.
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let (since, _) = self.waiting.front().filter(|_| !self.alarmed)?;
+        Some(*since + BLOCKED_AFTER)
+    }
+
+    /// Returns the reason for the alarm, once per blocked period.
+    pub(crate) fn on_deadline(&mut self, now: Now) -> Option<BlockReason> {
+        if self.next_deadline().is_none_or(|at| now.mono < at) {
+            return None;
+        }
+        self.alarmed = true;
+        self.block_reason(now)
+    }
+
+    /// Whether publishing is blocked and the alarm has been raised.
+    pub(crate) fn is_alarmed(&self) -> bool {
+        self.alarmed
+    }
+
+    /// How many receipts wait.
+    pub(crate) fn len(&self) -> usize {
+        self.waiting.len()
+    }
+
+    /// The waiting responses, in order.
+    pub(crate) fn responses_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut T> {
+        self.waiting.iter_mut().map(|(_, receipt)| &mut receipt.response)
+    }
+
+    /// Removes and returns the responses that match `unwanted`.
+    pub(crate) fn take_if(&mut self, unwanted: impl Fn(&T) -> bool) -> Vec<T> {
+        let (taken, kept) = std::mem::take(&mut self.waiting)
+            .into_iter()
+            .partition::<VecDeque<_>, _>(|(_, own)| unwanted(&own.response));
+        self.waiting = kept;
+        self.alarmed &= !self.waiting.is_empty();
+        taken.into_iter().map(|(_, receipt)| receipt.response).collect()
+    }
+}
+
+pub(crate) fn count(regions: u32) -> usize {
+    usize::try_from(regions).unwrap_or(usize::MAX)
+}

@@ -1,0 +1,264 @@
+//! Replication links of a topic: one sender per target region, one receiver per sending region.
+//!
+//! Connects the link state machines to this topic's log: reads for senders, durable link cursors, appends for receivers. Entries
+//! published in this region are forwarded, unless the message restricts replication to other regions.
+//!
+//! **Invariants**
+//! - I1  a link's cursor is durable before its sender starts, so retention cannot delete entries that the remote lacks.
+//! - I2  these links never forward an entry from another region, so loops cannot form. Entries of an unreachable region use
+//!   separate links (`backfill`).
+//! - I3  a region's cursor does not pass an entry that it should get from a third region until it is known to have it.
+
+mod backfill;
+mod declined;
+pub(crate) mod filter;
+mod incoming;
+pub(crate) mod rates;
+pub mod replicas;
+mod restored;
+mod suspend;
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::replication::links::backfill::BackfillLinks;
+use crate::replication::links::declined::DeclinedRegions;
+use crate::replication::links::replicas::Replicas;
+use api::io::BrokerEffect;
+use base::lazy_box::LazyBox;
+use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
+use context::BrokerContext;
+use context::outbox::Outbox;
+use link::{BackfillRetention, LinkEffect, LinkReceiver, LinkResume, LinkSender, LogView, ReceiverEffect};
+use managed::{CursorId, ReadId};
+use std::collections::BTreeMap;
+use subscription::env::SubId;
+use subscription::outflow::LogAccess;
+use wire::region::RegionFrame;
+
+/// Durable cursors of links are named by this prefix and the remote region.
+pub const CURSOR_PREFIX: &str = "pulsar.repl.";
+
+/// Link cursor property: set if the region reports which entries of other regions it has.
+pub(crate) const REPORTS_POSITIONS: &str = "link.tells_places";
+/// Link cursor property: the entries that the region should get from third regions.
+pub(crate) const AWAITED: &str = "link.awaited";
+
+/// A link to one remote region. It sends only entries that were published here (I2).
+pub struct OutLink {
+    pub(crate) cursor: CursorId,
+    /// The context of the cursor's creation while it is not durable yet (I1).
+    pub(crate) creating: Option<u64>,
+    pub(crate) sender: Option<LinkSender>,
+    pub(crate) reading: Option<(ReadId, RequestId)>,
+    check: Option<Box<restored::OwnershipCheck>>,
+    /// The entries that the region should get from third regions.
+    pub(crate) awaited: BackfillRetention,
+    /// The region reports which entries of other regions it has, though perhaps not since the topic was loaded.
+    pub(crate) reports_positions: bool,
+    /// The region was added to a topic that had messages, and has not caught up since.
+    pub(crate) is_catching_up: bool,
+    /// The link has no sender because the topic is inactive.
+    pub(crate) is_suspended: bool,
+}
+
+impl OutLink {
+    fn new(cursor: CursorId, creating: Option<u64>) -> Self {
+        let (awaited, reports_positions, is_catching_up, is_suspended) =
+            (BackfillRetention::default(), false, false, false);
+        Self {
+            cursor,
+            creating,
+            sender: None,
+            reading: None,
+            check: None,
+            awaited,
+            reports_positions,
+            is_catching_up,
+            is_suspended,
+        }
+    }
+}
+
+/// All links of a topic.
+#[derive(Default)]
+pub struct Links {
+    pub(crate) out: BTreeMap<RegionName, OutLink>,
+    /// Keyed by sending region and origin region.
+    pub(crate) incoming: BTreeMap<(RegionName, RegionId), LinkReceiver>,
+    backfill: BackfillLinks,
+    /// One ordering group for all target regions, because their routes may share the first connection.
+    pub(crate) group: u64,
+    pub(crate) declined: LazyBox<DeclinedRegions>,
+    pub(crate) replicas: LazyBox<Replicas>,
+}
+
+impl Links {
+    /// Registers a link cursor found in the log.
+    pub(crate) fn recovered(&mut self, region: &str, cursor: CursorId) {
+        if let Ok(region) = RegionName::parse(region) {
+            self.out.insert(region, OutLink::new(cursor, None));
+        }
+    }
+
+    /// Whether a region sends on this link.
+    pub(crate) fn is_receiving(&self, from: &RegionName, link: u64) -> bool {
+        self.incoming_key(from, link).is_some()
+    }
+
+    /// The key of the receiver of this link.
+    pub(crate) fn incoming_key(&self, from: &RegionName, link: u64) -> Option<(RegionName, RegionId)> {
+        let found = self.incoming.iter().find(|((sender, _), receiver)| sender == from && receiver.link() == link);
+        found.map(|(key, _)| key.clone())
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let out = self.out.values().filter_map(|link| link.sender.as_ref()?.next_deadline());
+        out.chain(self.incoming.values().filter_map(LinkReceiver::next_deadline))
+            .chain(self.backfill.next_deadline())
+            .fold(self.declined.next_deadline(), |a, b| earliest(a, Some(b)))
+    }
+
+    /// Closes every link; remote senders reopen theirs automatically.
+    pub(crate) fn stop(&mut self, reason: &str, out: &mut Outbox) {
+        for (region, link) in std::mem::take(&mut self.out) {
+            let mut fx = Effects::new();
+            if let Some(mut sender) = link.sender {
+                sender.close(reason, &mut fx);
+            }
+            for effect in fx.take() {
+                if let LinkEffect::Send(frame) = effect {
+                    send_in(self.group, out, &region, frame);
+                }
+            }
+        }
+        self.backfill.stop(reason, out);
+        for ((region, _), mut receiver) in std::mem::take(&mut self.incoming) {
+            let mut fx = Effects::new();
+            receiver.close(reason, &mut fx);
+            send_all(out, &region, fx);
+        }
+    }
+
+    pub(crate) fn create_link(&mut self, region: RegionName, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let ctx = log.requests.context(SubId(0));
+        let start = log.ledger.previous_position(log.ledger.first_position());
+        let name = format!("{CURSOR_PREFIX}{region}");
+        let is_catching_up = log.ledger.total_entries() > 0;
+        let properties = catching_up_property(is_catching_up).into_iter().collect();
+        let cursor = log.ledger.create_cursor(env.now, &name, start, properties, ctx, &mut log.ledger_fx);
+        self.out.insert(region, OutLink { is_catching_up, ..OutLink::new(cursor, Some(ctx)) });
+    }
+
+    pub(crate) fn move_link_cursor(
+        &mut self,
+        region: &RegionName,
+        resume: LinkResume,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let needed = self.retention_limit(region, env.core, log);
+        let Some(link) = self.out.get_mut(region) else { return };
+        link.record_progress(env.now);
+        let cursor = link.cursor;
+        let properties = resume.properties().into_iter().map(|(name, value)| (name.to_owned(), value.to_string()));
+        let reports = link.reports_positions.then(|| (REPORTS_POSITIONS.to_owned(), "1".to_owned()));
+        let awaited =
+            Some(link.awaited.to_text()).filter(|text| !text.is_empty()).map(|text| (AWAITED.to_owned(), text));
+        let properties =
+            properties.chain(catching_up_property(link.is_catching_up)).chain(reports).chain(awaited).collect();
+        let ctx = log.requests.context(SubId(0));
+        log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
+        let ctx = log.requests.context(SubId(0));
+        let at = log.ledger.cursor(cursor).map(managed::Cursor::mark_delete);
+        match at {
+            Some(at) if resume.mark_delete < at => {
+                log.ledger.reset_cursor(env.now, cursor, resume.mark_delete, ctx, &mut log.ledger_fx);
+            }
+            Some(at) => {
+                let mark_delete = resume.mark_delete.min(needed); // I3
+                if mark_delete > at {
+                    let access = LogAccess { now: env.now, ledger: &mut log.ledger, fx: &mut log.ledger_fx };
+                    log.outflow.ack_link(access, region, cursor, mark_delete, ctx);
+                }
+            }
+            None => (),
+        }
+    }
+
+    /// The position up to which the region has all entries of third regions. A region that never reports them is not waited for.
+    fn retention_limit(&mut self, region: &RegionName, core: &BrokerContext, log: &TopicLog) -> Position {
+        let remote = core.region_number(region).and_then(|number| log.state.remote_indexes.get(&number));
+        let Some(link) = self.out.get_mut(region) else { return Position::LATEST };
+        let Some(remote) = remote else {
+            return if link.reports_positions { Position::EARLIEST } else { Position::LATEST };
+        };
+        link.awaited.record_arrival(remote.own(), Position::LATEST); // A region has all of its own entries.
+        for origin in log.state.origins.iter() {
+            if let Some(up_to) = remote.last_origin(origin.region) {
+                link.awaited.record_arrival(origin.region, up_to);
+            }
+        }
+        link.awaited.first_retained().map_or(Position::LATEST, |first| log.ledger.previous_position(first))
+    }
+
+    /// Called when a region reported its entries of other regions: its cursor may advance, or it may need a backfill.
+    pub(crate) fn apply_remote_positions(&mut self, region: &RegionName, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(link) = self.out.get_mut(region) {
+            link.reports_positions = true;
+        }
+        let link = self.out.get(region);
+        if let Some((link, sender)) = link.and_then(|link| Some((link, link.sender.as_ref()?))) {
+            let (cursor, resume) = (log.ledger.cursor(link.cursor), sender.resume());
+            if cursor.is_some_and(|cursor| cursor.mark_delete() < resume.mark_delete) {
+                self.move_link_cursor(region, resume, log, env);
+            }
+        }
+        self.reconcile_backfill(log, env);
+    }
+}
+
+pub fn send(out: &mut Outbox, to: &RegionName, frame: RegionFrame) {
+    send_in(frame.link().map_or(0, link::link_number), out, to, frame);
+}
+
+pub(crate) fn send_in(group: u64, out: &mut Outbox, to: &RegionName, frame: RegionFrame) {
+    out.effect(BrokerEffect::Region { to: to.clone(), group, frame });
+}
+
+pub fn send_all(out: &mut Outbox, to: &RegionName, mut fx: Effects<ReceiverEffect>) {
+    for ReceiverEffect::Send(frame) in fx.take() {
+        send(out, to, frame);
+    }
+}
+
+pub(crate) fn log_view(log: &TopicLog) -> LogView {
+    let trimmed_up_to = log.ledger.trimmed_up_to();
+    LogView { trimmed_up_to, last_confirmed: log.ledger.last_confirmed(), messages_end: log.state.next_index }
+}
+
+/// Whether a region is connected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RegionState {
+    Up,
+    Down,
+}
+
+/// Link cursor property: set while a newly added region still receives older entries.
+pub(crate) const CATCHING_UP: &str = "link.filling";
+
+/// A region with less lag than this has caught up; no bound can be shorter.
+const CAUGHT_UP_MS: u64 = 1_000;
+
+/// The cursor property of a link that is catching up.
+pub(crate) fn catching_up_property(is_filling: bool) -> Option<(String, String)> {
+    is_filling.then(|| (CATCHING_UP.to_owned(), "1".to_owned()))
+}
+
+impl OutLink {
+    /// Called when the region confirmed entries: a new region counts for the bound once it has caught up.
+    pub(crate) fn record_progress(&mut self, now: Now) {
+        let Some(sender) = self.sender.as_ref().filter(|_| self.is_catching_up) else { return };
+        let is_recent = |since_ms| now.wall_ms.saturating_sub(since_ms) <= CAUGHT_UP_MS;
+        self.is_catching_up = sender.lag(now).messages > 0 && !sender.waiting_since_ms().is_some_and(is_recent);
+    }
+}

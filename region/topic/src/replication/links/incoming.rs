@@ -1,0 +1,118 @@
+//! Receiving side of geo-replication.
+//!
+//! Connects the receiver state machines (`link`) to this topic's log: one receiver per sending region and origin region.
+//!
+//! **Out of scope**  Sending links (`links`, `backfill`).
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::replication::links::{Links, send, send_all};
+use crate::subscriptions::Subscriptions;
+use api::io::BrokerEffect;
+use base::{Effects, RegionId, RegionName};
+use bytes::Bytes;
+use context::outbox::TopicEvent;
+use cursors::{OriginIndex, PositionMap, PositionMapAck};
+use link::{LinkReceiver, ReceiverOptions};
+use wire::region::RegionFrame;
+
+impl Links {
+    /// Handles a region's report of where it stored the entries of other regions.
+    pub(crate) fn handle_remote_positions(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        payload: &Bytes,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let (Ok(PositionMap(stretches)), Some(region)) = (PositionMap::decode(payload), env.core.region_number(from))
+        else {
+            return;
+        };
+        let remote = log.state.remote_indexes.entry(region).or_insert_with(|| OriginIndex::new(region));
+        stretches.into_iter().for_each(|stretch| remote.observe_range(stretch));
+        let payload = PositionMapAck(remote.last_local()).encode().into();
+        let frame = RegionFrame::AckSyncReply { link, payload };
+        env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame });
+        self.apply_remote_positions(from, log, env);
+    }
+
+    /// Rejects a frame of a link attempt that has no receiver; the sender opens a new attempt.
+    pub(crate) fn reject_attempt(&mut self, from: &RegionName, link: u64, env: &mut TopicEnv<'_>) {
+        self.incoming.retain(|(sender, _), receiver| sender != from || !receiver.is_superseded_by(link));
+        let reason = "this attempt has no receiver any more; open the link again".to_owned();
+        send(env.out, from, RegionFrame::Refused { link, retry: true, reason });
+    }
+
+    /// Acknowledges a replicated entry that became durable to the senders of its origin's entries.
+    pub(crate) fn handle_link_stored(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        for ((from, _), receiver) in &mut self.incoming {
+            let mut fx = Effects::new();
+            receiver.handle_persisted(&log.state.origins, &mut fx);
+            send_all(env.out, from, fx);
+        }
+    }
+
+    /// The remote sender ended its link.
+    pub fn handle_link_closed(&mut self, from: &RegionName, link: u64) {
+        if let Some(key) = self.incoming_key(from, link) {
+            self.incoming.remove(&key);
+        }
+    }
+}
+
+impl Replication {
+    /// Handles a remote region's request to open a link for this topic.
+    pub(crate) fn handle_link_open(
+        &mut self,
+        from: RegionName,
+        number: u64,
+        origin: Option<RegionId>,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(region) = env.core.region_number(&from).map(|sender| origin.unwrap_or(sender)) else {
+            let reason = format!("region {from} has no number here; register the cluster first");
+            return send(env.out, &from, RegionFrame::Refused { link: number, retry: true, reason });
+        };
+        let key = (from.clone(), region);
+        if self.links.incoming.get(&key).is_some_and(|old| !old.is_replaced_by(number) && old.link() != number) {
+            return; // A late request from an abandoned attempt.
+        }
+        if region == env.core.options.region {
+            let reason = "this region does not accept its own entries from another region".to_owned();
+            return send(env.out, &from, RegionFrame::Refused { link: number, retry: false, reason });
+        }
+        if !log.settings.replicates_with(&from) {
+            let reason = format!("namespace {} does not replicate with region {from} here", log.name.namespace());
+            return send(env.out, &from, RegionFrame::Refused { link: number, retry: true, reason });
+        }
+        let mut fx = Effects::new();
+        let incarnation = log.record.value.incarnation;
+        let options = ReceiverOptions::standard();
+        let receiver = LinkReceiver::open(number, region, incarnation, options, &log.state.origins, &mut fx);
+        #[cfg(feature = "seeded-bugs")]
+        let receiver = with_bug(receiver, env.core);
+        self.links.incoming.insert(key, receiver);
+        env.out.notify(TopicEvent::LinkAccepted {
+            slot: log.slot,
+            from: from.clone(),
+            link: link::link_number(number),
+        });
+        send_all(env.out, &from, fx);
+        self.links.report_replica_state(|region| *region == from, env.out, log);
+        self.clear_declined(&from, log, subs, env);
+    }
+}
+
+/// Plants the bug that a simulation has selected.
+#[cfg(feature = "seeded-bugs")]
+fn with_bug(mut receiver: LinkReceiver, core: &context::BrokerContext) -> LinkReceiver {
+    if let Some(bug) = core.options.sim_overrides.and_then(|rehearsal| rehearsal.link) {
+        receiver.plant_bug(bug);
+    }
+    receiver
+}

@@ -1,0 +1,150 @@
+//! The known state of a topic's replicas in other regions.
+//!
+//! The sender of a link learns the state of the remote replica from the responses to its `Open`: a rejection with its reason, or
+//! `Opened` followed by a [`ReplicaState`]. That is kept in memory only: every attempt refreshes it.
+//!
+//! **Invariants**
+//! - I1  a difference that replication does not repair is reported for as long as it lasts, and no longer.
+//!
+//! **Out of scope**  Descriptions and remedies (`parity::Divergence`), the links (`links`), lag (`lags`).
+//!
+//! **Tests**  `topic/tests/divergence.rs`.
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::replication::links::{Links, send};
+use api::io::BrokerEffect;
+use base::{Position, RegionName, untouched};
+use context::outbox::{Outbox, TopicEvent};
+use link::{LinkPhase, link_number};
+use serde::{Deserialize, Serialize};
+use wire::region::RegionFrame;
+
+/// Prefix of a rejection reason that lasts until an operator acts.
+pub const CONFLICT: &str = "conflict: ";
+/// First byte of a `AckSyncReply` frame that carries a [`ReplicaState`]. Older versions ignore formats that they do not know.
+const STATE_FORMAT: u8 = 0x7f;
+
+/// What the receiver of a link reports about its replica. Sent only if it differs from the default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ReplicaState {
+    pub terminated: bool,
+    /// Entries that the reporting region published up to this position belong to a deleted topic of the same name.
+    pub deleted_up_to: Option<Position>,
+}
+
+impl ReplicaState {
+    /// `None` for other contents of a `AckSyncReply` frame.
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        serde_json::from_slice(bytes.strip_prefix(&[STATE_FORMAT])?).ok()
+    }
+
+    fn encode(self) -> Vec<u8> {
+        // Flags and numbers always serialise.
+        [vec![STATE_FORMAT], serde_json::to_vec(&self).unwrap_or_default()].concat()
+    }
+}
+
+/// A region's last response to an attempt to open the link.
+#[derive(Debug)]
+pub enum Replica {
+    Open { link: u64, state: ReplicaState },
+    Rejected(String),
+}
+
+/// The last response of each region. A list, because a topic has few regions and a node has many topics.
+#[derive(Debug, Default)]
+pub struct Replicas(Vec<(RegionName, Replica)>);
+
+untouched!(Replicas);
+
+impl Replicas {
+    pub(crate) fn get(&self, region: &RegionName) -> Option<&Replica> {
+        self.0.iter().find(|(name, _)| name == region).map(|(_, replica)| replica)
+    }
+
+    pub(crate) fn set(&mut self, region: &RegionName, replica: Replica) {
+        self.0.retain(|(name, _)| name != region);
+        self.0.reserve_exact(1);
+        self.0.push((region.clone(), replica));
+    }
+}
+
+impl Links {
+    /// The phase of the topic's sender for `region`, if `link` is one of its attempts.
+    fn sender_phase(&self, region: &RegionName, link: u64) -> Option<LinkPhase> {
+        let sender = self.out.get(region)?.sender.as_ref()?;
+        (sender.number() == link_number(link)).then(|| sender.phase())
+    }
+
+    /// Records a response to an attempt to open the topic's link to `region`. Called before the sender gets it.
+    pub fn handle_open_response(
+        &mut self,
+        region: &RegionName,
+        frame: &RegionFrame,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let is_opening = |link: &u64| self.sender_phase(region, *link) == Some(LinkPhase::Opening);
+        match frame {
+            RegionFrame::Refused { link, reason, .. } if is_opening(link) => {
+                self.replicas.set(region, Replica::Rejected(reason.clone()));
+            }
+            RegionFrame::Opened { link, watermark, .. } if is_opening(link) => {
+                if !matches!(self.replicas.get(region), Some(Replica::Open { link: known, .. }) if known == link) {
+                    self.handle_replica_state(region, *link, ReplicaState::default());
+                }
+                match watermark {
+                    Some(watermark) => self.detect_recreation(region, *watermark, log, env),
+                    None => {
+                        env.out.notify(TopicEvent::ReplicaIsNew { topic: log.name.clone(), region: region.clone() })
+                    }
+                }
+            }
+            _ => (),
+        }
+    }
+
+    /// Records the state that `region` reported on `link`.
+    pub fn handle_replica_state(&mut self, region: &RegionName, link: u64, state: ReplicaState) {
+        if self.sender_phase(region, link).is_some() {
+            self.replicas.set(region, Replica::Open { link, state });
+        }
+    }
+
+    /// If `region` has entries of this region from before the log began, the topic was deleted here and created again. That is stored,
+    /// because it cannot be derived once the log is trimmed or the watermark has advanced.
+    fn detect_recreation(&self, region: &RegionName, watermark: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let ledger = &log.ledger;
+        let precedes_log = ledger.dropped_up_to() == Position::EARLIEST
+            && (ledger.total_entries() == 0 || watermark < ledger.first_position());
+        if !precedes_log {
+            return;
+        }
+        let predecessor = log.record.value.predecessor.get_or_insert_default();
+        if predecessor.last_entries.insert(region.clone(), watermark) == Some(watermark) {
+            return;
+        }
+        if let (_, Some((id, request))) = log.record.changed() {
+            env.out.effect(BrokerEffect::Meta { id, request });
+        }
+        self.report_replica_state(|to| to == region, env.out, log);
+    }
+
+    /// Sends the state of the local replica on the incoming links of the `wanted` regions.
+    pub(crate) fn report_replica_state(&self, wanted: impl Fn(&RegionName) -> bool, out: &mut Outbox, log: &TopicLog) {
+        let predecessor = log.record.value.predecessor.as_ref();
+        for ((region, _), receiver) in self.incoming.iter().filter(|((region, _), _)| wanted(region)) {
+            let last = predecessor.and_then(|known| known.last_entries.get(region).copied());
+            let state = ReplicaState {
+                terminated: log.is_terminated_durably(),
+                // A former owner with an empty log may have mistaken its successor's entries for old ones.
+                deleted_up_to: last.filter(|last| !log.ledger.contains(*last)),
+            };
+            if state != ReplicaState::default() {
+                send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });
+            }
+        }
+    }
+}

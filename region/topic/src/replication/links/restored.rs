@@ -1,0 +1,79 @@
+//! Links of a topic that may have been restored from an old disk.
+//!
+//! A remote watermark that is not in the log means that the log lost its end, or that another node has taken the topic
+//! over and sent more. A cursor write tells the two apart, because a takeover fences the cursor ledger. Only after it succeeds does
+//! the sender treat the watermark as unknown.
+//!
+//! **Tests**  `topic/tests/restored.rs`.
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::replication::links::Links;
+use crate::subscriptions::Subscriptions;
+use base::RegionName;
+use link::LinkPhase;
+use managed::CursorError;
+use subscription::env::SubId;
+use wire::region::RegionFrame;
+
+/// An `Opened` frame that waits for the cursor write with this context.
+pub(crate) struct OwnershipCheck {
+    ctx: u64,
+    opened: RegionFrame,
+}
+
+impl Links {
+    /// Holds back an `Opened` frame whose watermark is not in the log; false for any other frame.
+    pub(crate) fn check_watermark(
+        &mut self,
+        region: &RegionName,
+        frame: &RegionFrame,
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> bool {
+        let RegionFrame::Opened { watermark: Some(watermark), .. } = frame else { return false };
+        if *watermark <= log.ledger.dropped_up_to() || log.ledger.contains(*watermark) {
+            return false;
+        }
+        let Some(link) = self.out.get_mut(region) else { return false };
+        let is_opening = link.sender.as_ref().is_some_and(|sender| sender.phase() == LinkPhase::Opening);
+        if let Some(cursor) = log.ledger.cursor(link.cursor).filter(|_| is_opening) {
+            let (properties, ctx) = (cursor.properties().clone(), log.requests.context(SubId(0)));
+            link.check = Some(Box::new(OwnershipCheck { ctx, opened: frame.clone() }));
+            log.ledger.set_cursor_properties(env.now, link.cursor, properties, ctx, &mut log.ledger_fx);
+        }
+        true
+    }
+}
+
+impl Replication {
+    /// A cursor write is done. After a failure the sender times out and opens the link again.
+    pub(crate) fn finish_watermark_check(
+        &mut self,
+        ctx: u64,
+        result: &Result<(), CursorError>,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let found = self.links.out.iter_mut().find_map(|(region, link)| {
+            link.check.take_if(|check| check.ctx == ctx).map(|check| (region.clone(), check.opened))
+        });
+        if let (Some((region, opened @ RegionFrame::Opened { watermark: Some(watermark), .. })), Ok(())) =
+            (found, result)
+        {
+            self.with_sender(&region, log, subs, env, |sender, now, fx| {
+                sender.handle_unknown_watermark(watermark);
+                sender.handle_frame(now, &opened, fx);
+            });
+        }
+    }
+
+    /// Saves the senders' progress before the log closes, so that a copy of the disk does not send confirmed entries again.
+    pub(crate) fn save_link_cursors(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+        for region in self.links.out.keys().cloned().collect::<Vec<_>>() {
+            self.with_sender(&region, log, subs, env, |sender, _, fx| sender.report_cursor(fx));
+        }
+    }
+}

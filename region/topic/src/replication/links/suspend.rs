@@ -1,0 +1,59 @@
+//! Suspension of an inactive topic's links: they close but keep their cursors. Other regions thereby learn that this one does not
+//! need the topic, and this one does not recreate it after they delete it.
+//!
+//! **Out of scope**  When links are suspended, and what follows (`upkeep::idle`).
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::replication::links::{Links, OutLink};
+use crate::subscriptions::Subscriptions;
+use context::BrokerContext;
+
+impl Links {
+    /// Whether a link is still active although every region has all entries.
+    pub fn may_suspend_links(&self, log: &TopicLog) -> bool {
+        let is_done = |link: &OutLink| {
+            let cursor = log.ledger.cursor(link.cursor).filter(|_| link.creating.is_none());
+            cursor.is_some_and(|cursor| log.ledger.entries_after(cursor.mark_delete()) == 0)
+        };
+        self.out.values().any(|link| !link.is_suspended) && self.out.values().all(is_done)
+    }
+
+    /// Whether all other regions are reachable and no link to or from them is active.
+    pub fn has_no_active_links(&self, core: &BrokerContext, log: &TopicLog) -> bool {
+        self.incoming.is_empty()
+            && log.settings.remote_regions.iter().all(|region| {
+                let is_idle = self.out.get(region).is_some_and(|link| link.is_suspended);
+                core.is_region_up(region) && (is_idle || self.declined.contains(region))
+            })
+    }
+}
+
+impl Replication {
+    pub(crate) fn suspend_links(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+        for region in self.links.out.keys().cloned().collect::<Vec<_>>() {
+            self.with_sender(&region, log, subs, env, |sender, _, fx| {
+                sender.close("the topic is inactive in this region", fx)
+            });
+            if let Some(link) = self.links.out.get_mut(&region) {
+                (link.sender, link.reading, link.is_suspended) = (None, None, true);
+            }
+        }
+    }
+
+    /// Resumes the links; false if none was suspended.
+    pub(crate) fn resume_links(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let was_suspended = self.links.out.values().any(|link| link.is_suspended);
+        if was_suspended {
+            self.links.out.values_mut().for_each(|link| link.is_suspended = false);
+            self.reconcile_links(log, subs, env);
+        }
+        was_suspended
+    }
+}

@@ -1,0 +1,228 @@
+//! Creation and deletion of replicated subscriptions, and the effect of another region's frames on them.
+//!
+//! A subscription that is created where one of its name was deleted has the next *generation*. The generation is part of the
+//! epoch (`cursors::Epoch`), so regions that still have the old subscription follow the new one as they follow a seek. A region
+//! that never knew the old subscription learns of its deletion from a `Declined` frame, and then raises its own generation.
+//!
+//! **Invariants**
+//! - I1  a deleted subscription stays deleted, and one that an operator took out of replication stays local, whatever other
+//!   regions
+//!   send about the same or an older generation.
+//! - I2  acknowledgements of one generation never count in another.
+//! - I3  a new generation from another region does not skip the backlog of a region that is serving the subscription. The primary
+//!   region has the others return to its backlog, since one of them may take over.
+//!
+//! **Tests**  `topic/tests/generations.rs`.
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::replication::links::Links;
+use crate::replication::replicated::{
+    Attempt, ReplicatedSubs, WAITING_MAX, cursor_view, mark_delete_before, send_sync_reply,
+};
+use crate::subscriptions::Subscriptions;
+use crate::subscriptions::creation::set_unconfirmed;
+use api::admin_command::StartAt;
+use api::properties::{EPOCH_START, REPLICATED, UNCONFIRMED, mark_replicated};
+use base::{Position, RegionName, SubscriptionName};
+use context::primary::Routing;
+use cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAction, first_after};
+use std::collections::BTreeMap;
+use subscription::env::SubId;
+use subscription::{MoveReply, Subscription};
+
+impl ReplicatedSubs {
+    /// Records a tombstone for a subscription that is about to be deleted, if other regions may have it. Returns true if it did:
+    /// the caller writes a checkpoint before it deletes the cursor, so a crash never leaves the deletion without the tombstone.
+    pub(crate) fn record_deletion(
+        &mut self,
+        id: SubId,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        links: &Links,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(sub) = subs.by_id.get(&id) else { return false };
+        let was_replicated = sub.is_replicated() || subs.cursor_property(id, REPLICATED, log).is_some();
+        let has_peers = subs.cursor_property(id, EPOCH_START, log).is_some() || !log.settings.remote_regions.is_empty();
+        if was_replicated && has_peers {
+            let generation = epoch_start_of(id, log, subs).epoch.generation();
+            log.state.tombstones.insert(sub.name().as_str(), generation);
+            // Otherwise a region learns of it only when it has new acknowledgements to send.
+            let declined = ControlFrame::Declined { subscription: sub.name().to_string(), deleted: Some(generation) };
+            for ((region, _), receiver) in links.incoming.iter() {
+                send_sync_reply(env.out, region, receiver.link(), declined.encode());
+            }
+        }
+        if let Some(replicated) = self.state.if_used() {
+            replicated.deleted_in.remove(&id);
+        }
+        was_replicated && has_peers
+    }
+
+    /// Finds the subscription of an ack sync; `None` if the sync is declined or deferred.
+    pub(crate) fn route_ack_sync(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        sync: AckSync,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) -> Option<(SubId, SubscriptionName, AckSync)> {
+        let name = SubscriptionName::parse(&sync.subscription).ok()?;
+        let generation = sync.epoch_state.epoch.generation();
+        let declined = |deleted| ControlFrame::Declined { subscription: name.to_string(), deleted }.encode();
+        let Some(id) = subs.by_name.get(&name).copied() else {
+            if !subs.has_subscription(&name) {
+                match log.state.tombstones.generation(name.as_str()).filter(|deleted| *deleted >= generation) {
+                    Some(deleted) => {
+                        send_sync_reply(env.out, from, link, declined(Some(deleted))); // I1
+                        return None;
+                    }
+                    None => create_from_sync(&name, &sync, log, subs, env),
+                }
+            }
+            self.wait_for_cursor(name, from, link, sync);
+            return None;
+        };
+        let is_local_successor = !self.is_shared(id) && generation < epoch_start_of(id, log, subs).epoch.generation();
+        if is_local_successor || subs.cursor_property(id, REPLICATED, log) == Some("0") {
+            send_sync_reply(env.out, from, link, declined(None)); // I1
+            return None;
+        }
+        Some((id, name, sync))
+    }
+
+    pub(crate) fn merge_ack_sync(
+        &mut self,
+        (id, name): (SubId, SubscriptionName),
+        (from, link): (&RegionName, u64),
+        sync: AckSync,
+        attempt: Attempt,
+        (log, subs): (&mut TopicLog, &mut Subscriptions),
+        env: &mut TopicEnv<'_>,
+    ) {
+        if subs.by_id.get(&id).is_some_and(Subscription::is_resetting) {
+            return self.wait_for_cursor(name, from, link, sync);
+        }
+        // I2: the epochs of two generations differ.
+        match self.with_shared(id, log, subs, |shared, view| shared.handle_sync(&sync, view)) {
+            Some(SyncAction::Reply(reply)) => {
+                if reply.epoch == sync.epoch_state.epoch && (sync.up_to.is_some() || !sync.acked.is_empty()) {
+                    record_confirmed(id, from, log, subs, env); // These acknowledgements must not move on to a later generation.
+                }
+                self.state.pending_replies.entry(id).or_default().push((from.clone(), link, reply));
+            }
+            // The cursor could not be reset; the region will resend.
+            Some(SyncAction::Seek { .. }) if attempt == Attempt::Retry => (),
+            Some(SyncAction::Seek { epoch_state, first }) => {
+                self.follow_epoch(id, epoch_state, first, log, subs, env);
+                self.wait_for_cursor(name, from, link, sync);
+            }
+            Some(SyncAction::InboxFull) | None => (),
+        }
+    }
+
+    /// Resets the cursor to the start of another region's later epoch; `first` is the first entry of that epoch here.
+    fn follow_epoch(
+        &mut self,
+        id: SubId,
+        mut standing: EpochState,
+        mut first: Option<Position>,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(sub) = subs.by_id.get(&id) else { return };
+        let (core, namespace) = (env.core, log.name.namespace());
+        let is_primary = core.primary_record(namespace).is_some() && core.consumer_routing(namespace) == Routing::Local;
+        let is_recreation = standing.epoch == Epoch::first_of(standing.epoch.generation());
+        if is_recreation && (is_primary || sub.is_active()) {
+            let view = cursor_view(Some(sub.cursor()), log);
+            let base = standing.base.clone();
+            standing.limit_base(&log.state.origin_index.floors(view.mark_delete())); // I3
+            if is_primary && standing.base != base {
+                standing.epoch = standing.epoch.after(core.options.region);
+            }
+            first = first_after(&standing.base, &view);
+        }
+        let to = mark_delete_before(first, log);
+        self.store_epoch_start(id, &standing.started_at(to, &log.state.origin_index), log, subs);
+        subs.with_sub(id, log, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
+    }
+
+    /// Defers a region's latest ack sync until the cursor is ready; the region resends the earlier ones.
+    fn wait_for_cursor(&mut self, name: SubscriptionName, from: &RegionName, link: u64, sync: AckSync) {
+        if self.state.deferred.len() < WAITING_MAX {
+            self.state.deferred.insert((name, from.clone()), (link, sync));
+        }
+    }
+
+    /// A region has deleted a subscription of this name. If it never had this one, this one moves on to the next generation, with
+    /// its cursor unchanged, and the region then accepts it.
+    pub(crate) fn handle_remote_deletion(
+        &mut self,
+        id: SubId,
+        from: &RegionName,
+        deleted: u32,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let standing = epoch_start_of(id, log, subs);
+        let is_settled = self.is_shared(id) && subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
+        if !is_settled || standing.epoch.generation() > deleted {
+            return;
+        }
+        if is_unconfirmed(id, from, log, subs) {
+            let text = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..standing }.to_text();
+            subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
+                drop(all.insert(EPOCH_START.to_owned(), text))
+            });
+            self.state.resetting.insert(id);
+            subs.active.insert(id);
+        } else {
+            self.state.deleted_in.entry(id).or_default().insert(from.clone());
+        }
+    }
+}
+
+pub(crate) fn epoch_start_of(id: SubId, log: &TopicLog, subs: &Subscriptions) -> EpochState {
+    subs.cursor_property(id, EPOCH_START, log).and_then(EpochState::parse).unwrap_or_default()
+}
+
+/// Creates a subscription that so far exists only in another region.
+fn create_from_sync(
+    name: &SubscriptionName,
+    sync: &AckSync,
+    log: &mut TopicLog,
+    subs: &mut Subscriptions,
+    env: &mut TopicEnv<'_>,
+) {
+    let to = mark_delete_before(first_after(&sync.epoch_state.base, &cursor_view(None, log)), log);
+    let standing = sync.epoch_state.clone().started_at(to, &log.state.origin_index);
+    let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), standing.to_text())]);
+    mark_replicated(&mut properties);
+    subs.create_subscription_as(name.clone(), StartAt::After(to), properties, log, env);
+}
+
+fn is_unconfirmed(id: SubId, region: &RegionName, log: &TopicLog, subs: &Subscriptions) -> bool {
+    subs.cursor_property(id, UNCONFIRMED, log).is_some_and(|list| list.split(',').any(|name| name == region.as_str()))
+}
+
+/// A region has this subscription: if it reports a deletion later, it has deleted this one.
+pub(crate) fn record_confirmed(
+    id: SubId,
+    region: &RegionName,
+    log: &mut TopicLog,
+    subs: &Subscriptions,
+    env: &mut TopicEnv<'_>,
+) {
+    if is_unconfirmed(id, region, log, subs) {
+        subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |properties| {
+            let list = properties.remove(UNCONFIRMED).unwrap_or_default();
+            set_unconfirmed(properties, list.split(',').filter(|name| *name != region.as_str()));
+        });
+    }
+}

@@ -1,0 +1,125 @@
+//! Responses of other regions on this topic's links, and the links that wait for them (`ack_barrier`).
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::replication::Replication;
+use crate::replication::links::Links;
+use crate::replication::replicated::ReplicatedSubs;
+use crate::replication::replicated::ack_barrier::has_acks_after;
+use crate::replication::replicated::lifecycle::record_confirmed;
+use crate::subscriptions::Subscriptions;
+use base::{Mono, RegionName};
+use bytes::Bytes;
+use cursors::{AckSyncReply, ControlFrame, PositionMapAck};
+use link::LinkSender;
+use std::collections::BTreeSet;
+use subscription::env::SubId;
+
+impl ReplicatedSubs {
+    /// Until when the link to a region must not read entries.
+    pub(crate) fn awaits_acks_until(
+        &mut self,
+        region: &RegionName,
+        log: &TopicLog,
+        subs: &mut Subscriptions,
+        links: &Links,
+        env: &TopicEnv<'_>,
+    ) -> Option<Mono> {
+        if self.state.by_sub.is_empty() {
+            return None;
+        }
+        self.refresh_open_links(log, subs, links, env); // A link reads in the step in which it opens.
+        self.state.barriers.blocks_until(env.now.mono, region)
+    }
+
+    /// The replicated subscriptions that have acknowledged entries which the open link to a region has yet to send.
+    pub(crate) fn acked_ahead_of(
+        &self,
+        region: &RegionName,
+        log: &TopicLog,
+        subs: &Subscriptions,
+        links: &Links,
+    ) -> BTreeSet<SubId> {
+        let sender = links.out.get(region).and_then(|link| link.sender.as_ref());
+        let Some(sender) = sender.filter(|sender| sender.streaming_link().is_some()) else { return BTreeSet::new() };
+        let is_ahead = |id: &SubId| {
+            let cursor = subs.by_id.get(id).and_then(|sub| log.ledger.cursor(sub.cursor()));
+            cursor.is_some_and(|cursor| has_acks_after(cursor, sender.resume().mark_delete, &log.ledger))
+        };
+        self.state.by_sub.keys().copied().filter(is_ahead).collect()
+    }
+}
+
+impl Replication {
+    /// Handles a region's reply to a sync frame on our link.
+    pub(crate) fn handle_sync_reply(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        payload: &Bytes,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.replicated.state.links.get(from) != Some(&link) {
+            return; // It belongs to an earlier link.
+        }
+        if let Ok(response) = cursors::Announcement::decode(payload) {
+            return self.replicated.handle_id_claim_confirmed(from, response);
+        }
+        match ControlFrame::decode(payload) {
+            Ok(ControlFrame::Status { request, status }) => {
+                return self.replicated.handle_forward_response(from, Some((request, status)), log, env);
+            }
+            Ok(ControlFrame::Declined { subscription, deleted }) => {
+                let Some(id) = subs.sub_named(&subscription) else { return };
+                deleted
+                    .into_iter()
+                    .for_each(|deleted| self.replicated.handle_remote_deletion(id, from, deleted, log, subs, env));
+                if !self.replicated.state.resetting.contains(&id) {
+                    self.lower_barrier(from, id, log, subs, env);
+                }
+                return;
+            }
+            Ok(ControlFrame::Sequence { request, last, in_use }) => {
+                return self.replicated.handle_sequence_response(from, request, (last, in_use), log, env);
+            }
+            Ok(ControlFrame::Create { .. } | ControlFrame::GetSequence { .. }) | Err(_) => (),
+        }
+        if let (Ok(known), Some(placing)) =
+            (PositionMapAck::decode(payload), self.replicated.state.position_sync.get_mut(from))
+        {
+            placing.handle_ack(env.now.mono, known);
+            return self.replicated.handle_forward_response(from, None, log, env);
+        }
+        let Ok(reply) = AckSyncReply::decode(payload) else { return };
+        let Some(id) = subs.sub_named(&reply.subscription) else { return };
+        let handled = self.replicated.with_shared(id, log, subs, |shared, view| {
+            shared.handle_reply(env.now.mono, from, &reply, view);
+            (shared.epoch_state().epoch, shared.is_synced_with(from))
+        });
+        let Some((epoch, is_synced)) = handled else { return };
+        if reply.epoch.generation() >= epoch.generation() {
+            record_confirmed(id, from, log, subs, env);
+            if let Some(regions) = self.replicated.state.deleted_in.get_mut(&id) {
+                regions.remove(from);
+            }
+        }
+        if is_synced || reply.epoch > epoch {
+            self.lower_barrier(from, id, log, subs, env);
+        }
+    }
+
+    fn lower_barrier(
+        &mut self,
+        region: &RegionName,
+        id: SubId,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.replicated.state.barriers.confirm(region, id) {
+            self.with_sender(region, log, subs, env, LinkSender::handle_unthrottled);
+        }
+    }
+}

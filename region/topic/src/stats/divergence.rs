@@ -1,0 +1,124 @@
+//! Divergence between a topic and its remote replicas, for `geo status` and switchovers.
+//!
+//! **Out of scope**  Learning the state of replicas (`replicas`), descriptions and remedies (`parity::Divergence`).
+//!
+//! **Tests**  `topic/tests/divergence.rs`.
+
+use crate::log::TopicLog;
+use crate::publishing::queue::PublishQueue;
+use crate::replication::Replication;
+use crate::replication::links::replicas::{CONFLICT, Replica};
+use crate::stats::lags::lags;
+use crate::subscriptions::Subscriptions;
+use api::client::Durability;
+use base::{Now, Position, RegionName};
+use context::BrokerContext;
+use cursors::OriginLookup;
+use link::LinkPhase;
+use parity::{Divergence, Lag, TopicLink};
+use std::collections::BTreeMap;
+
+/// The topic's links, including differences that do not show as replication lag.
+pub(crate) fn link_statuses(
+    now: Now,
+    core: &BrokerContext,
+    log: &TopicLog,
+    subs: &Subscriptions,
+    replication: &Replication,
+    queue: &PublishQueue,
+) -> Vec<TopicLink> {
+    let mut links = lags(now, log, &replication.links, queue);
+    for link in &mut links {
+        if let Some((explanation, only_here)) = find_divergence(link, core, log, subs, replication) {
+            (link.error, link.is_diverged) = (Some(explanation), true);
+            link.lag.add(only_here);
+        }
+    }
+    links
+}
+
+/// For each region that must not become primary because of this topic: the reason and the remedy.
+pub(crate) fn switchover_blockers(
+    now: Now,
+    core: &BrokerContext,
+    log: &TopicLog,
+    subs: &Subscriptions,
+    replication: &Replication,
+    queue: &PublishQueue,
+) -> BTreeMap<RegionName, String> {
+    // A link that is only slow or disconnected is waited for.
+    let is_stopped = |region: &RegionName| {
+        let sender = replication.links.out.get(region).and_then(|link| link.sender.as_ref());
+        sender.is_some_and(|sender| matches!(sender.phase(), LinkPhase::Halted | LinkPhase::Closed))
+    };
+    let blocked = link_statuses(now, core, log, subs, replication, queue)
+        .into_iter()
+        .filter(|link| link.is_diverged || is_stopped(&link.region));
+    let mut blockers: BTreeMap<_, _> = blocked.filter_map(|link| Some((link.region, link.error?))).collect();
+    let kept = &core.options.region_name;
+    let regions = core.directory.namespace(log.name.namespace()).map(|policies| &policies.replication_clusters);
+    for excluded in regions.into_iter().flatten().filter(|region| *region != kept) {
+        if !log.settings.replicates_with(excluded) && !needed_up_to(None, log, subs).is_zero() {
+            blockers.insert(excluded.clone(), Divergence::Excluded { excluded, kept }.explain(&log.name));
+        }
+    }
+    blockers
+}
+
+/// How the replica at the other end of `link` differs, and the messages that it lacks because of that.
+fn find_divergence(
+    link: &TopicLink,
+    core: &BrokerContext,
+    log: &TopicLog,
+    subs: &Subscriptions,
+    replication: &Replication,
+) -> Option<(String, Lag)> {
+    let (own, remote) = (&core.options.region_name, &link.region);
+    let found = |divergence: Divergence<'_>, lag| Some((divergence.explain(&log.name), lag));
+    if log.name.partition().is_none() && core.directory.partitions(&log.name).is_some() {
+        return found(Divergence::BothKinds { region: own }, Lag::default());
+    }
+    if link.is_deleted_there {
+        let needed = Some(needed_up_to(None, log, subs)).filter(|needed| !needed.is_zero())?;
+        return found(Divergence::Deleted { deleted: remote, kept: own }, needed);
+    }
+    let state = match replication.links.replicas.get(remote)? {
+        Replica::Rejected(reason) => return Some((reason.strip_prefix(CONFLICT)?.to_owned(), Lag::default())),
+        Replica::Open { state, .. } => state,
+    };
+    if let Some(OriginLookup::At(last) | OriginLookup::Within(last, _)) =
+        state.deleted_up_to.map(|name| log.state.origin_index.find(name))
+    {
+        let needed = needed_up_to(Some(last), log, subs);
+        if !needed.is_zero() {
+            return found(Divergence::Recreated { recreated: remote, kept: own }, needed);
+        }
+    }
+    if core.primary_record(log.name.namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
+        && let Some(sub) = replication.replicated.subscription_deleted_in(remote, subs)
+    {
+        let subscription = sub.name().as_str();
+        return found(Divergence::SubscriptionDeleted { subscription, deleted: remote, kept: own }, Lag::default());
+    }
+    match (log.is_terminated_durably(), state.terminated) {
+        (true, false) => found(Divergence::Termination { terminated: own, open: remote }, Lag::default()),
+        (false, true) => found(Divergence::Termination { terminated: remote, open: own }, Lag::default()),
+        (true, true) | (false, false) => None,
+    }
+}
+
+/// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.
+fn needed_up_to(last: Option<Position>, log: &TopicLog, subs: &Subscriptions) -> Lag {
+    let (ledger, retention) = (&log.ledger, log.settings.policies.storage.retention);
+    let last = last.unwrap_or_else(|| ledger.last_confirmed());
+    let durable = subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
+    let oldest = durable.filter_map(|sub| ledger.cursor(sub.cursor())).map(managed::Cursor::mark_delete).min();
+    let keeps_all = retention.minutes != 0 || retention.megabytes != 0 || log.compaction_cursor.is_some();
+    let after = if keeps_all { Position::EARLIEST } else { oldest.unwrap_or(last) };
+    match ledger.entries_after(after).saturating_sub(ledger.entries_after(last)) {
+        0 => Lag::default(),
+        messages => {
+            Lag { messages, bytes: ledger.bytes_after(after).saturating_sub(ledger.bytes_after(last)), age_ms: 0 }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Replication lag and link health of a topic.
+//!
+//! **Out of scope**  The links (`links`), aggregation over topics (`parity`, `survey`).
+
+use crate::log::TopicLog;
+use crate::publishing::queue::PublishQueue;
+use crate::replication::links::{Links, OutLink};
+use api::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
+use base::{Now, RegionName};
+use link::{LinkHealth, LinkPhase, LinkSender};
+use parity::{Lag, TopicLink};
+
+/// The replication lag of each remote region.
+pub(crate) fn lags(now: Now, log: &TopicLog, links: &Links, queue: &PublishQueue) -> Vec<TopicLink> {
+    let found = links.out.iter().map(|(region, link)| lag_of(region, link, now, log, queue));
+    found.chain(links.declined.links()).collect()
+}
+
+fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: &PublishQueue) -> TopicLink {
+    let blocks_publishing = queue.is_blocked_by(region, now);
+    let Some(sender) = &link.sender else {
+        // Unless the link is suspended, its cursor is being created and everything is still to be sent.
+        let messages = if log.ledger.total_entries() > 0 { log.state.next_index } else { 0 };
+        let lag = Lag { messages, bytes: log.ledger.total_bytes(), age_ms: 0 };
+        return TopicLink {
+            region: region.clone(),
+            lag: if link.is_suspended { Lag::default() } else { lag },
+            error: None,
+            progress_ms: None,
+            is_deleted_there: false,
+            is_diverged: false,
+            blocks_publishing,
+        };
+    };
+    let (behind, done) = (sender.lag(now), sender.resume().mark_delete);
+    let bytes = if behind.messages > 0 { log.ledger.bytes_after(done) } else { 0 };
+    let error = match sender.health(now) {
+        LinkHealth::Unhealthy(error) => Some(error),
+        LinkHealth::Healthy | LinkHealth::Pending => None,
+    };
+    let lag = Lag { messages: behind.messages, bytes, age_ms: behind.oldest_ms };
+    let progress_ms = sender.times().acked_ms;
+    TopicLink {
+        region: region.clone(),
+        lag,
+        error,
+        progress_ms,
+        is_deleted_there: false,
+        is_diverged: false,
+        blocks_publishing,
+    }
+}
+
+/// A link's state in the format of Pulsar's replicator stats.
+pub fn replicator(sender: &LinkSender, now: Now) -> ReplicatorStats {
+    let lag = sender.lag(now);
+    let times = sender.times();
+    let (replicator, producer) = match sender.phase() {
+        LinkPhase::Offline => ("DISCONNECTED", "CLOSED"),
+        LinkPhase::Opening | LinkPhase::BackingOff => ("STARTING", "CONNECTING"),
+        LinkPhase::Streaming => ("STARTED", "READY"),
+        LinkPhase::Halted => ("DISCONNECTED", "FAILED"),
+        LinkPhase::Closed => ("TERMINATED", "TERMINATED"),
+    };
+    let health = match sender.health(now) {
+        LinkHealth::Healthy => Some(ReplicatorHealth { healthy: true, message: None }),
+        LinkHealth::Pending => None,
+        LinkHealth::Unhealthy(message) => Some(ReplicatorHealth { healthy: false, message: Some(message) }),
+    };
+    ReplicatorStats {
+        replication_backlog: lag.messages,
+        replication_delay_in_seconds: lag.oldest_ms / 1000,
+        connected: sender.phase() == LinkPhase::Streaming,
+        link_repairs: sender.stats().stalls,
+        watch: Some(ReplicatorWatch {
+            replicator_state: Some(replicator.to_owned()),
+            producer_state: Some(producer.to_owned()),
+            replicator_health: health,
+            last_cursor_read_started_at: times.read_ms,
+            last_send_started_at: times.sent_ms,
+            last_replication_succeeded_at: times.acked_ms,
+        }),
+        ..ReplicatorStats::default()
+    }
+}

@@ -1,0 +1,266 @@
+//! Backlog age in topic stats, read from the timestamps of the first unacknowledged entries.
+//!
+//! **Invariants**
+//! - I1  stats do not hang when storage does: after [`AGE_TIMEOUT`] they are returned without the age. A request for the time of
+//!   each subscription gets all of them or an error, within [`PER_SUBSCRIPTION_TIMEOUT`].
+//! - I2  a request has at most one read in flight, and an unchanged backlog is read only once.
+
+use crate::TopicEnv;
+use crate::call::reply::{fail, reply};
+use crate::compaction::Compaction;
+use crate::data_path::DataPath;
+use crate::log::TopicLog;
+use crate::stats::job::{Collected, StatsJob};
+use crate::stats::{cursor_internals, internal_stats, stats_with};
+use crate::subscriptions::Subscriptions;
+use crate::subscriptions::time_search::broker_ms;
+use api::admin_command::{AdminReply, FailureKind};
+use api::client::Durability;
+use api::io::AdminId;
+use api::stats::{BacklogAgeScope, TopicStats};
+use base::lazy_box::LazyBox;
+use base::{Mono, Position, SubscriptionName, untouched};
+use managed::{Entry, Read, ReadError, ReadId};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+use wire::payload::PayloadHints;
+
+const AGE_TIMEOUT: Duration = Duration::from_millis(500);
+const PER_SUBSCRIPTION_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Serves the stats requests of a topic.
+#[derive(Debug, Default)]
+pub(crate) struct StatsRequests {
+    pending: LazyBox<PendingStats>,
+}
+
+/// Stats requests that wait for the log; the admin API limits their number.
+#[derive(Debug, Default)]
+struct PendingStats {
+    waiting: Vec<(ReadId, AgeRequest)>,
+    /// Requests whose subscription stats are still being collected, each with the time since which it waits for a step.
+    collecting: VecDeque<(StatsJob, Mono)>,
+    /// The oldest backlog entry as of the last request (I2).
+    cached: Option<(Position, EntryTimes)>,
+}
+
+untouched!(PendingStats);
+
+/// Timestamps of an entry, in Unix milliseconds.
+#[derive(Clone, Copy, Debug)]
+struct EntryTimes {
+    /// Broker timestamp in this region; used by quotas and expiry.
+    broker_ms: u64,
+    /// Publish time by the producer's clock.
+    published_ms: u64,
+}
+
+#[derive(Debug)]
+struct AgeRequest {
+    id: AdminId,
+    dated: BacklogAgeScope,
+    until: Mono,
+    stats: Box<TopicStats>,
+    /// The first entry of the slowest durable subscription.
+    oldest: Option<Position>,
+    /// Entries still to read, each with the subscriptions whose backlog starts there.
+    unread: BTreeMap<Position, Vec<SubscriptionName>>,
+}
+
+impl StatsRequests {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let collecting = self.pending.collecting.front().map(|(_, since)| *since);
+        self.pending.waiting.iter().map(|(_, request)| request.until).chain(collecting).min()
+    }
+
+    pub(crate) fn admin_stats(
+        &mut self,
+        id: AdminId,
+        dated: Option<BacklogAgeScope>,
+        path: &mut DataPath<'_>,
+        compaction: &Compaction,
+        env: &mut TopicEnv<'_>,
+    ) {
+        self.start_collecting(StatsJob::new(id, Collected::Stats(dated, BTreeMap::new())), path, compaction, env);
+    }
+
+    pub(crate) fn admin_internal_stats(
+        &mut self,
+        id: AdminId,
+        path: &mut DataPath<'_>,
+        compaction: &Compaction,
+        env: &mut TopicEnv<'_>,
+    ) {
+        self.start_collecting(StatsJob::new(id, Collected::Internal(BTreeMap::new())), path, compaction, env);
+    }
+
+    fn start_collecting(
+        &mut self,
+        job: StatsJob,
+        path: &mut DataPath<'_>,
+        compaction: &Compaction,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if self.pending.collecting.is_empty() {
+            self.collect(job, path, compaction, env);
+        } else {
+            self.pending.collecting.push_back((job, env.now.mono));
+        }
+    }
+
+    pub(crate) fn continue_collecting(
+        &mut self,
+        path: &mut DataPath<'_>,
+        compaction: &Compaction,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some((job, _)) = self.pending.if_used().and_then(|pending| pending.collecting.pop_front()) {
+            self.collect(job, path, compaction, env);
+        }
+    }
+
+    fn collect(&mut self, mut job: StatsJob, path: &mut DataPath<'_>, compaction: &Compaction, env: &mut TopicEnv<'_>) {
+        if !job.advance(
+            (path.subs, &path.log.ledger),
+            |cursor| cursor_internals(cursor, path.log),
+            env.now,
+            &mut env.out.work,
+        ) {
+            return self.pending.collecting.push_front((job, env.now.mono));
+        }
+        match job.collected {
+            Collected::Internal(all) => {
+                reply(env.out, job.id, AdminReply::Internal(Box::new(internal_stats(all, path.log))))
+            }
+            Collected::Stats(dated, all) => {
+                let stats = Box::new(stats_with(
+                    all,
+                    path.log,
+                    path.subs,
+                    compaction,
+                    &path.replication.links,
+                    path.publishing,
+                    env,
+                ));
+                match dated {
+                    Some(dated) => self.add_backlog_age(job.id, dated, stats, path.log, path.subs, env),
+                    None => reply(env.out, job.id, AdminReply::Stats(stats)),
+                }
+            }
+        }
+    }
+
+    /// Fails the queued requests because the topic has ended.
+    pub(crate) fn fail_collecting(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        for (job, _) in self.pending.if_used().into_iter().flat_map(|pending| pending.collecting.drain(..)) {
+            fail(env.out, job.id, FailureKind::Unavailable, reason.to_owned());
+        }
+    }
+
+    fn add_backlog_age(
+        &mut self,
+        id: AdminId,
+        dated: BacklogAgeScope,
+        mut stats: Box<TopicStats>,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let behind =
+            subs.by_id.values().filter(|sub| sub.backlog(&log.ledger) > 0).filter_map(|sub| {
+                Some((log.ledger.next_position(log.ledger.cursor(sub.cursor())?.mark_delete()), sub))
+            });
+        let behind: Vec<_> = behind.collect();
+        let durable = behind.iter().filter(|(_, sub)| sub.durability() == Durability::Durable);
+        let slowest = durable.min_by_key(|(first, _)| *first);
+        stats.storage.oldest_backlog_message_subscription_name = slowest.map(|(_, sub)| sub.name().to_string());
+        let oldest = slowest.map(|(first, _)| *first);
+        let mut unread: BTreeMap<_, Vec<_>> = oldest.map(|first| (first, Vec::new())).into_iter().collect();
+        let mut until = env.now.mono + AGE_TIMEOUT;
+        if dated == BacklogAgeScope::Each {
+            until = env.now.mono + PER_SUBSCRIPTION_TIMEOUT;
+            behind.iter().for_each(|(first, sub)| unread.entry(*first).or_default().push(sub.name().clone()));
+        }
+        self.read_times(AgeRequest { id, dated, until, stats, oldest, unread }, log, env);
+    }
+
+    /// Handles a completed read; false if no stats request started it.
+    pub(crate) fn handle_age_read(
+        &mut self,
+        read: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(index) = self.pending.waiting.iter().position(|(own, _)| *own == read) else { return false };
+        let (_, mut request) = self.pending.waiting.remove(index);
+        match result.take() {
+            Some(Ok(entries)) => {
+                self.record_times(&mut request, times_of(&entries), env);
+                self.read_times(request, log, env);
+            }
+            Some(Err(_)) | None => respond_with_ages(request, log, env),
+        }
+        true
+    }
+
+    /// Responds to the requests whose deadline is at or before `by` (I1).
+    pub(crate) fn expire_age_requests(&mut self, by: Mono, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        while let Some(index) = self.pending.waiting.iter().position(|(_, request)| request.until <= by) {
+            let (_, request) = self.pending.waiting.remove(index);
+            respond_with_ages(request, log, env);
+        }
+    }
+
+    fn read_times(&mut self, mut request: AgeRequest, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        while let Some(first) = request.unread.keys().next().copied() {
+            let times = match self.pending.cached {
+                Some((known, times)) if known == first => Some(times),
+                Some(_) | None => match log.ledger.read(env.now, first, 1, 1, &mut log.ledger_fx) {
+                    Read::Ready(entries) => times_of(&entries),
+                    Read::Pending(read) => return self.pending.waiting.push((read, request)), // I2
+                    Read::AtTail => None,
+                    Read::Busy => break,
+                },
+            };
+            self.record_times(&mut request, times, env);
+        }
+        respond_with_ages(request, log, env);
+    }
+
+    /// Records the timestamps of a request's next entry; `None`: it was trimmed meanwhile.
+    fn record_times(&mut self, request: &mut AgeRequest, times: Option<EntryTimes>, env: &TopicEnv<'_>) {
+        let (Some((first, names)), Some(times)) = (request.unread.pop_first(), times) else { return };
+        if request.oldest == Some(first) {
+            self.pending.cached = Some((first, times));
+            let (storage, age_s) = (&mut request.stats.storage, env.now.wall_ms.saturating_sub(times.broker_ms) / 1000);
+            storage.oldest_backlog_message_age_seconds = i64::try_from(age_s).unwrap_or(i64::MAX);
+            if request.dated == BacklogAgeScope::Each {
+                storage.earliest_msg_publish_time_in_backlogs = times.published_ms;
+            }
+        }
+        for name in names {
+            if let Some(sub) = request.stats.subscriptions.get_mut(name.as_str()) {
+                sub.backlog.earliest_msg_publish_time_in_backlog = times.published_ms;
+            }
+        }
+    }
+}
+
+fn respond_with_ages(request: AgeRequest, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    if request.dated == BacklogAgeScope::Each && !request.unread.is_empty() {
+        let name = &log.name;
+        let reason =
+            format!("the backlog of {name} cannot be read now: try again, or without getEarliestTimeInBacklog");
+        return fail(env.out, request.id, FailureKind::Unavailable, reason);
+    }
+    reply(env.out, request.id, AdminReply::Stats(request.stats));
+}
+
+fn times_of(entries: &[Entry]) -> Option<EntryTimes> {
+    let entry = entries.first()?;
+    let taken_ms = broker_ms(entry)?;
+    let published_ms = PayloadHints::scan(&entry.data.body).map_or(taken_ms, |hints| hints.publish_time_ms);
+    // Tools parse it as a signed number, and a producer may send any value.
+    Some(EntryTimes { broker_ms: taken_ms, published_ms: published_ms.min(i64::MAX.unsigned_abs()) })
+}

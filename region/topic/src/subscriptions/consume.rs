@@ -1,0 +1,179 @@
+//! Consumer requests, routed to their subscription by name.
+
+use crate::TopicEnv;
+use crate::call::spec::SubscribeSpec;
+use crate::log::TopicLog;
+use crate::subscriptions::Subscriptions;
+use api::admin_command::StartAt;
+use api::client::ConsumerKey;
+use api::event::{BrokerError, ErrorCode};
+use api::io::ConnId;
+use api::request::{AckRequest, AckedId, OrderedNackRequest, RedeliverRequest};
+use base::{Now, Position, SubscriptionName};
+use subscription::env::SubId;
+use subscription::{ConsumerReport, FlowError, MoveReply};
+
+/// The error for a command that names an unknown consumer.
+pub fn no_consumer() -> BrokerError {
+    (ErrorCode::Invalid, "Consumer not found".to_owned())
+}
+
+impl Subscriptions {
+    pub fn handle_flow(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        permits: u32,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), FlowError> {
+        let Some(id) = self.by_name.get(name).copied() else { return Ok(()) };
+        self.with_sub(id, log, env, |sub, sub_env| sub.handle_flow(key, permits, sub_env)).unwrap_or(Ok(()))
+    }
+
+    pub fn handle_ack(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        ack: AckRequest,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some((id, cursor)) = self.named(name).map(|sub| (sub.id(), sub.cursor())) {
+            let ack = AckRequest { acked: log.local_ack(ack.acked, cursor), ..ack };
+            self.with_sub(id, log, env, |sub, sub_env| sub.handle_ack(key, ack, sub_env));
+        }
+    }
+
+    /// Handles an acknowledgement without a consumer; responds once it is durable.
+    pub(crate) fn handle_ack_for(
+        &mut self,
+        (conn, request_id): (ConnId, u64),
+        name: &SubscriptionName,
+        ids: &[AckedId],
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(id) = self.by_name.get(name).copied() else {
+            let text = format!("topic {} has no subscription {name}: nothing was acknowledged", log.name);
+            return env.out.reject(conn, request_id, (ErrorCode::SubscriptionNotFound, text));
+        };
+        let reply = MoveReply::Client { conn, request_id };
+        let ids = log.local_ack_ids(ids.to_vec());
+        self.with_sub(id, log, env, |sub, sub_env| sub.handle_ack_for(&ids, reply, sub_env));
+    }
+
+    pub fn handle_redeliver(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        mut request: RedeliverRequest,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        request.positions = log.local_positions(&request.positions);
+        if let Some(id) = self.by_name.get(name).copied() {
+            self.with_sub(id, log, env, |sub, sub_env| sub.handle_redeliver(key, request, sub_env));
+        }
+    }
+
+    pub fn handle_failed(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        request: &OrderedNackRequest,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let request = OrderedNackRequest {
+            failed: log.local_positions(&request.failed),
+            returned: log.local_positions(&request.returned),
+            ..*request
+        };
+        if let Some(id) = self.by_name.get(name).copied() {
+            self.with_sub(id, log, env, |sub, sub_env| sub.handle_failed(key, &request, sub_env));
+        }
+    }
+
+    pub(crate) fn mark_delete_of(&self, name: &SubscriptionName, log: &TopicLog) -> Option<Position> {
+        let sub = self.by_id.get(self.by_name.get(name)?)?;
+        Some(log.ledger.cursor(sub.cursor())?.mark_delete())
+    }
+
+    /// Whether this consumer has joined the subscription.
+    pub fn has_consumer(&self, name: &SubscriptionName, key: ConsumerKey) -> bool {
+        let sub = self.by_name.get(name).and_then(|id| self.by_id.get(id));
+        sub.is_some_and(|sub| sub.has_consumer(key))
+    }
+
+    pub fn consumer_stats(
+        &self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        now: Now,
+        log: &TopicLog,
+    ) -> Option<ConsumerReport> {
+        let sub = self.by_id.get(self.by_name.get(name)?)?;
+        sub.consumer_stats(key, &log.ledger, now)
+    }
+
+    /// The entry that `start` names is delivered under the client's id for it, if it is the first one after `mark_delete` (`foreign_ids` I3).
+    pub(crate) fn keep_start_id(&mut self, id: SubId, start: StartAt, mark_delete: Position, log: &TopicLog) {
+        if let (StartAt::Position(start_id), Some(position)) = (start, log.named_start(start, mark_delete))
+            && let Some(sub) = self.by_id.get_mut(&id)
+        {
+            sub.ids_mut().start_at(position, start_id);
+        }
+    }
+
+    /// Handles an ack from a connection whose consumer was already redirected.
+    pub fn handle_late_ack(
+        &mut self,
+        name: &base::SubscriptionName,
+        conn: ConnId,
+        ack: api::request::AckRequest,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if let Some((id, cursor)) = self.named(name).map(|sub| (sub.id(), sub.cursor())) {
+            let ack = api::request::AckRequest { acked: log.local_ack(ack.acked, cursor), ..ack };
+            self.with_sub(id, log, env, |sub, sub_env| sub.handle_late_ack(conn, ack, sub_env));
+        }
+    }
+
+    pub(crate) fn check_consumer(
+        &self,
+        id: SubId,
+        spec: &SubscribeSpec,
+        log: &TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        let Some(sub) = self.by_id.get(&id) else {
+            return Err((ErrorCode::NotReady, "the subscription is gone".to_owned()));
+        };
+        if !env.out.is_open(spec.consumer.key.conn) {
+            return Err((ErrorCode::NotReady, "the connection is gone".to_owned()));
+        }
+        if sub.durability() != spec.durability {
+            let text = format!("subscription {} exists and is {:?}; use another name", spec.name, sub.durability());
+            return Err((ErrorCode::NotAllowed, text));
+        }
+        let limits = &log.settings.policies.limits;
+        if !spec.consumer.is_backup && self.is_at_limit(limits.consumers_per_topic, self.index.consumers()) {
+            return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", log.name)));
+        }
+        if limits.consumers_per_subscription.is_some_and(|max| sub.consumer_count() >= max as usize) {
+            return Err((
+                ErrorCode::ConsumerBusy,
+                format!("subscription {} has reached its limit of consumers", spec.name),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Removes a consumer that closed or lost its connection.
+    pub fn remove_consumer(&mut self, id: SubId, key: ConsumerKey, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        self.with_sub(id, log, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
+        self.drop_volatile_if_idle(id, log, env);
+    }
+}

@@ -1,0 +1,222 @@
+//! Search by time: finds the first entry stored at or after a given time, by binary search over positions.
+//!
+//! An entry's time is its broker timestamp in this region (`StoredHead`), as in Pulsar with broker entry metadata. The publish
+//! time is not used, because one producer with a wrong clock would shift every seek and expire other producers' fresh messages.
+//! Replicated entries count from their arrival here. Each probe reads one entry.
+//!
+//! Clients know only publish times, and a producer's clock may be slightly ahead of ours. So for seeks an entry counts from its
+//! publish time if that is later, by at most [`CLOCK_SKEW_MAX_MS`]. These times are not ordered: the binary search ends at the
+//! first possible match, and a linear scan continues from there.
+//!
+//! **Invariants**
+//! - I1  during the binary search, every entry below `low` is too early and the entry at `high`, if any, is not. Broker
+//!   timestamps are ordered (PublishQueue I4).
+//! - I2  a seek to a message's publish time delivers that message, perhaps after some earlier ones, if its producer's clock is
+//!   ahead by at most [`CLOCK_SKEW_MAX_MS`]. If the scan limit is reached, the result is the first unscanned entry.
+
+use crate::TopicEnv;
+use crate::call::spec::SubscribeSpec;
+use crate::log::TopicLog;
+use crate::subscriptions::Subscriptions;
+use api::client::ConsumerKey;
+use base::Position;
+use managed::{Entry, Read, ReadError, ReadId};
+use subscription::MoveReply;
+use subscription::env::SubId;
+use wire::payload::PayloadHints;
+use wire::stored::StoredHead;
+
+/// How far a producer's clock may be ahead of ours and still be trusted.
+const CLOCK_SKEW_MAX_MS: u64 = 1_000;
+/// Maximum reads of the linear scan, and the entries and bytes of each.
+pub const SCANS_MAX: u32 = 16;
+const SCAN_ENTRIES: u32 = 1_000;
+pub const SCAN_BYTES: u64 = 1 << 20;
+
+/// What to do with the found position.
+#[derive(Debug)]
+pub enum SearchPurpose {
+    /// Seek, rollback at subscribe, or reset by an operator.
+    Start(StartTarget),
+    /// Expire all older entries.
+    Expire(ExpiryTarget),
+    /// Return the message id to an admin request.
+    Report(api::io::AdminId),
+}
+
+/// The position that a search found, or its error; `None` means after the last entry.
+pub(crate) type SearchOutcome = Result<Option<Position>, String>;
+
+/// The outcome of a search, unless it waits for a read.
+pub(crate) type Finished = Option<(SearchOutcome, SearchPurpose)>;
+
+#[derive(Debug)]
+struct Search {
+    target_ms: u64,
+    first: Position,
+    low: u64,
+    high: u64,
+    /// Remaining reads of the linear scan; 0 for searches by broker timestamp only.
+    scans: u32,
+    reading: Option<ReadId>,
+    purpose: SearchPurpose,
+}
+
+/// A topic's running searches.
+#[derive(Debug, Default)]
+pub struct TimeSearches {
+    list: Vec<Search>,
+}
+
+impl TimeSearches {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.list.is_empty()
+    }
+
+    /// Cancels the search of a consumer that has closed.
+    pub(crate) fn forget(&mut self, key: ConsumerKey) {
+        self.list.retain(|search| match &search.purpose {
+            SearchPurpose::Start(StartTarget::Volatile(spec)) => spec.consumer.key != key,
+            SearchPurpose::Start(_) | SearchPurpose::Expire(_) | SearchPurpose::Report(_) => true,
+        });
+    }
+}
+
+/// Maximum concurrent searches per topic.
+const SEARCHES_MAX: usize = 1_000;
+
+impl Subscriptions {
+    /// Starts a search, which finishes now or in [`Self::handle_search_read`].
+    #[must_use]
+    pub(crate) fn search_time(
+        &mut self,
+        target_ms: u64,
+        purpose: SearchPurpose,
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Finished {
+        let first = log.ledger.first_position();
+        let high = log.ledger.total_entries();
+        if self.searches.list.len() >= SEARCHES_MAX {
+            return Some((Err(format!("{SEARCHES_MAX} searches by time are under way; try again")), purpose));
+        }
+        let scans = if matches!(purpose, SearchPurpose::Expire(_)) { 0 } else { SCANS_MAX };
+        let search = Search { target_ms, first, low: 0, high, scans, reading: None, purpose };
+        self.advance_search(search, log, env)
+    }
+
+    fn advance_search(&mut self, mut search: Search, log: &mut TopicLog, env: &TopicEnv<'_>) -> Finished {
+        while let Some((entries, bytes)) = search.next_read() {
+            let Some(position) = log.ledger.position_at(search.first, search.probe()) else {
+                search.narrow(&[]);
+                continue;
+            };
+            match log.ledger.read(env.now, position, entries, bytes, &mut log.ledger_fx) {
+                Read::Ready(entries) => search.narrow(&entries),
+                Read::Pending(id) => {
+                    search.reading = Some(id);
+                    self.searches.list.push(search);
+                    return None;
+                }
+                Read::AtTail => search.narrow(&[]),
+                Read::Busy => {
+                    let reason = "the log is busy; try again".to_owned();
+                    return Some((Err(reason), search.purpose));
+                }
+            }
+        }
+        let position = log.ledger.position_at(search.first, search.low);
+        Some((Ok(position), search.purpose))
+    }
+
+    /// Takes the result of a completed read if a search started it.
+    pub(crate) fn handle_search_read(
+        &mut self,
+        id: ReadId,
+        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Finished {
+        let index = self.searches.list.iter().position(|search| search.reading == Some(id))?;
+        let mut search = self.searches.list.swap_remove(index);
+        search.reading = None;
+        match result.take()? {
+            Ok(entries) => {
+                search.narrow(&entries);
+                self.advance_search(search, log, env)
+            }
+            Err(error) => Some((Err(error.to_string()), search.purpose)),
+        }
+    }
+}
+
+/// An entry's broker timestamp in this region.
+pub fn broker_ms(entry: &Entry) -> Option<u64> {
+    StoredHead::decode(&entry.data.head).ok().map(|head| head.broker_timestamp_ms)
+}
+
+/// The time of an entry for seeks.
+fn seek_time_ms(entry: &Entry) -> Option<u64> {
+    let taken_ms = broker_ms(entry)?;
+    let published_ms = PayloadHints::scan(&entry.data.body).map_or(taken_ms, |hints| hints.publish_time_ms);
+    Some(published_ms.clamp(taken_ms, taken_ms.saturating_add(CLOCK_SKEW_MAX_MS)))
+}
+
+impl Search {
+    fn is_bisecting(&self) -> bool {
+        self.low < self.high
+    }
+
+    /// Entries and bytes of the next read, which starts at [`Search::probe`]; `None` if `low` is the result.
+    fn next_read(&self) -> Option<(u32, u64)> {
+        match self.is_bisecting() {
+            true => Some((1, 1)),
+            false => (self.scans > 0).then_some((SCAN_ENTRIES, SCAN_BYTES)),
+        }
+    }
+
+    fn probe(&self) -> u64 {
+        self.low + (self.high - self.low) / 2
+    }
+
+    /// Applies the entries read at the probe; empty at the end of the log.
+    fn narrow(&mut self, entries: &[Entry]) {
+        if self.is_bisecting() {
+            let probe = self.probe();
+            let skew_ms = if self.scans > 0 { CLOCK_SKEW_MAX_MS } else { 0 };
+            let taken_ms = entries.first().and_then(broker_ms);
+            if taken_ms.is_some_and(|taken_ms| taken_ms < self.target_ms.saturating_sub(skew_ms)) {
+                self.low = probe + 1; // I1
+            } else {
+                self.high = probe;
+            }
+            return;
+        }
+        let older = |entry: &&Entry| seek_time_ms(entry).is_some_and(|seek_ms| seek_ms < self.target_ms);
+        let skipped = entries.iter().take_while(older).count();
+        self.scans = if skipped == entries.len() && skipped > 0 { self.scans - 1 } else { 0 };
+        self.low += skipped as u64;
+        self.high = self.low;
+    }
+}
+
+/// The operation that waits for a start position found by time.
+#[derive(Debug)]
+pub enum StartTarget {
+    /// The creation of this subscription.
+    Create(SubId),
+    /// A volatile subscription's first consumer.
+    Volatile(Box<SubscribeSpec>),
+    Reset {
+        sub: SubId,
+        reply: MoveReply,
+    },
+}
+
+/// The subscriptions to expire once a search by time has found the position.
+#[derive(Debug)]
+pub struct ExpiryTarget {
+    /// `None`: all durable subscriptions.
+    pub sub: Option<SubId>,
+    pub reply: MoveReply,
+}
