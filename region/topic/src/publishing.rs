@@ -16,16 +16,18 @@ use crate::log::{Phase, TopicLog};
 use crate::publishing::confirmation::PendingProducers;
 use crate::publishing::dedup_geo::was_delayed;
 use crate::publishing::producers::Producers;
+use crate::publishing::queue::NewEntry;
 use crate::publishing::queue::{OwnedSequence, PublishQueue, REPLICATOR_PREFIX, Source, check};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ErrorCode};
 use api::request::PublishRequest;
+use base::EntryData;
 use bytes::Bytes;
 use context::BrokerContext;
 use context::broker_context::LOG_FULL;
 use context::limits::{Charge, Throttle};
-use wire::payload::PayloadHints;
+use entry::EntryView;
 use wire::stored::Origin;
 
 /// The producers of a topic and their pending publishes.
@@ -39,16 +41,14 @@ pub struct Publishing {
 /// A client's message that is to be appended.
 pub(crate) struct AcceptedPublish {
     pub(crate) source: Source,
-    pub(crate) messages: u32,
-    /// The index of its last message if it is a batch, and its deduplication key.
-    pub(crate) stored: (i32, Option<OwnedSequence>),
+    pub(crate) entry: NewEntry,
     /// Its producer's name is also in use in another region.
     pub(crate) is_conflict: bool,
 }
 
 /// The deduplication key: the command's sequence ids and the producer's local name. A Pulsar replicator forwards messages of many
 /// producers under one name, so the message's own values are used for it.
-fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a PayloadHints) -> Sequence<'a> {
+fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a EntryView) -> Sequence<'a> {
     let stored = sequence_of(hints);
     if producer.starts_with(REPLICATOR_PREFIX) {
         return stored;
@@ -129,27 +129,33 @@ impl Publishing {
             self.queue.respond_in_order(source, bytes, log, links, env);
             return Ok(None);
         }
-        let stored = (batch_index(&hints), sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints)));
-        Ok(Some(AcceptedPublish { source, messages: hints.num_messages, stored, is_conflict }))
+        let sequence = sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints));
+        let entry = NewEntry::new(request.body.clone(), &hints, sequence, env.core);
+        Ok(Some(AcceptedPublish { source, entry, is_conflict }))
     }
 
-    /// Appends an entry from another region, already verified to be the exact successor; false if it is unreadable.
+    /// Appends an entry from another region, already verified to be the exact successor; false if it is unreadable or its
+    /// format is not accepted.
     pub(crate) fn publish_replicated(
         &mut self,
         origin: Origin,
-        body: Bytes,
+        data: &EntryData,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<bool, String> {
-        let Ok(hints) = PayloadHints::scan(&body) else { return Ok(false) };
-        let stored = (batch_index(&hints), self.track_replicated(&hints, &body, log));
-        self.queue.append(Source::Link, Some(origin), (body, hints.num_messages), stored, log, env).map(|()| true)
+        let Ok(hints) = EntryView::of(data) else { return Ok(false) };
+        if env.core.check_format(hints.format).is_err() {
+            return Ok(false);
+        }
+        let sequence = self.track_replicated(&hints, &data.body, log);
+        let entry = NewEntry::new(data.body.clone(), &hints, sequence, env.core);
+        self.queue.append(Source::Link, Some(origin), entry, log, env).map(|()| true)
     }
 
     fn count_publish(
         &mut self,
         key: ProducerKey,
-        hints: &PayloadHints,
+        hints: &EntryView,
         bytes: u64,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
@@ -168,7 +174,7 @@ impl Publishing {
     }
 }
 
-fn check_publish(request: &PublishRequest, core: &BrokerContext, log: &TopicLog) -> Result<PayloadHints, BrokerError> {
+fn check_publish(request: &PublishRequest, core: &BrokerContext, log: &TopicLog) -> Result<EntryView, BrokerError> {
     if log.terminated.is_some() {
         return Err((ErrorCode::Terminated, format!("topic {} is terminated", log.name)));
     }
@@ -178,6 +184,7 @@ fn check_publish(request: &PublishRequest, core: &BrokerContext, log: &TopicLog)
     if let Some(reason) = log.rollover_error() {
         return Err((ErrorCode::Storage, reason));
     }
+    core.check_format(request.format).map_err(|reason| (ErrorCode::NotAllowed, reason))?;
     let hints = check(request, log.settings.policies.limits.message_bytes)?;
     if log.settings.policies.encryption_required && !hints.has_encryption_keys {
         let text = format!("namespace {} requires encrypted messages", log.name.namespace());

@@ -14,7 +14,7 @@ use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind, MessageIdView, StartAt};
 use api::io::AdminId;
 use base::{Position, SubscriptionName};
-use managed::{AckSet, Cursor, Entry, Read, ReadError, ReadId};
+use managed::{AckSet, Cursor, Entry, IndexSearch, IndexStep, Read, ReadError, ReadId};
 use subscription::{MoveReply, analyze};
 use wire::stored::StoredHead;
 
@@ -31,14 +31,6 @@ pub(crate) enum EntryQuery {
     Trace { position: Position, index: Option<u32> },
 }
 
-/// A binary search: the message with `index` lies in (`after`, `up_to`], if the log still has it.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct IndexSearch {
-    index: u64,
-    after: Position,
-    up_to: Position,
-}
-
 impl Admin {
     pub(crate) fn find_index(
         &mut self,
@@ -53,14 +45,7 @@ impl Admin {
             let reason = format!("Message not found for index {index} in topic {}", log.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
-        self.bisect(
-            id,
-            IndexSearch { index, after: Position::EARLIEST, up_to: log.ledger.last_confirmed() },
-            log,
-            subs,
-            replication,
-            env,
-        );
+        self.search_index(id, IndexSearch::new(index), &[], (log, subs, replicated), env);
     }
 
     pub(crate) fn analyze(
@@ -140,20 +125,7 @@ impl Admin {
             entries.first().and_then(|entry| Some((entry.position, StoredHead::decode(&entry.data.head).ok()?)));
         match query {
             EntryQuery::Index(search) => match first {
-                Some((after, head)) if head.index < search.index => {
-                    self.bisect(id, IndexSearch { after, ..search }, log, subs, replication, env)
-                }
-                Some((position, head)) if head.index - search.index >= u64::from(head.messages) => {
-                    self.bisect(
-                        id,
-                        IndexSearch { up_to: position.previous().min(search.up_to), ..search },
-                        log,
-                        subs,
-                        replication,
-                        env,
-                    );
-                }
-                Some((position, _)) => respond_position(id, position, log, env),
+                Some(_) => self.search_index(id, search, entries, (log, subs, replicated), env),
                 None => {
                     let reason = format!("an entry of topic {} could not be read; try again", log.name);
                     fail(env.out, id, FailureKind::Unavailable, reason);
@@ -196,20 +168,21 @@ impl Admin {
         }
     }
 
-    fn bisect(
+    fn search_index(
         &mut self,
         id: AdminId,
-        search: IndexSearch,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        replication: &mut Replication,
+        mut search: IndexSearch,
+        read: &[Entry],
+        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
         env: &mut TopicEnv<'_>,
     ) {
-        let left = log.ledger.entries_after(search.after).saturating_sub(log.ledger.entries_after(search.up_to));
-        match log.ledger.position_at(search.after.next(), left / 2).filter(|_| left > 0) {
-            Some(middle) => self.start_query(id, EntryQuery::Index(search), middle, 1, (log, subs, replication), env),
+        match log.ledger.find_index(&mut search, read) {
+            IndexStep::Read { from, entries } => {
+                self.start_query(id, EntryQuery::Index(search), from, entries, (log, subs, replicated), env)
+            }
+            IndexStep::Found(position) => respond_position(id, position, log, env),
             // The message was trimmed; a seek to this position starts at the oldest remaining one.
-            None => respond_position(id, Position::EARLIEST, log, env),
+            IndexStep::Absent => respond_position(id, Position::EARLIEST, log, env),
         }
     }
 }

@@ -8,8 +8,8 @@ use crate::TopicEnv;
 use crate::log::state::{LogState, Track};
 use crate::log::{Phase, TopicLog};
 use base::{Mono, Position};
+use entry::EntryView;
 use managed::{Checkpoint, Entry, Read, ReadError, ReadId};
-use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
 /// How far the replay got.
@@ -157,7 +157,7 @@ impl TopicLog {
             }
             let mode = replay.mode;
             replay.next = entry.position.next();
-            let (head, hints) = match (StoredHead::decode(&entry.data.head), PayloadHints::scan(&entry.data.body)) {
+            let (head, hints) = match (StoredHead::decode(&entry.data.head), EntryView::of(&entry.data)) {
                 (Ok(head), Ok(hints)) => (head, hints),
                 (Err(error), _) => {
                     return Err(format!("entry {} has no readable head: {error}", entry.position));

@@ -74,10 +74,8 @@ impl Topic {
             let action = receiver.handle_entry(env.now, &self.log.state.origins, previous, position, &data, &mut fx);
             if action == EntryAction::Store {
                 let origin = Origin { region: receiver.region(), position };
-                let is_added = self
-                    .publishing
-                    .publish_replicated(origin, data.body.clone(), &mut self.log, env)
-                    .unwrap_or_else(|reason| {
+                let is_added =
+                    self.publishing.publish_replicated(origin, &data, &mut self.log, env).unwrap_or_else(|reason| {
                         self.abort(reason, env);
                         false
                     });
@@ -127,9 +125,7 @@ impl Topic {
             // At once, because a replay could not detect the conflict.
             self.checkpointing.checkpoint_change(&mut self.log, &self.subs, &self.replication, env);
         }
-        let AcceptedPublish { source, messages, stored, .. } = accepted;
-        let (queue, body) = (&mut self.publishing.queue, request.body.clone());
-        if let Err(reason) = queue.append(source, None, (body, messages), stored, &mut self.log, env) {
+        if let Err(reason) = self.publishing.queue.append(accepted.source, None, accepted.entry, &mut self.log, env) {
             self.abort(reason, env);
         }
         Ok(())

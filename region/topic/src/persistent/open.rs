@@ -147,6 +147,7 @@ impl Topic {
 
     fn become_ready(&mut self, load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
         self.log.phase = Phase::Ready;
+        self.log.state.next_index = self.log.ledger.resume_index(self.log.state.next_index);
         self.account.open_account(&mut self.log, env);
         self.publishing.queue = PublishQueue::after(self.log.state.next_index, self.log.state.last);
         self.subs = load.subs;

@@ -14,8 +14,8 @@ use crate::publishing::queue::OwnedSequence;
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::io::BrokerEffect;
+use entry::EntryView;
 use std::time::Duration;
-use wire::payload::PayloadHints;
 
 /// Whether a producer may have started in a region that lacked this entry.
 pub(crate) fn was_delayed(links: &Links, arrival: Arrival) -> bool {
@@ -32,8 +32,8 @@ impl Publishing {
     /// Tracks a replicated entry for deduplication; returns its sequence if it counts here.
     pub(crate) fn track_replicated(
         &self,
-        hints: &PayloadHints,
-        body: &[u8],
+        hints: &EntryView,
+        body: &bytes::Bytes,
         log: &mut TopicLog,
     ) -> Option<OwnedSequence> {
         if !log.settings.policies.deduplication_enabled {

@@ -20,6 +20,7 @@ use crate::TopicEnv;
 use crate::accounting::account::Account;
 use crate::log::TopicLog;
 use crate::log::dedup::{Chunk, Sequence};
+use crate::log::state::batch_index;
 use crate::log::state::{LastEntry, StoredEntry, sequence_of};
 use crate::publishing::Publishing;
 use crate::publishing::queue::geo_durability::{ProducerResponse, ResponseKind};
@@ -31,9 +32,11 @@ use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::request::PublishRequest;
 use base::{EntryData, Mono, Position, RegionName};
 use bytes::{Bytes, BytesMut};
+use context::BrokerContext;
+use entry::EntryView;
 use std::collections::VecDeque;
 use wire::payload;
-use wire::payload::{PayloadHints, body_bytes_max};
+use wire::payload::body_bytes_max;
 use wire::stored::{DedupKey, EntryFormat, Origin, StoredHead};
 
 /// Maximum size of an entry's head, in bytes.
@@ -72,6 +75,23 @@ impl Source {
             Self::Client { key, .. } | Self::Rejected { key, .. } => Some(*key),
             Self::Link | Self::TimedOut => None,
         }
+    }
+}
+
+/// An entry that is about to be appended.
+pub(crate) struct NewEntry {
+    format: EntryFormat,
+    messages: u32,
+    body: Bytes,
+    batch_index: i32,
+    sequence: Option<OwnedSequence>,
+    traced: Option<Box<Traced>>,
+}
+
+impl NewEntry {
+    pub(super) fn new(body: Bytes, hints: &EntryView, sequence: Option<OwnedSequence>, core: &BrokerContext) -> Self {
+        let (batch_index, traced) = (batch_index(hints), Traced::find(core, hints, &body));
+        Self { format: hints.format, messages: hints.num_messages, body, batch_index, sequence, traced }
     }
 }
 
@@ -118,7 +138,7 @@ impl OwnedSequence {
     }
 
     /// Like `new`, for a message from a client.
-    pub(crate) fn of_send(sequence: Sequence<'_>, hints: &PayloadHints) -> Self {
+    pub(crate) fn of_send(sequence: Sequence<'_>, hints: &EntryView) -> Self {
         let own = sequence_of(hints);
         let differs_from_message = (own.producer, own.highest) != (sequence.producer, sequence.highest);
         Self { differs_from_message, ..Self::new(sequence) }
@@ -191,13 +211,13 @@ impl PublishQueue {
     fn head(
         &self,
         wall_ms: u64,
-        messages: u32,
+        (format, messages): (EntryFormat, u32),
         origin: Option<Origin>,
         sent: Option<DedupKey<'_>>,
     ) -> (StoredHead, Bytes) {
         let index = self.next_index + u64::from(messages) - 1;
         let broker_ms = self.broker_ms.max(wall_ms); // I4
-        let head = StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: broker_ms, index, messages, origin };
+        let head = StoredHead { format, broker_timestamp_ms: broker_ms, index, messages, origin };
         // It lives as long as the entry, so it gets a small allocation of its own.
         let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
         match sent {
@@ -212,20 +232,20 @@ impl PublishQueue {
         &mut self,
         source: Source,
         origin: Option<Origin>,
-        (body, messages): (Bytes, u32),
-        (batch_index, sequence): (i32, Option<OwnedSequence>),
+        entry: NewEntry,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
+        let NewEntry { format, messages, body, batch_index, sequence, traced } = entry;
         let bytes = body.len() as u64;
         let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
-        let (head, encoded) = self.head(env.now.wall_ms, messages, origin, sent);
+        let (head, encoded) = self.head(env.now.wall_ms, (format, messages), origin, sent);
         self.next_ctx += 1;
         let ctx = self.next_ctx;
-        let traced = Traced::find(env.core, &body);
+
         let data = match source {
-            Source::Client { .. } => payload::verified_entry(encoded, body),
-            Source::Link | Source::Rejected { .. } | Source::TimedOut => EntryData::new(encoded, body),
+            Source::Client { .. } if format == EntryFormat::Pulsar => payload::verified_entry(encoded, body),
+            _ => EntryData::new(encoded, body),
         };
         if let Err(refused) = log.ledger.add(env.now, ctx, data, &mut log.ledger_fx) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
@@ -310,7 +330,7 @@ impl PublishQueue {
 }
 
 /// Validates a message and extracts the metadata that the broker needs.
-pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<PayloadHints, BrokerError> {
+pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<EntryView, BrokerError> {
     let body = &request.body;
     if let Some(highest) = request.highest_sequence_id
         && highest != 0
@@ -328,8 +348,8 @@ pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<Payload
         );
         return Err((ErrorCode::NotAllowed, text));
     }
-    payload::verify_checksum(body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
-    let hints = PayloadHints::scan(body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?;
+    entry::verify_checksum(request.format, body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
+    let hints = EntryView::validate(request.format, body).map_err(|error| (ErrorCode::Invalid, error.to_string()))?;
     api::message_size::check(body, &hints, message_bytes_max)?;
     Ok(hints)
 }

@@ -20,10 +20,10 @@ use crate::log::TopicLog;
 use crate::subscriptions::Subscriptions;
 use api::client::ConsumerKey;
 use base::Position;
+use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
 use subscription::MoveReply;
 use subscription::env::SubId;
-use wire::payload::PayloadHints;
 use wire::stored::StoredHead;
 
 /// How far a producer's clock may be ahead of ours and still be trusted.
@@ -96,12 +96,15 @@ impl Subscriptions {
         env: &TopicEnv<'_>,
     ) -> Finished {
         let first = log.ledger.first_position();
-        let high = log.ledger.total_entries();
+
         if self.searches.list.len() >= SEARCHES_MAX {
             return Some((Err(format!("{SEARCHES_MAX} searches by time are under way; try again")), purpose));
         }
         let scans = if matches!(purpose, SearchPurpose::Expire(_)) { 0 } else { SCANS_MAX };
-        let search = Search { target_ms, first, low: 0, high, scans, reading: None, purpose };
+        let skew_ms = if scans > 0 { CLOCK_SKEW_MAX_MS } else { 0 };
+        let std::ops::Range { start: low, end: high } =
+            log.ledger.entries_around_time(target_ms.saturating_sub(skew_ms));
+        let search = Search { target_ms, first, low, high, scans, reading: None, purpose };
         self.advance_search(search, log, env)
     }
 
@@ -158,7 +161,7 @@ pub fn broker_ms(entry: &Entry) -> Option<u64> {
 /// The time of an entry for seeks.
 fn seek_time_ms(entry: &Entry) -> Option<u64> {
     let taken_ms = broker_ms(entry)?;
-    let published_ms = PayloadHints::scan(&entry.data.body).map_or(taken_ms, |hints| hints.publish_time_ms);
+    let published_ms = EntryView::of(&entry.data).map_or(taken_ms, |hints| hints.publish_time_ms);
     Some(published_ms.clamp(taken_ms, taken_ms.saturating_add(CLOCK_SKEW_MAX_MS)))
 }
 

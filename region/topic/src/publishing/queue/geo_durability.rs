@@ -20,10 +20,10 @@ use api::client::ProducerKey;
 use api::event::{ClientEvent, ErrorCode, ProducerReady};
 use api::io::BrokerEffect;
 use base::{Mono, Now, Position, RegionName, earliest};
+use entry::EntryView;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tenancy::GeoDurability;
-use wire::payload::PayloadHints;
 
 /// How long a closing topic waits for other regions: a few intercontinental round trips.
 const CLOSE_GRACE: Duration = Duration::from_secs(1);
@@ -100,7 +100,7 @@ impl PublishQueue {
     }
 
     /// The target regions of a message, if its producer named them and receipts wait for regions.
-    pub(crate) fn named_regions(&self, hints: &PayloadHints, log: &TopicLog) -> Option<Box<[RegionName]>> {
+    pub(crate) fn named_regions(&self, hints: &EntryView, log: &TopicLog) -> Option<Box<[RegionName]>> {
         if hints.replicate_to.is_empty() || self.receipts.policy() == GeoDurability::Async {
             return None;
         }

@@ -94,6 +94,7 @@ impl Replication {
         let incarnation = log.record.value.incarnation;
         let options = ReceiverOptions::standard();
         let receiver = LinkReceiver::open(number, region, incarnation, options, &log.state.origins, &mut fx);
+        receiver.announce_formats(env.core.entry_formats(), &mut fx);
         #[cfg(feature = "seeded-bugs")]
         let receiver = with_bug(receiver, env.core);
         self.links.incoming.insert(key, receiver);
