@@ -45,7 +45,7 @@ impl Admin {
             let reason = format!("Message not found for index {index} in topic {}", log.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
-        self.search_index(id, IndexSearch::new(index), &[], (log, subs, replicated), env);
+        self.search_index(id, IndexSearch::new(index), &[], (log, subs, replication), env);
     }
 
     pub(crate) fn analyze(
@@ -125,7 +125,7 @@ impl Admin {
             entries.first().and_then(|entry| Some((entry.position, StoredHead::decode(&entry.data.head).ok()?)));
         match query {
             EntryQuery::Index(search) => match first {
-                Some(_) => self.search_index(id, search, entries, (log, subs, replicated), env),
+                Some(_) => self.search_index(id, search, entries, (log, subs, replication), env),
                 None => {
                     let reason = format!("an entry of topic {} could not be read; try again", log.name);
                     fail(env.out, id, FailureKind::Unavailable, reason);
@@ -173,12 +173,12 @@ impl Admin {
         id: AdminId,
         mut search: IndexSearch,
         read: &[Entry],
-        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
+        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
         env: &mut TopicEnv<'_>,
     ) {
         match log.ledger.find_index(&mut search, read) {
             IndexStep::Read { from, entries } => {
-                self.start_query(id, EntryQuery::Index(search), from, entries, (log, subs, replicated), env)
+                self.start_query(id, EntryQuery::Index(search), from, entries, (log, subs, replication), env)
             }
             IndexStep::Found(position) => respond_position(id, position, log, env),
             // The message was trimmed; a seek to this position starts at the oldest remaining one.

@@ -7,7 +7,6 @@ use crate::clients::seek::seek;
 use crate::clients::unsubscribe::{expire_subscription, unsubscribe};
 use crate::data_path::data_path;
 use crate::log::Phase;
-use crate::publishing::AcceptedPublish;
 use crate::replication::links::{RegionState, send_all};
 use crate::stats::divergence::link_statuses;
 use crate::stats::{counters, metrics, stats};
