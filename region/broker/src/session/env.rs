@@ -9,7 +9,7 @@ use api::io::{BrokerEffect, ClientEffect, ConnId};
 use base::{Now, TopicName};
 use std::collections::BTreeMap;
 use topic::call::ClientHandle;
-use topic::open::CreateTopic;
+use topic::log::replay::CreateTopic;
 
 /// The environment of the session components while they handle one input.
 pub(crate) struct SessionEnv<'a> {

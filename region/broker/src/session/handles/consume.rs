@@ -23,9 +23,9 @@ use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use subscription::{check_rule, distance};
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
-use topic::call::spec::SubscribeSpec;
 use topic::TopicEnv;
 use topic::any::AnyTopic;
+use topic::call::spec::SubscribeSpec;
 use topic::call::{ClientHandle, TopicCall};
 use wire::pulsar::schema;
 
@@ -231,8 +231,8 @@ impl Consumers {
         same: bool,
         env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
-        let joined = self
-            .with_consumer(conn, request.consumer_id, env, |topic, name, key, _| topic.subs.has_consumer(name, key));
+        let joined =
+            self.with_consumer(conn, request.consumer_id, env, |topic, name, key, _| topic.has_consumer(name, key));
         if same && joined == Some(true) {
             env.router.out.emit(conn, ClientEvent::Success { request_id: request.request_id });
             self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
@@ -328,9 +328,8 @@ impl Consumers {
         if let Some(urls) = env.router.out.take_redirect(conn, consumer_id) {
             return env.router.out.redirect_consumer(conn, consumer_id, urls);
         }
-        let outcome = self.with_consumer(conn, consumer_id, env, |topic, name, key, env| {
-            topic.subs.handle_flow(name, key, messages, &mut topic.log, env)
-        });
+        let outcome = self
+            .with_consumer(conn, consumer_id, env, |topic, name, key, env| topic.handle_flow(name, key, messages, env));
         if let Some(Err(error)) = outcome {
             env.reject_connection(conn, ErrorCode::NotAllowed, &error.to_string());
         }
@@ -345,7 +344,7 @@ impl Consumers {
             }
             None => {
                 self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
-                    topic.subs.handle_ack(name, key, request, &mut topic.log, env);
+                    topic.handle_ack(name, key, request, env);
                 });
             }
         }
@@ -368,7 +367,7 @@ impl Consumers {
 
     pub(crate) fn redeliver(&self, conn: ConnId, request: RedeliverRequest, env: &mut SessionEnv<'_>) {
         self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
-            topic.subs.handle_redeliver(name, key, request, &mut topic.log, env);
+            topic.handle_redeliver(name, key, request, env);
         });
     }
 

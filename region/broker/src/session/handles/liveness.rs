@@ -10,7 +10,7 @@
 //!   counts as alive. If it is dead, the keep-alive closes it.
 //! - I3  a topic that requested a check is notified of the close, even if the connection had no handles left there.
 //!
-//! **Out of scope**  The waiting client (`topic::takeover`), pings of idle connections (`session::authentication`).
+//! **Out of scope**  The waiting client (`topic::call::takeover`), pings of idle connections (`session::authentication`).
 
 use crate::session::env::SessionEnv;
 use crate::session::handles::Handles;

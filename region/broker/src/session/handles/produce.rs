@@ -18,8 +18,8 @@ use context::BrokerOptions;
 use context::limits::{Charge, Throttle};
 use std::collections::BTreeMap;
 use tenancy::{Object, Operation, Resource};
+use topic::call::spec::ProducerSpec;
 use topic::call::{ClientHandle, TopicCall};
-use topic::producers::ProducerSpec;
 
 /// Bytes of a producer's name.
 const NAME_BYTES_MAX: usize = 256;
