@@ -15,7 +15,6 @@ use context::owners::Component;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use tenancy::{Operation, PartitionedRecord, keys};
-use topic::log::replay::CreateTopic;
 
 /// Maximum number of partitioned topics being created at once.
 const CREATIONS_MAX: usize = 10_000;
