@@ -11,13 +11,12 @@
 //! - I3  a topic is kept while another region lacks some of its entries, has a link to it, or is unreachable; a region that has
 //!   declined the topic does not count.
 //!
-//! **Out of scope**  Deleting a topic (`inactive`), non-persistent topics (`non_persistent`).
+//! **Out of scope**  Executing the actions (`maintenance::inactive`), non-persistent topics (`non_persistent`).
 
-use crate::broker::Broker;
 use api::admin_command::TopicOp;
 use api::client::Durability;
 use base::timers::Timers;
-use base::{FixedMap, Mono, Now, OwnerId, Position, SubscriptionName, earliest};
+use base::{FixedMap, Mono, OwnerId, Position, SubscriptionName, earliest};
 use context::BrokerContext;
 use std::time::Duration;
 use subscription::env::SubId;
@@ -28,9 +27,6 @@ use topic::{Topic, TopicEnv};
 const INACTIVE_DEFAULT: Duration = Duration::from_secs(60);
 /// How long other regions must have no link to a topic before it counts as unused there; their replica may be moving or loading.
 const UNLINKED_MIN: Duration = Duration::from_secs(120);
-/// Subscriptions and topics deleted per step, and the pause between steps.
-const DELETIONS_PER_STEP: usize = 16;
-const STEP_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The inactivity state of one topic.
 #[derive(Debug, Default)]
@@ -44,9 +40,10 @@ struct Inactivity {
     unlinked_since: Option<Mono>,
 }
 
-/// The next action on a topic that stays unused.
+/// The next action on a topic or subscription that stays unused.
 #[derive(Clone, Copy, Debug)]
-enum IdleAction {
+pub(crate) enum IdleAction {
+    ExpireSubscription(SubId),
     SuspendLinks,
     Delete,
 }
@@ -56,25 +53,44 @@ enum IdleAction {
 pub(crate) struct IdleTracker {
     by_slot: FixedMap<OwnerId, Inactivity>,
     timers: Timers,
-    paused_until: Mono,
 }
 
 impl IdleTracker {
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
-        self.timers.next().map(|due| due.max(self.paused_until))
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.timers.next()
+    }
+
+    /// Takes a topic that may have an action due. Its next deadline is set when it settles.
+    pub(crate) fn pop_due(&mut self, now: Mono) -> Option<OwnerId> {
+        self.timers.pop_due(now)
+    }
+
+    /// The action that is due under the topic's current policies (I2).
+    pub(crate) fn due_action(&mut self, now: Mono, topic: &Topic, core: &BrokerContext) -> Option<IdleAction> {
+        let unused = self.by_slot.get_mut(&topic.slot).filter(|_| topic.has_inactivity_policy())?;
+        if core.directory.namespace(topic.name.namespace()).is_none() {
+            *unused = Inactivity::default(); // The namespace's record is unreadable, so its policies are unknown.
+        }
+        unused.observe(topic, &topic.subs.index.changed, now, core);
+        let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now);
+        let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
+        if let Some(expired) = oldest.and_then(|since| since.due(now).next()) {
+            return Some(IdleAction::ExpireSubscription(expired));
+        }
+        unused.next_action(topic).filter(|(at, _)| *at <= now).map(|(_, action)| action)
     }
 
     /// Called after a topic has settled; true if its links were resumed and it must settle again.
     pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
         let changed = topic.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
         if !topic.has_inactivity_policy() {
-            return self.forget(topic.log.slot) && topic.resume_links(env);
+            return self.forget(topic.slot) && topic.resume_links(env);
         }
-        let unused = self.by_slot.entry(topic.log.slot).or_default();
+        let unused = self.by_slot.entry(topic.slot).or_default();
         unused.observe(topic, &changed, env.now.mono, env.core);
         let first = unused.subscriptions.as_ref().and_then(Timers::next);
-        let expires = first.zip(topic.log.expiry()).map(|(since, after)| since + after);
-        self.timers.set(topic.log.slot, earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
+        let expires = first.zip(topic.expiry()).map(|(since, after)| since + after);
+        self.timers.set(topic.slot, earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
         unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.resume_links(env)
     }
 
@@ -109,16 +125,16 @@ impl IdleTracker {
 impl Inactivity {
     fn observe(&mut self, topic: &Topic, changed: &[SubId], now: Mono, core: &BrokerContext) {
         self.observe_subscriptions(topic, changed, now);
-        let last = topic.log.ledger.last_confirmed();
+        let last = topic.ledger.last_confirmed();
         let before = self.topic.filter(|(_, then)| *then == last);
         self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
-        let is_unlinked = self.topic.is_some() && topic.replication.links.has_no_active_links(core, &topic.log);
+        let is_unlinked = self.topic.is_some() && topic.has_no_active_links(core);
         self.unlinked_since = is_unlinked.then(|| self.unlinked_since.unwrap_or(now));
     }
 
     fn observe_subscriptions(&mut self, topic: &Topic, changed: &[SubId], now: Mono) {
         let (subs, used) = (&topic.subs, std::mem::take(&mut self.used));
-        if topic.log.expiry().is_none() {
+        if topic.expiry().is_none() {
             self.subscriptions = None;
             return;
         }
@@ -138,60 +154,21 @@ impl Inactivity {
     /// When the topic will have been unused for as long as its policy and its retention require.
     fn inactive_at(&self, topic: &Topic) -> Option<Mono> {
         let (since, _) = self.topic?;
-        let policies = &topic.log.settings.policies;
+        let policies = &topic.settings.policies;
         let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
         let unused = seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs);
-        let retained =
-            if topic.log.ledger.total_entries() > 0 { topic.log.settings.retention().time? } else { Duration::ZERO };
+        let retained = if topic.ledger.total_entries() > 0 { topic.settings.retention().time? } else { Duration::ZERO };
         Some(since + unused.max(retained))
     }
 
     fn next_action(&self, topic: &Topic) -> Option<(Mono, IdleAction)> {
         let at = self.inactive_at(topic)?;
-        if topic.log.settings.remote_regions.is_empty() {
+        if topic.settings.remote_regions.is_empty() {
             Some((at, IdleAction::Delete))
-        } else if topic.replication.links.may_suspend_links(&topic.log) {
+        } else if topic.may_suspend_links() {
             Some((at, IdleAction::SuspendLinks))
         } else {
             Some((at.max(self.unlinked_since? + UNLINKED_MIN), IdleAction::Delete)) // I3
-        }
-    }
-}
-
-impl Broker {
-    pub(super) fn on_idle_deadline(&mut self, now: Now) {
-        if self.topics.idle.next_deadline().is_none_or(|due| due > now.mono) {
-            return;
-        }
-        self.topics.idle.paused_until = now.mono + STEP_INTERVAL;
-        for _ in 0..DELETIONS_PER_STEP {
-            let Some(slot) = self.topics.idle.timers.pop_due(now.mono) else { return };
-            self.expire_one(now, slot);
-            self.settle(now); // Sets the topic's next deadline.
-        }
-    }
-
-    /// Performs one due action on a topic: expires a subscription, suspends its links or deletes it.
-    fn expire_one(&mut self, now: Now, slot: OwnerId) -> Option<()> {
-        let name = self.with_topic(slot, now, |topic, _| topic.log.name.clone())?;
-        self.router(now).refresh_early(&name); // I2
-        let topic = self.topics.by_slot.get(&slot).filter(|topic| topic.has_inactivity_policy())?;
-        let unused = self.topics.idle.by_slot.get_mut(&slot)?;
-        if self.core.directory.namespace(name.namespace()).is_none() {
-            *unused = Inactivity::default(); // The namespace's record is unreadable, so its policies are unknown.
-        }
-        unused.observe(topic, &topic.subs.index.changed, now.mono, &self.core);
-        let is_over = |since: Mono| topic.log.expiry().is_some_and(|after| since + after <= now.mono);
-        let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
-        if let Some(expired) = oldest.and_then(|since| since.due(now.mono).next()) {
-            return self.with_topic(slot, now, |topic, env| topic.expire_subscription(expired, env));
-        }
-        match unused.next_action(topic).filter(|(at, _)| *at <= now.mono)?.1 {
-            IdleAction::SuspendLinks => self.with_topic(slot, now, Topic::suspend_links),
-            IdleAction::Delete => {
-                let extra_writes = self.owned_key_deletions(&name);
-                self.with_topic(slot, now, |topic, env| topic.delete_as_inactive(extra_writes, env))
-            }
         }
     }
 }

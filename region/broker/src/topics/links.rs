@@ -1,0 +1,127 @@
+//! Routing of frames from other regions to loaded topics.
+//!
+//! Entries and link control frames go to the topic registered for the link number; non-persistent messages name their topic.
+
+use crate::topics::Topics;
+use api::io::BrokerEffect;
+use base::{OwnerId, RegionName};
+use context::outbox::Outbox;
+use link::link_number;
+use std::collections::BTreeMap;
+use topic::TopicEnv;
+use topic::log::replay::CreateTopic;
+use topic::replication::links::RegionState;
+use topic::replication::links::replicas::{CONFLICT, ReplicaState};
+use topic::any::AnyTopic;
+use topic::replicas::ReplicaState;
+use wire::region::RegionFrame;
+
+/// Maps replication links to topics.
+#[derive(Debug, Default)]
+pub(crate) struct LinkRoutes {
+    /// Our link number → the topic that sends.
+    sending: BTreeMap<u64, OwnerId>,
+    /// Region and its link number → the topic that receives.
+    receiving: BTreeMap<(RegionName, u64), OwnerId>,
+}
+
+impl LinkRoutes {
+    /// Routes responses on this outgoing link to the topic.
+    pub(crate) fn add_sender(&mut self, slot: OwnerId, number: u64) {
+        self.sending.insert(number, slot);
+    }
+
+    /// Routes frames on this incoming link to the topic.
+    pub(crate) fn add_receiver(&mut self, slot: OwnerId, from: RegionName, link: u64) {
+        self.receiving.insert((from, link), slot);
+    }
+
+    /// Removes the routes of all links from a region that disconnected.
+    pub(crate) fn forget_region(&mut self, region: &RegionName) {
+        self.receiving.retain(|(from, _), _| from != region);
+    }
+
+    /// Removes all routes of a closed topic.
+    pub(crate) fn forget(&mut self, slot: OwnerId) {
+        self.sending.retain(|_, owner| *owner != slot);
+        self.receiving.retain(|_, owner| *owner != slot);
+    }
+}
+
+impl Topics {
+    /// Passes a link frame to the topic at this end of the link.
+    pub(crate) fn handle_link_frame(&mut self, from: &RegionName, frame: RegionFrame, env: &mut TopicEnv<'_>) {
+        match frame {
+            RegionFrame::Entry { link, previous, position, data } => {
+                if let Some(slot) = self.links.receiving.get(&(from.clone(), link_number(link))).copied() {
+                    self.with(slot, env, |topic, env| {
+                        topic.handle_link_entry(from, link, previous, position, data, env);
+                    });
+                } else {
+                    reject_unknown_link(from, link, env.out);
+                }
+            }
+            RegionFrame::AckSync { link, payload } => {
+                if let Some(slot) = self.links.receiving.get(&(from.clone(), link_number(link))).copied() {
+                    self.with(slot, env, |topic, env| topic.handle_sync(from, link, &payload, env));
+                } else {
+                    reject_unknown_link(from, link, env.out);
+                }
+            }
+            RegionFrame::AckSyncReply { link, ref payload } if link::announced_formats(&frame).is_none() => {
+                if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
+                    self.with(slot, env, |topic, env| match ReplicaState::decode(payload) {
+                        Some(state) => topic.replication.links.handle_replica_state(from, link, state),
+                        None => topic.handle_sync_reply(from, link, payload, env),
+                    });
+                }
+            }
+            RegionFrame::Close { link, .. }
+                if let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) =>
+            {
+                self.with(slot, env, |topic, _| topic.replication.links.handle_link_closed(from, link));
+            }
+            RegionFrame::Opened { link, .. }
+            | RegionFrame::Refused { link, .. }
+            | RegionFrame::Ack { link, .. }
+            | RegionFrame::Dequeued { link, .. }
+            | RegionFrame::Rewind { link, .. }
+            | RegionFrame::AckSyncReply { link, .. }
+            | RegionFrame::Close { link, .. } => {
+                if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
+                    self.with(slot, env, |topic, env| {
+                        topic.replication.links.handle_open_response(from, &frame, &mut topic.log, env);
+                        topic.handle_sender_frame(from, &frame, env);
+                    });
+                }
+            }
+            RegionFrame::NonPersistent { topic, body, .. } => {
+                if let Some(AnyTopic::NonPersistent(topic)) = self.slot_of(&topic).and_then(|slot| self.touch(slot))
+                    && topic.settings.replicates_with(from)
+                {
+                    topic.receive_from_region(from, &body, env);
+                }
+            }
+            RegionFrame::Dropped { topic, messages, .. } => {
+                if let Some(AnyTopic::NonPersistent(topic)) = self.slot_of(&topic).and_then(|slot| self.touch(slot)) {
+                    topic.handle_missed(from, messages, env);
+                }
+            }
+            RegionFrame::Hello { .. }
+            | RegionFrame::Policy { .. }
+            | RegionFrame::Open { .. }
+            | RegionFrame::OpenBackfill { .. }
+            | RegionFrame::EntryRef { .. }
+            | RegionFrame::Routes { .. }
+            | RegionFrame::Relay { .. } => (),
+        }
+    }
+}
+
+/// Rejects a frame on an unknown link, so that the sender reopens it. After a route change, only one of the two regions may have
+/// noticed and closed its end of their links.
+fn reject_unknown_link(from: &RegionName, link: u64, out: &mut Outbox) {
+    let reason = "this link has no receiver any more; open it again".to_owned();
+    let frame = RegionFrame::Refused { link, retry: true, reason };
+    out.effect(BrokerEffect::Region { to: from.clone(), group: link_number(link), frame });
+}
