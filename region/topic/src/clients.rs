@@ -58,7 +58,9 @@ impl Clients {
         self.takeovers.forget(ClientHandle::Consumer(key));
         subs.forget_creating(name, key);
         replicated.forget_forwarded(key);
-        subs.searches.forget(key);
+        if let Some(searches) = subs.searches.if_used() {
+            searches.forget(key);
+        }
         if let Some(id) = subs.by_name.get(name).copied() {
             subs.remove_consumer(id, key, log, env);
         }

@@ -59,7 +59,7 @@ impl DataPath<'_> {
         }
         let routing = core.consumer_routing(&namespace);
         let is_draining = matches!(routing, Routing::Switchover(from, _) if *from == core.options.region_name);
-        self.replication.replicated.drain_until = if is_draining { Some(drain_end(self.log, env)) } else { None };
+        self.replication.replicated.set_drain_end(is_draining.then(|| drain_end(self.log, env)));
         let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
         for id in subs {
             let is_affected = self.subs.is_replicated(id) && !self.subs.serves_everywhere(id, self.log);

@@ -23,6 +23,7 @@ use api::client::ProducerKey;
 use api::event::{BrokerError, ErrorCode};
 use api::request::PublishRequest;
 use base::EntryData;
+use base::lazy_box::LazyBox;
 use context::BrokerContext;
 use context::broker_context::LOG_FULL;
 use context::limits::{Charge, Throttle};
@@ -33,7 +34,7 @@ use wire::stored::Origin;
 #[derive(Debug, Default)]
 pub struct Publishing {
     pub producers: Producers,
-    pub(crate) awaiting_epoch: PendingProducers,
+    pub(crate) awaiting_epoch: LazyBox<PendingProducers>,
     pub queue: PublishQueue,
 }
 

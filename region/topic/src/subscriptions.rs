@@ -32,7 +32,7 @@ pub struct Subscriptions {
     pub index: LazyBox<SubscriptionIndex>,
     /// Replicated subscriptions that may have acknowledgements to exchange. The others cost nothing per input.
     pub active: BTreeSet<SubId>,
-    pub(crate) searches: TimeSearches,
+    pub(crate) searches: LazyBox<TimeSearches>,
     /// A consumer has left since [`Subscriptions::take_departure`].
     has_departure: bool,
     last_id: u32,

@@ -12,9 +12,9 @@ use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
 use base::{Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
-use topic::admin;
+use topic::call::reply;
 use topic::call::TopicCall;
-use topic::open::CreateTopic;
+use topic::log::replay::CreateTopic;
 
 impl Broker {
     pub(super) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
@@ -22,18 +22,18 @@ impl Broker {
             AdminCommand::Topic { topic, op } => route_to_topic(id, &topic, op, &mut self.router(now)),
             AdminCommand::UnloadNamespace { namespace } => {
                 self.router(now).unload_namespace(&namespace);
-                admin::reply(&mut self.out, id, AdminReply::Done);
+                reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::BeginNamespaceDeletion { namespace } => {
                 self.deleting_namespaces.begin(now.mono, namespace);
-                admin::reply(&mut self.out, id, AdminReply::Done);
+                reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FindOwner { topic } => {
                 self.router(now).with_bundles(|bundles, env| bundles.find_owner(id, &topic, env));
             }
             AdminCommand::UnloadBundle { namespace, bundle } => {
                 self.router(now).with_bundles(|bundles, env| bundles.unload((namespace, bundle), env));
-                admin::reply(&mut self.out, id, AdminReply::Done);
+                reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::SplitBundle { namespace, bundle, strategy, unload } => {
                 let bundle = (namespace, bundle);
@@ -46,7 +46,7 @@ impl Broker {
             AdminCommand::CheckBacklogs { after } => check_backlogs(id, after, &mut self.router(now)),
             AdminCommand::Stop { bundles_per_s } => {
                 self.router(now).with_bundles(|bundles, env| bundles.stop(bundles_per_s, env));
-                admin::reply(&mut self.out, id, AdminReply::Done);
+                reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FetchKeys { issuer } => {
                 self.with_clients(now, |clients, env| clients.auth.fetch_keys_for_admin(id, issuer, env))
@@ -58,15 +58,15 @@ impl Broker {
             }
             AdminCommand::LoadedTopics { after } => {
                 let reply = self.router(now).with_table(|topics, env| topics.stats_page(after, env));
-                admin::reply(&mut self.out, id, reply);
+                reply::reply(&mut self.out, id, reply);
             }
             AdminCommand::TopicMetrics { after } => {
                 let reply = self.router(now).with_table(|topics, env| topics.metrics_page(after, env));
-                admin::reply(&mut self.out, id, reply);
+                reply::reply(&mut self.out, id, reply);
             }
             AdminCommand::Lags { after } => {
                 let reply = self.topics.lags(after, now, &self.core);
-                admin::reply(&mut self.out, id, reply);
+                reply::reply(&mut self.out, id, reply);
             }
             AdminCommand::Survey { from, scope } => {
                 let reply = crate::replication::lag::page(
@@ -77,7 +77,7 @@ impl Broker {
                     &self.core,
                     &mut self.maintenance.loader,
                 );
-                admin::reply(&mut self.out, id, reply);
+                reply::reply(&mut self.out, id, reply);
             }
         }
     }
@@ -89,13 +89,13 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
         (&op, topic.partition(), router.bundles.require_owned(router.core, topic))
     {
         // A partition exists as soon as its topic's record does; its owner creates the rest on first use.
-        return admin::reply(router.out, id, AdminReply::Done);
+        return reply::reply(router.out, id, AdminReply::Done);
     }
     let exists = router.core.directory.has_topic(topic) || router.topics.has(topic);
     let create = match (&op, exists) {
         (TopicOp::Create { .. }, true) => {
             let reason = format!("This topic already exists: {topic}");
-            return admin::fail(router.out, id, FailureKind::AlreadyExists, reason);
+            return reply::fail(router.out, id, FailureKind::AlreadyExists, reason);
         }
         (TopicOp::Create { properties }, false) => CreateTopic::IfAbsent { properties: properties.clone() },
         (_, true) => CreateTopic::Never,
@@ -103,16 +103,16 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
             CreateTopic::IfAbsent { properties: BTreeMap::new() }
         }
         (TopicOp::Unload, false) => {
-            return admin::reply(router.out, id, AdminReply::Done);
+            return reply::reply(router.out, id, AdminReply::Done);
         }
         (_, false) => {
             let reason = format!("Topic {topic} not found");
-            return admin::fail(router.out, id, FailureKind::NotFound, reason);
+            return reply::fail(router.out, id, FailureKind::NotFound, reason);
         }
     };
     if let Err((_, text)) = router.bundles.require_owned(router.core, topic) {
         let kind = FailureKind::Moved { revision: router.core.known_revision() };
-        return admin::fail(router.out, id, kind, text);
+        return reply::fail(router.out, id, kind, text);
     }
     let op = match op {
         // Replies once the topic is open.
@@ -131,5 +131,5 @@ fn check_backlogs(id: AdminId, after: Option<OwnerId>, router: &mut TopicRouter<
         router.with_persistent(*slot, |topic, env| topic.check_backlog_now(env));
     }
     let last = slots.last().copied().filter(|_| slots.len() == DUE_AT_ONCE_MAX);
-    admin::reply(router.out, id, AdminReply::Checked { last });
+    reply::reply(router.out, id, AdminReply::Checked { last });
 }

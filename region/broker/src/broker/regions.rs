@@ -9,7 +9,7 @@ use crate::usage::reports::{USAGE_KEY, UsageReports};
 use api::io::RegionEvent;
 use base::{NamespaceName, NodeId, Now};
 use context::primary::Routing;
-use topic::links::RegionState;
+use topic::replication::links::RegionState;
 use wire::region::RegionFrame;
 
 impl Broker {

@@ -13,8 +13,8 @@ use membership::Owner;
 use parity::Divergence;
 use std::collections::BTreeMap;
 use topic::call::TopicCall;
-use topic::open::CreateTopic;
-use topic::replicas::CONFLICT;
+use topic::log::replay::CreateTopic;
+use topic::replication::links::replicas::CONFLICT;
 use wire::region::RegionFrame;
 
 /// Handles a remote region's request to replicate a topic here. If replication is allowed, the topic decides.

@@ -13,7 +13,7 @@ use topic::log::replay::CreateTopic;
 use topic::replication::links::RegionState;
 use topic::replication::links::replicas::{CONFLICT, ReplicaState};
 use topic::any::AnyTopic;
-use topic::replicas::ReplicaState;
+use topic::replication::links::replicas::ReplicaState;
 use wire::region::RegionFrame;
 
 /// Maps replication links to topics.

@@ -113,7 +113,9 @@ impl Clients {
     ) {
         publishing.drop_producer(key, log, env);
         publishing.queue.forget_receipts_of(key, log, env);
-        publishing.awaiting_epoch.forget(key);
+        if let Some(pending) = publishing.awaiting_epoch.if_used() {
+            pending.forget(key);
+        }
         self.waiters.retain(|call| call.handle() != Some(ClientHandle::Producer(key)));
         self.takeovers.forget(ClientHandle::Producer(key));
         replicated.forget_sequence_query(key);

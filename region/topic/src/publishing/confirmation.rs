@@ -19,6 +19,8 @@ pub(crate) struct PendingProducers {
     stored: u64,
 }
 
+base::untouched!(PendingProducers);
+
 impl PendingProducers {
     pub(crate) fn specs(&self) -> impl Iterator<Item = &ProducerSpec> {
         self.list.iter().map(|(_, spec)| &**spec)

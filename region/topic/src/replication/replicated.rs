@@ -62,8 +62,6 @@ pub enum Attempt {
 #[derive(Default)]
 pub struct ReplicatedSubs {
     state: LazyBox<SyncState>,
-    /// During a switchover, when the remaining consumers are redirected.
-    pub(crate) drain_until: Option<Mono>,
 }
 
 /// The part of [`ReplicatedSubs`] that is allocated on first use.
@@ -84,6 +82,8 @@ struct SyncState {
     /// The regions that have deleted a subscription which exists here. They report it again on every new link.
     deleted_in: BTreeMap<SubId, BTreeSet<RegionName>>,
     barriers: AckBarriers,
+    /// During a switchover, when the remaining consumers are redirected.
+    drain_until: Option<Mono>,
     forwarder: Forwarder<SubscribeSpec>,
     sequence_queries: sequence_query::SequenceQueries,
 }

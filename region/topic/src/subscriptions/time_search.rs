@@ -68,6 +68,8 @@ pub struct TimeSearches {
     list: Vec<Search>,
 }
 
+base::untouched!(TimeSearches);
+
 impl TimeSearches {
     pub(crate) fn is_empty(&self) -> bool {
         self.list.is_empty()

@@ -146,7 +146,7 @@ impl ReplicatedSubs {
     /// Redirects the consumers that have acknowledged everything they received, or all of them at the drain deadline.
     /// Their subscriptions are paused (I5), and the producers were redirected after their receipts (I6).
     pub(crate) fn settle_drain(&self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        let Some(until) = self.drain_until else { return };
+        let Some(until) = self.state.drain_until else { return };
         let all = until <= env.now.mono;
         let (core, ledger) = (env.core, &log.ledger);
         let is_done = |sub: &Subscription| sub.is_paused() && sub.is_active() && (all || sub.is_settled(ledger));
@@ -157,9 +157,15 @@ impl ReplicatedSubs {
         }
     }
 
+    pub(crate) fn set_drain_end(&mut self, until: Option<Mono>) {
+        if self.state.drain_until != until {
+            self.state.drain_until = until;
+        }
+    }
+
     /// The next deadline of [`Self::settle_drain`].
     pub(crate) fn drain_deadline(&self, subs: &Subscriptions) -> Option<Mono> {
-        self.drain_until.filter(|_| subs.connected().any(Subscription::is_paused))
+        self.state.drain_until.filter(|_| subs.connected().any(Subscription::is_paused))
     }
 }
 
