@@ -7,6 +7,7 @@
 
 mod ack;
 mod consume;
+mod handler;
 mod id;
 mod json;
 mod lenient;
@@ -31,7 +32,8 @@ mod text;
 mod time;
 mod unpack;
 
+pub use lookup::{LOCAL_NODE, Route};
 pub use relay::Relay;
 pub use response::JsonResponse;
 pub use route::{Request, RequestParams, Verb, route};
-pub use session::{Effect, LOCAL_NODE, Session, SessionEnd};
+pub use session::{Effect, Session, SessionEnd};

@@ -98,6 +98,11 @@ impl Broker {
         &self.core
     }
 
+    /// The identity of a connection, for a session on another node; `None` unless it is authenticated.
+    pub fn authenticated_client(&self, conn: api::io::ConnId) -> Option<api::remote::AuthenticatedClient> {
+        self.sessions.get(&conn)?.authenticated_client()
+    }
+
     /// The revision of the newest metadata change applied by this broker.
     pub fn metadata_revision(&self) -> u64 {
         self.core.revision()

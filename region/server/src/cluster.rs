@@ -1,6 +1,6 @@
 //! Membership in a multi-node region: bootstrap, joining and background tasks.
 //!
-//! `node_identity` (`node.json`), `bootstrap` (who creates the region), `calls` and `handler` (node-to-node RPC), `startup` and
+//! `bootstrap` (who creates the region), `calls` and `handler` (node-to-node RPC), `startup` and
 //! `joining` (the start), `transport` (metadata messages), `stamps` (detecting stale disk copies), `voters` (Raft membership),
 //! `events` (peer events for the node thread).
 //!
@@ -11,7 +11,6 @@ mod calls;
 pub(crate) mod events;
 pub(crate) mod handler;
 pub(crate) mod joining;
-pub(crate) mod node_identity;
 pub(crate) mod stamps;
 pub(crate) mod startup;
 pub(crate) mod transport;

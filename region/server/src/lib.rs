@@ -9,36 +9,46 @@
 mod acceptor;
 mod audit;
 mod boot;
+mod boot_error;
 mod certificates;
 mod clock;
 mod cluster;
 pub mod config;
 mod conn;
+mod data_dir;
 mod geo;
 mod handshake_limiter;
 mod http;
+mod inbox;
 pub mod init;
 mod issuers;
 pub mod limits;
+mod listener;
 mod load;
 mod lock;
 mod log_limiter;
 pub mod master_key;
 mod metrics;
+mod node_handle;
+mod node_identity;
 pub mod notify;
 pub mod preflight;
+mod protocols;
 mod shard;
 pub mod signals;
 mod spans;
 pub mod stop;
 mod task;
+mod urls;
 mod watch;
 pub mod watchdog;
 mod write_buffer;
 
-pub use boot::{BootError, Ports, Server};
+pub use boot::Server;
+pub use boot_error::BootError;
 pub use config::ServerConfig;
 pub use http::pages::{PageRequest, Pages};
+pub use listener::Ports;
 
 /// Creates the identity that all nodes of a region share in `dir`, unless it exists.
 ///

@@ -19,6 +19,7 @@ use crate::session::table::{Phase, Session, Sessions};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::{ConnId, ConnInfo, Outgoing};
 use api::protocol::Decoded;
+use api::remote::AuthenticatedClient;
 use api::request::ClientRequest;
 use auth::FetchedKeys;
 use base::{Mono, OwnerId, RequestId, earliest};
@@ -65,6 +66,12 @@ impl Clients {
                 format!("this broker has reached its limit of {max} connections; close some or connect to another");
             env.reject_connection(conn, ErrorCode::TooMany, &text);
         }
+    }
+
+    /// Opens the session of a client that another node has authenticated.
+    pub(crate) fn open_relayed(&mut self, conn: ConnId, client: AuthenticatedClient, env: &mut SessionEnv<'_>) {
+        Self::open(conn, client.info.clone(), Protocol::Events, env);
+        self.auth.on_relayed(conn, client, env);
     }
 
     pub(crate) fn close(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {

@@ -8,12 +8,13 @@
 //! - I2  the file is replaced atomically, and a full disk does not prevent startup unless the format is being raised.
 //! - I3  the format in the file never decreases.
 
-use super::{BootError, io_error};
+use crate::boot_error::{BootError, io_error};
 use crate::config::ConfigError;
 use serde::{Deserialize, Serialize};
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs::File;
+use std::io::Write;
 use std::path::Path;
+use std::{fs, io};
 
 const FILE: &str = "format.json";
 /// The newest format that this binary reads; docs/operating.md lists them.

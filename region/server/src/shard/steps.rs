@@ -8,8 +8,8 @@
 //! - I1  short steps read the CPU time at most once per [`SAMPLE_EVERY`], however many there are.
 //! - I2  at most [`LINES_MAX`] slow steps are logged per [`WINDOW`]; all are counted.
 
-use super::ShardInput;
 use crate::metrics::ServerMetrics;
+use crate::node_handle::ShardInput;
 use api::io::{ClientInput, ConnId};
 use base::{Mono, TopicName};
 use broker::Broker;
@@ -65,7 +65,9 @@ impl Step {
             }
             ShardInput::Node(Input::Client(ClientInput::Written { conn, .. })) => return Self::written(*conn),
             ShardInput::ConnClosed { conn } => ("disconnect", Source::Tenant(broker.share_of_connection(*conn).class)),
-            ShardInput::ConnOpened { .. } | ShardInput::ApiClientOpened { .. } => ("connect", Source::Node),
+            ShardInput::ConnOpened { .. } | ShardInput::ApiClientOpened { .. } | ShardInput::RemoteOpened { .. } => {
+                ("connect", Source::Node)
+            }
             ShardInput::Http { request, .. } => {
                 ("admin", Source::Request(request.path.chars().take(PATH_CHARS_MAX).collect()))
             }
