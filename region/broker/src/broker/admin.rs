@@ -12,8 +12,8 @@ use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
 use base::{Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
-use topic::call::reply;
 use topic::call::TopicCall;
+use topic::call::reply;
 use topic::log::replay::CreateTopic;
 
 impl Broker {

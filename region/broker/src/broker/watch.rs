@@ -94,7 +94,10 @@ impl Broker {
             DirectoryChange::Namespace(namespace) => {
                 self.clients.listings.watchers.record_permission_change(now, namespace.tenant());
                 if place_namespace(namespace, router.core) {
-                    router.with_persistent_topics(|name| name.namespace() == namespace, Topic::handle_bookies_changed);
+                    router.with_persistent_topics(
+                        |name| name.namespace() == namespace,
+                        |topic, env| topic.log.handle_bookies_changed(env),
+                    );
                 }
                 if gone {
                     return router.remove_namespace(namespace);

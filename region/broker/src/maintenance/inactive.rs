@@ -59,7 +59,7 @@ impl InactiveCleanup {
 
 /// Performs one due action on a topic: expires a subscription, suspends its links or deletes it.
 fn expire(slot: OwnerId, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>) -> Option<()> {
-    let name = router.with_persistent(slot, |topic, _| topic.name.clone())?;
+    let name = router.with_persistent(slot, |topic, _| topic.log.name.clone())?;
     router.refresh_early(&name);
     let topic = router.topics.by_slot.get(&slot)?;
     let action = router.topics.idle.due_action(router.now.mono, topic, router.core)?;
@@ -72,7 +72,8 @@ fn expire(slot: OwnerId, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>)
 
 /// Called when the directory shows that a topic is deleted.
 pub(crate) fn handle_topic_gone(name: &TopicName, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>) {
-    let is_inactive = |slot: &_| router.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.is_deleting_inactive());
+    let is_inactive =
+        |slot: &_| router.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.is_deleting_inactive());
     let Some(slot) = router.topics.slot_of(name).filter(is_inactive) else { return };
     router.with_persistent(slot, Topic::handle_record_deleted); // I1
     if let Some(request) = partitioned_deletion(&name.partitioned(), router.core, schemas) {

@@ -67,12 +67,12 @@ impl IdleTracker {
 
     /// The action that is due under the topic's current policies (I2).
     pub(crate) fn due_action(&mut self, now: Mono, topic: &Topic, core: &BrokerContext) -> Option<IdleAction> {
-        let unused = self.by_slot.get_mut(&topic.slot).filter(|_| topic.has_inactivity_policy())?;
-        if core.directory.namespace(topic.name.namespace()).is_none() {
+        let unused = self.by_slot.get_mut(&topic.log.slot).filter(|_| topic.has_inactivity_policy())?;
+        if core.directory.namespace(topic.log.name.namespace()).is_none() {
             *unused = Inactivity::default(); // The namespace's record is unreadable, so its policies are unknown.
         }
         unused.observe(topic, &topic.subs.index.changed, now, core);
-        let is_over = |since: Mono| topic.expiry().is_some_and(|after| since + after <= now);
+        let is_over = |since: Mono| topic.log.expiry().is_some_and(|after| since + after <= now);
         let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
         if let Some(expired) = oldest.and_then(|since| since.due(now).next()) {
             return Some(IdleAction::ExpireSubscription(expired));
@@ -84,13 +84,13 @@ impl IdleTracker {
     pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
         let changed = topic.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
         if !topic.has_inactivity_policy() {
-            return self.forget(topic.slot) && topic.resume_links(env);
+            return self.forget(topic.log.slot) && topic.resume_links(env);
         }
-        let unused = self.by_slot.entry(topic.slot).or_default();
+        let unused = self.by_slot.entry(topic.log.slot).or_default();
         unused.observe(topic, &changed, env.now.mono, env.core);
         let first = unused.subscriptions.as_ref().and_then(Timers::next);
-        let expires = first.zip(topic.expiry()).map(|(since, after)| since + after);
-        self.timers.set(topic.slot, earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
+        let expires = first.zip(topic.log.expiry()).map(|(since, after)| since + after);
+        self.timers.set(topic.log.slot, earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
         unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.resume_links(env)
     }
 
@@ -125,16 +125,16 @@ impl IdleTracker {
 impl Inactivity {
     fn observe(&mut self, topic: &Topic, changed: &[SubId], now: Mono, core: &BrokerContext) {
         self.observe_subscriptions(topic, changed, now);
-        let last = topic.ledger.last_confirmed();
+        let last = topic.log.ledger.last_confirmed();
         let before = self.topic.filter(|(_, then)| *then == last);
         self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
-        let is_unlinked = self.topic.is_some() && topic.has_no_active_links(core);
+        let is_unlinked = self.topic.is_some() && topic.replication.links.has_no_active_links(core, &topic.log);
         self.unlinked_since = is_unlinked.then(|| self.unlinked_since.unwrap_or(now));
     }
 
     fn observe_subscriptions(&mut self, topic: &Topic, changed: &[SubId], now: Mono) {
         let (subs, used) = (&topic.subs, std::mem::take(&mut self.used));
-        if topic.expiry().is_none() {
+        if topic.log.expiry().is_none() {
             self.subscriptions = None;
             return;
         }
@@ -154,18 +154,19 @@ impl Inactivity {
     /// When the topic will have been unused for as long as its policy and its retention require.
     fn inactive_at(&self, topic: &Topic) -> Option<Mono> {
         let (since, _) = self.topic?;
-        let policies = &topic.settings.policies;
+        let policies = &topic.log.settings.policies;
         let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
         let unused = seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs);
-        let retained = if topic.ledger.total_entries() > 0 { topic.settings.retention().time? } else { Duration::ZERO };
+        let retained =
+            if topic.log.ledger.total_entries() > 0 { topic.log.settings.retention().time? } else { Duration::ZERO };
         Some(since + unused.max(retained))
     }
 
     fn next_action(&self, topic: &Topic) -> Option<(Mono, IdleAction)> {
         let at = self.inactive_at(topic)?;
-        if topic.settings.remote_regions.is_empty() {
+        if topic.log.settings.remote_regions.is_empty() {
             Some((at, IdleAction::Delete))
-        } else if topic.may_suspend_links() {
+        } else if topic.replication.links.may_suspend_links(&topic.log) {
             Some((at, IdleAction::SuspendLinks))
         } else {
             Some((at.max(self.unlinked_since? + UNLINKED_MIN), IdleAction::Delete)) // I3

@@ -9,11 +9,10 @@ use context::outbox::Outbox;
 use link::link_number;
 use std::collections::BTreeMap;
 use topic::TopicEnv;
+use topic::any::AnyTopic;
 use topic::log::replay::CreateTopic;
 use topic::replication::links::RegionState;
 use topic::replication::links::replicas::{CONFLICT, ReplicaState};
-use topic::any::AnyTopic;
-use topic::replication::links::replicas::ReplicaState;
 use wire::region::RegionFrame;
 
 /// Maps replication links to topics.
