@@ -10,15 +10,17 @@ mod archive;
 mod files;
 mod secrets;
 
-use crate::doctor::region::{self, METRICS, STATUS};
-use crate::exit::Failure;
+use crate::doctor;
+use crate::doctor::region;
+use crate::doctor::region::{METRICS, STATUS};
 use crate::finding::{one_line, print_json};
-use crate::http::encode;
-use crate::node_client::{NodeClient, RegionArgs, parse_topic, topic_path};
-use crate::runtime::block_on;
 use crate::template::rfc3339;
-use crate::{clock, doctor, term};
 use base::TopicName;
+use client::clock;
+use client::http::encode;
+use client::node::{NodeClient, parse_topic, topic_path};
+use client::runtime::block_on;
+use exit::Failure;
 use futures_util::{StreamExt, stream};
 use secrets::Redactor;
 use serde_json::{Value, json};
@@ -26,6 +28,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use term::flags::RegionArgs;
 
 const REQUESTS_MAX: usize = 16;
 
@@ -51,8 +54,8 @@ const OF_NODE: [(&str, &str); 8] = [
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "For super users. It holds names of tenants, topics, roles and hosts; no messages, and no keys, tokens or \
-         passwords.\nExit code 0: written; 1: written, but incomplete.\n\nExamples:\n  meridian bundle\n  journalctl \
-         -u meridian > node.log; meridian bundle --config node.toml --log node.log --topic acme/orders/paid"
+         passwords.\nExit code 0: written; 1: written, but incomplete.\n\nExamples:\n  meridian support-bundle\n  journalctl \
+         -u meridian > node.log; meridian support-bundle --config node.toml --log node.log --topic acme/orders/paid"
 )]
 pub(crate) struct BundleArgs {
     /// The archive, which must not exist [default: meridian-bundle-TIME.tar.gz]
@@ -203,4 +206,40 @@ fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
         let _ = std::fs::remove_file(path);
         failed(error)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bundle(stats: Value, log: &str) -> BTreeMap<String, String> {
+        let found = vec![
+            ("log.txt".to_owned(), Ok(Content::Text(log.to_owned()))),
+            ("stats.json".to_owned(), Ok(Content::Json(stats))),
+        ];
+        redact(found, &mut Redactor::new().unwrap(), 0).0
+    }
+
+    #[test]
+    fn client_supplied_values_are_removed_from_logs() {
+        let stats = json!({
+            "consumers": [{ "metadata": { "note": "canary-1", "nested": { "list": ["canary-2"] } } }],
+            "properties": { "db": "login=canary-3", "quoted": "can\"ary-4" },
+            "subscriptionProperties": { "short": "abc" },
+        });
+        let log = r#"canary-1 canary-2 canary-3 can"ary-4 can\"ary-4 abc"#;
+        let files = bundle(stats, log);
+        assert_eq!(files["log.txt"], "[removed] [removed] [removed] [removed] [removed] abc");
+        assert!(!files["stats.json"].contains("ary"), "{}", files["stats.json"]);
+    }
+
+    #[test]
+    fn names_in_json_stay_unless_a_client_supplied_them_as_a_secret() {
+        let stats = json!({
+            "metadata": { "app": "billing", "api-key": "canary-1" },
+            "subscriptions": { "billing": { "lastError": "rejected canary-1" } },
+        });
+        let stats: Value = serde_json::from_str(&bundle(stats, "")["stats.json"]).unwrap();
+        assert_eq!(stats["subscriptions"], json!({ "billing": { "lastError": "rejected [removed]" } }));
+    }
 }
