@@ -38,7 +38,6 @@ use context::outbox::{Outbox, TopicEvent};
 use context::owners::{Component, SWEEP_REQUEST};
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
-use topic::log::replay::CreateTopic;
 use topic::settings::SharedSettings;
 
 /// One node's broker.

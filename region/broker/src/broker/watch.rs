@@ -16,7 +16,6 @@ use meta_api::MetaEvent;
 use std::collections::BTreeSet;
 use tenancy::keys::Key;
 use tenancy::{Bundles, DirectoryChange, keys};
-use topic::Topic;
 
 impl Broker {
     /// The metadata prefixes that a broker must receive: first a snapshot, then every change.

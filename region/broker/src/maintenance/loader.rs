@@ -15,7 +15,6 @@ use membership::Owner;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, EffectivePolicies};
 use topic::Phase;
-use topic::log::replay::CreateTopic;
 
 /// Delay from a change to the round that it triggers.
 const START_DELAY: Duration = Duration::from_secs(2);

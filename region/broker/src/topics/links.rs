@@ -10,9 +10,7 @@ use link::link_number;
 use std::collections::BTreeMap;
 use topic::TopicEnv;
 use topic::any::AnyTopic;
-use topic::log::replay::CreateTopic;
-use topic::replication::links::RegionState;
-use topic::replication::links::replicas::{CONFLICT, ReplicaState};
+use topic::replication::links::replicas::ReplicaState;
 use wire::region::RegionFrame;
 
 /// Maps replication links to topics.

@@ -19,7 +19,6 @@ use tenancy::keys::Key;
 use topic::accounting::accountant::UnloadedTopic;
 use topic::accounting::mark::{LogSummary, PendingUsage, UsageMark};
 use topic::accounting::sweep::{START_DELAY, Sweep};
-use topic::log::replay::CreateTopic;
 
 /// Pause between two steps of a sweep.
 const STEP_INTERVAL: Duration = Duration::from_millis(20);
