@@ -16,9 +16,9 @@ use api::insight::DispatchStatus;
 use api::stats::{SubscriptionStats, TopicStats};
 use base::TopicName;
 use parity::{format_bytes, format_duration, pluralize};
+use selector::{RULE_PROPERTY, active_selector};
 use serde::Deserialize;
 use std::cmp::Reverse;
-use subscription::{RULE_PROPERTY, active_selector};
 
 /// Dispatcher state from the topic's owner, beyond the stats.
 #[derive(Clone, Debug, Default, Deserialize)]

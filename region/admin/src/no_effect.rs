@@ -13,12 +13,12 @@ use crate::response::json;
 use crate::step::{Context, Next, Step};
 use crate::warnings::Warnings;
 use base::{NamespaceName, TopicName};
+use selector::FILTERS;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use subscription::FILTERS;
 use tenancy::{EntryFilters, OffloadPolicies, Persistence, Policies, TopicPolicies};
 
 /// Records that [`list`] reads in one step.

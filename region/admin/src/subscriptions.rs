@@ -10,9 +10,9 @@ use api::admin_command::{AdminCommand, AdminReply, FailureKind, Force, StartAt, 
 use api::log_command::LogOp;
 use api::properties::mark_replicated;
 use base::{Domain, SubscriptionName, TopicName};
+use selector::check_rule;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use subscription::check_rule;
 
 /// The topic, or all its partitions.
 pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, ApiError> {

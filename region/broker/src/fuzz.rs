@@ -1,7 +1,7 @@
 //! Properties of selectors and topic patterns that hold for any input. The fuzz targets and the seeded property tests both call these.
 
 use crate::session::pattern::TopicPattern;
-use subscription::fuzz::two_parts;
+use selector::fuzz::two_parts;
 
 /// The first line is a topic pattern. The rest is a topic name without its domain.
 ///

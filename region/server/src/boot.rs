@@ -189,7 +189,7 @@ impl Server {
         task::spawn(server_pool, "meta-watch", view);
         if let Some(startup) = startup {
             spawn_cluster_tasks(startup, &config, &meta, &connections, server_pool);
-            pool.block_on(membership::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
+            pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
         let (ports, quic) = (listeners.ports, urls.quic);
         listeners.serve(certificates.ports().as_ref(), connections, metrics.clone(), server_pool);
@@ -248,13 +248,13 @@ fn spawn_cluster_tasks(
     task::spawn(
         &connections.thread,
         "peer-events",
-        membership::events::forward(startup.events, node.clone(), meta.clone()),
+        cluster::events::forward(startup.events, node.clone(), meta.clone()),
     );
-    task::spawn(pool, "leadership", membership::events::forward_leadership(meta.clone(), node.clone()));
+    task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), node.clone()));
     let grace = Duration::from_secs(config.node.voter_grace_s);
-    task::spawn(pool, "voters", membership::voters::manage_voters(meta.clone(), node.clone(), grace));
+    task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), node.clone(), grace));
     let (data, identity) = (config.data.clone(), startup.membership.identity);
-    task::spawn(pool, "stamps", membership::stamps::run(meta.clone(), data, startup.address_book, identity));
+    task::spawn(pool, "stamps", cluster::stamps::run(meta.clone(), data, startup.address_book, identity));
 }
 
 fn io_threads() -> std::io::Result<Runtime> {
@@ -409,10 +409,10 @@ fn build_node(
 /// Configures the auditor and the balancer of a multi-node region.
 fn set_cluster_options(machines: &mut Node, config: &ServerConfig) {
     let (lost_after, rate) = (Duration::from_secs(config.node.lost_after_s), config.node.repair_bytes_per_s);
-    machines.set_auditor_options(::cluster::AuditorOptions::new(lost_after, rate));
-    let every = ::cluster::BalanceOptions::interval(Duration::from_secs(config.node.balance_interval_s.max(1)));
+    machines.set_auditor_options(membership::AuditorOptions::new(lost_after, rate));
+    let every = membership::BalanceOptions::interval(Duration::from_secs(config.node.balance_interval_s.max(1)));
     let excluded = config.topics.balancing.excluded.clone();
-    machines.set_balance_options(::cluster::BalanceOptions { excluded, ..every });
+    machines.set_balance_options(membership::BalanceOptions { excluded, ..every });
 }
 
 fn defaults(config: &ServerConfig) -> BrokerDefaults {

@@ -1,6 +1,6 @@
 //! The built-in entry filter: JMS selectors and key hash ranges.
 //!
-//! With a selector in [`RULE_PROPERTY`], a subscription gets only entries with a matching message. Other entries cost no permits
+//! With a selector in [`selector::RULE_PROPERTY`], a subscription gets only entries with a matching message. Other entries cost no permits
 //! and are acknowledged when read. A batch is delivered whole or not at all, because clients count its messages to acknowledge
 //! it. The filter fails open: compressed or encrypted batches are delivered, as is everything if the selector cannot be parsed.
 //! An Exclusive consumer with key hash ranges gets only those keys; the others stay in the backlog.
@@ -9,26 +9,18 @@
 //! - I1  one call of a subscription does about [`WORK_MAX`] of work, then yields.
 //! - I2  an entry that needs more than [`ENTRY_WORK_MAX`] is delivered without further evaluation.
 //!
-//! **Out of scope**  Parsing and evaluation (`filter_parser`, `filter_rule`); where the filter is applied (`deliver`).
+//! **Out of scope**  Parsing and evaluation (`selector`); where the filter is applied (`deliver`).
 
-use super::filter_parser::RuleError;
-use super::filter_rule::Rule;
+use super::Subscription;
 use super::key_shared::{KeyRanges, RangeError};
-use super::{Subscription, filter_parser};
 use crate::env::Env;
 use api::client::{ConsumerSpec, KeySharedMode, SubType};
 use bytes::Bytes;
 use context::work::WorkMeter;
 use managed::Entry;
+use selector::{Rule, active_selector};
 use std::collections::BTreeMap;
 use wire::payload::{BatchLabels, Labels, PayloadHints, key_hash, sticky_key_slot};
-
-/// The filters that namespaces and topics may name in their `entryFilters`.
-pub const FILTERS: [&str; 1] = ["jms"];
-/// The subscription property that holds the selector.
-pub const RULE_PROPERTY: &str = "jms.selector";
-/// The property that turns the selector off when it is set to anything but `true`.
-const ENABLED_PROPERTY: &str = "jms.filtering";
 
 /// Work budget of one call. One unit is about a nanosecond.
 const WORK_MAX: u64 = 256 << 10;
@@ -62,30 +54,12 @@ struct ParsedRule {
     rule: Option<Rule>,
 }
 
-/// The selector in a subscription's properties, unless it is blank or turned off.
-pub fn active_selector(properties: &BTreeMap<String, String>) -> Option<&String> {
-    let is_enabled = properties.get(ENABLED_PROPERTY).is_none_or(|value| value.trim().eq_ignore_ascii_case("true"));
-    properties.get(RULE_PROPERTY).filter(|text| is_enabled && !text.trim().is_empty())
-}
-
-/// Validates the selector in a subscription's properties, if there is one.
-///
-/// # Errors
-/// The parse error, as a message for the user.
-pub fn check_rule(properties: &BTreeMap<String, String>) -> Result<(), String> {
-    let Some(text) = active_selector(properties) else { return Ok(()) };
-    let describe =
-        |error: RuleError| format!("the subscription property {RULE_PROPERTY} is not a valid selector: {error}");
-    filter_parser::parse(text).map(|_| ()).map_err(describe)
-}
-
 impl Filter {
     /// Loads the selector from a subscription's properties.
     pub(super) fn configure(&mut self, properties: Option<&BTreeMap<String, String>>) {
         let text = properties.and_then(active_selector);
         if self.rule.as_ref().map(|own| &own.text) != text {
-            self.rule =
-                text.map(|text| Box::new(ParsedRule { text: text.clone(), rule: filter_parser::parse(text).ok() }));
+            self.rule = text.map(|text| Box::new(ParsedRule { text: text.clone(), rule: selector::parse(text).ok() }));
         }
     }
 

@@ -2,4 +2,4 @@
 
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| subscription::fuzz::selector(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| selector::fuzz::selector(data));

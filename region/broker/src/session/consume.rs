@@ -17,7 +17,8 @@ use api::request::{
 };
 use base::{Now, SubscriptionName, TopicName};
 use managed::AckSet;
-use subscription::{check_rule, distance};
+use selector::check_rule;
+use subscription::distance;
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
 use topic::call::{ClientHandle, TopicCall};
 use topic::subscribe::SubscribeSpec;

@@ -208,7 +208,7 @@ fn a_batch_is_out_when_all_of_it_is_acknowledged() {
 #[test]
 fn skipped_and_filtered_entries_do_not_count_as_out_but_reader_traffic_does() {
     let mut broker = fixture();
-    let (name, rule) = (SubscriptionName::parse("s").unwrap(), subscription::RULE_PROPERTY.to_owned());
+    let (name, rule) = (SubscriptionName::parse("s").unwrap(), selector::RULE_PROPERTY.to_owned());
     publish(&mut broker, 0..2);
     broker.topic_op(TopicOp::SkipAll { name: name.clone() });
     let properties = BTreeMap::from([(rule, "colour = 'red'".to_owned())]);

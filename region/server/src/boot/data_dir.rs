@@ -9,7 +9,7 @@
 //! - I2  a standalone node starts only when its metadata and its log agree on whether there are ledgers.
 //! - I3  a rejected start leaves nothing behind that the next one would mistake for the missing directory.
 //!
-//! **Out of scope**  Corruption inside files (`meta`, `disk`), a stale copy of the whole disk (`membership::node_identity`).
+//! **Out of scope**  Corruption inside files (`meta`, `disk`), a stale copy of the whole disk (`cluster::node_identity`).
 
 use super::{BootError, io_error};
 use crate::cluster::node_identity::NodeIdentity;

@@ -1,6 +1,6 @@
 //! The encoding of JMS headers and property types in a Pulsar message, as used by DataStax's pulsar-jms.
 //!
-//! **Out of scope**  How selectors use them (`filter_rule`).
+//! **Out of scope**  How selectors use them (`rule`).
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

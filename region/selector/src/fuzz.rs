@@ -1,6 +1,6 @@
 //! Properties of selectors that hold for any input. The fuzz target and the seeded property tests both call these.
 
-use crate::filter_parser;
+use crate::parser;
 use wire::payload::Labels;
 
 /// The text before the first line break, and the text after it.
@@ -15,7 +15,7 @@ pub fn two_parts(data: &[u8]) -> Option<(&str, &str)> {
 pub fn selector(data: &[u8]) {
     let Some((text, value)) = two_parts(data) else { return };
     let labels = Labels { properties: vec![("a", value)], key: Some(value.as_bytes().into()), event_time_ms: None };
-    let effects = |text: &str| filter_parser::parse(text).ok().map(|rule| rule.passes(&labels, None));
+    let effects = |text: &str| parser::parse(text).ok().map(|rule| rule.passes(&labels, None));
     if let Some(result) = effects(text) {
         // The longer forms may exceed the limits on length and depth.
         assert_ne!(effects(&format!("NOT NOT ({text})")), Some(!result), "double negation changes nothing");

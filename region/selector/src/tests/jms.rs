@@ -1,7 +1,7 @@
 //! Selector results compared with DataStax's JMS filter, and the selectors that JMS would interpret differently.
 
 use super::passes;
-use crate::filter_parser::{DEPTH_MAX, parse};
+use crate::parser::{DEPTH_MAX, parse};
 use crate::{active_selector, check_rule};
 use prost::Message;
 use std::collections::BTreeMap;

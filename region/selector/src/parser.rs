@@ -11,20 +11,20 @@
 //! **Invariants**
 //! - I1  a rule is at most [`RULE_BYTES_MAX`] long and [`DEPTH_MAX`] deep, so parsing is bounded.
 //!
-//! **Out of scope**  Tokens (`lexer`), evaluation (`filter_rule`).
+//! **Out of scope**  Tokens (`lexer`), evaluation (`rule`).
 
 mod lexer;
 
 use self::lexer::{Spanned, Token, is_reserved, subtraction, tokens};
-use super::filter_like::{self, LikeSet};
-use super::filter_number::Operator;
-use super::filter_rule::{Compare, Node, Rule, Term, Test};
+use super::like::{self, LikeSet};
+use super::number::Operator;
+use super::rule::{Compare, Node, Rule, Term, Test};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum length of a selector, in bytes.
-pub const RULE_BYTES_MAX: usize = 4096;
+pub(crate) const RULE_BYTES_MAX: usize = 4096;
 /// Maximum nesting of parentheses and NOTs.
-pub const DEPTH_MAX: usize = 32;
+pub(crate) const DEPTH_MAX: usize = 32;
 
 const OPERATORS: [(&str, Operator); 5] = [
     ("+", Operator::Add),
@@ -53,7 +53,7 @@ pub enum RuleError {
     At { at: usize, what: String },
 }
 
-pub fn error_at<T>(at: usize, what: impl Into<String>) -> Result<T, RuleError> {
+fn error_at<T>(at: usize, what: impl Into<String>) -> Result<T, RuleError> {
     Err(RuleError::At { at, what: what.into() })
 }
 
@@ -249,7 +249,7 @@ impl Parser {
             escape =
                 Some(self.text()?.parse::<char>().or_else(|_| error_at(at, "ESCAPE takes exactly one character"))?);
         }
-        self.patterns[index].push(filter_like::pattern(&pattern, escape));
+        self.patterns[index].push(like::pattern(&pattern, escape));
         Ok(Node::Has(index, Test::Like(self.patterns[index].len() - 1)))
     }
 

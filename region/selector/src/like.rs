@@ -7,7 +7,7 @@
 //! **Invariants**
 //! - I1  each byte of the value costs one operation per 64 bytes of patterns, and nothing is scanned twice.
 //!
-//! **Tests**  `tests_filter.rs`.
+//! **Tests**  `tests.rs`.
 
 /// Rows of the table that do not belong to a literal byte.
 const START: usize = 0;

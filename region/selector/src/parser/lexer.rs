@@ -3,10 +3,10 @@
 //! A `-` inside a word stays in the word, because only the message determines whether `a-b` is one property or a subtraction.
 //! [`subtraction`] gives the second interpretation.
 //!
-//! **Out of scope**  The grammar (`filter_parser`).
+//! **Out of scope**  The grammar (`parser`).
 
 use super::{RuleError, error_at};
-use crate::filter_number::Number;
+use crate::number::Number;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Token {

@@ -8,13 +8,13 @@
 //! - I1  per interpretation, a value is parsed as a number once and scanned for patterns once, however many
 //!   conditions use it. So the work for one message is at most [`Rule::work`].
 //!
-//! **Out of scope**  The syntax (`filter_parser`), the JMS headers (`jms`).
+//! **Out of scope**  The syntax (`parser`), the JMS headers (`jms`).
 
 mod jms;
 
 use self::jms::{HEADERS, Header, Message, TYPE_SUFFIX};
-use super::filter_like::LikeSet;
-use super::filter_number::{Number, Operator};
+use super::like::LikeSet;
+use super::number::{Number, Operator};
 use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::cmp::Ordering;
@@ -353,7 +353,7 @@ impl Rule {
     }
 
     /// Whether a message with these labels passes. A batched message inherits the labels of `batch` that it does not set itself.
-    pub(crate) fn passes(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> bool {
+    pub fn passes(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> bool {
         let message = Message { own: message, batch };
         let passes = |semantics| {
             let fields = self.fields(message, semantics);
@@ -394,7 +394,7 @@ impl Rule {
     }
 
     /// An upper bound on the work of [`Self::passes`].
-    pub(super) fn work(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> u64 {
+    pub fn work(&self, message: &Labels<'_>, batch: Option<&Labels<'_>>) -> u64 {
         let size = |labels: &Labels<'_>| {
             let properties = labels.properties.iter().map(|(name, value)| PROPERTY_BYTES + name.len() + value.len());
             properties.sum::<usize>() + labels.key.as_ref().map_or(0, |key| key.len())
