@@ -7,7 +7,7 @@ use crate::node_client::{NodeClient, RegionArgs};
 use crate::runtime::block_on;
 use crate::template::rfc3339;
 use crate::{clock, term};
-use ::admin::{Activity, RankBy, TopTopics};
+use ::api::top::{Activity, RankBy, TopTopics};
 use futures_util::future::join_all;
 use parity::format_bytes;
 use serde::Serialize;

@@ -84,4 +84,3 @@ pub use http::{HttpBody, HttpId, HttpRequest, HttpResponse, Method, Scheme};
 pub use metrics::MetricsPage;
 pub use peer_requests::Requester;
 pub use report::{ProcessUsage, Report, ResourceUsage};
-pub use top_topics::{Activity, RankBy, TopTopics};

@@ -13,4 +13,6 @@ pub mod properties;
 pub mod request;
 pub mod spans;
 pub mod stats;
+pub mod throttling;
+pub mod top;
 pub mod usage;

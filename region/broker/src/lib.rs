@@ -46,7 +46,7 @@ mod ownership;
 mod pending_meta;
 mod policy_sync;
 mod primary_region;
-pub mod quotas;
+mod quotas;
 mod registrar;
 mod replication_lag;
 mod resource_usage;

@@ -65,7 +65,7 @@ pub(super) struct Group {
 pub(super) struct Tenant {
     /// Loaded or not; each partition counts.
     pub topics: usize,
-    pub throttling: broker::quotas::Throttling,
+    pub throttling: api::throttling::Throttling,
 }
 
 /// Stats of one or more topics. Rates are per second over about the last minute; counters start at topic load.

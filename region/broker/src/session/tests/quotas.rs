@@ -3,8 +3,8 @@
 use super::shares::{OTHER, acme, send_as, two_tenants};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker};
-use crate::quotas::Throttling;
 use api::admin_command::{AdminReply, TopicOp};
+use api::throttling::Throttling;
 use base::{NodeId, TenantName};
 use context::limits::throttle_history::THROTTLE_EVENTS_MAX;
 use serde_json::{Value, json};
