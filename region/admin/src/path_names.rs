@@ -68,7 +68,7 @@ impl AmbiguousName {
         if self.name == "topic" {
             let (space, plus) = (call.topic()?, self.as_plus(&mut call, Call::topic)?);
             let is_present =
-                |topic: &TopicName| exists(context, topic) || context.broker.schemas().latest(topic).is_some();
+                |topic: &TopicName| exists(context, topic) || context.broker.core().schemas.latest(topic).is_some();
             return Ok(self.redispatch(if is_present(&plus) && !is_present(&space) {
                 plus.local()
             } else {

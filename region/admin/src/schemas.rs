@@ -8,9 +8,9 @@ use crate::response::{ApiError, bare, json, unset};
 use crate::step::{Context, Next, Step};
 use api::admin_command::{AdminCommand, AdminReply, SchemaVerdict};
 use base::TopicName;
-use broker::schema;
-use broker::schema::StoredSchema;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use context::schema;
+use context::schema::StoredSchema;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use serde::Deserialize;
 use serde_json::{Value, json as object};
@@ -73,7 +73,7 @@ fn take_part<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
 }
 
 fn latest<'a>(context: &'a Context<'_>, topic: &TopicName) -> Result<&'a StoredSchema, ApiError> {
-    context.broker.schemas().latest(topic).ok_or_else(|| not_found(topic))
+    context.broker.core().schemas.latest(topic).ok_or_else(|| not_found(topic))
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
@@ -83,15 +83,16 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn get_version(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     let version = u64::try_from(call.number::<i64>("version")?).ok();
-    let stored =
-        version.and_then(|version| context.broker.schemas().get(&topic, version)).ok_or_else(|| not_found(&topic))?;
+    let stored = version
+        .and_then(|version| context.broker.core().schemas.get(&topic, version))
+        .ok_or_else(|| not_found(&topic))?;
     Ok(Step::Reply(json(&shown(stored))))
 }
 
 pub(crate) fn all(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
-    let first = context.broker.schemas().first_in_force(&topic);
+    let first = context.broker.core().schemas.first_in_force(&topic);
     Listing { topic, show: shown, body: r#"{"getSchemaResponses":["#.to_owned() }.write(context, first)
 }
 
@@ -100,8 +101,8 @@ pub(crate) fn metadata(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
     let show = |stored: &StoredSchema| object!({ "ledgerId": -1, "entryId": -1, "version": stored.version });
-    let Some(info) = context.broker.schemas().latest(&topic).map(show) else { return Ok(Step::Reply(unset())) };
-    let first = context.broker.schemas().first_in_force(&topic);
+    let Some(info) = context.broker.core().schemas.latest(&topic).map(show) else { return Ok(Step::Reply(unset())) };
+    let first = context.broker.core().schemas.first_in_force(&topic);
     Listing { topic, show, body: format!(r#"{{"info":{info},"index":["#) }.write(context, first)
 }
 
@@ -117,7 +118,7 @@ impl Listing {
         let start = self.body.len();
         let mut rest = None;
         for stored in
-            first.map(|first| context.broker.schemas().versions_from(&self.topic, first)).into_iter().flatten()
+            first.map(|first| context.broker.core().schemas.versions_from(&self.topic, first)).into_iter().flatten()
         {
             if self.body.len() - start >= LIST_BYTES_PER_STEP {
                 rest = Some(stored.version);
@@ -233,7 +234,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         let prefix = format!("{}/", keys::schema_key(&topic.partitioned()));
         return purge(prefix, |_| Ok(Step::Reply(version_response(None))));
     }
-    if context.broker.schemas().latest(&topic).is_none() {
+    if context.broker.core().schemas.latest(&topic).is_none() {
         return Ok(Step::Reply(version_response(None)));
     }
     mark_deleted(context, topic, 1)
@@ -257,7 +258,8 @@ pub(crate) fn purge_for_topic(
 
 /// Writes a deletion marker, retrying if another version took its number.
 fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
-    let version = context.broker.schemas().next_version(&topic, context.broker.core().region_if_replicated(&topic));
+    let version =
+        context.broker.core().schemas.next_version(&topic, context.broker.core().region_if_replicated(&topic));
     let key = keys::schema_version_key(&topic.partitioned(), version);
     let compare =
         vec![Compare::Exists { key: keys::namespace_key(topic.namespace()) }, Compare::Absent { key: key.clone() }];

@@ -16,7 +16,6 @@ use crate::ownership::Bundles;
 use crate::policy_sync::PolicySync;
 use crate::primary_region::switchover::PrimaryState;
 use crate::registrar::Registrar;
-use crate::schema::SchemaRegistry;
 use crate::schema_queries::SchemaQueries;
 use crate::sessions::Sessions;
 use crate::topics::Topics;
@@ -95,11 +94,6 @@ impl Broker {
     /// The newest revision this broker has seen; owner records may arrive ahead of the watch.
     pub fn known_revision(&self) -> u64 {
         self.core.known_revision()
-    }
-
-    /// The schemas of all topics.
-    pub fn schemas(&self) -> &SchemaRegistry {
-        &self.schemas.registry
     }
 
     /// Handles one input; effects are taken with [`Broker::take_effects`].
@@ -196,7 +190,7 @@ impl Broker {
         self.out.work.begin_step();
         self.notify_watchers(now);
         self.out.work.begin_step();
-        self.policy_sync.transfers.advance(now.mono, &self.schemas.registry, &self.core, &mut self.out);
+        self.policy_sync.transfers.advance(now.mono, &self.core, &mut self.out);
         self.out.work.begin_step();
         self.send_due_layouts(now);
         self.out.work.begin_step();
@@ -307,7 +301,7 @@ impl Broker {
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
             TopicEvent::ReplicaIsNew { topic, region } => {
-                crate::policy_sync::send_topic(&topic, &region, &self.schemas.registry, &self.core, &mut self.out);
+                crate::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }
         }
     }
@@ -316,7 +310,7 @@ impl Broker {
         match id.owner {
             PARTITIONS => self.handle_partitions_stored(now, id, &response),
             SCHEMAS => {
-                let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
+                let registered = self.schemas.handle_meta(now, id, response, &mut self.core, &mut self.out);
                 self.resume_after_schema(now, registered);
             }
             RECORDS => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),

@@ -125,7 +125,7 @@ impl Broker {
                 self.with_topics(now, |_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 policy_sync::send_all_records(&region, &self.core, &mut self.out);
                 let scope = policy_sync::schemas::TransferScope::Region(region);
-                self.policy_sync.transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
+                self.policy_sync.transfers.start(now.mono, scope, &self.core, &mut self.out);
             }
             RegionEvent::Down { region, reason } => {
                 self.core.record_region_down(&region, reason, now);

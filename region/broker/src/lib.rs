@@ -12,7 +12,7 @@
 //! | `Topics`, `topic`, `non_persistent`, `subscription` | loaded topics, from open to close |
 //! | `Bundles` (`ownership`) | the bundles this node owns, and lookups waiting for an owner |
 //! | `Health` | the log that health checks write and read |
-//! | `Registrar` | schemas and pending registrations |
+//! | `Registrar` | pending schema registrations |
 //! | `Keyring` | tenant keys for encryption at rest |
 //! | `PolicySync` | metadata records being replicated between regions |
 //! | `accounting` | tenant usage, and writing it to the metadata store |
@@ -51,7 +51,6 @@ mod registrar;
 mod replication_lag;
 mod resource_usage;
 mod retired;
-pub mod schema;
 mod schema_queries;
 mod session;
 mod sessions;

@@ -21,7 +21,6 @@ pub(crate) mod schemas;
 mod tests;
 
 use crate::pending_meta::PendingMeta;
-use crate::schema::SchemaRegistry;
 use api::io::BrokerEffect;
 use base::{NamespaceName, RegionName, RequestId, TopicName};
 use bytes::Bytes;
@@ -243,13 +242,7 @@ fn send_record(key: &Key, only: Option<&RegionName>, core: &BrokerContext, out: 
 
 /// Sends a topic's metadata to a region that has no entries of it from here. The region may have discarded the metadata earlier,
 /// because it had deleted the topic, had another kind of topic under that name, or did not replicate it yet.
-pub(crate) fn send_topic(
-    topic: &TopicName,
-    to: &RegionName,
-    known: &SchemaRegistry,
-    core: &BrokerContext,
-    out: &mut Outbox,
-) {
+pub(crate) fn send_topic(topic: &TopicName, to: &RegionName, core: &BrokerContext, out: &mut Outbox) {
     let name = topic.partitioned();
     for key in [Key::Partitioned(name.clone()), Key::TopicPolicies(name.clone())] {
         if let Some((.., version, value)) = record_of(&key, &core.directory).filter(|record| record.0.contains(to)) {
@@ -260,7 +253,7 @@ pub(crate) fn send_topic(
     }
     // The schemas of a replicated namespace are there already.
     if topic.partition().is_none_or(|index| index == 0) && !is_shared(name.namespace(), to, core) {
-        for stored in known.versions(&name).into_iter().flat_map(BTreeMap::values) {
+        for stored in core.schemas.versions(&name).into_iter().flat_map(BTreeMap::values) {
             schemas::send(&name, stored, to, core, out);
         }
     }

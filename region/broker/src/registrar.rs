@@ -10,21 +10,22 @@
 //! - I3  all checks of one step share a budget of [`STEP_WORK`].
 //! - I4  versions that are being written count towards the tenant's quotas.
 //!
-//! **Out of scope**  The stored schemas ([`SchemaRegistry`]), permission to register (`session::schema`).
+//! **Out of scope**  The stored schemas ([`schema::SchemaRegistry`]), permission to register (`session::schema`).
 
+mod check;
 mod queue;
 
 use crate::pending_meta::PendingMeta;
-use crate::schema;
-use crate::schema::{SchemaCheck, SchemaRegistry};
 use api::admin_command::SchemaVerdict;
 use api::event::{BrokerError, ErrorCode};
 use api::io::{AdminId, BrokerEffect, ConnId};
 use base::{Mono, Now, RequestId, TopicName};
 use bytes::Bytes;
+use check::SchemaCheck;
 use context::BrokerContext;
 use context::outbox::Outbox;
 use context::owners::SCHEMAS;
+use context::schema;
 use meta_api::{Compare, MetaRequest, MetaResponse, VALUE_BYTES_MAX, Write};
 use prost::Message;
 use queue::FairQueue;
@@ -137,9 +138,8 @@ struct PendingWrite {
     warning: Option<String>,
 }
 
-/// All schemas, and those that are being registered.
+/// The schemas that are being registered.
 pub(crate) struct Registrar {
-    pub(crate) registry: SchemaRegistry,
     queue: FairQueue<QueuedCheck>,
     writes: PendingMeta<PendingWrite>,
     /// The time of the current step, and what is left of its budget.
@@ -150,7 +150,6 @@ pub(crate) struct Registrar {
 impl Registrar {
     pub(crate) fn new() -> Self {
         Self {
-            registry: SchemaRegistry::default(),
             queue: FairQueue::new(),
             writes: PendingMeta::new(SCHEMAS, WRITES_MAX),
             step: Mono::default(),
@@ -229,7 +228,7 @@ impl Registrar {
             return self.finish(request, Err((ErrorCode::NotReady, text)));
         }
         let strategy = strategy_of(&new.topic, core);
-        let versions = self.registry.versions(&new.topic).unwrap_or(&schema::NO_VERSIONS);
+        let versions = core.schemas.versions(&new.topic).unwrap_or(&schema::NO_VERSIONS);
         let Poll::Ready(result) = check.advance(&new.schema, versions, strategy, &mut self.budget) else {
             let tenant = new.topic.tenant().clone();
             self.queue.push(&tenant, request, true);
@@ -272,7 +271,7 @@ impl Registrar {
         // Frees the parsed definition. After a conflict the check starts over.
         request.check = SchemaCheck::new(request.new.then.is_consumer());
         let new = &request.new;
-        let version = self.registry.next_version(&new.topic, core.region_if_replicated(&new.topic));
+        let version = core.schemas.next_version(&new.topic, core.region_if_replicated(&new.topic));
         let (key, value) = (keys::schema_version_key(&new.topic, version), schema::encode(&new.schema, now.wall_ms));
         self.budget.spend(value.len() / 16);
         let bytes = schema::stored_bytes(&key, &value);
@@ -300,7 +299,7 @@ impl Registrar {
         now: Now,
         id: RequestId,
         response: MetaResponse,
-        core: &BrokerContext,
+        core: &mut BrokerContext,
         out: &mut Outbox,
     ) -> Option<Registered> {
         let PendingWrite { request, version, key, value, warning } = self.writes.take(id)?;
@@ -308,7 +307,7 @@ impl Registrar {
         self.queue.unreserve(topic.tenant(), &key);
         let outcome = match response {
             MetaResponse::Committed { .. } => {
-                self.registry.apply(&key, Some(&value));
+                core.schemas.apply(&key, Some(&value));
                 if let Some(text) = warning.clone() {
                     out.effect(BrokerEffect::Alarm { text });
                 }
@@ -317,7 +316,7 @@ impl Registrar {
             }
             // Lost a race with a concurrent registration (I2).
             MetaResponse::Conflict { index: 1, actual } => {
-                self.registry.apply(&key, actual.as_ref().map(|versioned| versioned.value.as_ref()));
+                core.schemas.apply(&key, actual.as_ref().map(|versioned| versioned.value.as_ref()));
                 return self.submit(now, request, core, out);
             }
             MetaResponse::Conflict { .. } if matches!(request.new.then, SchemaWait::Admin { .. }) => {
@@ -332,7 +331,7 @@ impl Registrar {
     fn check_new(&self, new: &SchemaSubmission, core: &BrokerContext) -> Result<(), BrokerError> {
         new.permission.clone()?;
         new.check_size()?;
-        let is_update = !self.registry.is_empty(&new.topic) && !matches!(new.then, SchemaWait::Admin { .. });
+        let is_update = !core.schemas.is_empty(&new.topic) && !matches!(new.then, SchemaWait::Admin { .. });
         if is_update && core.directory.effective(&new.topic).is_some_and(|policies| !policies.allow_auto_update_schema)
         {
             let text = format!("Schema not found and schema auto updating is disabled on topic {}", new.topic);
@@ -352,7 +351,7 @@ impl Registrar {
         let (topic, tenant) = (&new.topic, new.topic.tenant());
         let Some(info) = core.directory.tenant(tenant) else { return Ok(()) };
         let (writing, writing_bytes) = self.queue.reserved_except(tenant, key);
-        let schemas = self.registry.usage_of_tenant(tenant);
+        let schemas = core.schemas.usage_of_tenant(tenant);
         let used = core.usage.of(tenant).map_or(0, |usage| usage.stored_bytes()) + schemas.bytes + writing_bytes;
         if let Some(limit) = info.max_stored_bytes.filter(|limit| *limit > 0 && used + bytes > *limit) {
             let text = format!(
@@ -364,7 +363,7 @@ impl Registrar {
         }
         // A client's topic has passed the limit on topics already; the admin API takes schemas for any name.
         let is_new_name = matches!(new.then, SchemaWait::Admin { .. })
-            && self.registry.is_empty(topic)
+            && core.schemas.is_empty(topic)
             && !(core.directory.has_topic(topic) || core.directory.exists_in_other_domain(topic))
             && core.directory.partitions(&topic.partitioned()).is_none();
         if let Some(limit) = info.max_topics.filter(|limit| is_new_name && schemas.topics + writing >= *limit as usize)

@@ -143,18 +143,18 @@ impl Broker {
     }
 
     fn handle_schema_changed(&mut self, now: Now, event: &MetaEvent) {
-        if let Some(tenant) = self.schemas.registry.apply(&event.key, event.value.as_deref()) {
-            self.core.usage.set_schema_bytes(&tenant, self.schemas.registry.usage_of_tenant(&tenant).bytes);
+        if let Some(tenant) = self.core.schemas.apply(&event.key, event.value.as_deref()) {
+            self.core.usage.set_schema_bytes(&tenant, self.core.schemas.usage_of_tenant(&tenant).bytes);
             self.apply_storage_quota(now, &tenant);
         }
-        policy_sync::schemas::send_registered(&event.key, &self.schemas.registry, &self.core, &mut self.out);
+        policy_sync::schemas::send_registered(&event.key, &self.core, &mut self.out);
         self.finish_schema_queries(now, Some(&event.key));
     }
 
     /// Sends a namespace's schemas after its replication list changed.
     fn send_schemas_of(&mut self, now: Now, namespace: &NamespaceName) {
         let scope = policy_sync::schemas::TransferScope::Namespace(namespace.clone());
-        self.policy_sync.transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
+        self.policy_sync.transfers.start(now.mono, scope, &self.core, &mut self.out);
     }
 
     /// The regions of the namespace whose record has this key.

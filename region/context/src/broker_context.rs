@@ -4,6 +4,7 @@ use crate::deleted_claims::DeletedClaims;
 use crate::keyring::Keyring;
 use crate::primary::UnconfirmedPrimaries;
 use crate::routes::RegionRoute;
+use crate::schema::SchemaRegistry;
 use auth::Authenticator;
 use base::{FixedSet, Mono, NodeId, RegionId, RegionName, TopicName};
 use ledger::Zones;
@@ -111,6 +112,7 @@ pub struct SimOverrides {
 pub struct BrokerContext {
     pub options: BrokerOptions,
     pub directory: Directory,
+    pub schemas: SchemaRegistry,
     pub authenticator: Authenticator,
     pub authorization: Authorization,
     /// Clients keep the address they connected to: no advertised address is configured, and this broker serves all topics.
@@ -214,6 +216,7 @@ impl BrokerContext {
             is_gateway: !options.shared,
             options,
             directory,
+            schemas: SchemaRegistry::default(),
             authenticator,
             authorization,
             keep_client_address: false,

@@ -13,6 +13,7 @@ pub mod primary;
 pub mod remote_counts;
 pub mod routes;
 pub mod scheduling;
+pub mod schema;
 pub mod tenant_memory;
 pub mod tombstones;
 pub mod usage_view;

@@ -28,8 +28,7 @@ impl Broker {
             return Vec::new();
         }
         let is_shared = self.core.directory.exists_in_other_domain(name);
-        let versions =
-            self.schemas.registry.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);
+        let versions = self.core.schemas.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);
         let schemas = versions.into_iter().flatten().map(|(version, _)| keys::schema_version_key(name, *version));
         schemas.chain([keys::topic_policies_key(name)]).map(|key| Write::Delete { key }).collect()
     }

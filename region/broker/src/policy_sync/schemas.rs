@@ -10,12 +10,12 @@
 
 use crate::broker::Broker;
 use crate::policy_sync::merge::is_topic_shared;
-use crate::schema::{SchemaRegistry, StoredSchema, encode, region_of};
 use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::outbox::Outbox;
+use context::schema::{StoredSchema, encode, region_of};
 use std::collections::VecDeque;
 use tenancy::keys::{Key, schema_key, schemas_prefix};
 use wire::region::RegionFrame;
@@ -43,9 +43,10 @@ fn regions_of(topic: &TopicName, core: &BrokerContext) -> Vec<RegionName> {
 }
 
 /// Sends a newly stored schema to the other regions if it was registered here.
-pub(crate) fn send_registered(key: &str, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) {
+pub(crate) fn send_registered(key: &str, core: &BrokerContext, out: &mut Outbox) {
     let Some(Key::Schema(topic, version)) = Key::parse(key) else { return };
-    if let Some(stored) = known.registered(&topic, version).filter(|_| region_of(version) == Some(core.options.region))
+    if let Some(stored) =
+        core.schemas.registered(&topic, version).filter(|_| region_of(version) == Some(core.options.region))
     {
         regions_of(&topic, core).iter().for_each(|region| send(&topic, stored, region, core, out));
     }
@@ -77,30 +78,23 @@ pub(crate) struct SchemaTransfers {
 
 impl SchemaTransfers {
     /// Starts a transfer, or restarts the one with this scope: a lost connection may have dropped what that has sent.
-    pub(crate) fn start(
-        &mut self,
-        now: Mono,
-        scope: TransferScope,
-        known: &SchemaRegistry,
-        core: &BrokerContext,
-        out: &mut Outbox,
-    ) {
+    pub(crate) fn start(&mut self, now: Mono, scope: TransferScope, core: &BrokerContext, out: &mut Outbox) {
         self.queue.retain(|transfer| transfer.scope != scope);
         let first_key = match &scope {
             TransferScope::Region(_) => String::new(),
             TransferScope::Namespace(namespace) => schemas_prefix(namespace),
         };
         self.queue.push_front(Transfer { scope, next: (first_key, 0) });
-        self.advance(now, known, core, out);
+        self.advance(now, core, out);
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.queue.front().map(|_| self.due)
     }
 
-    pub(crate) fn advance(&mut self, now: Mono, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) {
+    pub(crate) fn advance(&mut self, now: Mono, core: &BrokerContext, out: &mut Outbox) {
         let Some(transfer) = self.queue.pop_front() else { return };
-        if let Some(next) = transfer.send_some(known, core, out) {
+        if let Some(next) = transfer.send_some(core, out) {
             self.queue.push_back(Transfer { next, ..transfer });
         }
         self.due = now;
@@ -109,8 +103,8 @@ impl SchemaTransfers {
 
 impl Transfer {
     /// Returns where to continue if the budget is spent before the end.
-    fn send_some(&self, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) -> Option<(String, u64)> {
-        for (topic, versions) in known.topics_from(self.next.0.clone()) {
+    fn send_some(&self, core: &BrokerContext, out: &mut Outbox) -> Option<(String, u64)> {
+        for (topic, versions) in core.schemas.topics_from(self.next.0.clone()) {
             let mut regions = regions_of(&topic, core);
             match &self.scope {
                 TransferScope::Region(only) => regions.retain(|region| region == only),
@@ -139,7 +133,7 @@ impl Broker {
     pub(crate) fn receive_record(&mut self, from: &RegionName, key: String, value: Option<Bytes>) {
         if let Some(Key::Schema(topic, version)) = Key::parse(&key)
             && let Some(is_same) =
-                self.schemas.registry.matches_version(&topic, version, value.as_deref().unwrap_or_default())
+                self.core.schemas.matches_version(&topic, version, value.as_deref().unwrap_or_default())
         {
             if !is_same && value.is_some() && is_topic_shared(&topic, from, &self.core) {
                 let text = format!(

@@ -2,12 +2,12 @@
 
 use crate::broker::Broker;
 use crate::registrar::{Registered, SchemaSubmission, SchemaWait};
-use crate::schema::{NO_STRUCTURE, is_registrable};
 use api::admin_command::{AdminReply, FailureKind, SchemaVerdict};
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use base::{Now, TopicName};
 use bytes::Bytes;
+use context::schema::{NO_STRUCTURE, is_registrable};
 use pulsar_protocol::encoder::server_error;
 use tenancy::{Object, Operation};
 use topic::admin;
@@ -85,7 +85,7 @@ impl Broker {
 
     /// With schema validation enforced, rejects a producer without a schema on a topic that has one.
     pub(crate) fn require_schema(&self, topic: &TopicName, submitted: Option<&Schema>) -> Result<(), BrokerError> {
-        let has_structure = self.schemas.registry.latest(topic).is_some_and(|stored| is_registrable(&stored.schema));
+        let has_structure = self.core.schemas.latest(topic).is_some_and(|stored| is_registrable(&stored.schema));
         if submitted.is_some_and(is_registrable) || !has_structure {
             return Ok(());
         }
@@ -153,13 +153,13 @@ impl Broker {
             return Err((ErrorCode::NotReady, "this connection is not reading its responses".to_owned()));
         }
         let found = match &command.schema_version {
-            None => self.schemas.registry.latest(&topic),
+            None => self.core.schemas.latest(&topic),
             Some(bytes) => {
                 let wanted = version_of(bytes)?;
                 if wanted == NO_STRUCTURE {
                     return Ok((Schema { name: topic.to_string(), ..Schema::default() }, wanted));
                 }
-                self.schemas.registry.get(&topic, wanted)
+                self.core.schemas.get(&topic, wanted)
             }
         };
         found.map(|stored| (stored.schema.clone(), stored.version)).ok_or_else(|| {

@@ -134,7 +134,7 @@ fn schemas_and_policies_are_deleted_with_an_inactive_topic() {
     broker.put(keys::topic_policies_key(&topic()), &json!({ "policies": { "maxProducers": 5 } }));
     let has = |broker: &TestBroker| {
         [
-            broker.broker.schemas().latest(&topic()).is_some(),
+            broker.broker.core().schemas.latest(&topic()).is_some(),
             broker.broker.core.directory.topic_policies(&topic()).is_some(),
         ]
     };

@@ -11,7 +11,7 @@ fn schemas_reach_a_reconnecting_region_in_several_steps_each_once() {
     let keys: Vec<String> =
         topics.iter().flat_map(|topic| (0..7).map(|n| tenancy::keys::schema_version_key(topic, n))).collect();
     for key in &keys {
-        east.write(vec![Write::Put { key: key.clone(), value: crate::schema::encode(&schema, 0) }]);
+        east.write(vec![Write::Put { key: key.clone(), value: context::schema::encode(&schema, 0) }]);
     }
     east.handle(BrokerInput::Region(RegionEvent::Up { region: region("west") }));
     assert!(east.sent.len() <= 10, "{} frames in one step", east.sent.len());

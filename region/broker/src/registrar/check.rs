@@ -10,8 +10,8 @@
 //!
 //! **Tests**  `registrar/tests.rs`.
 
-use super::{StoredSchema, Versions, same_content};
 use api::admin_command::SchemaVerdict;
+use context::schema::{StoredSchema, Versions, same_content};
 use schemas::{Budget, Comparison, ParsedSchema};
 use std::task::{Poll, ready};
 use tenancy::SchemaCompatibility as Strategy;

@@ -5,11 +5,7 @@
 //! register concurrently or while partitioned get different numbers. A deletion is a version too: earlier versions are no longer
 //! in force, but messages written with them can still be read.
 //!
-//! **Out of scope**  Compatibility (`check`, `schemas`); writing (`registrar`).
-
-mod check;
-
-pub(crate) use check::SchemaCheck;
+//! **Out of scope**  Compatibility (`schemas`); writing (`broker::registrar`).
 
 use base::{NamespaceName, RegionId, TenantName, TopicName};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -35,7 +31,7 @@ fn next_version(latest: Option<u64>, shared: Option<RegionId>) -> u64 {
 }
 
 /// The region that registered a version of a replicated topic.
-pub(crate) fn region_of(version: u64) -> Option<RegionId> {
+pub fn region_of(version: u64) -> Option<RegionId> {
     u8::try_from(version % VERSION_STRIDE).ok().filter(|region| *region > 0).map(RegionId)
 }
 
@@ -49,13 +45,13 @@ pub struct StoredSchema {
     /// The size of its metadata record.
     bytes: u64,
     /// Known once a check has parsed it.
-    fingerprint: OnceLock<Option<u64>>,
+    pub fingerprint: OnceLock<Option<u64>>,
 }
 
 /// The versions of one topic.
-pub(crate) type Versions = BTreeMap<u64, StoredSchema>;
+pub type Versions = BTreeMap<u64, StoredSchema>;
 
-pub(crate) static NO_VERSIONS: Versions = BTreeMap::new();
+pub static NO_VERSIONS: Versions = BTreeMap::new();
 
 /// The storage used by the schemas of a tenant or namespace, including deleted versions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -110,7 +106,7 @@ impl SchemaRegistry {
         self.by_namespace.get(namespace).copied().unwrap_or_default()
     }
 
-    pub(crate) fn versions(&self, topic: &TopicName) -> Option<&BTreeMap<u64, StoredSchema>> {
+    pub fn versions(&self, topic: &TopicName) -> Option<&BTreeMap<u64, StoredSchema>> {
         self.by_prefix.get(&keys::schema_key(&topic.partitioned()))
     }
 
@@ -142,23 +138,23 @@ impl SchemaRegistry {
     }
 
     /// Whether the topic never had a schema.
-    pub(crate) fn is_empty(&self, topic: &TopicName) -> bool {
+    pub fn is_empty(&self, topic: &TopicName) -> bool {
         self.versions(topic).is_none()
     }
 
     /// The record of this version, even if it is a deletion.
-    pub(crate) fn registered(&self, topic: &TopicName, version: u64) -> Option<&StoredSchema> {
+    pub fn registered(&self, topic: &TopicName, version: u64) -> Option<&StoredSchema> {
         self.versions(topic)?.get(&version)
     }
 
     /// Whether the stored version equals this encoded schema; `None` if the version is unknown.
-    pub(crate) fn matches_version(&self, topic: &TopicName, version: u64, value: &[u8]) -> Option<bool> {
+    pub fn matches_version(&self, topic: &TopicName, version: u64, value: &[u8]) -> Option<bool> {
         let ours = self.registered(topic, version)?;
         Some(decode(value).is_some_and(|(theirs, _)| same_content(&ours.schema, &theirs)))
     }
 
     /// Every topic that has schemas, with its versions, in the order of their metadata keys from `first_key` on.
-    pub(crate) fn topics_from(&self, first_key: String) -> impl Iterator<Item = (TopicName, &Versions)> + '_ {
+    pub fn topics_from(&self, first_key: String) -> impl Iterator<Item = (TopicName, &Versions)> + '_ {
         self.by_prefix.range(first_key..).filter_map(|(prefix, versions)| {
             let version = versions.keys().next()?;
             match keys::Key::parse(&format!("{prefix}/{version:020}")) {
@@ -184,7 +180,7 @@ fn update_usage<K: Ord + Clone>(
 }
 
 /// What a version counts for in the tenant's quota: its metadata record.
-pub(crate) fn stored_bytes(key: &str, value: &[u8]) -> u64 {
+pub fn stored_bytes(key: &str, value: &[u8]) -> u64 {
     (key.len() + value.len()) as u64
 }
 
@@ -197,7 +193,7 @@ impl StoredSchema {
 }
 
 /// The version of unstructured bytes. It belongs to no topic; some clients put a version in each message and request its schema.
-pub(crate) const NO_STRUCTURE: u64 = u64::MAX;
+pub const NO_STRUCTURE: u64 = u64::MAX;
 
 /// A version that deletes those before it.
 pub fn deletion() -> Schema {
@@ -205,11 +201,12 @@ pub fn deletion() -> Schema {
 }
 
 /// A strategy's name as written in policies.
-pub(crate) fn name_of(strategy: SchemaCompatibility) -> String {
+pub fn name_of(strategy: SchemaCompatibility) -> String {
     serde_json::to_value(strategy).ok().and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default()
 }
 
-fn same_content(a: &Schema, b: &Schema) -> bool {
+/// Whether the type and the definition are identical.
+pub fn same_content(a: &Schema, b: &Schema) -> bool {
     a.r#type == b.r#type && a.schema_data == b.schema_data
 }
 
