@@ -131,7 +131,7 @@ fn charge_tenant(
     call: &Call,
 ) -> Result<(), ApiError> {
     let is_exempt = matches!(operation, Operation::ReadTenant | Operation::WriteTenant)
-        || context.broker.core().authorization.is_super_user(Some(identity.caller()));
+        || context.core.authorization.is_super_user(Some(identity.caller()));
     let (Ok(tenant), false) = (call.tenant(), is_exempt) else { return Ok(()) };
     let (limiter, id) = slot;
     limiter.acquire(context, id, tenant)
@@ -149,7 +149,7 @@ pub(crate) fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> 
 
 /// The only place that authenticates admin requests.
 fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) -> Result<Identity, AuthnFailure> {
-    let (core, now_ms) = (context.broker.core(), context.now.wall_ms);
+    let (core, now_ms) = (context.core, context.now.wall_ms);
     let (authorization, certificate) = (request.authorization.as_deref(), request.tls_common_name.as_deref());
     let principal = core.authenticator.authenticate_http(authorization, certificate, &request.peer, now_ms);
     let principal = principal.map_err(|error| match (error.class(), error) {
@@ -198,7 +198,7 @@ fn check(
     call: &Call,
 ) -> Result<(String, Result<(), ApiError>), ApiError> {
     let decide = |object: Object<'_>| {
-        let core = context.broker.core();
+        let core = context.core;
         let outcome = authorize(&core.directory, Some(identity.caller()), &core.authorization, operation, object);
         (object.to_string(), outcome.map_err(|denied| denied_error(operation, &denied)))
     };

@@ -19,7 +19,7 @@ use crate::access::KeyFetch;
 use crate::console::snapshot::Snapshot;
 use crate::peer_requests::{PeerRequests, Requester};
 use crate::response::ApiError;
-use crate::step::{Context, Next, Step, Then, Until};
+use crate::step::{Context, Next, Step, Then, Until, VISIBLE_TIME_MAX};
 use crate::tenant_limiter::TenantLimiter;
 use crate::warnings::WarningLog;
 use crate::{HttpId, HttpRequest, HttpResponse, Scheme, access, audit, forwarding};
@@ -27,8 +27,8 @@ use api::admin_command::{AdminCommand, AdminReply};
 use api::io::AdminId;
 use auth::{AuditEvent, AuditKind};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RequestId, earliest};
-use broker::Broker;
 use bytes::Bytes;
+use context::BrokerContext;
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
@@ -43,8 +43,6 @@ const COMMANDS_IN_FLIGHT: usize = 64;
 const YIELDED_MAX: u64 = 4;
 /// A task without progress for this long times out.
 const TASK_TIME_MAX: Duration = Duration::from_secs(30);
-/// How long a write waits for its commit to become visible before it responds anyway.
-const VISIBLE_TIME_MAX: Duration = Duration::from_secs(5);
 /// Maximum total bytes of peer responses for one request.
 const GATHERED_BYTES_MAX: usize = 64 << 20;
 
@@ -169,12 +167,12 @@ impl AdminApi {
         now: Now,
         id: HttpId,
         request: HttpRequest,
-        broker: &Broker,
+        core: &BrokerContext,
         fx: &mut Effects<AdminEffect>,
     ) {
-        self.expire_tasks(now, broker, fx);
-        let context = Context { now, broker };
-        if broker.core().cluster.view().is_some() {
+        self.expire_tasks(now, core, fx);
+        let context = Context { now, core };
+        if core.cluster.view().is_some() {
             let query = if request.query.is_empty() { String::new() } else { format!("?{}", request.query) };
             self.targets.insert(id, (request.scheme, format!("{}{query}", request.path)));
         }
@@ -224,12 +222,12 @@ impl AdminApi {
         now: Now,
         id: RequestId,
         response: MetaResponse,
-        broker: &Broker,
+        core: &BrokerContext,
         fx: &mut Effects<AdminEffect>,
     ) {
         let Some((number, _)) = self.in_flight.remove(&id.seq) else { return };
         let Some(Task { http, state: State::Meta { then }, .. }) = self.tasks.remove(&number) else { return };
-        let context = Context { now, broker };
+        let context = Context { now, core };
         let next = then(&context, response);
         self.advance(&context, number, http, next, fx);
     }
@@ -240,12 +238,12 @@ impl AdminApi {
         now: Now,
         id: AdminId,
         reply: AdminReply,
-        broker: &Broker,
+        core: &BrokerContext,
         fx: &mut Effects<AdminEffect>,
     ) {
-        match self.peers.handle_reply(id.0, &reply, broker) {
+        match self.peers.handle_reply(id.0, &reply, core) {
             Some(effect) => fx.push(effect),
-            None => self.record_reply(now, id.0, reply, 0, broker, fx),
+            None => self.record_reply(now, id.0, reply, 0, core, fx),
         }
     }
 
@@ -270,14 +268,11 @@ impl AdminApi {
         now: Now,
         requester: Requester,
         content: &Bytes,
-        broker: &Broker,
+        core: &BrokerContext,
         fx: &mut Effects<AdminEffect>,
     ) {
         let number = self.next_number();
-        self.peers
-            .handle_request(now, number, requester, content, broker)
-            .into_iter()
-            .for_each(|effect| fx.push(effect));
+        self.peers.handle_request(now, number, requester, content, core).into_iter().for_each(|effect| fx.push(effect));
     }
 
     pub fn handle_peer_response(
@@ -286,25 +281,32 @@ impl AdminApi {
         from: NodeId,
         id: u64,
         content: &Bytes,
-        broker: &Broker,
+        core: &BrokerContext,
         fx: &mut Effects<AdminEffect>,
     ) {
         if let Some(reply) = self.peers.handle_response(from, id, content) {
-            self.record_reply(now, id, reply, content.len(), broker, fx);
+            self.record_reply(now, id, reply, content.len(), core, fx);
         }
     }
 
     /// Handles a peer request that could not be sent.
-    pub fn handle_unsent(&mut self, now: Now, to: NodeId, id: u64, broker: &Broker, fx: &mut Effects<AdminEffect>) {
-        if let Some(reply) = self.peers.handle_unsent(to, id, broker) {
-            self.record_reply(now, id, reply, 0, broker, fx);
+    pub fn handle_unsent(
+        &mut self,
+        now: Now,
+        to: NodeId,
+        id: u64,
+        core: &BrokerContext,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        if let Some(reply) = self.peers.handle_unsent(to, id, core) {
+            self.record_reply(now, id, reply, 0, core, fx);
         }
     }
 
     /// Fails all requests to a node that went down.
-    pub fn handle_node_down(&mut self, now: Now, node: NodeId, broker: &Broker, fx: &mut Effects<AdminEffect>) {
-        for (id, reply) in self.peers.handle_node_down(node, broker) {
-            self.record_reply(now, id, reply, 0, broker, fx);
+    pub fn handle_node_down(&mut self, now: Now, node: NodeId, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
+        for (id, reply) in self.peers.handle_node_down(node, core) {
+            self.record_reply(now, id, reply, 0, core, fx);
         }
     }
 
@@ -313,10 +315,10 @@ impl AdminApi {
         earliest(self.peers.next_deadline(), self.tasks.values().map(|task| task.deadline).min())
     }
 
-    pub fn on_deadline(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
+    pub fn on_deadline(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
         self.peers.expire_incoming(now).into_iter().for_each(|effect| fx.push(effect));
-        for (id, reply) in self.peers.expire_outgoing(now, broker) {
-            self.record_reply(now, id, reply, 0, broker, fx);
+        for (id, reply) in self.peers.expire_outgoing(now, core) {
+            self.record_reply(now, id, reply, 0, core, fx);
         }
         // Resume one task at a time, so that other work waits for at most one batch.
         let yielded = self.tasks.iter().find(|(_, task)| task.is_yielded()).map(|(number, _)| *number);
@@ -324,22 +326,21 @@ impl AdminApi {
             && let Some(Task { http, state: State::Yield { then } | State::Queue { then }, .. }) =
                 self.tasks.remove(&number)
         {
-            let context = Context { now, broker };
+            let context = Context { now, core };
             let next = then(&context, ());
             self.advance(&context, number, http, next, fx);
         }
-        self.expire_tasks(now, broker, fx);
+        self.expire_tasks(now, core, fx);
     }
 
     /// Call after the metadata view changed.
-    pub fn poll(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
-        self.peers.poll(broker).into_iter().for_each(|effect| fx.push(effect));
-        let visible: Vec<u64> =
-            self.tasks.iter().filter(|(_, task)| task.is_visible(broker)).map(|(n, _)| *n).collect();
+    pub fn poll(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
+        self.peers.poll(core).into_iter().for_each(|effect| fx.push(effect));
+        let visible: Vec<u64> = self.tasks.iter().filter(|(_, task)| task.is_visible(core)).map(|(n, _)| *n).collect();
         for number in visible {
-            self.finish_wait(&Context { now, broker }, number, fx);
+            self.finish_wait(&Context { now, core }, number, fx);
         }
-        self.expire_tasks(now, broker, fx);
+        self.expire_tasks(now, core, fx);
     }
 
     /// Number of requests without a response yet.
@@ -388,7 +389,7 @@ impl AdminApi {
                 self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Meta { then } });
                 fx.push(AdminEffect::Meta { id: RequestId::new(self.options.owner, seq), request });
             }
-            Step::Broker { commands, then, search } if forwarding::may_be_remote(context.broker, &commands) => {
+            Step::Broker { commands, then, search } if forwarding::may_be_remote(context.core, &commands) => {
                 self.route_commands(context, number, http, (commands, then, search), fx);
             }
             Step::Broker { commands, then, .. } => self.start_commands(context, number, http, commands, then, fx),
@@ -407,9 +408,10 @@ impl AdminApi {
                 self.snapshot = new.or_else(|| kept.clone());
                 self.advance(context, number, http, then(context, kept), fx);
             }
-            Step::Wait { until, then } => {
-                let task = Task { http, deadline: now + VISIBLE_TIME_MAX, state: State::Wait { until, then } };
-                let visible = task.is_visible(context.broker); // I4
+            Step::Wait { until, deadline, then } => {
+                let deadline = deadline.unwrap_or(now + VISIBLE_TIME_MAX);
+                let task = Task { http, deadline, state: State::Wait { until, then } };
+                let visible = task.is_visible(context.core); // I4
                 self.tasks.insert(number, task);
                 if visible {
                     self.finish_wait(context, number, fx);
@@ -426,11 +428,11 @@ impl AdminApi {
     }
 
     /// Times out tasks that are past their deadline (I1).
-    fn expire_tasks(&mut self, now: Now, broker: &Broker, fx: &mut Effects<AdminEffect>) {
+    fn expire_tasks(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
         let is_late = |task: &Task| task.deadline <= now.mono && !task.is_yielded();
         let late: Vec<u64> = self.tasks.iter().filter(|(_, task)| is_late(task)).map(|(n, _)| *n).collect();
         for number in late {
-            self.finish_wait(&Context { now, broker }, number, fx);
+            self.finish_wait(&Context { now, core }, number, fx);
             if self.tasks.get(&number).is_some_and(|task| task.deadline <= now.mono)
                 && let Some(task) = self.tasks.remove(&number)
             {
@@ -454,7 +456,7 @@ impl Task {
         matches!(self.state, State::Yield { .. })
     }
 
-    fn is_visible(&self, broker: &Broker) -> bool {
-        matches!(&self.state, State::Wait { until, .. } if until(broker))
+    fn is_visible(&self, core: &BrokerContext) -> bool {
+        matches!(&self.state, State::Wait { until, .. } if until(core))
     }
 }

@@ -41,14 +41,14 @@ pub(crate) fn create(
     catch_up(context, topic.clone(), move |context| match rule(context, &topic) {
         _ if exists(context, &topic) => then(context),
         Some(Kind::Partitioned(count)) => create_partitioned(topic.clone(), count, move |_, _| {
-            Step::wait(move |broker| broker.core().directory.partitions(&topic).is_some(), then)
+            Step::wait(move |core| core.directory.partitions(&topic).is_some(), then)
         }),
         Some(Kind::Plain) => {
             check_limits(context, &topic, 1)?;
             let creation = command(topic.clone(), TopicOp::Create { properties: BTreeMap::new() });
             Step::commands(vec![creation], move |_, replies| {
                 check_all(replies, Some(FailureKind::AlreadyExists))?;
-                Step::wait(move |broker| broker.core().directory.has_topic(&topic), then)
+                Step::wait(move |core| core.directory.has_topic(&topic), then)
             })
         }
         None => {
@@ -71,7 +71,7 @@ pub(crate) fn catch_up(
 
 fn when_visible(key: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
     Step::meta(MetaRequest::Get { key: key.clone() }, move |context, response| match response {
-        MetaResponse::Value(Some(found)) => Step::wait(move |broker| broker.metadata_revision() >= found.version, then),
+        MetaResponse::Value(Some(found)) => Step::wait(move |core| core.revision() >= found.version, then),
         MetaResponse::Value(None) => then(context),
         other => Err(meta_error(&key, other)),
     })
@@ -99,7 +99,7 @@ pub(crate) fn create_partitioned(
         let record =
             PartitionedRecord { partitions, created_ms: Some(context.now.wall_ms), properties: BTreeMap::new() };
         let mut writes = vec![put_json(key, &record)?];
-        writes.extend(context.broker.core().clear_topic_tombstone(&topic));
+        writes.extend(context.core.clear_topic_tombstone(&topic));
         Ok(Edit { compare, writes, response: json(&metadata(&record)) })
     };
     edit_record_then(key, edit, then)

@@ -13,9 +13,9 @@ use std::num::NonZeroU32;
 pub(crate) fn health(context: &Context<'_>, call: Call) -> Next {
     let wanted = call.query_param("brokerId").filter(|name| !name.trim().is_empty());
     if let Some((node, _)) = wanted.map(|name| find_by_name(context, name)).transpose()?
-        && node != context.broker.core().options.node
+        && node != context.core.options.node
     {
-        let there = redirect(context.broker, node, call.scheme, "/admin/v2/brokers/health");
+        let there = redirect(context.core, node, call.scheme, "/admin/v2/brokers/health");
         return there.map(Step::Reply).ok_or_else(|| unreachable(node));
     }
     Step::command(AdminCommand::CheckHealth, |_, _| Ok(Step::Reply(text("ok"))))

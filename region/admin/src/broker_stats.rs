@@ -14,14 +14,14 @@ use crate::metrics::snapshot::MetricsSnapshot;
 use crate::report::Report;
 use crate::response::ApiError;
 use crate::step::{Context, Next, Step};
-use crate::{ProcessUsage, response};
+use crate::{ProcessUsage, queries, response};
 use api::stats::{LATENCY_BOUNDS_US, RATE_WINDOW, TopicMetrics};
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
 
 /// Metric groups, each with its dimensions.
-pub(crate) fn metrics(context: &Context<'_>, _call: Call) -> Next {
-    snapshot::take(context, |_, snapshot| {
+pub(crate) fn metrics(_context: &Context<'_>, _call: Call) -> Next {
+    snapshot::take(|_, snapshot| {
         Report::reply(move |measure| {
             let namespaces = snapshot.by_namespace().into_iter();
             let namespaces =
@@ -38,28 +38,32 @@ pub(crate) fn mbeans(_context: &Context<'_>, _call: Call) -> Next {
 }
 
 /// Message memory is reported as direct and the rest of the process as heap. There are no Netty arenas.
-pub(crate) fn allocator(context: &Context<'_>, call: Call) -> Next {
-    let stats = context.broker.stats(context.now);
-    let messages = stats.cache_bytes + stats.pending_publish_bytes;
-    let (direct, has_heap) = match call.param("allocator") {
-        "default" => (stats.pending_publish_bytes, true),
-        "ml-cache" => (stats.cache_bytes, false),
-        other => {
-            return Err(ApiError::new(406, format!("Invalid allocator name : {other}; ask for default or ml-cache")));
-        }
-    };
-    Report::reply(move |measure| {
-        let heap = if has_heap { (measure().memory.usage as u64).saturating_sub(messages) } else { 0 };
-        to_vec(&json!({
-            "numDirectArenas": 0, "numHeapArenas": 0, "numThreadLocalCaches": 0, "normalCacheSize": 0, "smallCacheSize": 0,
-            "usedDirectMemory": direct, "usedHeapMemory": heap, "directArenas": [], "heapArenas": [],
-        }))
+pub(crate) fn allocator(_context: &Context<'_>, call: Call) -> Next {
+    queries::broker_stats(move |_, stats| {
+        let messages = stats.cache_bytes + stats.pending_publish_bytes;
+        let (direct, has_heap) = match call.param("allocator") {
+            "default" => (stats.pending_publish_bytes, true),
+            "ml-cache" => (stats.cache_bytes, false),
+            other => {
+                return Err(ApiError::new(
+                    406,
+                    format!("Invalid allocator name : {other}; ask for default or ml-cache"),
+                ));
+            }
+        };
+        Report::reply(move |measure| {
+            let heap = if has_heap { (measure().memory.usage as u64).saturating_sub(messages) } else { 0 };
+            to_vec(&json!({
+                "numDirectArenas": 0, "numHeapArenas": 0, "numThreadLocalCaches": 0, "normalCacheSize": 0, "smallCacheSize": 0,
+                "usedDirectMemory": direct, "usedHeapMemory": heap, "directArenas": [], "heapArenas": [],
+            }))
+        })
     })
 }
 
 /// Pending ledger operations per topic, by namespace.
-pub(crate) fn ledger_work(context: &Context<'_>, _call: Call) -> Next {
-    snapshot::take(context, |_, snapshot| {
+pub(crate) fn ledger_work(_context: &Context<'_>, _call: Call) -> Next {
+    snapshot::take(|_, snapshot| {
         Report::reply(move |_| {
             let mut all: BTreeMap<String, BTreeMap<String, Value>> = BTreeMap::new();
             for TopicMetrics { name, ledger_work: work, .. } in

@@ -16,7 +16,7 @@ pub(crate) fn names(context: &Context<'_>) -> Vec<String> {
 }
 
 fn live(context: &Context<'_>) -> Vec<(NodeId, String)> {
-    let core = context.broker.core();
+    let core = context.core;
     match core.cluster.view() {
         Some(view) => view.live_nodes().filter_map(|node| Some((node, view.node(node)?.name().to_owned()))).collect(),
         None => vec![(core.options.node, address_of(&core.options.http_url).to_owned())],
@@ -30,7 +30,7 @@ pub(crate) fn find_by_name(context: &Context<'_>, name: &str) -> Result<(NodeId,
 }
 
 pub(crate) fn version(context: &Context<'_>, _call: Call) -> Next {
-    Ok(Step::Reply(text(context.broker.core().options.server_version.clone())))
+    Ok(Step::Reply(text(context.core.options.server_version.clone())))
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
@@ -58,7 +58,7 @@ fn redirect_to_cluster(context: &Context<'_>, call: &Call, rest: &str) -> Result
 }
 
 pub(crate) fn leader(context: &Context<'_>, _call: Call) -> Next {
-    let core = context.broker.core();
+    let core = context.core;
     let url = match (core.cluster.view(), core.leader) {
         (None, _) => &core.options.http_url,
         (Some(view), Some(leader)) if view.node(leader).is_some() => {
@@ -83,7 +83,7 @@ pub(crate) fn owned_namespaces(context: &Context<'_>, call: Call) -> Next {
     {
         return Ok(Step::Reply(there));
     }
-    let (core, (node, name)) = (context.broker.core(), find_by_name(context, call.param("broker"))?);
+    let (core, (node, name)) = (context.core, find_by_name(context, call.param("broker"))?);
     let state = |namespace: &NamespaceName, is_active: bool| {
         let pool = core.isolation.policy_of(namespace);
         let broker_assignment = match pool.and_then(|(_, pool)| pool.role(&name)) {

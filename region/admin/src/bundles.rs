@@ -10,9 +10,10 @@ use crate::record::require_namespace;
 use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
 use crate::sweep::Sweep;
-use api::admin_command::{AdminCommand, SplitStrategy, TopicOp};
+use crate::topics::unexpected;
+use api::admin_command::{AdminCommand, AdminReply, SplitStrategy, TopicOp};
 use base::{Domain, NamespaceName, NodeId, TopicName};
-use broker::Broker;
+use context::BrokerContext;
 use membership::{BundleId, Owner, View};
 use meta_api::MetaResponse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,24 +73,30 @@ struct HashPositions {
     topic_hash_positions: BTreeMap<String, u32>,
 }
 
-/// The bundle in the path: a range, `LARGEST` (most topics) or `HOT` (most traffic).
-fn resolve(context: &Context<'_>, call: &Call) -> Result<BundleId, ApiError> {
+/// Continues with the bundle in the path: a range, `LARGEST` (most topics) or `HOT` (most traffic).
+fn with_bundle(context: &Context<'_>, call: Call, then: fn(&Context<'_>, &Call, BundleId) -> Next) -> Next {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
-    let range =
-        match call.param("bundle") {
-            "LARGEST" => largest(context, &namespace),
-            "HOT" => Some(context.broker.hottest_bundle(context.now, &namespace).ok_or_else(|| {
-                ApiError::new(412, format!("no bundle of namespace {namespace} carries any traffic"))
-            })?),
-            text => BundleRange::parse(text),
-        };
+    let range = match call.param("bundle") {
+        "LARGEST" => largest(context, &namespace),
+        "HOT" => {
+            let command = AdminCommand::HottestBundle { namespace: namespace.clone() };
+            return Step::command(command, move |context, reply| match reply {
+                AdminReply::HottestBundle(Some(range)) => then(context, &call, (namespace, range)),
+                AdminReply::HottestBundle(None) => {
+                    Err(ApiError::new(412, format!("no bundle of namespace {namespace} carries any traffic")))
+                }
+                _ => Err(unexpected()),
+            });
+        }
+        text => BundleRange::parse(text),
+    };
     let range = range.ok_or_else(|| {
         ApiError::bad_value(
             "a bundle is written 0x00000000_0x40000000, or LARGEST or HOT for the one with the most topics or traffic",
         )
     })?;
-    Ok((namespace, range))
+    then(context, &call, (namespace, range))
 }
 
 fn largest(context: &Context<'_>, namespace: &NamespaceName) -> Option<BundleRange> {
@@ -105,9 +112,12 @@ fn largest(context: &Context<'_>, namespace: &NamespaceName) -> Option<BundleRan
 // ── Unloading
 
 pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
-    let bundle = resolve(context, &call)?;
+    with_bundle(context, call, unload_bundle)
+}
+
+fn unload_bundle(context: &Context<'_>, call: &Call, bundle: BundleId) -> Next {
     require(context, &bundle.0, bundle.1)?;
-    if let Some(view) = context.broker.core().cluster.view()
+    if let Some(view) = context.core.cluster.view()
         && let Some(destination) = call.query.get("destinationBroker").filter(|text| !text.is_empty())
     {
         let to = find_node(view, destination)?;
@@ -143,12 +153,12 @@ pub(crate) fn delete(context: &Context<'_>, call: &Call, range: BundleRange) -> 
 
 /// Closes a bundle's topics, or redirects to `path` on its owner.
 fn release(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path: &str) -> Next {
-    if context.broker.core().cluster.view().is_none() {
+    if context.core.cluster.view().is_none() {
         return Sweep::of(bundle.0, DOMAINS, bundle.1).each(context, TopicOp::Unload, done);
     }
-    match context.broker.core().cluster.owner(&bundle) {
+    match context.core.cluster.owner(&bundle) {
         Owner::Remote(node) => {
-            redirect(context.broker, node, scheme, path).map(Step::Reply).ok_or_else(|| unreachable(node))
+            redirect(context.core, node, scheme, path).map(Step::Reply).ok_or_else(|| unreachable(node))
         }
         Owner::Unowned => Ok(Step::Reply(no_content())),
         Owner::Local { .. } => run(vec![AdminCommand::UnloadBundle { namespace: bundle.0, bundle: bundle.1 }]),
@@ -186,9 +196,9 @@ fn move_to(view: &View, bundle: BundleId, to: NodeId) -> Next {
     let Some(request) = view.move_bundle(&bundle, to) else { return Err(busy()) };
     Step::meta(request, move |_, response| match response {
         MetaResponse::Committed { revision } => {
-            let moved = move |broker: &Broker| {
-                let view = broker.core().cluster.view();
-                broker.metadata_revision() >= revision && !view.is_some_and(|view| view.is_moving(&bundle))
+            let moved = move |core: &BrokerContext| {
+                let view = core.cluster.view();
+                core.revision() >= revision && !view.is_some_and(|view| view.is_moving(&bundle))
             };
             Step::reply_when(moved, no_content())
         }
@@ -206,22 +216,25 @@ fn busy() -> ApiError {
 // ── Splitting
 
 pub(crate) fn split(context: &Context<'_>, call: Call) -> Next {
-    let bundle = resolve(context, &call)?;
-    let strategy = split_how(&call)?;
+    with_bundle(context, call, split_bundle)
+}
+
+fn split_bundle(context: &Context<'_>, call: &Call, bundle: BundleId) -> Next {
+    let strategy = split_how(call)?;
     let unload = call.flag("unload");
     let (namespace, range) = bundle.clone();
-    if let Owner::Remote(node) = context.broker.core().cluster.owner(&bundle) {
+    if let Owner::Remote(node) = context.core.cluster.owner(&bundle) {
         let algorithm = call.query.get("splitAlgorithmName").map_or("", String::as_str);
         let path = format!(
             "/admin/v2/namespaces/{namespace}/{range}/split?unload={unload}&splitAlgorithmName={}",
             tenancy::keys::encode(algorithm)
         );
-        return redirect(context.broker, node, call.scheme, &path).map(Step::Reply).ok_or_else(|| unreachable(node));
+        return redirect(context.core, node, call.scheme, &path).map(Step::Reply).ok_or_else(|| unreachable(node));
     }
     let command = AdminCommand::SplitBundle { namespace: namespace.clone(), bundle: range, strategy, unload };
     Step::command(command, move |_, _| {
-        let shown = move |broker: &Broker| {
-            let policies = broker.core().directory.namespace(&namespace);
+        let shown = move |core: &BrokerContext| {
+            let policies = core.directory.namespace(&namespace);
             !policies.is_some_and(|policies| policies.bundles.ranges().any(|own| own == range))
         };
         Step::reply_when(shown, no_content())

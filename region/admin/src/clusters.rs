@@ -84,7 +84,7 @@ fn check(context: &Context<'_>, name: &RegionName, data: &ClusterData) -> Result
         return Err(ApiError::bad_value(reason));
     }
     let Some(number) = data.number else { return Ok(()) };
-    let options = &context.broker.core().options;
+    let options = &context.core.options;
     let local = (*name != options.region_name && options.region == number).then_some(&options.region_name);
     let mut others = context.directory().clusters();
     let taken =

@@ -3,6 +3,7 @@
 //! **Out of scope**  Topic state (`api::insight`), interpreting the results (the CLI).
 
 use crate::call::Call;
+use crate::queries;
 use crate::record::{meta_error, no_namespace, require_namespace};
 use crate::response::{ApiError, json};
 use crate::step::{Context, Next, Step};
@@ -34,16 +35,18 @@ fn persistent_topic(context: &Context<'_>, call: &Call) -> Result<TopicName, Api
 pub(crate) fn dispatch(context: &Context<'_>, call: Call) -> Next {
     let topic = persistent_topic(context, &call)?;
     let op = TopicOp::Log(LogOp::Dispatching(call.subscription()?));
-    Step::command(command(topic.clone(), op), move |context, reply| {
+    Step::command(command(topic.clone(), op), move |_, reply| {
         let AdminReply::Dispatching(found) = reply else { return Err(unexpected()) };
-        let throttling = context.broker.throttling(context.now, topic.tenant());
-        let throttles = throttling.iter().flat_map(|throttling| &throttling.throttles);
-        let mut response = object!(found);
-        response["rates"] = throttles.filter(|one| throttles_dispatch(one, &topic)).map(|one| object!(one)).collect();
-        response["suspended"] = throttling.is_some_and(|throttling| throttling.suspended).into();
-        response["region"] = context.directory().cluster_name().as_str().into();
-        response["now"] = context.now.wall_ms.into();
-        Ok(Step::Reply(json(&response)))
+        queries::throttling(topic.tenant().clone(), move |context, throttling| {
+            let throttles = throttling.iter().flat_map(|throttling| &throttling.throttles);
+            let mut response = object!(found);
+            response["rates"] =
+                throttles.filter(|one| throttles_dispatch(one, &topic)).map(|one| object!(one)).collect();
+            response["suspended"] = throttling.is_some_and(|throttling| throttling.suspended).into();
+            response["region"] = context.directory().cluster_name().as_str().into();
+            response["now"] = context.now.wall_ms.into();
+            Ok(Step::Reply(json(&response)))
+        })
     })
 }
 
@@ -59,7 +62,7 @@ fn throttles_dispatch(throttle: &ThrottleInfo, topic: &TopicName) -> bool {
 
 /// The roles whose grants let them consume a subscription, and why `role` is denied, if it is.
 pub(crate) fn consumers(context: &Context<'_>, call: Call) -> Next {
-    let (topic, subscription, core) = (call.topic()?, call.subscription()?, context.broker.core());
+    let (topic, subscription, core) = (call.topic()?, call.subscription()?, context.core);
     let policies = context.directory().namespace(topic.namespace());
     let grants = &policies.ok_or_else(|| no_namespace(context, topic.namespace()))?.grants;
     let requester = call.identity.as_ref().map(|identity| identity.caller());
@@ -107,7 +110,7 @@ pub(crate) fn message(context: &Context<'_>, call: Call) -> Next {
 }
 
 fn replicas(context: &Context<'_>, record: &LedgerMetadata, position: Position) -> Value {
-    let (replication, view) = (record.replication, context.broker.core().cluster.view());
+    let (replication, view) = (record.replication, context.core.cluster.view());
     let ensemble = &record.fragment_of(position.entry).bookies;
     let nodes = (0..replication.write_quorum())
         .filter_map(|replica| ensemble.get(replication.slot(position.entry, replica) as usize));

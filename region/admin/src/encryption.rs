@@ -56,7 +56,7 @@ pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
 
 fn show(context: &Context<'_>, tenant: &TenantName) -> Next {
     context.directory().tenant(tenant).ok_or_else(missing)?;
-    let keyring = &context.broker.core().keyring;
+    let keyring = &context.core.keyring;
     let Some(key) = keyring.tenant(tenant) else {
         let state = if keyring.scope() == EncryptionScope::All { "awaited" } else { "off" };
         return Ok(Step::Reply(json(&json!({ "state": state, "versions": [] }))));
@@ -85,7 +85,7 @@ fn change(tenant: TenantName, action: KeyAction) -> Next {
     let (key, shown) = (keys::tenant_keys_key(&tenant), tenant.clone());
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         context.directory().tenant(&tenant).ok_or_else(missing)?;
-        let (core, key) = (context.broker.core(), keys::tenant_keys_key(&tenant));
+        let (core, key) = (context.core, keys::tenant_keys_key(&tenant));
         let record: KeyRecord = found.map(|found| decode(found, &key)).transpose()?.unwrap_or_default();
         let mut compare = vec![(Compare::Exists { key: keys::tenant_key(&tenant) }, missing())];
         let writes = match (action, record.versions().is_empty()) {
@@ -115,7 +115,7 @@ pub(crate) fn master_keys(context: &Context<'_>, _call: Call) -> Next {
 }
 
 fn show_masters(context: &Context<'_>) -> Next {
-    let core = context.broker.core();
+    let core = context.core;
     let (keyring, own) = (&core.keyring, core.keyring.master_ids());
     let mut wrapped: BTreeMap<&MasterId, u64> = BTreeMap::new();
     for master in keyring.tenants(None).filter_map(|(_, key)| key.record.master()) {
@@ -132,13 +132,13 @@ fn show_masters(context: &Context<'_>) -> Next {
 
 /// Makes this node's newest master key the region's and rewraps all tenant keys. Repeat it to resume after a failure.
 pub(crate) fn rewrap(context: &Context<'_>, _call: Call) -> Next {
-    let core = context.broker.core();
+    let core = context.core;
     let (compare, write) = core.keyring.adopt_newest(core.cluster.view())?;
     transact(vec![compare], vec![write], conflict(), |context| rewrap_after(context, None, None))
 }
 
 fn rewrap_after(context: &Context<'_>, after: Option<&TenantName>, mut failure: Option<String>) -> Next {
-    let core = context.broker.core();
+    let core = context.core;
     let keyring = &core.keyring;
     let (mut compare, mut writes, mut last) = (vec![keyring.master_unchanged()], Vec::<Write>::new(), None);
     let others = keyring

@@ -15,7 +15,7 @@ use crate::step::{Context, Next, OwnerSearch, Step, Then};
 use crate::{HttpResponse, Scheme};
 use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
 use base::{NodeId, TopicName};
-use broker::Broker;
+use context::BrokerContext;
 use membership::{BundleId, Owner};
 use std::collections::BTreeMap;
 use tenancy::Directory;
@@ -53,8 +53,7 @@ fn routing_topic<'a>(directory: &Directory, command: &'a AdminCommand) -> Option
 }
 
 /// A command's destination, by this node's current view of ownership.
-pub(crate) fn destination(broker: &Broker, command: &AdminCommand) -> Destination {
-    let core = broker.core();
+pub(crate) fn destination(core: &BrokerContext, command: &AdminCommand) -> Destination {
     let Some(topic) = routing_topic(&core.directory, command).filter(|_| core.cluster.view().is_some()) else {
         return Destination::Local;
     };
@@ -78,14 +77,12 @@ pub(crate) fn plan(targets: impl IntoIterator<Item = Destination>) -> Plan {
 }
 
 /// Whether any command may belong to another node, so that owners must be resolved.
-pub(crate) fn may_be_remote(broker: &Broker, commands: &[AdminCommand]) -> bool {
-    broker.core().cluster.view().is_some()
-        && commands.iter().any(|command| routing_topic(&broker.core().directory, command).is_some())
+pub(crate) fn may_be_remote(core: &BrokerContext, commands: &[AdminCommand]) -> bool {
+    core.cluster.view().is_some() && commands.iter().any(|command| routing_topic(&core.directory, command).is_some())
 }
 
 /// One topic per bundle that this node does not own, or is handing over.
-fn topics_to_resolve(broker: &Broker, commands: &[AdminCommand]) -> Vec<TopicName> {
-    let core = broker.core();
+fn topics_to_resolve(core: &BrokerContext, commands: &[AdminCommand]) -> Vec<TopicName> {
     let mut topics: BTreeMap<BundleId, TopicName> = BTreeMap::new();
     for topic in commands.iter().filter_map(|command| routing_topic(&core.directory, command)) {
         let Some(policies) = core.directory.namespace(topic.namespace()) else { continue };
@@ -99,14 +96,14 @@ fn topics_to_resolve(broker: &Broker, commands: &[AdminCommand]) -> Vec<TopicNam
 
 /// Resolves the topics' owners, then continues with the commands.
 pub(crate) fn resolve_owners(
-    broker: &Broker,
+    core: &BrokerContext,
     commands: Vec<AdminCommand>,
     then: Then<Vec<AdminReply>>,
     rounds: u32,
 ) -> Next {
     let search = OwnerSearch { resolved: true, rounds };
     let finds: Vec<AdminCommand> =
-        topics_to_resolve(broker, &commands).into_iter().map(|topic| AdminCommand::FindOwner { topic }).collect();
+        topics_to_resolve(core, &commands).into_iter().map(|topic| AdminCommand::FindOwner { topic }).collect();
     if finds.is_empty() {
         return Ok(Step::Broker { commands, then, search });
     }
@@ -133,7 +130,7 @@ pub(crate) fn retry_moved(
         }
         let repeated: Vec<AdminCommand> = indexes.iter().filter_map(|index| commands.get(*index).cloned()).collect();
         Step::wait(
-            move |broker| broker.known_revision() >= revision,
+            move |core| core.known_revision() >= revision,
             move |_| {
                 let then: Then<Vec<AdminReply>> = Box::new(move |context, later| {
                     merge(&mut replies, &indexes, later);
@@ -196,8 +193,8 @@ pub(crate) fn unowned_failure() -> AdminReply {
 
 /// 307 to the same path on another node; `None` if that node advertises no URL. A TLS client is never redirected to a plaintext
 /// port, which would expose its token.
-pub(crate) fn redirect(broker: &Broker, node: NodeId, scheme: Scheme, target: &str) -> Option<HttpResponse> {
-    let record = broker.core().cluster.view().and_then(|view| view.node(node))?;
+pub(crate) fn redirect(core: &BrokerContext, node: NodeId, scheme: Scheme, target: &str) -> Option<HttpResponse> {
+    let record = core.cluster.view().and_then(|view| view.node(node))?;
     let url = match scheme {
         Scheme::Http => Some(&record.http_url),
         Scheme::Https => record.https_url.as_ref(),

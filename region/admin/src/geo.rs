@@ -69,7 +69,7 @@ pub(crate) fn connections(
     context: &Context<'_>,
     is_selected: impl Fn(&NamespaceName) -> bool,
 ) -> (Vec<(RegionName, RegionConnection)>, u64) {
-    let core = context.broker.core();
+    let core = context.core;
     let own = &core.options.region_name;
     let (mut needed, mut unreplicated) = (BTreeSet::new(), 0);
     for (_, record) in context.directory().namespaces().filter(|(name, _)| is_selected(name)) {
@@ -98,7 +98,7 @@ fn gather(mut surveyor: Box<StatusBuilder>, scope: LagScope, unreplicated: u64, 
                 Ok(Step::Yield { then: Box::new(move |_, ()| gather(surveyor, scope, unreplicated, Some(next))) })
             }
             None => {
-                let core = context.broker.core();
+                let core = context.core;
                 let survey = surveyor.finish(&core.options.region_name, unreplicated, other_nodes(core));
                 Ok(Step::Reply(json(&survey)))
             }

@@ -8,7 +8,7 @@
 use crate::response::ApiError;
 use crate::step::{Context, Next, Step, Then};
 use base::NamespaceName;
-use broker::Broker;
+use context::BrokerContext;
 use membership::View;
 use meta_api::{MetaRequest, MetaResponse};
 
@@ -29,20 +29,20 @@ pub(crate) fn hand_over(
 }
 
 fn attempt(context: &Context<'_>, namespace: NamespaceName, moves: Moves, tries: u32, then: Then<()>) -> Next {
-    let request = context.broker.core().cluster.view().and_then(|view| moves(view, &namespace));
+    let request = context.core.cluster.view().and_then(|view| moves(view, &namespace));
     let Some(request) = request else { return then(context, ()) };
     Step::meta(request, move |_, response| match response {
         MetaResponse::Committed { revision } => {
-            let handed = move |broker: &Broker| {
-                let view = broker.core().cluster.view();
-                broker.metadata_revision() >= revision && !view.is_some_and(|view| view.is_unloading(&namespace))
+            let handed = move |core: &BrokerContext| {
+                let view = core.cluster.view();
+                core.revision() >= revision && !view.is_some_and(|view| view.is_unloading(&namespace))
             };
             Step::wait(handed, move |context| then(context, ()))
         }
         // Retry once the view shows the changed owner.
         MetaResponse::Conflict { actual, .. } if tries < TRIES_MAX => {
             let revision = actual.map_or(0, |found| found.version);
-            let shown = move |broker: &Broker| broker.metadata_revision() >= revision;
+            let shown = move |core: &BrokerContext| core.revision() >= revision;
             Step::wait(shown, move |context| attempt(context, namespace, moves, tries + 1, then))
         }
         MetaResponse::Conflict { .. } => Err(ApiError::new(409, "the owners of its bundles keep changing: try again")),

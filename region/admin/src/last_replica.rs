@@ -23,7 +23,7 @@ fn scan(node: NodeId, after: Option<String>, then: Box<dyn FnOnce(&Context<'_>) 
     let request = MetaRequest::Range { prefix: keys::LEDGERS.to_owned(), after, limit: PAGE };
     Step::meta(request, move |context, response| {
         let MetaResponse::Range { items, more } = response else { return Err(meta_error(keys::LEDGERS, response)) };
-        let view = context.broker.core().cluster.view();
+        let view = context.core.cluster.view();
         let others: BTreeSet<NodeId> =
             view.into_iter().flat_map(|view| view.live_nodes()).filter(|other| *other != node).collect();
         for (key, value) in &items {

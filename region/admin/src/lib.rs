@@ -3,6 +3,8 @@
 //! An [`HttpRequest`] goes in, effects come out, and one [`HttpResponse`] follows. `routes` maps paths to permissions and
 //! handlers; `access` authenticates and authorizes first; handlers wait through `step` and `record`.
 //!
+//! Handlers read settings and the metadata view from a `&BrokerContext`. All other broker state is reached with `AdminCommand`s.
+//!
 //! **Out of scope**  Sockets and HTTP syntax (`server`), topic behavior (`broker`), policy semantics (`tenancy`).
 
 mod access;
@@ -48,6 +50,7 @@ mod policy_scope;
 mod primaries;
 mod probes;
 mod properties;
+mod queries;
 mod record;
 mod report;
 mod resource_groups;

@@ -11,7 +11,7 @@ use crate::topics::existing;
 use crate::{HttpResponse, Scheme, auto_create};
 use api::admin_command::AdminCommand;
 use base::{RegionName, TopicName};
-use broker::Broker;
+use context::BrokerContext;
 use context::primary::HttpLookup;
 use membership::Owner;
 use serde_json::json as object;
@@ -27,7 +27,7 @@ pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
         return Err(ApiError::new(400, format!("the broker has no listener '{listener}': leave listenerName out")));
     }
     // A client that reads the local replica is not redirected to the primary region.
-    let target = if call.flag("local") { HttpLookup::Local } else { context.broker.core().http_lookup(&topic) };
+    let target = if call.flag("local") { HttpLookup::Local } else { context.core.http_lookup(&topic) };
     match target {
         HttpLookup::Local if topic.is_persistent() && auto_create::rule(context, &topic).is_none() => {
             auto_create::catch_up(context, topic, |context| {
@@ -42,9 +42,8 @@ pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
         }
         HttpLookup::Unavailable(_) => {
             let again = topic.clone();
-            let is_known =
-                move |broker: &Broker| !matches!(broker.core().http_lookup(&again), HttpLookup::Unavailable(_));
-            Step::wait(is_known, move |context| match context.broker.core().http_lookup(&topic) {
+            let is_known = move |core: &BrokerContext| !matches!(core.http_lookup(&again), HttpLookup::Unavailable(_));
+            Step::wait(is_known, move |context| match context.core.http_lookup(&topic) {
                 HttpLookup::Unavailable(reason) => Err(ApiError::new(503, reason)),
                 HttpLookup::Local | HttpLookup::Region { .. } => broker(context, call),
             })
@@ -71,7 +70,7 @@ fn redirect_to_region(url: &str, topic: &TopicName) -> HttpResponse {
 
 fn lookup_local(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    let core = context.broker.core();
+    let core = context.core;
     let options = &core.options;
     match core.owner_of(&topic) {
         Owner::Local { .. } => {

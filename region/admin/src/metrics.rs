@@ -37,9 +37,9 @@ pub(crate) fn authorize(context: &Context<'_>, call: &Call, roles: &BTreeSet<Str
     Err(ApiError::new(403, reason))
 }
 
-pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
+pub(crate) fn page(_context: &Context<'_>, call: Call) -> Next {
     let node_only = call.flag("nodeOnly");
-    snapshot::take(context, move |_, snapshot| {
+    snapshot::take(move |_, snapshot| {
         let page = MetricsPage { census: Some(snapshot), node_only, usage: ProcessUsage::default() };
         let body = HttpBody::Metrics(Box::new(page));
         Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: CONTENT_TYPE, body }))

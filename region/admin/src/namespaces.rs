@@ -10,10 +10,11 @@ use crate::namespace_policies::check_durability;
 use crate::policy::{fields, without_nulls};
 use crate::record::{Edit, edit_namespace, edit_record, no_namespace, purge, put_json, require_namespace, transact};
 use crate::response::{ApiError, json, no_content};
-use crate::step::{Context, Next, Step};
+use crate::step::{Context, Next, Step, VISIBLE_TIME_MAX};
 use crate::sweep::Sweep;
+use crate::topics::unexpected;
 use api::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
-use base::{Domain, NamespaceName, RegionName, TopicName};
+use base::{Domain, Mono, NamespaceName, RegionName, TopicName};
 use membership::View;
 use meta_api::{Compare, Write};
 use std::collections::BTreeSet;
@@ -72,7 +73,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         let tenant = Compare::Exists { key: keys::tenant_key(namespace.tenant()) };
         let compare = vec![(tenant, crate::tenants::missing())];
         let mut writes = vec![put_json(key.clone(), &record)?];
-        writes.extend(context.broker.core().clear_namespace_tombstone(&namespace));
+        writes.extend(context.core.clear_namespace_tombstone(&namespace));
         Ok(Edit { compare, writes, response: no_content() })
     })
 }
@@ -157,17 +158,37 @@ pub(crate) fn delete_all(
         return Err(ApiError::new(405, reason));
     }
     let then: Box<dyn FnOnce(&Context<'_>) -> Next + Send> = Box::new(then);
-    if context.broker.core().cluster.view().is_some_and(|view| view.gather(&namespace).is_some()) {
+    if context.core.cluster.view().is_some_and(|view| view.gather(&namespace).is_some()) {
         // Only a topic's owner can delete it, so this node first takes ownership of all of them.
         namespaces.push(namespace.clone());
         return hand_over(context, namespace, View::gather, |context| delete_all(context, namespaces, then));
     }
-    Step::command(AdminCommand::BeginNamespaceDeletion { namespace: namespace.clone() }, move |_, _| {
-        let ending = namespace.clone();
-        Step::wait(
-            move |broker| !broker.is_creating_in(&ending),
-            move |context| delete_with_topics(context, namespace, move |context| delete_all(context, namespaces, then)),
-        )
+    Step::command(AdminCommand::BeginNamespaceDeletion { namespace: namespace.clone() }, move |context, _| {
+        await_creations(context, namespace.clone(), context.now.mono + VISIBLE_TIME_MAX, move |context| {
+            delete_with_topics(context, namespace, move |context| delete_all(context, namespaces, then))
+        })
+    })
+}
+
+/// Continues when the directory shows every topic that this node is creating in the namespace, or at `deadline`. Asks the broker
+/// again after each metadata change.
+fn await_creations(
+    context: &Context<'_>,
+    namespace: NamespaceName,
+    deadline: Mono,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
+    let seen = context.core.revision();
+    Step::command(AdminCommand::IsCreatingTopics { namespace: namespace.clone() }, move |context, reply| {
+        let AdminReply::IsCreatingTopics(is_creating) = reply else { return Err(unexpected()) };
+        if !is_creating || deadline <= context.now.mono {
+            return then(context);
+        }
+        Ok(Step::Wait {
+            until: Box::new(move |core| core.revision() > seen),
+            deadline: Some(deadline),
+            then: Box::new(move |context, ()| await_creations(context, namespace, deadline, then)),
+        })
     })
 }
 
@@ -202,7 +223,7 @@ fn delete_record(
         Compare::NoneWithPrefix { prefix: keys::topics_prefix(&namespace) },
         Compare::NoneWithPrefix { prefix: keys::partitioned_prefix(&namespace) },
     ];
-    let mut writes = context.broker.core().tombstone_namespace(context.now, &namespace);
+    let mut writes = context.core.tombstone_namespace(context.now, &namespace);
     let gone = [keys::namespace_key(&namespace), keys::primary_key(&namespace)];
     writes.extend(gone.into_iter().map(|key| Write::Delete { key }));
     transact(compare, writes, not_empty(&namespace), move |_| {
@@ -217,7 +238,7 @@ fn delete_record(
 pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
-    if context.broker.core().cluster.view().is_some() {
+    if context.core.cluster.view().is_some() {
         return hand_over(context, namespace, View::unload, |_| Ok(Step::Reply(no_content())));
     }
     Step::command(AdminCommand::UnloadNamespace { namespace }, |_, _| Ok(Step::Reply(no_content())))

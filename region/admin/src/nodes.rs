@@ -20,7 +20,7 @@ use tenancy::keys;
 
 /// The region's nodes with their state and roles.
 pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
-    let core = context.broker.core();
+    let core = context.core;
     let Some(view) = core.cluster.view() else {
         let bundles =
             context.directory().namespaces().map(|(_, record)| record.policies.bundles.ranges().count()).sum();
@@ -72,7 +72,7 @@ fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, b
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let node = NodeId(call.number("node")?);
     let force = call.flag("force");
-    let core = context.broker.core();
+    let core = context.core;
     let view = core.cluster.view().filter(|view| view.node(node).is_some()).ok_or_else(|| unknown(node))?;
     check_removable(core, view, node, force)?;
     if force { delete_node(node, force) } else { require_other_replicas(node, move |_| delete_node(node, force)) }
@@ -86,7 +86,7 @@ fn delete_node(node: NodeId, force: bool) -> Next {
     let key = keys::node_key(node);
     edit_record(key.clone(), move |context, found| {
         found.ok_or_else(|| unknown(node))?;
-        let core = context.broker.core();
+        let core = context.core;
         let view = core.cluster.view().ok_or_else(|| unknown(node))?;
         check_removable(core, view, node, force)?;
         let alive = keys::alive_key(node);

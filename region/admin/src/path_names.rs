@@ -67,8 +67,7 @@ impl AmbiguousName {
     pub(crate) fn resolve(self, context: &Context<'_>, mut call: Call) -> Next {
         if self.name == "topic" {
             let (space, plus) = (call.topic()?, self.as_plus(&mut call, Call::topic)?);
-            let is_present =
-                |topic: &TopicName| exists(context, topic) || context.broker.core().schemas.latest(topic).is_some();
+            let is_present = |topic: &TopicName| exists(context, topic) || context.core.schemas.latest(topic).is_some();
             return Ok(self.redispatch(if is_present(&plus) && !is_present(&space) {
                 plus.local()
             } else {

@@ -20,8 +20,8 @@ use crate::AdminEffect;
 use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
 use base::{Mono, NodeId, Now, TopicName, earliest};
-use broker::Broker;
 use bytes::Bytes;
+use context::BrokerContext;
 use membership::Owner;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -92,10 +92,10 @@ impl PeerRequests {
         number: u64,
         to: NodeId,
         command: AdminCommand,
-        broker: &Broker,
+        core: &BrokerContext,
     ) -> AdminEffect {
         let AdminCommand::Topic { topic, op } = command else { unreachable!("forwarding: only topics have owners") };
-        let request = PeerRequest { revision: broker.known_revision(), topic, op };
+        let request = PeerRequest { revision: core.known_revision(), topic, op };
         self.outgoing.insert(number, Outgoing { node: to, deadline: now.mono + OUTGOING_TIME_MAX });
         // Encoding names, numbers and strings as JSON cannot fail.
         let content = serde_json::to_vec(&request).unwrap_or_default().into();
@@ -114,24 +114,24 @@ impl PeerRequests {
     }
 
     /// Fails a request that could not be sent.
-    pub(crate) fn handle_unsent(&mut self, to: NodeId, number: u64, broker: &Broker) -> Option<AdminReply> {
+    pub(crate) fn handle_unsent(&mut self, to: NodeId, number: u64, core: &BrokerContext) -> Option<AdminReply> {
         self.outgoing.get(&number).filter(|outgoing| outgoing.node == to)?;
         self.outgoing.remove(&number);
-        Some(unavailable(to, broker, "cannot be reached, nothing was done there"))
+        Some(unavailable(to, core, "cannot be reached, nothing was done there"))
     }
 
     /// Fails all pending requests to a node that went down.
-    pub(crate) fn handle_node_down(&mut self, node: NodeId, broker: &Broker) -> Vec<(u64, AdminReply)> {
+    pub(crate) fn handle_node_down(&mut self, node: NodeId, core: &BrokerContext) -> Vec<(u64, AdminReply)> {
         let pending = self.outgoing.extract_if(.., |_, outgoing| outgoing.node == node);
         let detail = "went down before it responded, so the outcome is not known";
-        pending.map(|(number, _)| (number, unavailable(node, broker, detail))).collect()
+        pending.map(|(number, _)| (number, unavailable(node, core, detail))).collect()
     }
 
     /// Fails outgoing requests that timed out (I4).
-    pub(crate) fn expire_outgoing(&mut self, now: Now, broker: &Broker) -> Vec<(u64, AdminReply)> {
+    pub(crate) fn expire_outgoing(&mut self, now: Now, core: &BrokerContext) -> Vec<(u64, AdminReply)> {
         let late = self.outgoing.extract_if(.., |_, outgoing| outgoing.deadline <= now.mono);
         let detail = format!("did not respond within {} s, so the outcome is not known", OUTGOING_TIME_MAX.as_secs());
-        late.map(|(number, outgoing)| (number, unavailable(outgoing.node, broker, &detail))).collect()
+        late.map(|(number, outgoing)| (number, unavailable(outgoing.node, core, &detail))).collect()
     }
 
     // ── Incoming
@@ -143,7 +143,7 @@ impl PeerRequests {
         number: u64,
         requester: Requester,
         content: &Bytes,
-        broker: &Broker,
+        core: &BrokerContext,
     ) -> Option<AdminEffect> {
         let request = match serde_json::from_slice(content) {
             Ok(request) => request,
@@ -160,13 +160,13 @@ impl PeerRequests {
         }
         let deadline = now.mono + INCOMING_TIME_MAX;
         self.incoming.insert(number, Incoming { requester, deadline, request, phase: Phase::CatchingUp });
-        self.advance(number, broker)
+        self.advance(number, core)
     }
 
     /// Starts a request once the metadata has caught up (I1) with an owner lookup, which waits for any handover.
-    fn advance(&mut self, number: u64, broker: &Broker) -> Option<AdminEffect> {
+    fn advance(&mut self, number: u64, core: &BrokerContext) -> Option<AdminEffect> {
         let one = self.incoming.get_mut(&number)?;
-        if one.phase != Phase::CatchingUp || broker.known_revision() < one.request.revision {
+        if one.phase != Phase::CatchingUp || core.known_revision() < one.request.revision {
             return None;
         }
         one.phase = Phase::FindingOwner;
@@ -175,23 +175,28 @@ impl PeerRequests {
     }
 
     /// Call after the metadata view changed.
-    pub(crate) fn poll(&mut self, broker: &Broker) -> Vec<AdminEffect> {
+    pub(crate) fn poll(&mut self, core: &BrokerContext) -> Vec<AdminEffect> {
         let waiting = self.incoming.iter().filter(|(_, one)| one.phase == Phase::CatchingUp);
         let numbers: Vec<u64> = waiting.map(|(number, _)| *number).collect();
-        numbers.into_iter().filter_map(|number| self.advance(number, broker)).collect()
+        numbers.into_iter().filter_map(|number| self.advance(number, core)).collect()
     }
 
     /// Handles a broker reply; `None` if `number` is not an incoming request.
-    pub(crate) fn handle_reply(&mut self, number: u64, reply: &AdminReply, broker: &Broker) -> Option<AdminEffect> {
+    pub(crate) fn handle_reply(
+        &mut self,
+        number: u64,
+        reply: &AdminReply,
+        core: &BrokerContext,
+    ) -> Option<AdminEffect> {
         let one = self.incoming.get_mut(&number)?;
         if one.phase == Phase::FindingOwner && !matches!(reply, AdminReply::Failed(_)) {
             let PeerRequest { topic, op, .. } = &one.request;
-            if matches!(broker.core().owner_of(topic), Owner::Local { .. }) {
+            if matches!(core.owner_of(topic), Owner::Local { .. }) {
                 one.phase = Phase::Running;
                 let command = AdminCommand::Topic { topic: topic.clone(), op: op.clone() };
                 return Some(AdminEffect::Broker { id: AdminId(number), command });
             }
-            let kind = FailureKind::Moved { revision: broker.known_revision() };
+            let kind = FailureKind::Moved { revision: core.known_revision() };
             let gone = failed(kind, format!("{topic} is moving between nodes: try again"));
             return self.incoming.remove(&number).map(|one| respond(one.requester, &gone)); // I1
         }
@@ -220,8 +225,8 @@ fn failed(kind: FailureKind, reason: impl Into<String>) -> AdminReply {
 }
 
 /// A failure that names the node, the problem and the remedy.
-fn unavailable(node: NodeId, broker: &Broker, what: &str) -> AdminReply {
-    let url = broker.core().cluster.view().and_then(|view| view.node(node)).map(|record| record.http_url.as_str());
+fn unavailable(node: NodeId, core: &BrokerContext, what: &str) -> AdminReply {
+    let url = core.cluster.view().and_then(|view| view.node(node)).map(|record| record.http_url.as_str());
     let at = url.filter(|url| !url.is_empty()).map(|url| format!(" at {url}")).unwrap_or_default();
     let reason = format!(
         "node {node}{at} serves it and {what}: if the node is down, another takes its topics over within seconds; try again, \

@@ -204,6 +204,6 @@ fn learn(
     for region in record.home.iter().chain(&record.to).chain(&record.writer) {
         require_replicated(context, namespace, region)?;
     }
-    let core = context.broker.core();
+    let core = context.core;
     Ok(record.is_newer_than(current, |region| core.number_of(region)).then(|| record.clone()))
 }

@@ -74,7 +74,7 @@ fn put(
     Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {
         MetaResponse::Committed { revision } => {
             // I2; I4 of the API
-            Step::wait(move |broker| broker.metadata_revision() >= revision, move |context| then(context, reply))
+            Step::wait(move |core| core.revision() >= revision, move |context| then(context, reply))
         }
         MetaResponse::Conflict { index: 0, .. } if tries < TRIES_MAX => attempt(key, edit, then, tries + 1), // I1
         MetaResponse::Conflict { index, .. } => {
@@ -95,7 +95,7 @@ pub(crate) fn transact(
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
     Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {
-        MetaResponse::Committed { revision } => Step::wait(move |broker| broker.metadata_revision() >= revision, then),
+        MetaResponse::Committed { revision } => Step::wait(move |core| core.revision() >= revision, then),
         MetaResponse::Conflict { .. } => Err(on_conflict),
         other => Err(meta_error("the transaction", other)),
     })

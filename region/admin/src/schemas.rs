@@ -73,7 +73,7 @@ fn take_part<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
 }
 
 fn latest<'a>(context: &'a Context<'_>, topic: &TopicName) -> Result<&'a StoredSchema, ApiError> {
-    context.broker.core().schemas.latest(topic).ok_or_else(|| not_found(topic))
+    context.core.schemas.latest(topic).ok_or_else(|| not_found(topic))
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
@@ -83,16 +83,15 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn get_version(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     let version = u64::try_from(call.number::<i64>("version")?).ok();
-    let stored = version
-        .and_then(|version| context.broker.core().schemas.get(&topic, version))
-        .ok_or_else(|| not_found(&topic))?;
+    let stored =
+        version.and_then(|version| context.core.schemas.get(&topic, version)).ok_or_else(|| not_found(&topic))?;
     Ok(Step::Reply(json(&shown(stored))))
 }
 
 pub(crate) fn all(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
-    let first = context.broker.core().schemas.first_in_force(&topic);
+    let first = context.core.schemas.first_in_force(&topic);
     Listing { topic, show: shown, body: r#"{"getSchemaResponses":["#.to_owned() }.write(context, first)
 }
 
@@ -101,8 +100,8 @@ pub(crate) fn metadata(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_namespace(context, topic.namespace())?;
     let show = |stored: &StoredSchema| object!({ "ledgerId": -1, "entryId": -1, "version": stored.version });
-    let Some(info) = context.broker.core().schemas.latest(&topic).map(show) else { return Ok(Step::Reply(unset())) };
-    let first = context.broker.core().schemas.first_in_force(&topic);
+    let Some(info) = context.core.schemas.latest(&topic).map(show) else { return Ok(Step::Reply(unset())) };
+    let first = context.core.schemas.first_in_force(&topic);
     Listing { topic, show, body: format!(r#"{{"info":{info},"index":["#) }.write(context, first)
 }
 
@@ -117,9 +116,7 @@ impl Listing {
     fn write(mut self, context: &Context<'_>, first: Option<u64>) -> Next {
         let start = self.body.len();
         let mut rest = None;
-        for stored in
-            first.map(|first| context.broker.core().schemas.versions_from(&self.topic, first)).into_iter().flatten()
-        {
+        for stored in first.map(|first| context.core.schemas.versions_from(&self.topic, first)).into_iter().flatten() {
             if self.body.len() - start >= LIST_BYTES_PER_STEP {
                 rest = Some(stored.version);
                 break;
@@ -234,7 +231,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         let prefix = format!("{}/", keys::schema_key(&topic.partitioned()));
         return purge(prefix, |_| Ok(Step::Reply(version_response(None))));
     }
-    if context.broker.core().schemas.latest(&topic).is_none() {
+    if context.core.schemas.latest(&topic).is_none() {
         return Ok(Step::Reply(version_response(None)));
     }
     mark_deleted(context, topic, 1)
@@ -248,7 +245,7 @@ pub(crate) fn purge_for_topic(
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
     if topic.partition().is_some()
-        || context.broker.core().region_if_replicated(topic).is_some()
+        || context.core.region_if_replicated(topic).is_some()
         || context.directory().exists_in_other_domain(topic)
     {
         return then(context);
@@ -258,8 +255,7 @@ pub(crate) fn purge_for_topic(
 
 /// Writes a deletion marker, retrying if another version took its number.
 fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
-    let version =
-        context.broker.core().schemas.next_version(&topic, context.broker.core().region_if_replicated(&topic));
+    let version = context.core.schemas.next_version(&topic, context.core.region_if_replicated(&topic));
     let key = keys::schema_version_key(&topic.partitioned(), version);
     let compare =
         vec![Compare::Exists { key: keys::namespace_key(topic.namespace()) }, Compare::Absent { key: key.clone() }];
@@ -267,12 +263,12 @@ fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
     let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
     Step::meta(request, move |context, response| match response {
         MetaResponse::Committed { revision } => {
-            Step::reply_when(move |broker| broker.metadata_revision() >= revision, version_response(Some(version)))
+            Step::reply_when(move |core| core.revision() >= revision, version_response(Some(version)))
         }
         MetaResponse::Conflict { index: 0, .. } => Err(no_namespace(context, topic.namespace())),
         // Another registration took the number: retry once it is visible here.
         MetaResponse::Conflict { actual: Some(other), .. } if tries < TRIES_MAX => Step::wait(
-            move |broker| broker.metadata_revision() >= other.version,
+            move |core| core.revision() >= other.version,
             move |context| mark_deleted(context, topic, tries + 1),
         ),
         MetaResponse::Conflict { .. } => Err(ApiError::new(409, "Concurrent modification: try again")),

@@ -47,7 +47,7 @@ pub(crate) fn runtime_values(context: &Context<'_>, _call: Call) -> Next {
 }
 
 fn effective(context: &Context<'_>) -> BTreeMap<&'static str, String> {
-    let (options, defaults) = (&context.broker.core().options, context.directory().defaults());
+    let (options, defaults) = (&context.core.options, context.directory().defaults());
     let others = [
         ("clusterName", options.region_name.to_string()),
         ("maxMessageSize", options.message_bytes_max.to_string()),

@@ -8,21 +8,25 @@ use crate::console::snapshot::Snapshot;
 use crate::response::ApiError;
 use crate::{HttpRequest, HttpResponse};
 use api::admin_command::{AdminCommand, AdminReply};
-use base::Now;
-use broker::Broker;
+use base::{Mono, Now};
+use context::BrokerContext;
 use meta_api::{MetaRequest, MetaResponse};
 use std::sync::Arc;
+use std::time::Duration;
 use tenancy::Directory;
+
+/// How long a write waits for its commit to become visible before it responds anyway.
+pub(crate) const VISIBLE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// Read-only state for handlers.
 pub(crate) struct Context<'a> {
     pub now: Now,
-    pub broker: &'a Broker,
+    pub core: &'a BrokerContext,
 }
 
 impl Context<'_> {
     pub(crate) fn directory(&self) -> &Directory {
-        &self.broker.core().directory
+        &self.core.directory
     }
 }
 
@@ -32,8 +36,8 @@ pub(crate) type Next = Result<Step, ApiError>;
 /// A continuation.
 pub(crate) type Then<T> = Box<dyn FnOnce(&Context<'_>, T) -> Next + Send>;
 
-/// A predicate on the broker's state.
-pub(crate) type Until = Box<dyn Fn(&Broker) -> bool + Send>;
+/// A predicate on the metadata view.
+pub(crate) type Until = Box<dyn Fn(&BrokerContext) -> bool + Send>;
 
 /// Progress in resolving the owners of the commands' topics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -81,6 +85,8 @@ pub(crate) enum Step {
     /// Continues when the condition holds, or after a timeout: the awaited change is already durable.
     Wait {
         until: Until,
+        /// By default [`VISIBLE_TIME_MAX`] from now.
+        deadline: Option<Mono>,
         then: Then<()>,
     },
 }
@@ -115,14 +121,14 @@ impl Step {
     }
 
     /// Sends `response` once the condition holds.
-    pub(crate) fn reply_when(until: impl Fn(&Broker) -> bool + Send + 'static, response: HttpResponse) -> Next {
+    pub(crate) fn reply_when(until: impl Fn(&BrokerContext) -> bool + Send + 'static, response: HttpResponse) -> Next {
         Self::wait(until, move |_| Ok(Self::Reply(response)))
     }
 
     pub(crate) fn wait(
-        until: impl Fn(&Broker) -> bool + Send + 'static,
+        until: impl Fn(&BrokerContext) -> bool + Send + 'static,
         then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
     ) -> Next {
-        Ok(Self::Wait { until: Box::new(until), then: Box::new(move |context, ()| then(context)) })
+        Ok(Self::Wait { until: Box::new(until), deadline: None, then: Box::new(move |context, ()| then(context)) })
     }
 }

@@ -86,7 +86,7 @@ pub(crate) fn last_received(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
     query_all(context, &namespace.clone(), TopicOp::Heard, move |context, replies| {
-        let core = context.broker.core();
+        let core = context.core;
         let regions = context.directory().namespace(&namespace).map(|policies| policies.replication_clusters.clone());
         let others = regions.into_iter().flatten().filter(|region| *region != core.options.region_name);
         let mut all: BTreeMap<RegionName, ReceivedStatus> =

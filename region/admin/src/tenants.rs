@@ -3,6 +3,7 @@
 use crate::call::Call;
 use crate::policy::fields;
 use crate::policy_rules::warn_of_negatives;
+use crate::queries;
 use crate::record::{Edit, decode, edit_record, meta_error, purge, put_json};
 use crate::response::{ApiError, json, no_content};
 use crate::step::{Context, Next, Step};
@@ -26,24 +27,26 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// The tenant's throttling state on this node, and the URLs of the other nodes.
-pub(crate) fn throttling(context: &Context<'_>, call: Call) -> Next {
-    let core = context.broker.core();
-    let mut response = fields(&context.broker.throttling(context.now, &call.tenant()?).ok_or_else(missing)?)?;
-    let others = core.cluster.view().into_iter().flat_map(|view| {
-        view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
-    });
-    let urls = others.filter_map(|node| match call.scheme {
-        Scheme::Http => Some(node.http_url.as_str()),
-        Scheme::Https => node.https_url.as_deref(),
-    });
-    response.insert("node".to_owned(), core.options.node.0.into());
-    response.insert("otherNodes".to_owned(), urls.collect());
-    Ok(Step::Reply(json(&response)))
+pub(crate) fn throttling(_context: &Context<'_>, call: Call) -> Next {
+    queries::throttling(call.tenant()?, move |context, throttling| {
+        let core = context.core;
+        let mut response = fields(&throttling.ok_or_else(missing)?)?;
+        let others = core.cluster.view().into_iter().flat_map(|view| {
+            view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
+        });
+        let urls = others.filter_map(|node| match call.scheme {
+            Scheme::Http => Some(node.http_url.as_str()),
+            Scheme::Https => node.https_url.as_deref(),
+        });
+        response.insert("node".to_owned(), core.options.node.0.into());
+        response.insert("otherNodes".to_owned(), urls.collect());
+        Ok(Step::Reply(json(&response)))
+    })
 }
 
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
-    let inherits = context.directory().tenant(&tenant).is_none() && context.broker.core().usage.of(&tenant).is_some();
+    let inherits = context.directory().tenant(&tenant).is_none() && context.core.usage.of(&tenant).is_some();
     let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
     add_warnings(&call, &info)?;
     let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.for_clients() };

@@ -11,7 +11,6 @@ use crate::step::{Context, Next, Step};
 use api::stats::TopicMetrics;
 use api::top::{Activity, RankBy, TopTopics};
 use base::TenantName;
-use serde::{Deserialize, Serialize};
 
 const ROWS_DEFAULT: usize = 20;
 const ROWS_MAX: usize = 1000;
@@ -43,7 +42,7 @@ fn rank(call: &Call, tenant: Option<TenantName>) -> Next {
     let rows = rows.ok_or_else(|| ApiError::bad_value(format!("limit must be a number up to {ROWS_MAX}")))?;
     let scheme = call.scheme;
     snapshot::gather(Ranking { tenant, by, rows, found: TopTopics::default() }, None, add, move |context, ranking| {
-        let core = context.broker.core();
+        let core = context.core;
         let others = core.cluster.view().into_iter().flat_map(|view| {
             view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
         });

@@ -138,7 +138,7 @@ pub(crate) fn backlog(context: &Context<'_>, call: Call) -> Next {
         let kept_in = shapes.get(&topic).map_or(-1, cursor_ledger);
         let details = |backlog| object!({ "cursorBacklog": backlog, "cursorLedgerId": kept_in });
         let cursors: BTreeMap<_, _> = backlogs.iter().map(|(name, backlog)| (name, details(*backlog))).collect();
-        let address = context.broker.core().options.http_url.split_once("://");
+        let address = context.core.options.http_url.split_once("://");
         object!({
             "topicName": format!("{}/persistent/{}", topic.namespace(), keys::encode(topic.local())),
             "brokerName": address.and_then(|(_, address)| crate::lookup::host_name(address)),

@@ -84,7 +84,7 @@ fn when_visible(
         return then(context);
     }
     Step::meta(MetaRequest::Get { key: keys::topic_key(&topic) }, move |context, response| match response {
-        MetaResponse::Value(Some(_)) => Step::wait(move |broker| broker.core().directory.has_topic(&topic), then),
+        MetaResponse::Value(Some(_)) => Step::wait(move |core| core.directory.has_topic(&topic), then),
         _ => then(context),
     })
 }

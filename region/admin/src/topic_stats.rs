@@ -144,7 +144,7 @@ fn describe_ledgers(mut stats: Box<InternalStats>, left: usize) -> Next {
         };
         // A ledger that was trimmed meanwhile has no metadata.
         if let Some(record) = found.and_then(|found| serde_json::from_slice::<LedgerMetadata>(&found.value).ok()) {
-            let view = context.broker.core().cluster.view();
+            let view = context.core.cluster.view();
             let mut bookies = record.fragments.iter().flat_map(|fragment| &fragment.bookies);
             stats.ledgers[index].under_replicated =
                 view.is_some_and(|view| bookies.any(|node| view.alive(*node).is_none()));

@@ -93,13 +93,13 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     }
     let op = TopicOp::Create { properties: properties(&call, call.value())? };
     Step::command(command(topic.clone(), op), move |_, _| {
-        Step::reply_when(move |broker| broker.core().directory.has_topic(&topic), no_content())
+        Step::reply_when(move |core| core.directory.has_topic(&topic), no_content())
     })
 }
 
 /// Checks that `more` topics fit the namespace and tenant limits, and that a partition index is in range.
 pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize) -> Result<(), ApiError> {
-    if context.broker.core().is_surplus_partition(topic) {
+    if context.core.is_surplus_partition(topic) {
         let reason =
             format!("Can't create topic {topic}: {} has fewer partitions; raise their number", topic.partitioned());
         return Err(ApiError::bad_value(reason));
@@ -170,7 +170,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
             (Compare::Absent { key: keys::topic_key(&topic) }, exists()), // I1
         ];
         let mut writes = vec![put_json(key.clone(), &record)?];
-        writes.extend(context.broker.core().clear_topic_tombstone(&topic));
+        writes.extend(context.core.clear_topic_tombstone(&topic));
         Ok(Edit { compare, writes, response: no_content() })
     })
 }
@@ -319,7 +319,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     Step::command(command(topic.clone(), TopicOp::Delete { force: force(&call) }), move |_, _| {
         let gone = topic.clone();
         Step::wait(
-            move |broker| !broker.core().directory.has_topic(&gone),
+            move |core| !core.directory.has_topic(&gone),
             move |context| match is_partitioned {
                 true => Ok(Step::Reply(no_content())),
                 false => {
@@ -382,7 +382,7 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
 /// Marks the topic first, so that no other region brings a partition back while the others are deleted.
 fn delete_partitions(context: &Context<'_>, topic: TopicName, existing: Vec<TopicName>) -> Next {
     let count = context.directory().partitions(&topic);
-    let marks = context.broker.core().tombstone_topic(context.now, &topic, count);
+    let marks = context.core.tombstone_topic(context.now, &topic, count);
     if marks.is_empty() {
         return delete_each(topic, existing);
     }

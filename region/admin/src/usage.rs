@@ -102,7 +102,7 @@ fn shown(context: &Context<'_>, tenant: &TenantName, namespaces: &Namespaces) ->
         usage.fields().for_each(|(name, value)| object[name] = value.into());
         object
     };
-    let (directory, schemas) = (context.directory(), &context.broker.core().schemas);
+    let (directory, schemas) = (context.directory(), &context.core.schemas);
     let (mut sum, mut rows) = (Usage::default(), Vec::new());
     for (namespace, usage) in namespaces {
         sum += *usage;

@@ -5,6 +5,7 @@
 use crate::insight::{DispatchStatus, MessageTrace};
 use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
 use crate::stats::{BacklogAgeScope, BalanceCounts, InternalStats, TopicMetrics, TopicStats};
+use crate::throttling::Throttling;
 use base::{NamespaceName, OwnerId, Position, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
 use parity::{AckCheckRequest, AckCheckResponse, DigestPage, DigestRequest, TopicLink};
@@ -81,6 +82,20 @@ pub enum AdminCommand {
     Survey {
         from: Option<SurveyCursor>,
         scope: LagScope,
+    },
+    /// Broker-wide stats.
+    BrokerStats,
+    /// Quota usage and recent throttles on this node. The reply omits tenants that do not exist.
+    Throttling {
+        tenants: Vec<TenantName>,
+    },
+    /// The namespace's bundle with the most traffic, if any has traffic.
+    HottestBundle {
+        namespace: NamespaceName,
+    },
+    /// Whether this node is creating a topic of the namespace that the directory does not show yet.
+    IsCreatingTopics {
+        namespace: NamespaceName,
     },
 }
 
@@ -272,6 +287,14 @@ pub enum AdminReply {
     Compaction(CompactionStatus),
     Dispatching(Box<DispatchStatus>),
     Journey(Box<MessageTrace>),
+    #[serde(skip)]
+    BrokerStats(Box<BrokerStats>),
+    #[serde(skip)]
+    Throttling(Vec<(TenantName, Throttling)>),
+    #[serde(skip)]
+    HottestBundle(Option<BundleRange>),
+    #[serde(skip)]
+    IsCreatingTopics(bool),
 }
 
 /// Status of a topic's last compaction.

@@ -1,8 +1,6 @@
 //! The topic ranking that a node reports to `meridian top`.
 
 use crate::stats::TopicMetrics;
-use admin::step::Context;
-use admin::top_topics::add;
 use serde::{Deserialize, Serialize};
 
 /// One topic, or the sum of several. Rates are per second, over about the last minute.

@@ -67,7 +67,22 @@ impl Broker {
                 let reply = crate::replication_lag::page(from, &scope, now, &self.topics, &self.core, &mut self.rounds);
                 admin::reply(&mut self.out, id, reply);
             }
+            AdminCommand::BrokerStats => self.reply_to_admin(id, AdminReply::BrokerStats(Box::new(self.stats(now)))),
+            AdminCommand::Throttling { tenants } => {
+                let found = tenants.into_iter().filter_map(|name| self.throttling(now, &name).map(|one| (name, one)));
+                self.reply_to_admin(id, AdminReply::Throttling(found.collect()));
+            }
+            AdminCommand::HottestBundle { namespace } => {
+                self.reply_to_admin(id, AdminReply::HottestBundle(self.hottest_bundle(now, &namespace)));
+            }
+            AdminCommand::IsCreatingTopics { namespace } => {
+                self.reply_to_admin(id, AdminReply::IsCreatingTopics(self.is_creating_in(&namespace)));
+            }
         }
+    }
+
+    fn reply_to_admin(&mut self, id: AdminId, reply: AdminReply) {
+        admin::reply(&mut self.out, id, reply);
     }
 
     fn admin_topic(&mut self, now: Now, id: AdminId, topic: &TopicName, op: TopicOp) {

@@ -86,16 +86,6 @@ impl Broker {
         &self.core
     }
 
-    /// The revision of the newest metadata change applied by this broker.
-    pub fn metadata_revision(&self) -> u64 {
-        self.core.revision()
-    }
-
-    /// The newest revision this broker has seen; owner records may arrive ahead of the watch.
-    pub fn known_revision(&self) -> u64 {
-        self.core.known_revision()
-    }
-
     /// Handles one input; effects are taken with [`Broker::take_effects`].
     pub fn handle(&mut self, now: Now, input: BrokerInput) {
         self.limits.set_now(now.mono);

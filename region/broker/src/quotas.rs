@@ -10,7 +10,6 @@ use api::io::BrokerEffect;
 use api::throttling::{Quota, ThrottleInfo, Throttling};
 use base::{Now, TenantName};
 use context::limits::throttle_history::{EVENT_ENDS_AFTER, LimitScope, ThrottleEvent, ThrottleReason};
-use serde::Serialize;
 use std::collections::btree_map::Entry;
 use std::time::Duration;
 use tenancy::{DispatchRate, EffectivePolicies, PublishRate, Rate, Resource, TenantInfo};

@@ -272,7 +272,7 @@ impl Node {
             Input::Disk(event) => self.with_bookie(|bookie, fx| bookie.handle_disk(now, event, fx)),
             Input::Meta { id, response } => match id.owner {
                 ADMIN_OWNER => {
-                    self.with_admin(|admin, broker, fx| admin.handle_meta(now, id, response, broker, fx));
+                    self.with_admin(|admin, core, fx| admin.handle_meta(now, id, response, core, fx));
                 }
                 CONTROLLER_OWNER => self.control(now, ControllerInput::Meta { id, response }),
                 AUDITOR_OWNER => self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx)),
@@ -285,14 +285,14 @@ impl Node {
             },
             Input::MetaEvents(events) => {
                 self.send_to_broker(now, BrokerInput::MetaEvents(events));
-                self.with_admin(|admin, broker, fx| admin.poll(now, broker, fx));
+                self.with_admin(|admin, core, fx| admin.poll(now, core, fx));
                 self.control(now, ControllerInput::ViewChanged);
                 self.audit(|auditor, view, _| auditor.handle_view(now, view));
             }
             Input::Region(event) => self.handle_connection(now, event, out),
             Input::RegionUnsent { to, frame } => self.handle_unsent(now, to, frame),
             Input::Http { id, request } => {
-                self.with_admin(|admin, broker, fx| admin.handle_http(now, id, request, broker, fx));
+                self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
             Input::Keys { issuer, fetched } => self.send_to_broker(now, BrokerInput::Keys { issuer, fetched }),
             Input::PeerRequest { from, request } => {
@@ -328,7 +328,7 @@ impl Node {
             self.with_bookie(|bookie, fx| bookie.on_deadline(now, fx));
         }
         if self.admin.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.with_admin(|admin, broker, fx| admin.on_deadline(now, broker, fx));
+            self.with_admin(|admin, core, fx| admin.on_deadline(now, core, fx));
         }
         self.control_deadline(now);
         self.report_load(now, out);
@@ -415,7 +415,7 @@ impl Node {
                 self.with_gateway(|gateway, effects| gateway.send(to, group, frame, effects));
             }
             BrokerEffect::Admin { id, reply } => {
-                self.with_admin(|admin, broker, fx| admin.handle_broker(now, id, reply, broker, fx));
+                self.with_admin(|admin, core, fx| admin.handle_broker(now, id, reply, core, fx));
             }
             BrokerEffect::FetchKeys { issuer } => out.push(Output::FetchKeys { issuer }),
             BrokerEffect::Alarm { text } => out.push(Output::Alarm { text }),

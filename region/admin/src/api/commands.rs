@@ -12,7 +12,7 @@ use crate::{HttpId, forwarding};
 use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{Effects, Now};
-use broker::Broker;
+use context::BrokerContext;
 
 impl AdminApi {
     /// Records a command's reply, from the local broker or from a peer. `bytes` is the size of a peer's response.
@@ -22,13 +22,13 @@ impl AdminApi {
         command_id: u64,
         reply: AdminReply,
         bytes: usize,
-        broker: &Broker,
+        core: &BrokerContext,
         fx: &mut Effects<AdminEffect>,
     ) {
         let Some((number, index)) = self.in_flight.remove(&command_id) else { return };
         let Some(task) = self.tasks.get_mut(&number) else { return };
         if matches!(task.state, State::Keys { .. }) {
-            return self.finish_key_fetch(&Context { now, broker }, number, reply, fx);
+            return self.finish_key_fetch(&Context { now, core }, number, reply, fx);
         }
         let State::Broker { replies, open, gathered, .. } = &mut task.state else { return };
         *gathered += bytes;
@@ -37,7 +37,7 @@ impl AdminApi {
         }
         *open -= 1;
         task.deadline = now.mono + TASK_TIME_MAX;
-        self.pump(&Context { now, broker }, number, fx);
+        self.pump(&Context { now, core }, number, fx);
     }
 
     /// Looks up the owners of the commands' topics, then redirects the client or routes each command.
@@ -50,13 +50,13 @@ impl AdminApi {
         fx: &mut Effects<AdminEffect>,
     ) {
         if !search.resolved {
-            let next = forwarding::resolve_owners(context.broker, commands, then, search.rounds);
+            let next = forwarding::resolve_owners(context.core, commands, then, search.rounds);
             return self.advance(context, number, http, next, fx);
         }
-        let destinations = || commands.iter().map(|command| forwarding::destination(context.broker, command));
+        let destinations = || commands.iter().map(|command| forwarding::destination(context.core, command));
         if let (Plan::Redirect(node), Some((scheme, target))) =
             (forwarding::plan(destinations()), self.targets.get(&http))
-            && let Some(response) = forwarding::redirect(context.broker, node, *scheme, target)
+            && let Some(response) = forwarding::redirect(context.core, node, *scheme, target)
         {
             return self.advance(context, number, http, Ok(Step::Reply(response)), fx);
         }
@@ -90,7 +90,7 @@ impl AdminApi {
         while *open < COMMANDS_IN_FLIGHT {
             // I3
             let Some((index, command)) = queue.pop_front() else { break };
-            let destination = forwarding::destination(context.broker, &command);
+            let destination = forwarding::destination(context.core, &command);
             if let (Destination::Unowned, Some(slot)) = (destination, replies.get_mut(index)) {
                 *slot = Some(forwarding::unowned_failure());
                 continue;
@@ -100,7 +100,7 @@ impl AdminApi {
             let command_id = self.last_number;
             self.in_flight.insert(command_id, (number, index));
             fx.push(match destination {
-                Destination::Node(node) => self.peers.send(context.now, command_id, node, command, context.broker),
+                Destination::Node(node) => self.peers.send(context.now, command_id, node, command, context.core),
                 Destination::Local | Destination::Unowned => AdminEffect::Broker { id: AdminId(command_id), command },
             });
         }

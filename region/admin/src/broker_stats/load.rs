@@ -36,9 +36,11 @@ struct Loads {
 }
 
 pub(crate) fn load_report(_context: &Context<'_>, _call: Call) -> Next {
-    snapshot::gather(Loads::default(), None, add, |context, loads| {
-        let (node, now) = (MetricsSnapshot::of_node(context), context.now);
-        Report::reply(move |measure| serde_json::to_vec(&report(&node, now, &loads, &measure())))
+    snapshot::gather(Loads::default(), None, add, |_, loads| {
+        snapshot::of_node(move |context, node| {
+            let now = context.now;
+            Report::reply(move |measure| serde_json::to_vec(&report(&node, now, &loads, &measure())))
+        })
     })
 }
 

@@ -2,6 +2,7 @@
 
 use crate::Scheme;
 use crate::call::Call;
+use crate::queries;
 use crate::report::Report;
 use crate::response::json;
 use crate::step::{Context, Next, Step};
@@ -11,7 +12,7 @@ use tenancy::{Object, Operation, authorize};
 
 /// A super user sees everything; other callers get the tenants and namespaces that they may access.
 pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
-    let (core, directory) = (context.broker.core(), context.directory());
+    let (core, directory) = (context.core, context.directory());
     let caller = call.identity.as_ref().map(|identity| identity.caller());
     let may = |operation, object| authorize(directory, caller, &core.authorization, operation, object).is_ok();
     let (role, is_operator) = (caller.map_or("", |caller| caller.role()), may(Operation::ReadBroker, Object::Broker));
@@ -39,7 +40,7 @@ pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
 
 /// The nodes with the addresses that lookups return. A TLS client gets only TLS addresses.
 pub(crate) fn nodes(context: &Context<'_>, call: Call) -> Next {
-    let core = context.broker.core();
+    let core = context.core;
     let node = |id: u64, is_up: bool, http: &str, https: Option<&str>| {
         let url = match call.scheme {
             Scheme::Http => Some(http),
@@ -59,25 +60,26 @@ pub(crate) fn nodes(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// This node's resource usage and its view of under-replicated ledgers.
-pub(crate) fn health(context: &Context<'_>, _call: Call) -> Next {
-    let stats = context.broker.stats(context.now);
-    Report::reply(move |measure| {
-        let (usage, audit) = (measure(), stats.audit);
-        to_vec(&object!({
-            "version": env!("CARGO_PKG_VERSION"),
-            "connections": stats.connections,
-            "topics": stats.topics,
-            "cpu": usage.cpu,
-            "memory": usage.memory,
-            "ledgers": {
-                "underReplicated": audit.ledgers,
-                "entriesUnderReplicated": audit.entries,
-                "entriesBelowAckQuorum": audit.entries_below_ack_quorum,
-                "withoutCopies": audit.ledgers_without_copies,
-                "inLimbo": audit.ledgers_in_limbo,
-                "repaired": audit.repaired_ledgers_total,
-                "failedRepairs": audit.failed_repairs_total,
-            },
-        }))
+pub(crate) fn health(_context: &Context<'_>, _call: Call) -> Next {
+    queries::broker_stats(|_, stats| {
+        Report::reply(move |measure| {
+            let (usage, audit) = (measure(), stats.audit);
+            to_vec(&object!({
+                "version": env!("CARGO_PKG_VERSION"),
+                "connections": stats.connections,
+                "topics": stats.topics,
+                "cpu": usage.cpu,
+                "memory": usage.memory,
+                "ledgers": {
+                    "underReplicated": audit.ledgers,
+                    "entriesUnderReplicated": audit.entries,
+                    "entriesBelowAckQuorum": audit.entries_below_ack_quorum,
+                    "withoutCopies": audit.ledgers_without_copies,
+                    "inLimbo": audit.ledgers_in_limbo,
+                    "repaired": audit.repaired_ledgers_total,
+                    "failedRepairs": audit.failed_repairs_total,
+                },
+            }))
+        })
     })
 }

@@ -211,20 +211,22 @@ impl Collector {
                 self.links.push(list);
                 if last.is_some() { self.yield_then(Stage::Links(last)) } else { self.collect(context, Stage::Tenants) }
             }),
-            Stage::Tenants if self.add_tenants(context) == BATCH_TENANTS => self.yield_then(Stage::Tenants),
-            Stage::Tenants => self.publish(context),
+            Stage::Tenants => self.collect_tenants(context),
         }
     }
 
-    /// Returns the number of tenants added.
-    fn add_tenants(&mut self, context: &Context<'_>) -> usize {
-        let (directory, tenants) = (context.directory(), &mut self.tenants);
-        let (before, next) = (tenants.len(), directory.tenants_after(tenants.keys().next_back()));
-        tenants.extend(next.take(BATCH_TENANTS).filter_map(|name| {
-            let throttling = context.broker.throttling(context.now, name)?;
-            Some((name.clone(), Tenant { topics: directory.topic_count_of_tenant(name), throttling }))
-        }));
-        tenants.len() - before
+    fn collect_tenants(mut self, context: &Context<'_>) -> Next {
+        let next = context.directory().tenants_after(self.tenants.keys().next_back());
+        let tenants: Vec<TenantName> = next.take(BATCH_TENANTS).cloned().collect();
+        let is_last = tenants.len() < BATCH_TENANTS;
+        Step::command(AdminCommand::Throttling { tenants }, move |context, reply| {
+            let AdminReply::Throttling(list) = reply else { return Err(unexpected()) };
+            for (name, throttling) in list {
+                let topics = context.directory().topic_count_of_tenant(&name);
+                self.tenants.insert(name, Tenant { topics, throttling });
+            }
+            if is_last { self.publish(context) } else { self.yield_then(Stage::Tenants) }
+        })
     }
 
     fn publish(self, context: &Context<'_>) -> Next {

@@ -1,9 +1,9 @@
 //! A snapshot of the metrics of a node and its loaded topics, collected in batches with a yield between them.
 
 use super::usage::TenantsUsage;
-use crate::ResourceUsage;
 use crate::step::{Context, Next, Step};
 use crate::topics::unexpected;
+use crate::{ResourceUsage, queries};
 use api::admin_command::{AdminCommand, AdminReply, BrokerStats};
 use api::stats::TopicMetrics;
 use base::{NamespaceName, OwnerId};
@@ -37,18 +37,6 @@ impl Members {
 }
 
 impl MetricsSnapshot {
-    /// A snapshot without topics.
-    pub(crate) fn of_node(context: &Context<'_>) -> Self {
-        let options = context.broker.core().options.clone();
-        Self {
-            options,
-            broker: context.broker.stats(context.now),
-            tenants: TenantsUsage::of(context.broker.core()),
-            members: Members::of(context.broker.core().cluster.view()),
-            batches: Vec::new(),
-        }
-    }
-
     pub(crate) fn topics(&self) -> impl Iterator<Item = &TopicMetrics> + Clone {
         self.batches.iter().flatten()
     }
@@ -74,11 +62,18 @@ impl MetricsSnapshot {
     }
 }
 
-pub(crate) fn take(
-    context: &Context<'_>,
-    then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next + Send + 'static,
-) -> Next {
-    gather(MetricsSnapshot::of_node(context), None, |_, snapshot, list| snapshot.batches.push(list), then)
+/// Continues with a snapshot without topics.
+pub(crate) fn of_node(then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next + Send + 'static) -> Next {
+    queries::broker_stats(move |context, broker| {
+        let core = context.core;
+        let (tenants, members) = (TenantsUsage::of(core), Members::of(core.cluster.view()));
+        then(context, MetricsSnapshot { options: core.options.clone(), broker, tenants, members, batches: Vec::new() })
+    })
+}
+
+/// Continues with a snapshot of the node and all its loaded topics.
+pub(crate) fn take(then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next + Send + 'static) -> Next {
+    of_node(move |_, node| gather(node, None, |_, snapshot, list| snapshot.batches.push(list), then))
 }
 
 /// Passes each batch after `after` to `add`, then continues with the accumulated value.

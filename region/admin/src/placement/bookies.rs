@@ -10,7 +10,7 @@ use tenancy::{BookieInfo, Racks, keys};
 
 /// Includes bookies that are down.
 pub(crate) fn all(context: &Context<'_>, _call: Call) -> Next {
-    let names = match context.broker.core().cluster.view() {
+    let names = match context.core.cluster.view() {
         Some(view) => view.nodes().map(|(_, record, _)| record.name().to_owned()).collect(),
         None => brokers::names(context),
     };

@@ -43,7 +43,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 /// The isolation role of the broker in the path, or of each live broker.
 pub(crate) fn of_brokers(context: &Context<'_>, call: Call) -> Next {
     show(cluster_of(context, &call)?, move |context, policies| {
-        let isolation = context.broker.core().isolation.updated(policies);
+        let isolation = context.core.isolation.updated(policies);
         Ok(json(&match call.param("broker") {
             "" => brokers::names(context).iter().map(|broker| describe(&isolation, broker)).collect(),
             broker => describe(&isolation, broker),
@@ -111,7 +111,7 @@ fn checked(name: &str, mut policy: IsolationPolicy) -> Result<IsolationPolicy, S
 
 /// The namespaces to move after the named policy was set.
 fn to_move(context: &Context<'_>, name: &str, scope: UnloadScope) -> BTreeMap<NamespaceName, Moves> {
-    let core = context.broker.core();
+    let core = context.core;
     let Some(view) = core.cluster.view().filter(|_| scope != UnloadScope::None) else { return BTreeMap::new() };
     let mut moves: BTreeMap<_, _> =
         view.misplaced_namespaces().into_iter().map(|it| (it, View::move_misplaced as Moves)).collect();
@@ -126,7 +126,7 @@ fn to_move(context: &Context<'_>, name: &str, scope: UnloadScope) -> BTreeMap<Na
 
 fn move_all(context: &Context<'_>, mut left: BTreeMap<NamespaceName, Moves>) -> Next {
     while let Some((namespace, moves)) = left.pop_first() {
-        if context.broker.core().cluster.view().is_some_and(|view| moves(view, &namespace).is_some()) {
+        if context.core.cluster.view().is_some_and(|view| moves(view, &namespace).is_some()) {
             return hand_over(context, namespace, moves, move |context| move_all(context, left));
         }
     }

@@ -158,26 +158,26 @@ impl Fixture {
 
     pub(crate) fn peer_request(&mut self, requester: Requester, content: &Bytes) {
         let mut fx = Effects::new();
-        self.api.handle_peer_request(self.now, requester, content, &self.broker, &mut fx);
+        self.api.handle_peer_request(self.now, requester, content, self.broker.core(), &mut fx);
         self.settle(fx);
     }
 
     pub(crate) fn peer_response(&mut self, from: NodeId, id: u64, content: &Bytes) {
         let mut fx = Effects::new();
-        self.api.handle_peer_response(self.now, from, id, content, &self.broker, &mut fx);
+        self.api.handle_peer_response(self.now, from, id, content, self.broker.core(), &mut fx);
         self.settle(fx);
     }
 
     pub(crate) fn fail_send(&mut self, to: NodeId, id: u64) {
         let mut fx = Effects::new();
-        self.api.handle_unsent(self.now, to, id, &self.broker, &mut fx);
+        self.api.handle_unsent(self.now, to, id, self.broker.core(), &mut fx);
         self.settle(fx);
     }
 
     pub(crate) fn node_down(&mut self, node: NodeId) {
         let mut fx = Effects::new();
         self.broker.set_peer(self.now, node, false);
-        self.api.handle_node_down(self.now, node, &self.broker, &mut fx);
+        self.api.handle_node_down(self.now, node, self.broker.core(), &mut fx);
         self.settle(fx);
     }
 
@@ -243,7 +243,7 @@ impl Fixture {
         for (path, body) in posts {
             self.http_ids += 1;
             let request = self.request(Method::Post, &path, &body);
-            self.api.handle_http(self.now, HttpId(self.http_ids), request, &self.broker, &mut fx);
+            self.api.handle_http(self.now, HttpId(self.http_ids), request, self.broker.core(), &mut fx);
         }
         self.settle(fx);
         self.responses.drain(..).map(|(_, response)| response.status).collect()
@@ -310,7 +310,7 @@ impl Fixture {
         self.http_ids += 1;
         let id = HttpId(self.http_ids);
         let mut fx = Effects::new();
-        self.api.handle_http(self.now, id, request, &self.broker, &mut fx);
+        self.api.handle_http(self.now, id, request, self.broker.core(), &mut fx);
         self.settle(fx);
         id
     }
@@ -375,9 +375,9 @@ impl Fixture {
     pub(crate) fn advance(&mut self, time: Duration) {
         self.now.mono = self.now.mono + time;
         let mut fx = Effects::new();
-        self.api.poll(self.now, &self.broker, &mut fx);
+        self.api.poll(self.now, self.broker.core(), &mut fx);
         if self.api.next_deadline().is_some_and(|at| at <= self.now.mono) {
-            self.api.on_deadline(self.now, &self.broker, &mut fx);
+            self.api.on_deadline(self.now, self.broker.core(), &mut fx);
         }
         self.settle(fx);
     }
@@ -390,7 +390,7 @@ impl Fixture {
             return;
         }
         self.broker.handle(self.now, BrokerInput::MetaEvents(events));
-        self.api.poll(self.now, &self.broker, fx);
+        self.api.poll(self.now, self.broker.core(), fx);
     }
 
     /// Applies a request; returns the response and the events to deliver after it.
@@ -452,7 +452,7 @@ impl Fixture {
                     Some(response) => (response, Vec::new()),
                     None => self.apply(&request, fx),
                 };
-                self.api.handle_meta(self.now, id, response, &self.broker, fx);
+                self.api.handle_meta(self.now, id, response, self.broker.core(), fx);
                 self.feed_events(events, fx);
             }
         }
@@ -460,7 +460,7 @@ impl Fixture {
 
     fn execute_broker(&mut self, effect: BrokerEffect, fx: &mut Effects<AdminEffect>) {
         match effect {
-            BrokerEffect::Admin { id, reply } => self.api.handle_broker(self.now, id, reply, &self.broker, fx),
+            BrokerEffect::Admin { id, reply } => self.api.handle_broker(self.now, id, reply, self.broker.core(), fx),
             BrokerEffect::Meta { id, request } => {
                 let (response, events) = self.apply(&request, fx);
                 self.broker.handle(self.now, BrokerInput::Meta { id, response });

@@ -68,7 +68,7 @@ fn i2_a_response_echoes_the_request_id() {
 fn i1_a_non_owner_replies_moved_and_does_nothing() {
     let mut bed = fixture(2);
     send(&mut bed, 7, 0, TopicOp::Create { properties: BTreeMap::new() });
-    let known = bed.broker.known_revision();
+    let known = bed.broker.core().known_revision();
     let replies = responses(&mut bed);
     assert_eq!(kind_of(&replies[0].1), Some(FailureKind::Moved { revision: known }));
     assert!(bed.meta.iter_prefix("/topics/").next().is_none());
@@ -79,7 +79,7 @@ fn i1_a_request_waits_for_the_requesters_metadata_revision() {
     let mut bed = fixture(1);
     send(&mut bed, 1, 0, TopicOp::Create { properties: BTreeMap::new() });
     responses(&mut bed);
-    let next = bed.broker.known_revision() + 1;
+    let next = bed.broker.core().known_revision() + 1;
     send(&mut bed, 2, next, TopicOp::Stats);
     assert!(responses(&mut bed).is_empty());
     bed.ok(Put, "/admin/v2/namespaces/acme/later", "");
@@ -89,7 +89,7 @@ fn i1_a_request_waits_for_the_requesters_metadata_revision() {
 #[test]
 fn i3_incoming_requests_are_bounded_in_number_and_time() {
     let mut bed = fixture(1);
-    let future = bed.broker.known_revision() + 1000;
+    let future = bed.broker.core().known_revision() + 1000;
     for id in 0..=INCOMING_MAX as u64 {
         send(&mut bed, id, future, TopicOp::Stats);
     }

@@ -15,7 +15,6 @@ use meta_api::{MetaResponse, Write};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
-use subscription;
 use tenancy::keys;
 use wire::payload::build_body;
 use wire::pulsar::command_ack::AckType;

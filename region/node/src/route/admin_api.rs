@@ -5,13 +5,13 @@ use super::{ADMIN_OWNER, Node, Output, Step};
 use admin::{AdminApi, AdminEffect, Requester};
 use api::io::BrokerInput;
 use base::{Effects, NodeId, Now, RequestId};
-use broker::Broker;
+use context::BrokerContext;
 use wire::cluster::ClusterFrame;
 
 impl Node {
-    pub(super) fn with_admin(&mut self, act: impl FnOnce(&mut AdminApi, &Broker, &mut Effects<AdminEffect>)) {
+    pub(super) fn with_admin(&mut self, act: impl FnOnce(&mut AdminApi, &BrokerContext, &mut Effects<AdminEffect>)) {
         let mut fx = Effects::new();
-        act(&mut self.admin, &self.broker, &mut fx);
+        act(&mut self.admin, self.broker.core(), &mut fx);
         self.steps.extend(fx.take().into_iter().map(Step::Admin));
     }
 
@@ -42,14 +42,12 @@ impl Node {
             ClusterFrame::QuotaUsage { quotas } => self.broker.handle_usage_report(now, from, &quotas),
             ClusterFrame::AdminRequest { incarnation, id, content } => {
                 let requester = Requester { node: from, incarnation, id };
-                self.with_admin(|admin, broker, fx| admin.handle_peer_request(now, requester, &content, broker, fx));
+                self.with_admin(|admin, core, fx| admin.handle_peer_request(now, requester, &content, core, fx));
             }
             ClusterFrame::AdminResponse { incarnation, id, content } => {
                 // Ignore responses to requests of an earlier incarnation.
                 if incarnation == self.broker.core().options.incarnation {
-                    self.with_admin(|admin, broker, fx| {
-                        admin.handle_peer_response(now, from, id, &content, broker, fx)
-                    });
+                    self.with_admin(|admin, core, fx| admin.handle_peer_response(now, from, id, &content, core, fx));
                 }
             }
             frame => self.with_gateway(|gateway, effects| gateway.handle_node_frame(from, frame, effects)),
@@ -59,7 +57,7 @@ impl Node {
     /// Fails an unsent request if it is the admin API's; returns whether it was.
     pub(super) fn handle_unsent_admin(&mut self, now: Now, to: NodeId, id: RequestId) -> bool {
         if id.owner == ADMIN_OWNER {
-            self.with_admin(|admin, broker, fx| admin.handle_unsent(now, to, id.seq, broker, fx));
+            self.with_admin(|admin, core, fx| admin.handle_unsent(now, to, id.seq, core, fx));
         }
         id.owner == ADMIN_OWNER
     }

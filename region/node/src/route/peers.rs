@@ -60,7 +60,7 @@ impl Node {
                 self.control(now, ControllerInput::PeerDown { node, refused });
                 self.broker.set_peer(now, node, false);
                 self.collect();
-                self.with_admin(|admin, broker, fx| admin.handle_node_down(now, node, broker, fx));
+                self.with_admin(|admin, core, fx| admin.handle_node_down(now, node, core, fx));
             }
             Input::PeerActivity { node } => self.control(now, ControllerInput::PeerActivity { node }),
             Input::ClusterFrame { from, frame } => self.handle_cluster_frame(now, from, frame),
