@@ -192,17 +192,11 @@ fn submit(
         AdminReply::Schema { verdict: SchemaVerdict::Invalid(reason), .. } => Err(ApiError::new(422, reason)),
         AdminReply::Schema { verdict: outcome, warning } => {
             let mut response = respond(strategy, outcome)?;
-            response.headers.extend(warning.as_deref().map(warning_header));
+            response.headers.extend(warning.as_deref().map(crate::warnings::header));
             Ok(Step::Reply(response))
         }
         _ => Err(ApiError::new(500, "the broker returned no result for the schema")),
     })
-}
-
-/// The text quotes the client's names, so everything but printable ASCII is replaced.
-fn warning_header(text: &str) -> (String, String) {
-    let printable = text.replace(|c: char| !matches!(c, ' '..='~') || c == '\\', "?").replace('"', "'");
-    ("Warning".to_owned(), format!("299 - \"{printable}\""))
 }
 
 pub(crate) fn post(context: &Context<'_>, call: Call) -> Next {

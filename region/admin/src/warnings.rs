@@ -44,6 +44,16 @@ impl Warnings {
     }
 }
 
+/// The header for a warning that the broker has already logged.
+pub(crate) fn header(text: &str) -> (String, String) {
+    quoted(&printable(text))
+}
+
+fn quoted(printable: &str) -> (String, String) {
+    let escaped = printable.replace('\\', r"\\").replace('"', "\\\"");
+    ("Warning".to_owned(), format!("299 - \"{escaped}\""))
+}
+
 /// I1
 fn printable(text: &str) -> String {
     let mut printable = String::new();
@@ -78,8 +88,7 @@ impl WarningLog {
         let Some((path, warnings)) = self.pending.remove(&id) else { return Vec::new() };
         let mut lines = Vec::new();
         for Warning { kind, text } in warnings.list().iter() {
-            let quoted = text.replace('\\', r"\\").replace('"', "\\\"");
-            response.headers.push(("Warning".to_owned(), format!("299 - \"{quoted}\"")));
+            response.headers.push(quoted(text));
             if response.status < 300 && self.logged.insert(kind) {
                 lines.push(format!("admin request {path}: {text} (further warnings of this kind are not logged)"));
             }

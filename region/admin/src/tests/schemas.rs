@@ -111,5 +111,8 @@ fn a_schema_that_java_cannot_parse_gets_a_warning_header() {
     };
     assert_eq!(warning("plain"), None);
     let text = warning("b\r\n\"é").unwrap();
-    assert!(text.starts_with("299 - \"topic persistent://acme/orders/t") && text.contains("field 'b??'?'"), "{text}");
+    assert!(
+        text.starts_with("299 - \"topic persistent://acme/orders/t") && text.contains(r#"field 'b??\"\\u{e9}'"#),
+        "{text}"
+    );
 }
