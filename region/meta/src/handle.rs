@@ -8,6 +8,7 @@ use crate::members::{MemberChange, MemberError, MemberSender};
 use crate::peer_handler::handle_request;
 use crate::peer_messages::{PeerRequest, PeerResponse};
 use crate::peers::PeerError;
+use crate::pre_vote::PreVote;
 use crate::raft_types::Raft;
 use crate::read_queue::{ReadIndexError, ReadSender};
 use crate::role::{Connectivity, Leadership, MetaRole};
@@ -48,6 +49,7 @@ pub(crate) struct HandleParts {
     pub(crate) transfer: Arc<LeadershipTransfer>,
     pub(crate) snapshots: Arc<Snapshots>,
     pub(crate) vote_floor: VoteFloor,
+    pub(crate) pre_vote: PreVote,
     pub(crate) reassembler: Reassembler,
 }
 

@@ -6,7 +6,6 @@ use crate::leader_tracker::LeaderAt;
 use crate::leadership_transfer::{LEADER_SPACE_BYTES, log_bytes};
 use crate::peer_messages::{FRAME_BYTES_MAX, PeerRequest, PeerResponse, WriteOutcome};
 use crate::peers::PeerError;
-use crate::pre_vote::local_pre_vote;
 use crate::raft_types::{RaftTypes, Vote, WriteBatch};
 use crate::read_queue::ReadIndexError;
 use crate::snapshots::Reservation;
@@ -33,7 +32,7 @@ const LEASE_RENEW_EVERY: Duration = Duration::from_millis(HEARTBEAT_MS);
 /// Dispatches a peer's request.
 pub(crate) async fn handle_request(parts: &HandleParts, request: PeerRequest) -> Result<PeerResponse, PeerError> {
     if matches!(request, PeerRequest::Append(_) | PeerRequest::Snapshot(_)) {
-        crate::rejoin::mark_rejoined(parts);
+        crate::rejoin::mark_rejoined(&parts.has_rejoined);
     }
     match request {
         PeerRequest::Append(request) => while_renewing_lease(parts, request.vote, append(parts, request)).await,
@@ -41,9 +40,12 @@ pub(crate) async fn handle_request(parts: &HandleParts, request: PeerRequest) ->
             Err(failed(parts.node, BELOW_VOTE_FLOOR))
         }
         PeerRequest::Vote(request) => vote(parts, request).await,
-        PeerRequest::PreVote => {
-            local_pre_vote(parts).await.map(PeerResponse::PreVote).ok_or_else(|| failed(parts.node, "it has stopped"))
-        }
+        PeerRequest::PreVote => parts
+            .pre_vote
+            .local_response()
+            .await
+            .map(PeerResponse::PreVote)
+            .ok_or_else(|| failed(parts.node, "it has stopped")),
         PeerRequest::Snapshot(request) => snapshot(parts, request).await,
         PeerRequest::Chunk(chunk) => receive_chunk(parts, &chunk).await,
         PeerRequest::Write(batch) => Ok(PeerResponse::Write(write(parts, batch).await)),
@@ -68,7 +70,7 @@ pub(crate) async fn handle_request(parts: &HandleParts, request: PeerRequest) ->
 /// Handles a vote request, ignoring the lease of a leader that has exited (`fast_election`).
 async fn vote(parts: &HandleParts, request: VoteRequest<u64>) -> Result<PeerResponse, PeerError> {
     let term = request.vote.leader_id().term;
-    if local_pre_vote(parts).await.is_some_and(|own| own.yields_to(term, request.last_log_id)) {
+    if parts.pre_vote.local_response().await.is_some_and(|own| own.yields_to(term, request.last_log_id)) {
         // Openraft has no call that ends a lease, but it adopts a higher term from a snapshot and skips an empty snapshot. A
         // candidate's vote names no leader, and is granted only by Raft's own log comparison below.
         let empty = Snapshot { meta: SnapshotMeta::default(), snapshot: Box::default() };

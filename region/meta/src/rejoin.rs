@@ -10,15 +10,16 @@
 //!
 //! **Tests**  `tests/voters.rs`.
 
-use crate::handle::HandleParts;
 use crate::leader_tracker::LeaderTracker;
 use crate::peer_messages::{PeerRequest, PeerResponse};
 use crate::quorum_monitor::is_majority;
+use crate::raft_types::Raft;
 use base::NodeId;
 use futures_util::future::join_all;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 /// Delay between two probe rounds.
@@ -31,20 +32,20 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 const WARN_AFTER: Duration = Duration::from_secs(3);
 
 /// Probes the voters until the node has rejoined (I2).
-pub(crate) async fn run(parts: Arc<HandleParts>) {
+pub(crate) async fn run(node: NodeId, raft: Raft, leader_tracker: LeaderTracker, has_rejoined: watch::Sender<bool>) {
     let mut warn_at = Some(Instant::now() + WARN_AFTER);
     let mut leaderless = 0;
-    while !*parts.has_rejoined.borrow() {
-        let membership = Arc::clone(&parts.raft.server_metrics().borrow().membership_config);
+    while !*has_rejoined.borrow() {
+        let membership = Arc::clone(&raft.server_metrics().borrow().membership_config);
         let voters: BTreeSet<NodeId> = membership.membership().voter_ids().map(NodeId).collect();
-        let others = voters.iter().filter(|voter| **voter != parts.node);
+        let others = voters.iter().filter(|voter| **voter != node);
         let replies: Vec<_> =
-            join_all(others.map(|voter| probe(&parts.leader_tracker, *voter))).await.into_iter().flatten().collect();
+            join_all(others.map(|voter| probe(&leader_tracker, *voter))).await.into_iter().flatten().collect();
         let responded = replies.iter().map(|(voter, _)| *voter).collect();
         let leader = replies.iter().find(|(_, leads)| *leads).map(|(leader, _)| leader);
-        leaderless = if leader.is_none() && is_majority(parts.node, &responded, &voters) { leaderless + 1 } else { 0 };
+        leaderless = if leader.is_none() && is_majority(node, &responded, &voters) { leaderless + 1 } else { 0 };
         if leaderless == LEADERLESS_ROUNDS {
-            return mark_rejoined(&parts); // I1
+            return mark_rejoined(&has_rejoined); // I1
         }
         if let Some(leader) = leader
             && warn_at.take_if(|at| *at <= Instant::now()).is_some()
@@ -59,8 +60,8 @@ pub(crate) async fn run(parts: Arc<HandleParts>) {
 }
 
 /// Allows the node to campaign from now on.
-pub(crate) fn mark_rejoined(parts: &HandleParts) {
-    parts.has_rejoined.send_if_modified(|has| !std::mem::replace(has, true));
+pub(crate) fn mark_rejoined(has_rejoined: &watch::Sender<bool>) {
+    has_rejoined.send_if_modified(|has| !std::mem::replace(has, true));
 }
 
 /// The voter and whether it is the leader; `None` if it does not respond.

@@ -4,6 +4,7 @@
 //! runtime, so a busy one does not delay Raft's timers.
 
 use crate::admission::AdmissionControl;
+use crate::applied::SharedApplied;
 use crate::chunking::{PeerClient, Reassembler};
 use crate::compaction::Compaction;
 use crate::directory::open_directory;
@@ -17,9 +18,11 @@ use crate::members::MemberWorker;
 use crate::options::{MetaOptions, Start};
 use crate::peer_messages::{INSTALL_WAIT_MAX, SNAPSHOT_CHUNK_BYTES};
 use crate::peers::PeerNetwork;
+use crate::pre_vote::PreVote;
 use crate::raft_types::Raft;
 use crate::read_queue::ReadQueue;
 use crate::role::{Leadership, MetaRole, RoleTask, RoleTaskParts};
+use crate::vote_floor::VoteFloor;
 use crate::wal::FileOptions;
 use crate::write_queue::{WriteCounters, WriteQueue, WriteQueueParts};
 use openraft::{RaftMetrics, ServerState, SnapshotPolicy};
@@ -124,14 +127,20 @@ async fn run_node(
         Err(error) => return drop(opened.send(Err(error))),
     };
     let Tasks { writes, reads, members, role } = tasks;
-    let (raft, applied) = (handle.parts.raft.clone(), handle.parts.applied.clone());
+    let parts = &handle.parts;
+    let (raft, applied) = (parts.raft.clone(), parts.applied.clone());
     // Dropping the set aborts these tasks, even if callers are still waiting.
     let mut background = JoinSet::new();
     background.spawn(reads.run());
     background.spawn(members.run());
     background.spawn(role.run());
-    background.spawn(crate::rejoin::run(Arc::clone(&handle.parts)));
-    background.spawn(crate::pre_vote::run(Arc::clone(&handle.parts)));
+    background.spawn(crate::rejoin::run(
+        parts.node,
+        raft.clone(),
+        parts.leader_tracker.clone(),
+        parts.has_rejoined.clone(),
+    ));
+    background.spawn(parts.pre_vote.clone().run());
     if opened.send(Ok(handle)).is_ok() {
         tokio::select! {
             () = writes.run() => (),
@@ -163,6 +172,18 @@ struct Tasks {
     role: RoleTask,
 }
 
+/// Prepares a node that is not the region's only voter.
+fn expect_peers(raft: &Raft, applied: &SharedApplied, vote_floor: &VoteFloor, peers: Peers) -> Result<(), OpenError> {
+    if matches!(peers, Peers::None) {
+        return Err(OpenError::NoTransport);
+    }
+    let last = raft.data_metrics().borrow().last_log;
+    let mut applied = applied.write();
+    applied.expect_other_voters();
+    applied.set_last_at_start(last.max(vote_floor.floor()));
+    Ok(())
+}
+
 async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks), OpenError> {
     let Files { dir, options: file_options, fatal } = files;
     let MetaOptions { node, start, transport, admission } = options;
@@ -175,13 +196,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let raft = Raft::new(node.0, config, PeerNetwork(client.clone()), log, machine).await.map_err(raft_error)?;
     let is_sole = !vote_floor.is_active() && bootstrap(&raft, node.0, start).await?;
     if !is_sole {
-        if transport.is_none() {
-            return Err(OpenError::NoTransport);
-        }
-        let last = raft.data_metrics().borrow().last_log;
-        let mut applied = applied.write();
-        applied.expect_other_voters();
-        applied.set_last_at_start(last.max(vote_floor.floor()));
+        expect_peers(&raft, &applied, &vote_floor, peers)?;
     }
     let counters = Arc::new(WriteCounters::default());
     let (role_tx, role) = watch::channel(MetaRole::Joining);
@@ -201,7 +216,14 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let (read_sender, reads) = ReadQueue::new(raft.clone(), leader_tracker.clone(), Arc::clone(&transfer));
     let (member_sender, members) = MemberWorker::new(raft.clone(), leader_tracker.clone(), applied.clone());
     let (connectivity, connectivity_rx) = watch::channel(None);
-    let publish = (role_tx, leads);
+    let pre_vote = PreVote {
+        node,
+        raft: raft.clone(),
+        leader_tracker: leader_tracker.clone(),
+        connectivity: connectivity.subscribe(),
+        space: space.clone(),
+        vote_floor: vote_floor.clone(),
+    };
     let has_rejoined = watch::Sender::new(is_sole);
     let background = RoleTaskParts {
         transport,
@@ -210,7 +232,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         vote_floor: vote_floor.clone(),
         has_rejoined: has_rejoined.subscribe(),
     };
-    let mut role_tx = RoleTask::new(node, raft.clone(), applied.clone(), background, publish, connectivity_rx);
+    let mut role_tx = RoleTask::new(node, raft.clone(), applied.clone(), background, (role_tx, leads), connectivity_rx);
     role_tx.publish();
     let parts = HandleParts {
         node,
@@ -229,6 +251,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         transfer,
         snapshots,
         vote_floor,
+        pre_vote,
         reassembler: Reassembler::default(),
     };
     Ok((MetaHandle { parts: Arc::new(parts) }, Tasks { writes, reads, members, role: role_tx }))
