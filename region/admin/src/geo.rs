@@ -5,11 +5,15 @@
 //!
 //! **Out of scope**  Aggregation, status texts and comparison (`parity`); topic state (`broker`).
 
-use crate::call::Call;
-use crate::record::require_namespace;
-use crate::response::{ApiError, json};
-use crate::step::{Context, Next, Step};
-use crate::topics::{command, exists, require_persistent, single, unexpected};
+pub(crate) mod primaries;
+pub(crate) mod switchover;
+
+use crate::handler::call::Call;
+use crate::handler::commands::{command, unexpected};
+use crate::handler::record::require_namespace;
+use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::{exists, require_persistent, single};
+use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminCommand, AdminReply, LagScope, SurveyCursor, TopicOp};
 use base::{NamespaceName, RegionName, TopicName};
 use context::BrokerContext;

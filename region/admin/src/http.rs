@@ -1,7 +1,12 @@
 //! HTTP requests and responses as plain data.
 
+pub(crate) mod compressed;
+pub(crate) mod report;
+pub(crate) mod response;
+pub(crate) mod warnings;
+
+use crate::http::report::Report;
 use crate::metrics::MetricsPage;
-use crate::report::Report;
 use bytes::Bytes;
 
 /// Identifies a request; echoed in its response.

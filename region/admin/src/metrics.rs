@@ -1,50 +1,24 @@
 //! Prometheus metrics, under the names that Pulsar's dashboards use.
 //!
-//! The node thread only copies values (`snapshot`). On another thread, `page` selects series and labels from the per-topic
-//! (`columns`) and per-node (`node`) families, and `text` writes exposition format 0.0.4.
+//! The node thread only copies values into a `snapshot`. On another thread, `page` selects series and labels from the per-topic
+//! (`columns`) and per-node (`node`) families, and `text` writes exposition format 0.0.4. `console` is the web console's snapshot.
 //!
-//! **Out of scope**  Counting (`broker`).
+//! **Out of scope**  Counting (`broker`), collecting the values (`monitoring`).
 
 mod columns;
+pub(crate) mod console;
 mod latency;
 mod node;
 mod page;
+pub(crate) mod process;
+
 pub(crate) mod snapshot;
 #[cfg(test)]
 mod tests;
 mod text;
-mod usage;
+pub(crate) mod usage;
 
 pub use page::MetricsPage;
-
-use crate::access::{Identity, is_operator};
-use crate::call::Call;
-use crate::response::ApiError;
-use crate::step::{Context, Next, Step};
-use crate::{HttpBody, HttpResponse, ProcessUsage};
-use std::collections::BTreeSet;
-
-const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
-
-/// The whole page names every tenant's topics, so only super users and the roles in `metrics_roles` may read it.
-pub(crate) fn authorize(context: &Context<'_>, call: &Call, roles: &BTreeSet<String>) -> Result<(), ApiError> {
-    let is_listed = |identity: &Identity| identity.caller().roles().any(|role| roles.contains(role));
-    if call.flag("nodeOnly") || call.identity.as_ref().is_some_and(is_listed) || is_operator(context, call) {
-        return Ok(());
-    }
-    let reason = "/metrics names the topics of all tenants, so it needs a super user or a role in metrics_roles (metricsRoles): \
-                  add this role there, or read /metrics?nodeOnly=true";
-    Err(ApiError::new(403, reason))
-}
-
-pub(crate) fn page(_context: &Context<'_>, call: Call) -> Next {
-    let node_only = call.flag("nodeOnly");
-    snapshot::take(move |_, snapshot| {
-        let page = MetricsPage { census: Some(snapshot), node_only, usage: ProcessUsage::default() };
-        let body = HttpBody::Metrics(Box::new(page));
-        Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: CONTENT_TYPE, body }))
-    })
-}
 
 /// Converts a counter to a sample value; exact below 2^53.
 fn number(count: u64) -> f64 {

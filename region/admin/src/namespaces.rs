@@ -2,34 +2,37 @@
 //!
 //! **Invariants**
 //! - I1  a namespace record is deleted only if no topic is left, checked by the store in the same transaction.
-//! - I2  a namespace is replicated only to clusters that exist and that its tenant may use.
 
-use crate::call::Call;
-use crate::hand_over::hand_over;
-use crate::namespace_policies::check_durability;
-use crate::policy::{fields, without_nulls};
-use crate::record::{Edit, edit_namespace, edit_record, no_namespace, purge, put_json, require_namespace, transact};
-use crate::response::{ApiError, json, no_content};
-use crate::step::{Context, Next, Step, VISIBLE_TIME_MAX};
-use crate::sweep::Sweep;
-use crate::topics::unexpected;
-use api::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
-use base::{Domain, Mono, NamespaceName, RegionName, TopicName};
+pub(crate) mod body;
+pub(crate) mod bundles;
+pub(crate) mod operations;
+pub(crate) mod properties;
+pub(crate) mod sweep;
+
+use crate::cluster::hand_over::hand_over;
+use crate::handler::call::Call;
+use crate::handler::commands::unexpected;
+use crate::handler::record::{
+    Edit, edit_namespace, edit_record, policies, purge, put_json, require_namespace, transact,
+};
+use crate::handler::step::{Context, Next, Step, VISIBLE_TIME_MAX};
+use crate::http::response::{ApiError, fields, json, no_content, without_nulls};
+use crate::namespaces::sweep::Sweep;
+use crate::policies::namespace_policies::check_durability;
+use crate::policies::replication::{check_clusters, check_replication};
+use api::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
+use base::{Domain, Mono, NamespaceName, RegionName};
 use membership::View;
 use meta_api::{Compare, Write};
 use std::collections::BTreeSet;
-use tenancy::{BundleRange, Policies, PolicyRecord, keys};
+use tenancy::{BundleRange, PolicyRecord, keys};
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     let directory = context.directory();
-    directory.tenant(&tenant).ok_or_else(crate::tenants::missing)?;
+    directory.tenant(&tenant).ok_or_else(crate::handler::record::no_tenant)?;
     let names: Vec<&NamespaceName> = directory.namespaces_of(&tenant).map(|(name, _)| name).collect();
     Ok(Step::Reply(json(&names)))
-}
-
-pub(crate) fn policies<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Policies, ApiError> {
-    context.directory().namespace(namespace).ok_or_else(|| no_namespace(context, namespace))
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
@@ -50,18 +53,18 @@ pub(crate) fn bundles(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
-    let given = crate::namespace_body::read(context, &call)?;
-    let is_operator = crate::access::is_operator(context, &call);
-    crate::resource_groups::check_change(is_operator, &None, &given.resource_group_name)?;
+    let given = crate::namespaces::body::read(context, &call)?;
+    let is_operator = crate::handler::access::is_operator(context, &call);
+    crate::policies::resource_groups::check_change(is_operator, &None, &given.resource_group_name)?;
     let key = keys::namespace_key(&namespace);
     edit_record(key.clone(), move |context, found| {
         if found.is_some() {
             return Err(ApiError::new(409, format!("Namespace already exists: {namespace}")));
         }
         let directory = context.directory();
-        directory.tenant(namespace.tenant()).ok_or_else(crate::tenants::missing)?;
+        directory.tenant(namespace.tenant()).ok_or_else(crate::handler::record::no_tenant)?;
         let (max, own) = (directory.defaults().max_namespaces_per_tenant, directory.namespaces_of(namespace.tenant()));
-        crate::settings::check_count_limit("maxNamespacesPerTenant", max, "namespaces in the tenant", own)?;
+        crate::cluster::settings::check_count_limit("maxNamespacesPerTenant", max, "namespaces in the tenant", own)?;
         let local = directory.cluster_name();
         let policies = given.clone().at_creation(local);
         check_clusters(context, &namespace, &policies.allowed_clusters)?;
@@ -71,54 +74,11 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         let above = deleted.and_then(|deleted| deleted.version).unwrap_or_default();
         let record = PolicyRecord::created(policies, local, above);
         let tenant = Compare::Exists { key: keys::tenant_key(namespace.tenant()) };
-        let compare = vec![(tenant, crate::tenants::missing())];
+        let compare = vec![(tenant, crate::handler::record::no_tenant())];
         let mut writes = vec![put_json(key.clone(), &record)?];
         writes.extend(context.core.clear_namespace_tombstone(&namespace));
         Ok(Edit { compare, writes, response: no_content() })
     })
-}
-
-/// Checks that a namespace with these `allowed` clusters, or one of its topics, may be replicated to `clusters`.
-pub(crate) fn check_replication(
-    context: &Context<'_>,
-    namespace: &NamespaceName,
-    clusters: &BTreeSet<RegionName>,
-    allowed: &BTreeSet<RegionName>,
-) -> Result<(), ApiError> {
-    if clusters.is_empty() {
-        return Err(ApiError::bad_value("ClusterIds should not be null or empty: name at least one cluster"));
-    }
-    check_clusters(context, namespace, clusters)?;
-    if let Some(name) = clusters.difference(allowed).next().filter(|_| !allowed.is_empty()) {
-        let reason =
-            format!("Cluster [{name}] is not in the allowedClusters of namespace {namespace}: add it there first");
-        return Err(ApiError::new(403, reason));
-    }
-    Ok(())
-}
-
-/// I2.
-fn check_clusters(
-    context: &Context<'_>,
-    namespace: &NamespaceName,
-    clusters: &BTreeSet<RegionName>,
-) -> Result<(), ApiError> {
-    let directory = context.directory();
-    if let Some(unknown) = clusters.iter().find(|name| directory.cluster(name).is_none()) {
-        return Err(ApiError::new(403, format!("Invalid cluster id: {unknown}; create the cluster first")));
-    }
-    let tenant = directory.tenant(namespace.tenant()).ok_or_else(crate::tenants::missing)?;
-    match clusters.iter().find(|name| !tenant.allowed_clusters.contains(*name)) {
-        Some(refused) => Err(ApiError::new(
-            403,
-            format!(
-                "Cluster [{refused}] is not in the list of allowed clusters list for tenant [{}]: a super user adds it to \
-                 allowedClusters",
-                namespace.tenant()
-            ),
-        )),
-        None => Ok(()),
-    }
 }
 
 // ── Deletion
@@ -203,15 +163,6 @@ fn delete_with_topics(
     })
 }
 
-/// Returns the first failure other than `NotFound`: an already deleted topic counts as success.
-pub(crate) fn check_deleted(replies: Vec<AdminReply>) -> Result<(), ApiError> {
-    let failure = replies.into_iter().find_map(|reply| match reply {
-        AdminReply::Failed(failure) if failure.kind != FailureKind::NotFound => Some(failure),
-        _ => None,
-    });
-    failure.map_or(Ok(()), |failure| Err(failure.into()))
-}
-
 /// Deletes the record (I1), then its topics' leftover keys. Other regions keep their records and do not restore this one.
 fn delete_record(
     context: &Context<'_>,
@@ -290,23 +241,10 @@ pub(crate) fn set_allowed_clusters(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-// ── Grants
-
-/// Removes the grants of deleted topics, so that a later topic of the same name does not inherit them.
-pub(crate) fn remove_grants(context: &Context<'_>, topics: Vec<TopicName>) -> Next {
-    let Some(namespace) = topics.first().map(|topic| topic.namespace().clone()) else {
-        return Ok(Step::Reply(no_content()));
-    };
-    let granted = context.directory().namespace(&namespace).is_some_and(|policies| {
-        topics.iter().any(|topic| policies.grants.topic_grants(topic) != *policies.grants.namespace_grants())
-    });
-    if !granted {
-        return Ok(Step::Reply(no_content()));
+/// Removes a policy or a bundle: both use the same path segment.
+pub(crate) fn remove_policy_or_bundle(context: &Context<'_>, call: Call) -> Next {
+    match BundleRange::parse(call.param("policy")) {
+        Some(range) => crate::namespaces::bundles::delete(context, &call, range),
+        None => crate::policies::namespace_policies::remove(context, &call),
     }
-    edit_namespace(namespace, no_content(), move |_, record| {
-        for topic in &topics {
-            record.policies.grants.remove_topic(topic);
-        }
-        Ok(())
-    })
 }

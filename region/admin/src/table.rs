@@ -1,6 +1,12 @@
 //! The route table, grouped by path prefix. Literal routes precede parameterized ones.
+//!
+//! **Invariants**
+//! - I1  every route has an access rule, and handlers are reachable only through routes.
 
-use crate::routes::Route;
+use crate::Method;
+use crate::handler::access::Access;
+use crate::handler::call::Call;
+use crate::handler::step::{Context, Next};
 
 macro_rules! rows {
     ($prefix:literal; $($method:ident $path:literal $access:tt $handler:expr;)*) => {
@@ -11,10 +17,10 @@ macro_rules! rows {
             handler: $handler,
         }),*]
     };
-    (@ open) => { crate::routes::Access::Open };
-    (@ metrics) => { crate::routes::Access::Metrics };
-    (@ any) => { crate::routes::Access::AnyRole };
-    (@ ($target:ident $operation:ident)) => { crate::routes::Access::On(tenancy::Operation::$operation, crate::routes::Target::$target) };
+    (@ open) => { crate::handler::access::Access::Open };
+    (@ metrics) => { crate::handler::access::Access::Metrics };
+    (@ any) => { crate::handler::access::Access::AnyRole };
+    (@ ($target:ident $operation:ident)) => { crate::handler::access::Access::On(tenancy::Operation::$operation, crate::handler::access::Target::$target) };
 }
 
 mod console;
@@ -51,3 +57,13 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     namespace::TOPIC_POLICIES,
     unsupported::UNSUPPORTED,
 ];
+
+pub(crate) type Handler = fn(&Context<'_>, Call) -> Next;
+
+pub(crate) struct Route {
+    pub method: Method,
+    pub pattern: &'static str,
+    /// Mandatory (I1).
+    pub access: Access,
+    pub handler: Handler,
+}

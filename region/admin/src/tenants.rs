@@ -1,12 +1,14 @@
 //! Tenant endpoints: admin roles, allowed clusters and limits.
 
-use crate::call::Call;
-use crate::policy::fields;
-use crate::policy_rules::warn_of_negatives;
-use crate::queries;
-use crate::record::{Edit, decode, edit_record, meta_error, purge, put_json};
-use crate::response::{ApiError, json, no_content};
-use crate::step::{Context, Next, Step};
+pub(crate) mod encryption;
+pub(crate) mod usage;
+
+use crate::handler::call::Call;
+use crate::handler::commands;
+use crate::handler::record::{Edit, decode, edit_record, meta_error, no_tenant, purge, put_json};
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, fields, json, no_content};
+use crate::policies::rules::warn_of_negatives;
 use crate::{Scheme, namespaces};
 use base::{NamespaceName, TenantName};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
@@ -17,20 +19,16 @@ pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(json(&names)))
 }
 
-pub(crate) fn missing() -> ApiError {
-    ApiError::new(404, "Tenant does not exist")
-}
-
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let info = context.directory().tenant(&call.tenant()?).ok_or_else(missing)?;
+    let info = context.directory().tenant(&call.tenant()?).ok_or_else(no_tenant)?;
     Ok(Step::Reply(json(&info.for_clients())))
 }
 
 /// The tenant's throttling state on this node, and the URLs of the other nodes.
 pub(crate) fn throttling(_context: &Context<'_>, call: Call) -> Next {
-    queries::throttling(call.tenant()?, move |context, throttling| {
+    commands::throttling(call.tenant()?, move |context, throttling| {
         let core = context.core;
-        let mut response = fields(&throttling.ok_or_else(missing)?)?;
+        let mut response = fields(&throttling.ok_or_else(no_tenant)?)?;
         let others = core.cluster.view().into_iter().flat_map(|view| {
             view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
         });
@@ -61,7 +59,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         }
         check(context, &info)?;
         let directory = context.directory();
-        crate::settings::check_count_limit(
+        crate::cluster::settings::check_count_limit(
             "maxTenants",
             directory.defaults().max_tenants,
             "tenants",
@@ -86,7 +84,7 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     add_warnings(&call, &info)?;
     let key = keys::tenant_key(&tenant);
     edit_record(key.clone(), move |context, found| {
-        let old: TenantInfo = decode(found.ok_or_else(missing)?, &key)?;
+        let old: TenantInfo = decode(found.ok_or_else(no_tenant)?, &key)?;
         check(context, &info)?;
         // Pulsar's tools omit `suspended`, which must not lift a suspension.
         let suspended = info.suspended.or(old.suspended).filter(|on| *on);
@@ -130,7 +128,7 @@ fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), ApiError> {
 
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
-    context.directory().tenant(&tenant).ok_or_else(missing)?;
+    context.directory().tenant(&tenant).ok_or_else(no_tenant)?;
     if call.flag("force") && !context.directory().defaults().force_delete_tenant_allowed {
         let reason = format!(
             "Broker doesn't allow forced deletion of tenants: delete the namespaces of {tenant} first, or set \
@@ -151,7 +149,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
 fn delete_record(tenant: TenantName) -> Next {
     let key = keys::tenant_key(&tenant);
     edit_record(key.clone(), move |_, found| {
-        found.ok_or_else(missing)?;
+        found.ok_or_else(no_tenant)?;
         let none = Compare::NoneWithPrefix { prefix: keys::namespaces_prefix(&tenant) };
         let reason = format!("The tenant still has active namespaces: {tenant}");
         let compare = vec![(none, ApiError::new(409, reason))];

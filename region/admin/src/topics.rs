@@ -6,15 +6,30 @@
 //! - I2  the partition count only grows, and new partitions get the first one's subscriptions at their earliest
 //!   position, so a disconnected consumer misses nothing.
 
-use crate::auto_create::Kind;
-use crate::call::{Call, integer};
-use crate::namespaces::{check_deleted, remove_grants};
-use crate::record::{Edit, decode, edit_record, edit_record_then, put_json, require_namespace, transact};
-use crate::response::{ApiError, json, no_content};
-use crate::step::{Context, Next, Step};
-use crate::{HttpResponse, auto_create, schemas};
-use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, Force, TopicOp};
-use base::{Domain, TopicName};
+pub(crate) mod auto_create;
+pub(crate) mod entry;
+pub(crate) mod list;
+pub(crate) mod log;
+pub(crate) mod lookup;
+pub(crate) mod message_id;
+pub(crate) mod properties;
+pub(crate) mod schemas;
+pub(crate) mod state;
+pub(crate) mod stats;
+pub(crate) mod subscriptions;
+pub(crate) mod unsupported;
+
+use crate::HttpResponse;
+use crate::handler::call::{Call, integer};
+use crate::handler::commands::{check_deleted, command};
+use crate::handler::record::{Edit, decode, edit_record, edit_record_then, put_json, require_namespace, transact};
+use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::{exists, is_partition, not_found};
+use crate::http::response::{ApiError, json, no_content};
+use crate::policies::permissions::remove_grants;
+use crate::topics::auto_create::Kind;
+use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force, TopicOp};
+use base::TopicName;
 use meta_api::{Compare, Write};
 use serde_json::{Value, json as object};
 use std::collections::BTreeMap;
@@ -23,57 +38,17 @@ use tenancy::{PartitionedRecord, keys};
 /// Maximum partitions per topic.
 const PARTITIONS_MAX: u32 = 10_000;
 
-pub(crate) fn command(topic: TopicName, op: TopicOp) -> AdminCommand {
-    AdminCommand::Topic { topic, op }
-}
-
 fn force(call: &Call) -> Force {
     if call.flag("force") { Force::Yes } else { Force::No }
-}
-
-/// Rejects non-persistent topics, which have no log.
-pub(crate) fn require_persistent(topic: &TopicName) -> Result<(), ApiError> {
-    match topic.domain() {
-        Domain::Persistent => Ok(()),
-        Domain::NonPersistent => {
-            Err(ApiError::new(405, format!("{topic} is non-persistent: it has no log, and this operation needs one")))
-        }
-    }
-}
-
-/// The topic in the path; 405 if it is partitioned.
-pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
-    let topic = call.topic()?;
-    if context.directory().partitions(&topic).is_some_and(|count| count > 0) {
-        let reason =
-            format!("{topic} is a partitioned topic: this is not supported on it, query its partitions one by one");
-        return Err(ApiError::new(405, reason));
-    }
-    Ok(topic)
-}
-
-/// Like [`single`], but with Pulsar's 404, on which tools retry the topic as partitioned.
-pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
-    let topic = call.topic()?;
-    match context.directory().partitions(&topic) {
-        Some(_) => Err(ApiError::new(404, format!("Topic {topic} not found: it is partitioned, query its partitions"))),
-        None => Ok(topic),
-    }
-}
-
-/// The topic in the path; 404 if it does not exist.
-pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
-    if exists(context, &topic) { Ok(topic) } else { Err(not_found(&topic)) }
 }
 
 // ── Creation
 
 fn properties(call: &Call, value: Value) -> Result<BTreeMap<String, String>, ApiError> {
     // Where properties are optional, clients send nothing, null or an arbitrary value.
-    let properties = if value.is_object() { crate::call::read(value, "map of properties")? } else { BTreeMap::new() };
-    crate::topic_unsupported::warn_of_shadow(call, &properties);
+    let properties =
+        if value.is_object() { crate::handler::call::read(value, "map of properties")? } else { BTreeMap::new() };
+    crate::topics::unsupported::warn_of_shadow(call, &properties);
     Ok(properties)
 }
 
@@ -156,7 +131,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
     require_base_name(&topic)?;
     require_namespace(context, topic.namespace())?;
     let record = PartitionedRecord { created_ms: Some(context.now.wall_ms), ..partitions_of(&call)? };
-    crate::settings::check_partitions(context, record.partitions)?;
+    crate::cluster::settings::check_partitions(context, record.partitions)?;
     check_limits(context, &topic, record.partitions as usize)?;
     let key = keys::partitioned_key(&topic);
     edit_record(key.clone(), move |context, found| {
@@ -164,7 +139,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
         if found.is_some() || context.directory().has_topic(&topic) {
             return Err(exists());
         }
-        let no_namespace = crate::record::no_namespace(context, topic.namespace());
+        let no_namespace = crate::handler::record::no_namespace(context, topic.namespace());
         let compare = vec![
             (Compare::Exists { key: keys::namespace_key(topic.namespace()) }, no_namespace),
             (Compare::Absent { key: keys::topic_key(&topic) }, exists()), // I1
@@ -186,10 +161,12 @@ pub(crate) fn grow_partitions(context: &Context<'_>, call: Call) -> Next {
         )
     })?;
     let wanted = partitions_of(&call)?.partitions;
-    crate::settings::check_partitions(context, wanted)?;
-    crate::subscriptions::of_first_partition(context, &topic.clone(), move |_, found| {
+    crate::cluster::settings::check_partitions(context, wanted)?;
+    crate::topics::subscriptions::of_first_partition(context, &topic.clone(), move |_, found| {
         let added = (before..wanted).map(|index| topic.with_partition(index)).collect();
-        write_growth(topic, wanted, move |_, response| crate::subscriptions::copy_to_partitions(added, found, response))
+        write_growth(topic, wanted, move |_, response| {
+            crate::topics::subscriptions::copy_to_partitions(added, found, response)
+        })
     })
 }
 
@@ -255,10 +232,6 @@ pub(crate) fn not_partitioned(topic: &TopicName) -> ApiError {
     ApiError::new(404, format!("Partitioned Topic not found: {topic}"))
 }
 
-fn not_found(topic: &TopicName) -> ApiError {
-    ApiError::new(404, format!("Topic {topic} not found"))
-}
-
 pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     let directory = context.directory();
@@ -287,18 +260,6 @@ pub(crate) fn metadata(record: &PartitionedRecord) -> Value {
         map.insert("properties".to_owned(), object!(record.properties));
     }
     value
-}
-
-/// Whether the topic exists: non-partitioned, as a partition, or partitioned.
-pub(crate) fn exists(context: &Context<'_>, topic: &TopicName) -> bool {
-    let directory = context.directory();
-    directory.has_topic(topic) || directory.partitions(topic).is_some() || is_partition(context, topic)
-}
-
-/// Whether the name is a partition of a partitioned topic.
-fn is_partition(context: &Context<'_>, topic: &TopicName) -> bool {
-    let count = context.directory().partitions(&topic.partitioned());
-    topic.partition().is_some_and(|index| count.is_some_and(|count| index < count))
 }
 
 // ── Deletion
@@ -420,8 +381,4 @@ pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
         check_deleted(replies)?;
         Ok(Step::Reply(no_content()))
     })
-}
-
-pub(crate) fn unexpected() -> ApiError {
-    ApiError::new(500, "unexpected reply from the broker")
 }

@@ -1,8 +1,8 @@
 //! 501 responses for Pulsar features that Meridian does not implement, each with an alternative.
 
-use crate::call::Call;
-use crate::response::{ApiError, json};
-use crate::step::{Context, Next, Step};
+use crate::handler::call::Call;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, json};
 
 fn unsupported(what: &str, instead: &str) -> Next {
     Err(ApiError::new(501, format!("Meridian has no {what}: {instead}")))

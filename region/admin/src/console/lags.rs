@@ -2,13 +2,11 @@
 //!
 //! **Out of scope**  Aggregation and status texts (`parity`).
 
-use super::Scope;
 use super::scope::Search;
-use super::snapshot;
-use crate::call::Call;
+use super::{Scope, snapshot};
 use crate::geo::connections;
-use crate::report::Report;
-use crate::step::{Context, Next};
+use crate::handler::call::Call;
+use crate::handler::step::{Context, Next, Step};
 use parity::StatusBuilder;
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
@@ -30,7 +28,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let (has_more, own) = (replicated.next().is_some(), directory.cluster_name().clone());
     snapshot::with(context, move |context, handle| {
         let now_ms = context.now.wall_ms;
-        Report::reply(move |_| {
+        Step::report(move |_| {
             let (snapshot, mut surveyor) = (handle.snapshot(), StatusBuilder::new(now_ms, TOPICS));
             regions.iter().for_each(|(region, connection)| surveyor.add_region(region, connection.clone()));
             let topics = snapshot.links.iter().flatten().filter(|(topic, _)| scope.covers(topic.namespace()));

@@ -8,11 +8,11 @@
 use super::decode;
 use super::decode::Payloads;
 use super::scope::limit;
-use crate::call::Call;
-use crate::report::Report;
-use crate::response::ApiError;
-use crate::step::{Context, Next, Step};
-use crate::topics::{command, require_persistent, single, unexpected};
+use crate::handler::call::Call;
+use crate::handler::commands::{command, unexpected};
+use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::{require_persistent, single};
+use crate::http::response::ApiError;
 use api::admin_command::{AdminReply, FailureKind, LocatedEntry, TopicOp};
 use api::log_command::{LedgerLayout, LogLayout, LogOp};
 use base::{LedgerId, Position, TopicName};
@@ -117,7 +117,7 @@ impl PageReader {
     }
 
     fn respond(self) -> Next {
-        Report::reply(move |_| {
+        Step::report(move |_| {
             let (mut entries, mut bytes) = (Vec::new(), 0);
             for found in &self.found {
                 if bytes >= BYTES_MAX {

@@ -5,9 +5,9 @@
 
 use super::Scope;
 use super::scope::{Search, limit};
-use crate::call::Call;
-use crate::response::json;
-use crate::step::{Context, Next, Step};
+use crate::handler::call::Call;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::json;
 use base::{Domain, NamespaceName, TopicName};
 use serde_json::json as object;
 use tenancy::Directory;

@@ -1,10 +1,9 @@
 //! Scope, search filter and row limit of a console request.
 
-use crate::call::Call;
-use crate::record::require_namespace;
-use crate::response::ApiError;
-use crate::step::Context;
-use crate::tenants;
+use crate::handler::call::Call;
+use crate::handler::record::require_namespace;
+use crate::handler::step::Context;
+use crate::http::response::ApiError;
 use base::{NamespaceName, TenantName};
 
 /// The object that the path names.
@@ -28,7 +27,7 @@ impl Scope {
             return Ok(Self::Region);
         }
         let tenant = call.tenant()?;
-        context.directory().tenant(&tenant).ok_or_else(tenants::missing)?;
+        context.directory().tenant(&tenant).ok_or_else(crate::handler::record::no_tenant)?;
         Ok(Self::Tenant(tenant))
     }
 

@@ -1,11 +1,10 @@
 //! Console session endpoints: the caller's identity and permissions, the node list, and local health.
 
 use crate::Scheme;
-use crate::call::Call;
-use crate::queries;
-use crate::report::Report;
-use crate::response::json;
-use crate::step::{Context, Next, Step};
+use crate::handler::call::Call;
+use crate::handler::commands;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::json;
 use auth::Action;
 use serde_json::{Value, json as object, to_vec};
 use tenancy::{Object, Operation, authorize};
@@ -61,8 +60,8 @@ pub(crate) fn nodes(context: &Context<'_>, call: Call) -> Next {
 
 /// This node's resource usage and its view of under-replicated ledgers.
 pub(crate) fn health(_context: &Context<'_>, _call: Call) -> Next {
-    queries::broker_stats(|_, stats| {
-        Report::reply(move |measure| {
+    commands::broker_stats(|_, stats| {
+        Step::report(move |measure| {
             let (usage, audit) = (measure(), stats.audit);
             to_vec(&object!({
                 "version": env!("CARGO_PKG_VERSION"),

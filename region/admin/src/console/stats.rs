@@ -1,12 +1,11 @@
 //! Totals, per-topic stats and top topics from the snapshot, computed off the node thread.
 
-use super::Scope;
 use super::scope::{Search, limit};
-use super::snapshot::{self, Group, Snapshot, Sum};
-use crate::call::Call;
-use crate::report::Report;
-use crate::response::ApiError;
-use crate::step::{Context, Next};
+use super::{Scope, snapshot};
+use crate::handler::call::Call;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::ApiError;
+use crate::metrics::console::{Group, Snapshot, Sum};
 use base::{NamespaceName, TenantName, TopicName};
 use serde_json::{Value, json, to_vec};
 use std::collections::BTreeMap;
@@ -45,7 +44,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
             Scope::Namespace(namespace) => context.directory().topic_count(namespace),
             Scope::Region | Scope::Tenant(_) => tenants.map(|(_, tenant)| tenant.topics).sum(),
         };
-        Report::reply(move |_| to_vec(&query.render(handle.snapshot(), topic_count)))
+        Step::report(move |_| to_vec(&query.render(handle.snapshot(), topic_count)))
     })
 }
 

@@ -1,10 +1,10 @@
 //! Node-level metric families.
 
 use super::columns::{Column, sum};
+use super::process::ProcessUsage;
 use super::snapshot::{Members, MetricsSnapshot};
 use super::text::{Families, Labels};
 use super::{latency, number};
-use crate::ProcessUsage;
 use api::admin_command::BrokerStats;
 use api::stats::{BalanceCounts, TopicMetrics};
 

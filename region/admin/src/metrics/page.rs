@@ -11,9 +11,9 @@
 
 use super::columns::{BACKLOG, CONSUMER, COUNTERS, DROPS, LAG, REPAIRS, REPLICATION, SUBSCRIPTION, TOPIC};
 use super::node;
+use super::process::ProcessUsage;
 use super::snapshot::MetricsSnapshot;
 use super::text::{Families, Labels, Table};
-use crate::ProcessUsage;
 use api::stats::drops::DropReason;
 use api::stats::{Counters, MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 use base::NamespaceName;
@@ -24,9 +24,9 @@ use std::fmt;
 /// The values for one scrape.
 #[derive(Clone, Default)]
 pub struct MetricsPage {
-    pub(super) census: Option<MetricsSnapshot>,
+    pub(crate) census: Option<MetricsSnapshot>,
     /// Without the series of tenants, namespaces and topics.
-    pub(super) node_only: bool,
+    pub(crate) node_only: bool,
     /// Filled in by the I/O layer.
     pub usage: ProcessUsage,
 }

@@ -1,12 +1,10 @@
-//! A snapshot of the metrics of a node and its loaded topics, collected in batches with a yield between them.
+//! A snapshot of the metrics of a node and its loaded topics.
 
+use super::process::ResourceUsage;
 use super::usage::TenantsUsage;
-use crate::step::{Context, Next, Step};
-use crate::topics::unexpected;
-use crate::{ResourceUsage, queries};
-use api::admin_command::{AdminCommand, AdminReply, BrokerStats};
+use api::admin_command::BrokerStats;
 use api::stats::TopicMetrics;
-use base::{NamespaceName, OwnerId};
+use base::NamespaceName;
 use context::BrokerOptions;
 use std::collections::BTreeMap;
 
@@ -28,7 +26,7 @@ pub(crate) struct Members {
 }
 
 impl Members {
-    fn of(view: Option<&membership::View>) -> Self {
+    pub(crate) fn of(view: Option<&membership::View>) -> Self {
         let Some(view) = view else { return Self { registered: 1, up: 1 } };
         // Without a majority no node can be marked as down, so the liveness records are stale.
         let up = if view.is_isolated() { 1 } else { view.live_nodes().count() };
@@ -60,35 +58,4 @@ impl MetricsSnapshot {
         let limit = self.options.cache_bytes_max as f64 + self.options.pending_bytes_max as f64;
         ResourceUsage { usage: (self.broker.cache_bytes + self.broker.pending_publish_bytes) as f64, limit }
     }
-}
-
-/// Continues with a snapshot without topics.
-pub(crate) fn of_node(then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next + Send + 'static) -> Next {
-    queries::broker_stats(move |context, broker| {
-        let core = context.core;
-        let (tenants, members) = (TenantsUsage::of(core), Members::of(core.cluster.view()));
-        then(context, MetricsSnapshot { options: core.options.clone(), broker, tenants, members, batches: Vec::new() })
-    })
-}
-
-/// Continues with a snapshot of the node and all its loaded topics.
-pub(crate) fn take(then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next + Send + 'static) -> Next {
-    of_node(move |_, node| gather(node, None, |_, snapshot, list| snapshot.batches.push(list), then))
-}
-
-/// Passes each batch after `after` to `add`, then continues with the accumulated value.
-pub(crate) fn gather<T: Send + 'static>(
-    mut gathered: T,
-    after: Option<OwnerId>,
-    add: fn(&Context<'_>, &mut T, Vec<TopicMetrics>),
-    then: impl FnOnce(&Context<'_>, T) -> Next + Send + 'static,
-) -> Next {
-    Step::command(AdminCommand::TopicMetrics { after }, move |context, reply| {
-        let AdminReply::TopicMetrics { list, last } = reply else { return Err(unexpected()) };
-        add(context, &mut gathered, list);
-        match last {
-            Some(_) => Ok(Step::Yield { then: Box::new(move |_, ()| gather(gathered, last, add, then)) }),
-            None => then(context, gathered),
-        }
-    })
 }

@@ -33,7 +33,7 @@ pub(crate) struct TenantsUsage {
 }
 
 impl TenantsUsage {
-    pub(super) fn of(core: &BrokerContext) -> Self {
+    pub(crate) fn of(core: &BrokerContext) -> Self {
         let mut all = core.directory.tenants().filter_map(|(tenant, _)| Some((tenant.clone(), core.usage.of(tenant)?)));
         Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count() }
     }

@@ -1,7 +1,7 @@
 //! Routes for the web console.
 
 use crate::console::{lags, messages, names, session, stats};
-use crate::routes::Route;
+use crate::table::Route;
 
 pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
     Get "/caller" any session::caller;

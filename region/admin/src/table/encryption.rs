@@ -1,7 +1,7 @@
 //! Routes for encryption at rest.
 
-use crate::encryption;
-use crate::routes::Route;
+use crate::table::Route;
+use crate::tenants::encryption;
 
 pub(super) const ENCRYPTION: &[Route] = rows! { "admin/v2";
     Get "/tenants/:tenant/encryption" (Tenant ReadTenant) encryption::get;

@@ -1,7 +1,7 @@
 //! Routes for resource groups.
 
-use crate::resource_groups;
-use crate::routes::Route;
+use crate::policies::resource_groups;
+use crate::table::Route;
 
 pub(super) const RESOURCE_GROUPS: &[Route] = rows! { "admin/v2/resourcegroups";
     Get "" (Broker ReadBroker) resource_groups::list;

@@ -1,10 +1,10 @@
 //! Routes for namespaces, and for namespace and topic policies.
 
-use crate::routes::Route;
-use crate::{
-    all_policies, backlog_quota, bundles, namespace_ops, namespace_policies, namespaces, permissions, properties,
-    topic_list, topic_policies,
-};
+use crate::namespaces;
+use crate::namespaces::{bundles, operations, properties};
+use crate::policies::{all_policies, backlog_quota, namespace_policies, permissions, topic_policies};
+use crate::table::Route;
+use crate::topics::list;
 
 pub(super) const BATCHES: &[Route] = rows! { "admin/v2/namespaces";
     Post "/grantPermissionsOnTopics" (Batch WriteNamespacePermissions) permissions::grant_topics;
@@ -16,7 +16,7 @@ pub(super) const NAMESPACES: &[Route] = rows! { "admin/v2/namespaces/:tenant";
     Get "/:namespace" (Namespace ReadNamespacePolicies) namespaces::get;
     Put "/:namespace" (Namespace CreateNamespace) namespaces::create;
     Delete "/:namespace" (Namespace DeleteNamespace) namespaces::delete;
-    Get "/:namespace/topics" (Namespace ListTopics) topic_list::of_namespace;
+    Get "/:namespace/topics" (Namespace ListTopics) list::of_namespace;
     Get "/:namespace/bundles" (Namespace ReadNamespacePolicies) namespaces::bundles;
     Get "/:namespace/permissions" (Namespace ReadNamespacePermissions) permissions::of_namespace;
     Get "/:namespace/permissions/subscription" (Namespace ReadNamespacePermissions) permissions::of_subscriptions;
@@ -37,15 +37,15 @@ pub(super) const NAMESPACE_OPS: &[Route] = rows! { "admin/v2/namespaces/:tenant/
     Put "/:bundle/unload" (Namespace UnloadNamespace) bundles::unload;
     Put "/:bundle/split" (Namespace UnloadNamespace) bundles::split;
     Get "/:bundle/topicHashPositions" (Namespace ReadNamespacePolicies) bundles::hash_positions;
-    Post "/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_ops::clear_backlog;
-    Post "/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_ops::clear_backlog;
-    Post "/:bundle/clearBacklog" (Namespace ClearNamespaceBacklog) namespace_ops::clear_backlog;
-    Post "/:bundle/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) namespace_ops::clear_backlog;
-    Post "/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_ops::unsubscribe;
-    Post "/:bundle/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) namespace_ops::unsubscribe;
-    Post "/resourcegroup/:name" (Broker WriteBroker) namespace_ops::set_resource_group;
-    Delete "/removeOffloadPolicies" (Namespace WriteNamespacePolicies) namespace_ops::remove_offload_policies;
-    Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) namespace_ops::scan_offloaded;
+    Post "/clearBacklog" (Namespace ClearNamespaceBacklog) operations::clear_backlog;
+    Post "/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) operations::clear_backlog;
+    Post "/:bundle/clearBacklog" (Namespace ClearNamespaceBacklog) operations::clear_backlog;
+    Post "/:bundle/clearBacklog/:subscription" (Namespace ClearNamespaceBacklog) operations::clear_backlog;
+    Post "/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) operations::unsubscribe;
+    Post "/:bundle/unsubscribe/:subscription" (Namespace ClearNamespaceBacklog) operations::unsubscribe;
+    Post "/resourcegroup/:name" (Broker WriteBroker) operations::set_resource_group;
+    Delete "/removeOffloadPolicies" (Namespace WriteNamespacePolicies) operations::remove_offload_policies;
+    Get "/scanOffloadedLedgers" (Namespace ReadNamespacePolicies) operations::scan_offloaded;
 };
 
 pub(super) const NAMESPACE_POLICIES: &[Route] = rows! { "admin/v2/namespaces/:tenant/:namespace";
@@ -59,7 +59,7 @@ pub(super) const NAMESPACE_POLICIES: &[Route] = rows! { "admin/v2/namespaces/:te
     Get "/:policy" (Namespace ReadNamespacePolicies) namespace_policies::get;
     Post "/:policy" (Namespace WriteNamespacePolicies) namespace_policies::post;
     Put "/:policy" (Namespace WriteNamespacePolicies) namespace_policies::put;
-    Delete "/:policy" (Namespace WriteNamespacePolicies) namespace_policies::remove;
+    Delete "/:policy" (Namespace WriteNamespacePolicies) namespaces::remove_policy_or_bundle;
 };
 
 pub(super) const TOPIC_POLICIES: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace/:topic";

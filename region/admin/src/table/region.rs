@@ -1,11 +1,14 @@
 //! Region-level routes: probes, clusters, tenants, brokers and geo-replication.
 
-use crate::placement::{affinity, bookies, domains, isolation, quotas};
-use crate::routes::Route;
-use crate::{broker_ops, brokers, clusters, geo, metrics, nodes, primaries, probes, revocations, switchover, tenants};
+use crate::cluster::placement::{affinity, bookies, domains, isolation, quotas};
+use crate::cluster::{broker_ops, brokers, clusters, nodes, probes, revocations};
+use crate::geo::{primaries, switchover};
+use crate::monitoring::prometheus;
+use crate::table::Route;
+use crate::{geo, tenants};
 
 pub(super) const PROBES: &[Route] = rows! { "";
-    Get "metrics" metrics metrics::page;
+    Get "metrics" metrics prometheus::page;
     Get "status.html" open probes::status;
     Get "livez" open probes::ok;
     Get "readyz" open probes::ok;
@@ -26,8 +29,8 @@ pub(super) const REGION: &[Route] = rows! { "admin/v2";
     Get "/tenants" (Broker ListTenants) tenants::list;
     Get "/tenants/:tenant" (Tenant ReadTenant) tenants::get;
     Get "/tenants/:tenant/throttling" (Tenant ReadTenant) tenants::throttling;
-    Get "/tenants/:tenant/usage" (Tenant ReadTenant) crate::usage::of_tenant;
-    Get "/meridian/usage" (Broker ListTenants) crate::usage::of_all;
+    Get "/tenants/:tenant/usage" (Tenant ReadTenant) crate::tenants::usage::of_tenant;
+    Get "/meridian/usage" (Broker ListTenants) crate::tenants::usage::of_all;
     Put "/tenants/:tenant" (Tenant WriteTenant) tenants::create;
     Post "/tenants/:tenant" (Tenant WriteTenant) tenants::update;
     Delete "/tenants/:tenant" (Tenant WriteTenant) tenants::delete;
@@ -70,11 +73,11 @@ pub(super) const BROKERS: &[Route] = rows! { "admin/v2/brokers";
     Get "/internal-configuration" (Broker ReadBroker) brokers::internal_configuration;
     Get "/backlog-quota-check" (Broker WriteBroker) broker_ops::check_backlogs;
     Post "/shutdown" (Broker WriteBroker) broker_ops::shut_down;
-    Get "/configuration" (Broker ReadBroker) crate::settings::dynamic_names;
-    Get "/configuration/values" (Broker ReadBroker) crate::settings::dynamic_values;
-    Get "/configuration/runtime" (Broker ReadBroker) crate::settings::runtime_values;
-    Post "/configuration/:name/:value" (Broker WriteBroker) crate::settings::set_dynamic;
-    Delete "/configuration/:name" (Broker WriteBroker) crate::settings::remove_dynamic;
+    Get "/configuration" (Broker ReadBroker) crate::cluster::settings::dynamic_names;
+    Get "/configuration/values" (Broker ReadBroker) crate::cluster::settings::dynamic_values;
+    Get "/configuration/runtime" (Broker ReadBroker) crate::cluster::settings::runtime_values;
+    Post "/configuration/:name/:value" (Broker WriteBroker) crate::cluster::settings::set_dynamic;
+    Delete "/configuration/:name" (Broker WriteBroker) crate::cluster::settings::remove_dynamic;
     Get "/:cluster" (Broker ReadBroker) brokers::list;
     Get "/:cluster/:broker/ownedNamespaces" (Broker ReadBroker) brokers::owned_namespaces;
 };

@@ -1,7 +1,8 @@
 //! Routes for node stats and diagnostics.
 
-use crate::routes::Route;
-use crate::{broker_stats, diagnostics, no_effect, top_topics};
+use crate::monitoring::{broker_stats, diagnostics, top_topics};
+use crate::policies::no_effect;
+use crate::table::Route;
 
 pub(super) const BROKER_STATS: &[Route] = rows! { "admin/v2/broker-stats";
     Get "/metrics" (Broker ReadBroker) broker_stats::metrics;

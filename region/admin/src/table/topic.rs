@@ -1,10 +1,9 @@
 //! Routes for topics, subscriptions and schemas.
 
-use crate::routes::Route;
-use crate::{
-    entry, lookup, permissions, schemas, subscriptions, topic_list, topic_log, topic_properties, topic_state,
-    topic_stats, topic_unsupported, topics,
-};
+use crate::policies::permissions;
+use crate::table::Route;
+use crate::topics;
+use crate::topics::{entry, list, log, lookup, properties, schemas, state, stats, subscriptions, unsupported};
 
 pub(super) const LOOKUP: &[Route] = rows! { "lookup/v2/topic/:domain/:tenant/:namespace/:topic";
     Get "" (Topic Lookup) lookup::broker;
@@ -23,9 +22,9 @@ pub(super) const SCHEMAS: &[Route] = rows! { "admin/v2/schemas/:tenant/:namespac
 };
 
 pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace";
-    Get "" (Namespace ListTopics) topic_list::of_domain;
-    Get "/partitioned" (Namespace ListTopics) topic_list::partitioned;
-    Get "/:bundle" (Namespace ListTopics) topic_list::of_bundle;
+    Get "" (Namespace ListTopics) list::of_domain;
+    Get "/partitioned" (Namespace ListTopics) list::partitioned;
+    Get "/:bundle" (Namespace ListTopics) list::of_bundle;
     Put "/:topic" (Topic CreateTopic) topics::create;
     Delete "/:topic" (Topic DeleteTopic) topics::delete;
     Get "/:topic/partitions" (Topic Lookup) topics::partitions;
@@ -34,32 +33,32 @@ pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace
     Delete "/:topic/partitions" (Topic DeleteTopic) topics::delete_partitioned;
     Post "/:topic/createMissedPartitions" (Topic CreateTopic) topics::create_missed;
     Put "/:topic/unload" (Topic UnloadTopic) topics::unload;
-    Post "/:topic/terminate" (Topic TerminateTopic) topic_state::terminate;
-    Post "/:topic/terminate/partitions" (Topic TerminateTopic) topic_state::terminate_partitions;
-    Get "/:topic/stats" (Topic ReadStats) topic_stats::stats;
-    Get "/:topic/partitioned-stats" (Topic ReadStats) topic_stats::partitioned_stats;
-    Get "/:topic/internalStats" (Topic ReadStats) topic_stats::internal_stats;
-    Get "/:topic/partitioned-internalStats" (Topic ReadStats) topic_stats::partitioned_internal_stats;
-    Get "/:topic/internal-info" (Topic ReadStats) topic_log::internal_info;
-    Get "/:topic/backlog" (Topic ReadStats) topic_log::backlog;
-    Put "/:topic/backlogSize" (Topic ReadStats) topic_log::backlog_size;
-    Get "/:topic/lastMessageId" (Topic ReadMessages) topic_state::last_message_id;
-    Get "/:topic/messageid/:time" (Topic ReadMessages) topic_state::message_id_at;
-    Get "/:topic/getMessageIdByIndex" (Topic ReadMessages) topic_state::message_id_by_index;
+    Post "/:topic/terminate" (Topic TerminateTopic) state::terminate;
+    Post "/:topic/terminate/partitions" (Topic TerminateTopic) state::terminate_partitions;
+    Get "/:topic/stats" (Topic ReadStats) stats::stats;
+    Get "/:topic/partitioned-stats" (Topic ReadStats) stats::partitioned_stats;
+    Get "/:topic/internalStats" (Topic ReadStats) stats::internal_stats;
+    Get "/:topic/partitioned-internalStats" (Topic ReadStats) stats::partitioned_internal_stats;
+    Get "/:topic/internal-info" (Topic ReadStats) log::internal_info;
+    Get "/:topic/backlog" (Topic ReadStats) log::backlog;
+    Put "/:topic/backlogSize" (Topic ReadStats) log::backlog_size;
+    Get "/:topic/lastMessageId" (Topic ReadMessages) state::last_message_id;
+    Get "/:topic/messageid/:time" (Topic ReadMessages) state::message_id_at;
+    Get "/:topic/getMessageIdByIndex" (Topic ReadMessages) state::message_id_by_index;
     Get "/:topic/ledger/:ledger/entry/:entry" (Topic ReadMessages) entry::by_id;
     Get "/:topic/examinemessage" (Topic ReadMessages) entry::examine;
-    Get "/:topic/compaction" (Topic CompactTopic) topic_state::compaction;
-    Put "/:topic/compaction" (Topic CompactTopic) topic_state::compact;
-    Get "/:topic/offload" (Topic OffloadTopic) topic_unsupported::offload_status;
-    Put "/:topic/offload" (Topic OffloadTopic) topic_unsupported::offload;
-    Post "/:topic/trim" (Topic TruncateTopic) topic_log::trim;
-    Delete "/:topic/truncate" (Topic TruncateTopic) topic_log::truncate;
-    Get "/:topic/shadowTopics" (Topic ReadTopicPolicies) topic_unsupported::shadows;
-    Put "/:topic/shadowTopics" (Topic WriteTopicPolicies) topic_unsupported::set_shadows;
-    Delete "/:topic/shadowTopics" (Topic WriteTopicPolicies) topic_unsupported::remove_shadows;
-    Get "/:topic/properties" (Topic ReadTopicPolicies) topic_properties::get;
-    Put "/:topic/properties" (Topic UpdateTopic) topic_properties::add;
-    Delete "/:topic/properties" (Topic UpdateTopic) topic_properties::remove;
+    Get "/:topic/compaction" (Topic CompactTopic) state::compaction;
+    Put "/:topic/compaction" (Topic CompactTopic) state::compact;
+    Get "/:topic/offload" (Topic OffloadTopic) unsupported::offload_status;
+    Put "/:topic/offload" (Topic OffloadTopic) unsupported::offload;
+    Post "/:topic/trim" (Topic TruncateTopic) log::trim;
+    Delete "/:topic/truncate" (Topic TruncateTopic) log::truncate;
+    Get "/:topic/shadowTopics" (Topic ReadTopicPolicies) unsupported::shadows;
+    Put "/:topic/shadowTopics" (Topic WriteTopicPolicies) unsupported::set_shadows;
+    Delete "/:topic/shadowTopics" (Topic WriteTopicPolicies) unsupported::remove_shadows;
+    Get "/:topic/properties" (Topic ReadTopicPolicies) properties::get;
+    Put "/:topic/properties" (Topic UpdateTopic) properties::add;
+    Delete "/:topic/properties" (Topic UpdateTopic) properties::remove;
     Get "/:topic/permissions" (Topic ReadTopicPermissions) permissions::of_topic;
     Post "/:topic/permissions/:role" (Topic WriteTopicPermissions) permissions::grant_topic;
     Delete "/:topic/permissions/:role" (Topic WriteTopicPermissions) permissions::revoke_topic;
@@ -77,7 +76,7 @@ pub(super) const SUBSCRIPTIONS: &[Route] = rows! { "admin/v2/:domain/:tenant/:na
     Post "/subscription/:subscription/resetcursor/:time" (Subscription ResetCursor) subscriptions::reset_to_time;
     Post "/subscription/:subscription/resetcursor" (Subscription ResetCursor) subscriptions::reset_to_id;
     Get "/subscription/:subscription/position/:nth" (Subscription Peek) entry::peek;
-    Post "/subscription/:subscription/analyzeBacklog" (Subscription Peek) topic_log::analyze;
+    Post "/subscription/:subscription/analyzeBacklog" (Subscription Peek) log::analyze;
     Get "/subscription/:subscription/properties" (Subscription Peek) subscriptions::properties;
     Put "/subscription/:subscription/properties" (Subscription CreateSubscription) subscriptions::set_properties;
     Get "/subscription/:subscription/replicatedSubscriptionStatus" (Subscription Peek) subscriptions::is_replicated;

@@ -1,6 +1,6 @@
 //! Routes of Pulsar features that Meridian does not implement.
 
-use crate::routes::Route;
+use crate::table::Route;
 use crate::unsupported;
 
 /// Open to any authenticated role.

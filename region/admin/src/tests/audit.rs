@@ -66,7 +66,8 @@ fn authorized_reads_are_not_audited() {
 
 #[test]
 fn every_mutating_route_is_audited_once() {
-    use crate::routes::{Access, all};
+    use crate::handler::access::Access;
+    use crate::router::routes::all;
     for route in all().filter(|route| route.method != Method::Get) {
         let Access::On(operation, _) = route.access else { continue };
         let mut fixture = Fixture::seeded();
@@ -74,7 +75,7 @@ fn every_mutating_route_is_audited_once() {
         let path = super::matrix::path_of(route);
         let response = fixture.call(route.method, &path, super::matrix::body_of(route)).is_some();
         let events = take_events(&mut fixture);
-        let expected = usize::from(response && crate::audit::is_change(route.method, operation));
+        let expected = usize::from(response && crate::router::audit::is_change(route.method, operation));
         assert_eq!(events.len(), expected, "{:?} {path}: {events:?}", route.method);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::multi_node::{PeerBody, PeerMessage, TestCluster};
 use crate::Method::{Delete, Get, Post, Put};
-use crate::peer_requests::OUTGOING_TIME_MAX;
+use crate::state_machine::peer_requests::OUTGOING_TIME_MAX;
 use base::{NodeId, Rng};
 use serde_json::json;
 use std::time::Duration;

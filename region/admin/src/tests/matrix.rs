@@ -2,8 +2,10 @@
 
 use super::fixture::Fixture;
 use crate::Method;
-use crate::call::segments;
-use crate::routes::{Access, Route, RouteMatch, Target, all, find};
+use crate::handler::access::{Access, Target};
+use crate::handler::call::segments;
+use crate::router::routes::{RouteMatch, all, find};
+use crate::table::Route;
 use std::collections::BTreeSet;
 use tenancy::Operation;
 

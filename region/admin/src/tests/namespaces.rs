@@ -2,8 +2,8 @@
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
-use crate::namespace_policies::TABLE;
-use crate::policy::{Setter, Shape};
+use crate::policies::namespace_policies::TABLE;
+use crate::policies::policy::{Setter, Shape};
 use serde_json::{Value, json};
 
 const NS: &str = "/admin/v2/namespaces/acme/orders";

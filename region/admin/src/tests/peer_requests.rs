@@ -2,7 +2,7 @@
 
 use super::fixture::Fixture;
 use crate::Method::Put;
-use crate::peer_requests::{INCOMING_MAX, INCOMING_TIME_MAX, PeerRequest};
+use crate::state_machine::peer_requests::{INCOMING_MAX, INCOMING_TIME_MAX, PeerRequest};
 use crate::{AdminEffect, Requester};
 use api::admin_command::{AdminReply, FailureKind, StartAt, TopicOp};
 use base::{NamespaceName, NodeId, TopicName};

@@ -2,7 +2,8 @@
 
 use super::fixture::Fixture;
 use crate::Method;
-use crate::routes::{Access, all};
+use crate::handler::access::Access;
+use crate::router::routes::all;
 use auth::{AuthMethod, Principal};
 use base::{RegionName, SubscriptionName, TopicName};
 use std::fmt::Write;

@@ -1,9 +1,10 @@
 //! Tests of invalid and unusual input on every route that sets a policy.
 
 use super::fixture::Fixture;
+use crate::HttpRequest;
 use crate::Method::{Delete, Get, Post, Put};
-use crate::policy::{Location, Setter};
-use crate::{HttpRequest, namespace_policies, topic_policies};
+use crate::policies::policy::{Location, Setter};
+use crate::policies::{namespace_policies, topic_policies};
 use serde_json::{Value, json};
 use tenancy::BrokerDefaults;
 

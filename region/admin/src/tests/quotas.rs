@@ -2,7 +2,7 @@
 
 use super::fixture::Fixture;
 use crate::Method::{Get, Post, Put};
-use crate::tenant_limiter::CONCURRENT_MAX;
+use crate::router::tenant_limiter::CONCURRENT_MAX;
 use serde_json::json;
 use std::time::Duration;
 

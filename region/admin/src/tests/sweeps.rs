@@ -3,7 +3,7 @@
 use super::fixture::Fixture;
 use super::multi_node::TestCluster;
 use crate::Method::{Delete, Get, Post, Put};
-use crate::sweep::BATCH_TOPICS;
+use crate::namespaces::sweep::BATCH_TOPICS;
 use base::TopicName;
 use serde_json::json;
 use std::time::Duration;

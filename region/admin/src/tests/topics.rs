@@ -2,8 +2,8 @@
 
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
-use crate::policy::{Setter, Shape};
-use crate::topic_policies::TABLE;
+use crate::policies::policy::{Setter, Shape};
+use crate::policies::topic_policies::TABLE;
 use serde_json::{Value, json};
 
 const TP: &str = "/admin/v2/persistent/acme/orders/t";

@@ -47,7 +47,7 @@ fn conflicts_are_retried_a_bounded_number_of_times() {
     fixture.meta_faults.extend(vec![conflict.clone(); 3]);
     fixture.ok(Post, TTL, "60");
     assert_eq!(fixture.get(TTL), json!(60));
-    fixture.meta_faults.extend(vec![conflict; crate::record::TRIES_MAX as usize]);
+    fixture.meta_faults.extend(vec![conflict; crate::handler::record::TRIES_MAX as usize]);
     assert_eq!(fixture.rejected(Post, TTL, "61").0, 409);
     assert_eq!(fixture.get(TTL), json!(60));
 }

@@ -61,7 +61,7 @@ fn clearing_the_backlog_of_many_subscriptions_takes_several_steps() {
     let mut fixture = Fixture::seeded();
     let topic = "/admin/v2/persistent/acme/orders/t";
     fixture.ok(Method::Put, topic, "");
-    for index in 0..=crate::namespace_ops::COMMANDS_PER_STEP {
+    for index in 0..=crate::namespaces::operations::COMMANDS_PER_STEP {
         fixture.ok(Method::Put, &format!("{topic}/subscription/s{index}"), "");
     }
     let request = fixture.start(Method::Post, "/admin/v2/namespaces/acme/orders/clearBacklog", "");

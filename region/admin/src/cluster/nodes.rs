@@ -1,0 +1,133 @@
+//! Node status and permanent node removal. A Meridian extension.
+//!
+//! Removal deletes the node's record: it no longer counts as alive, its bundles are reassigned, and the metadata leader removes
+//! it from the voters. Its cookie key stays, so that its disk cannot rejoin under any node id.
+//!
+//! **Out of scope**  Raft membership (`server`), bundles of removed nodes (`cluster`), the replicas lost with the node
+//! (`last_replica`).
+
+use crate::cluster::last_replica::require_other_replicas;
+use crate::handler::call::Call;
+use crate::handler::record::{Edit, edit_record};
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, json, no_content};
+use base::NodeId;
+use context::BrokerContext;
+use membership::{NodeRecord, View};
+use meta_api::{Compare, Write};
+use serde_json::{Value, json as object};
+use tenancy::keys;
+
+/// The region's nodes with their state and roles.
+pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
+    let core = context.core;
+    let Some(view) = core.cluster.view() else {
+        let bundles =
+            context.directory().namespaces().map(|(_, record)| record.policies.bundles.ranges().count()).sum();
+        let (http_url, https_url) = (core.options.http_url.clone(), core.options.https_url.clone());
+        let version = Some(membership::VERSION.to_owned());
+        let mut record = NodeRecord { http_url, https_url, version, ..NodeRecord::default() };
+        record.set_broker_urls(core.options.urls.clone());
+        let node = describe(core, core.options.node, &record, true, bundles);
+        return Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": [node] }))));
+    };
+    let bundles = |node: NodeId| view.bundles().filter(|(bundle, _)| view.served_by(bundle) == Some(node)).count();
+    let nodes: Vec<Value> = view
+        .nodes()
+        .map(|(node, record, _)| describe(core, node, record, view.alive(node).is_some(), bundles(node)))
+        .collect();
+    Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": nodes }))))
+}
+
+fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, bundles: usize) -> Value {
+    let is_leader = core.leader == Some(node);
+    let zone = core.cluster.view().and_then(|view| view.zones().find(|(own, _)| *own == node));
+    let metadata = match (&core.members, is_leader) {
+        (_, true) => "leader",
+        (members, _) if members.voters.contains(&node) => "voter",
+        (members, _) if members.learners.contains(&node) => "learner",
+        _ => "none",
+    };
+    object!({
+        "id": node.0,
+        "zone": zone.map(|(_, zone)| zone),
+        "up": up,
+        "draining": record.draining,
+        "diskFull": core.cluster.view().map_or_else(|| core.is_bookie_full(), |view| view.is_full(node)),
+        "incarnation": record.incarnation,
+        "version": record.version,
+        "metadata": metadata,
+        "gateway": is_leader,
+        "bundles": bundles,
+        "peerAddress": record.peer_address,
+        "pulsarUrl": record.pulsar_url,
+        "pulsarTlsUrl": record.pulsar_tls_url,
+        "httpUrl": record.http_url,
+        "httpsUrl": record.https_url,
+        "quicUrl": record.quic_url,
+    })
+}
+
+/// Removes a node permanently.
+pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
+    let node = NodeId(call.number("node")?);
+    let force = call.flag("force");
+    let core = context.core;
+    let view = core.cluster.view().filter(|view| view.node(node).is_some()).ok_or_else(|| unknown(node))?;
+    check_removable(core, view, node, force)?;
+    if force { delete_node(node, force) } else { require_other_replicas(node, move |_| delete_node(node, force)) }
+}
+
+fn unknown(node: NodeId) -> ApiError {
+    ApiError::new(404, format!("the region has no node {node}: `cluster status` lists its nodes"))
+}
+
+fn delete_node(node: NodeId, force: bool) -> Next {
+    let key = keys::node_key(node);
+    edit_record(key.clone(), move |context, found| {
+        found.ok_or_else(|| unknown(node))?;
+        let core = context.core;
+        let view = core.cluster.view().ok_or_else(|| unknown(node))?;
+        check_removable(core, view, node, force)?;
+        let alive = keys::alive_key(node);
+        let mut writes = vec![Write::Delete { key: key.clone() }, Write::Delete { key: keys::stamp_key(node) }];
+        let condition = match view.alive(node) {
+            Some((_, version)) => {
+                writes.push(Write::Delete { key: alive.clone() });
+                Compare::Version { key: alive, version }
+            }
+            None => Compare::Absent { key: alive },
+        };
+        let moved = ApiError::new(409, format!("node {node} went up or down just now: check its state, then retry"));
+        Ok(Edit { compare: vec![(condition, moved)], writes, response: no_content() })
+    })
+}
+
+/// Checks that the region can do without the node.
+fn check_removable(core: &BrokerContext, view: &View, node: NodeId, force: bool) -> Result<(), ApiError> {
+    if view.nodes().count() < 2 {
+        return Err(ApiError::new(412, format!("node {node} is the only one of its region")));
+    }
+    let drained = view.node(node).is_some_and(|record| record.draining)
+        && !view.bundles().any(|(bundle, _)| view.served_by(bundle) == Some(node));
+    if !force && !drained && view.alive(node).is_some() {
+        let reason = format!(
+            "node {node} is up: stop it first, so that it hands its topics over, or pass --force, which stops it at \
+             once"
+        );
+        return Err(ApiError::new(412, reason));
+    }
+    let stay = || core.members.voters.iter().filter(|voter| **voter != node);
+    let up = stay().filter(|voter| view.alive(**voter).is_some()).count();
+    if core.members.voters.contains(&node) && up * 2 <= stay().count() {
+        let down: Vec<String> =
+            stay().filter(|voter| view.alive(**voter).is_none()).map(|voter| voter.0.to_string()).collect();
+        let reason = format!(
+            "without node {node} the metadata would have no majority, because these voters are down: {}. Start or remove \
+             them first, or let a new node join",
+            down.join(", ")
+        );
+        return Err(ApiError::new(412, reason));
+    }
+    Ok(())
+}

@@ -1,0 +1,210 @@
+//! Endpoints to read and change the primary region of a namespace. A Meridian extension.
+//!
+//! **Invariants**
+//! - I1  a change names the record version it is based on; on a mismatch nothing is written and the current record is returned.
+//! - I2  a primary region must replicate the namespace and be reachable for redirected clients.
+//!
+//! **Out of scope**  The allowed transitions and their results (`tenancy::PrimaryRecord`).
+//!
+//! **Tests**  `tests/primaries.rs`.
+
+use crate::HttpResponse;
+use crate::cluster::clusters;
+use crate::handler::call::Call;
+use crate::handler::record::{Edit, decode, edit_record, put_json, require_namespace};
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, json};
+use base::{NamespaceName, RegionName};
+use serde::{Deserialize, Serialize};
+use tenancy::{PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, keys};
+
+/// Default and maximum number of records per response.
+const LIMIT_DEFAULT: usize = 1_000;
+const LIMIT_MAX: usize = 10_000;
+/// How long a switchover may keep clients waiting, in seconds.
+const SWITCHOVER_MAX_S: u64 = 10;
+
+/// One item of the list response.
+#[derive(Serialize)]
+struct Listed<'a> {
+    namespace: &'a NamespaceName,
+    #[serde(flatten)]
+    record: &'a PrimaryRecord,
+}
+
+/// The response to a change based on a stale record.
+#[derive(Serialize)]
+struct Outdated<'a> {
+    reason: String,
+    #[serde(flatten)]
+    record: &'a PrimaryRecord,
+}
+
+/// The request body of a change.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(tag = "do", rename_all = "lowercase")]
+enum ChangeBody {
+    Leave {
+        to: RegionName,
+        #[serde(default)]
+        seconds: Option<u64>,
+        #[serde(flatten)]
+        seen: ExpectedVersion,
+    },
+    Settle {
+        home: RegionName,
+        #[serde(flatten)]
+        seen: ExpectedVersion,
+    },
+    Take {
+        home: RegionName,
+        #[serde(flatten)]
+        seen: ExpectedVersion,
+    },
+    Clear {
+        #[serde(flatten)]
+        seen: ExpectedVersion,
+    },
+    /// A record copied from another region.
+    Learn { record: Box<PrimaryRecord> },
+}
+
+/// The record version that a change is based on.
+#[derive(Clone, Copy, Debug, Deserialize)]
+struct ExpectedVersion {
+    term: u64,
+    step: u64,
+    #[serde(default)]
+    publishers: Option<Publishers>,
+}
+
+pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
+    let after = call.query.get("after").filter(|text| !text.is_empty());
+    let after = after.map(|text| NamespaceName::parse(text)).transpose()?;
+    let limit = match call.query.get("limit").map(|text| text.parse::<usize>()) {
+        None => LIMIT_DEFAULT,
+        Some(Ok(count)) if (1..=LIMIT_MAX).contains(&count) => count,
+        Some(_) => return Err(ApiError::bad_value(format!("limit must be a number from 1 to {LIMIT_MAX}"))),
+    };
+    let all = context.directory().primaries(after.as_ref()).take(limit);
+    Ok(Step::Reply(json(&all.map(|(namespace, record)| Listed { namespace, record }).collect::<Vec<_>>())))
+}
+
+pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.namespace()?;
+    require_namespace(context, &namespace)?;
+    let none = PrimaryRecord::default();
+    Ok(Step::Reply(json(context.directory().primary(&namespace).unwrap_or(&none))))
+}
+
+pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.namespace()?;
+    require_namespace(context, &namespace)?;
+    let wish: ChangeBody =
+        call.required("primary region change ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})")?;
+    let by = call.identity.as_ref().map(|identity| identity.caller().role().to_owned());
+    let key = keys::primary_key(&namespace);
+    edit_record(key.clone(), move |context, found| {
+        let current: PrimaryRecord = found.map(|bytes| decode(bytes, &key)).transpose()?.unwrap_or_default();
+        let next = match &wish {
+            ChangeBody::Learn { record } => learn(context, &namespace, &current, record)?,
+            wish => match decide(context, &namespace, &current, wish, by.clone())? {
+                Ok(next) => Some(next),
+                Err(response) => return Ok(Edit { compare: Vec::new(), writes: Vec::new(), response }),
+            },
+        };
+        let writes = next.iter().map(|next| put_json(key.clone(), next)).collect::<Result<_, _>>()?;
+        Ok(Edit { compare: Vec::new(), writes, response: json(&next.unwrap_or(current)) })
+    })
+}
+
+/// The record that results from a change. The inner error is the response to a version mismatch (I1).
+fn decide(
+    context: &Context<'_>,
+    namespace: &NamespaceName,
+    current: &PrimaryRecord,
+    change: &ChangeBody,
+    by: Option<String>,
+) -> Result<Result<PrimaryRecord, HttpResponse>, ApiError> {
+    let now_ms = context.now.wall_ms;
+    let (transition, seen) = match change {
+        ChangeBody::Leave { to, seconds, seen } => {
+            let seconds = seconds.unwrap_or(SWITCHOVER_MAX_S);
+            if !(1..=SWITCHOVER_MAX_S).contains(&seconds) {
+                let reason = format!("clients wait while a namespace moves: seconds must be 1 to {SWITCHOVER_MAX_S}");
+                return Err(ApiError::bad_value(reason));
+            }
+            (PrimaryTransition::BeginSwitchover { to: to.clone(), until_ms: now_ms + seconds * 1_000 }, *seen)
+        }
+        ChangeBody::Settle { home, seen } => (PrimaryTransition::Set { home: home.clone() }, *seen),
+        ChangeBody::Take { home, seen } => (PrimaryTransition::Failover { home: home.clone() }, *seen),
+        ChangeBody::Clear { seen } => (PrimaryTransition::Clear, *seen),
+        ChangeBody::Learn { .. } => unreachable!("primaries: the caller handles Learn"),
+    };
+    if (seen.term, seen.step) != (current.term, current.step) {
+        return Ok(Err(outdated(namespace, current)));
+    }
+    if let PrimaryTransition::BeginSwitchover { to: region, .. }
+    | PrimaryTransition::Set { home: region }
+    | PrimaryTransition::Failover { home: region } = &transition
+    {
+        check_primary(context, namespace, region)?;
+    }
+    let writer = context.directory().cluster_name().clone();
+    let next = current.apply(transition, seen.publishers, PrimaryAuthor { writer, by, now_ms });
+    next.map(Ok).map_err(|error| rejected(namespace, &error))
+}
+
+fn outdated(namespace: &NamespaceName, record: &PrimaryRecord) -> HttpResponse {
+    let reason = format!(
+        "the primary region of namespace {namespace} was changed meanwhile and is at term {}, step {}: read it \
+         again, then retry",
+        record.term, record.step
+    );
+    HttpResponse { status: 409, ..json(&Outdated { reason, record }) }
+}
+
+fn rejected(namespace: &NamespaceName, error: &PrimaryError) -> ApiError {
+    ApiError::bad_value(format!("the primary region of namespace {namespace} is unchanged: {error}"))
+}
+
+/// Checks that a region may be the namespace's primary (I2).
+fn check_primary(context: &Context<'_>, namespace: &NamespaceName, region: &RegionName) -> Result<(), ApiError> {
+    let directory = context.directory();
+    let data = directory.cluster(region).ok_or_else(|| clusters::missing(region))?;
+    require_replicated(context, namespace, region)?;
+    if region != directory.cluster_name() && data.broker_service_url.is_none() && data.broker_service_url_tls.is_none()
+    {
+        return Err(ApiError::bad_value(format!(
+            "cluster {region} has no broker URL here, so that clients of namespace {namespace} could not be sent there: \
+             register it with `clusters update {region} --broker-url pulsar://host:6650`"
+        )));
+    }
+    Ok(())
+}
+
+fn require_replicated(context: &Context<'_>, namespace: &NamespaceName, region: &RegionName) -> Result<(), ApiError> {
+    let policies = context.directory().namespace(namespace);
+    if policies.is_some_and(|policies| policies.replication_clusters.contains(region)) {
+        return Ok(());
+    }
+    Err(ApiError::bad_value(format!(
+        "namespace {namespace} does not replicate with cluster {region}, which therefore has no messages of it: add it with \
+         `namespaces set-clusters {namespace} --clusters …` first"
+    )))
+}
+
+/// Returns another region's record if it is newer than ours.
+fn learn(
+    context: &Context<'_>,
+    namespace: &NamespaceName,
+    current: &PrimaryRecord,
+    record: &PrimaryRecord,
+) -> Result<Option<PrimaryRecord>, ApiError> {
+    record.check().map_err(|error| rejected(namespace, &error))?;
+    for region in record.home.iter().chain(&record.to).chain(&record.writer) {
+        require_replicated(context, namespace, region)?;
+    }
+    let core = context.core;
+    Ok(record.is_newer_than(current, |region| core.number_of(region)).then(|| record.clone()))
+}

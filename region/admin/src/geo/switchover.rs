@@ -1,0 +1,112 @@
+//! Namespace status for switchover and failover: what is still in flight, and what was received. A Meridian extension.
+//!
+//! Queries all topics of the namespace, whichever nodes serve them, and sums the replies.
+
+use crate::handler::call::Call;
+use crate::handler::commands::{command, unexpected};
+use crate::handler::record::require_namespace;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::json;
+use api::admin_command::{AdminReply, FailureKind, TopicDrain, TopicOp};
+use base::{Domain, NamespaceName, RegionName, TopicName};
+use parity::{BlockingTopics, DrainStatus, ReceivedStatus, ReceivedTopic};
+use std::collections::BTreeMap;
+
+/// Maximum reasons listed in a response.
+const REASONS_MAX: usize = 10;
+
+/// Runs `op` on every topic, skipping those deleted meanwhile.
+fn query_all(
+    context: &Context<'_>,
+    namespace: &NamespaceName,
+    op: TopicOp,
+    then: impl FnOnce(&Context<'_>, Vec<(TopicName, AdminReply)>) -> Next + Send + 'static,
+) -> Next {
+    let topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
+    let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
+    Step::commands(commands, move |context, replies| {
+        let mut results = Vec::with_capacity(topics.len());
+        for (name, reply) in topics.into_iter().zip(replies) {
+            match reply {
+                AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => (),
+                AdminReply::Failed(failure) => return Err(failure.into()),
+                reply => results.push((name, reply)),
+            }
+        }
+        then(context, results)
+    })
+}
+
+fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: TopicDrain) {
+    sum.topics += 1;
+    sum.producers += one.producers;
+    sum.publishing += one.publishing;
+    sum.unacked += one.unacked;
+    sum.untold += one.untold;
+    let mut missing = 0;
+    for (region, (messages, bytes)) in one.behind {
+        missing += if to.is_none_or(|to| *to == region) { messages } else { 0 };
+        let behind = sum.behind.entry(region).or_default();
+        behind.messages += messages;
+        behind.bytes += bytes;
+    }
+    for (region, reason) in one.blockers {
+        sum.drained &= to != Some(&region);
+        let first = || BlockingTopics { topics: 0, first: format!("{topic}: {reason}") };
+        sum.blocked.entry(region).or_insert_with(first).topics += 1;
+    }
+    let reasons = [
+        (one.producers, "producers connected"),
+        (one.publishing, "messages without a receipt"),
+        (one.unacked, "messages delivered and not acknowledged"),
+        (missing, "messages not in the other region"),
+        (one.untold, "subscriptions whose acknowledgements the other region lacks"),
+    ];
+    let reasons = reasons.into_iter().filter(|(count, _)| *count > 0);
+    sum.drained &= reasons.clone().next().is_none();
+    let room = REASONS_MAX - sum.waits_for.len();
+    sum.waits_for.extend(reasons.take(room).map(|(count, what)| format!("{topic}: {count} {what}")));
+}
+
+pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.namespace()?;
+    require_namespace(context, &namespace)?;
+    query_all(context, &namespace.clone(), TopicOp::Drain, move |context, replies| {
+        let to = context.directory().primary(&namespace).and_then(|record| record.to.as_ref());
+        let mut sum = DrainStatus { drained: true, ..DrainStatus::default() };
+        for (topic, reply) in replies {
+            let AdminReply::Drain(one) = reply else { return Err(unexpected()) };
+            add(&mut sum, &topic, to, *one);
+        }
+        Ok(Step::Reply(json(&sum)))
+    })
+}
+
+pub(crate) fn last_received(context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.namespace()?;
+    require_namespace(context, &namespace)?;
+    query_all(context, &namespace.clone(), TopicOp::Heard, move |context, replies| {
+        let core = context.core;
+        let regions = context.directory().namespace(&namespace).map(|policies| policies.replication_clusters.clone());
+        let others = regions.into_iter().flatten().filter(|region| *region != core.options.region_name);
+        let mut all: BTreeMap<RegionName, ReceivedStatus> =
+            others.map(|region| (region, ReceivedStatus::default())).collect();
+        for (topic, reply) in replies {
+            let AdminReply::Heard(list) = reply else { return Err(unexpected()) };
+            for one in list {
+                let (topic, up_to) = (topic.to_string(), one.up_to.to_string());
+                let Some(heard) = all.get_mut(&one.from) else { continue };
+                heard.last_heard_ms = heard.last_heard_ms.max(one.stored_ms);
+                heard.topics.push(ReceivedTopic { topic, up_to: Some(up_to), stored_ms: one.stored_ms });
+            }
+        }
+        for (region, heard) in &mut all {
+            let link = core.connection(region);
+            heard.connected = link.is_up;
+            // While the connection was up, data arrived at least every few seconds.
+            let last = if link.is_up { Some(context.now.wall_ms) } else { link.since_ms };
+            heard.last_heard_ms = heard.last_heard_ms.max(last);
+        }
+        Ok(Step::Reply(json(&all)))
+    })
+}

@@ -1,0 +1,87 @@
+//! Access rules of routes, and authorization of a request against them.
+//!
+//! **Invariants**
+//! - I1  the authorized object is the one the handler uses: both parse the same part of the request through `call`.
+
+use crate::handler::call::{Call, Identity};
+use crate::handler::step::Context;
+use crate::http::response::ApiError;
+use tenancy::{Denied, Object, Operation, authorize};
+
+/// Whether the caller is a super user, or authorization is off.
+pub(crate) fn is_operator(context: &Context<'_>, call: &Call) -> bool {
+    is_allowed(context, Access::On(Operation::WriteBroker, Target::Broker), call)
+}
+
+pub(crate) fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {
+    let (Some(identity), Access::On(operation, target)) = (&call.identity, access) else { return false };
+    matches!(check(context, identity, operation, target, call), Ok((_, Ok(()))))
+}
+
+/// Returns the object that the path names, and whether the caller may perform the operation on it.
+///
+/// # Errors
+/// 412 for an invalid name.
+pub(crate) fn check(
+    context: &Context<'_>,
+    identity: &Identity,
+    operation: Operation,
+    target: Target,
+    call: &Call,
+) -> Result<(String, Result<(), ApiError>), ApiError> {
+    let decide = |object: Object<'_>| {
+        let core = context.core;
+        let outcome = authorize(&core.directory, Some(identity.caller()), &core.authorization, operation, object);
+        (object.to_string(), outcome.map_err(|denied| denied_error(operation, &denied)))
+    };
+    // I1
+    Ok(match target {
+        Target::Broker => decide(Object::Broker),
+        Target::Cluster => decide(Object::Cluster(&call.cluster()?)),
+        Target::Tenant => decide(Object::Tenant(&call.tenant()?)),
+        Target::Namespace => decide(Object::Namespace(&call.namespace()?)),
+        Target::Batch => decide(Object::Namespace(&crate::handler::grant_batch::batch(call)?.0)),
+        Target::Topic => decide(Object::Topic(&call.topic()?)),
+        Target::Subscription => decide(Object::Subscription(&call.topic()?, &call.subscription()?)),
+    })
+}
+
+/// Pulsar returns 401 if a super user is required and 403 if a grant is missing.
+fn denied_error(operation: Operation, denied: &Denied) -> ApiError {
+    let status = match operation {
+        Operation::WriteTenant
+        | Operation::ListTenants
+        | Operation::ReadCluster
+        | Operation::WriteCluster
+        | Operation::ReadBroker
+        | Operation::WriteBroker => 401,
+        _ => 403,
+    };
+    ApiError::new(status, denied.to_string())
+}
+
+/// A route's access rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// No credentials required: probes.
+    Open,
+    /// Open or authenticated, depending on the configuration.
+    Metrics,
+    /// Any authenticated role.
+    AnyRole,
+    /// Roles with permission for this operation on the object in the path.
+    On(Operation, Target),
+}
+
+/// The object to authorize against.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    Broker,
+    Cluster,
+    Tenant,
+    Namespace,
+    /// The one namespace of the topics that the body lists.
+    Batch,
+    Topic,
+    Subscription,
+}

@@ -1,0 +1,194 @@
+//! Metadata record updates: read, edit, compare-and-put, then respond once the change is visible.
+//!
+//! **Invariants**
+//! - I1  a record is only written over the version that the edit was based on; a concurrent change repeats the edit,
+//!   at most [`TRIES_MAX`] times.
+//! - I2  the response is sent after the broker's view has reached the revision of the commit.
+
+use crate::HttpResponse;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::ApiError;
+use base::NamespaceName;
+use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::sync::Arc;
+use tenancy::{Policies, PolicyRecord, keys};
+
+/// Maximum attempts under concurrent modification. One writer wins each round, so this many concurrent writers all succeed.
+pub(crate) const TRIES_MAX: u32 = 64;
+
+/// The transaction that an edit produces.
+pub(crate) struct Edit {
+    /// Additional conditions, each with the error to return if it fails.
+    pub compare: Vec<(Compare, ApiError)>,
+    pub writes: Vec<Write>,
+    pub response: HttpResponse,
+}
+
+type EditFn = Arc<dyn Fn(&Context<'_>, Option<&[u8]>) -> Result<Edit, ApiError> + Send + Sync>;
+type ThenFn = Box<dyn FnOnce(&Context<'_>, HttpResponse) -> Next + Send>;
+
+/// Edits the record under `key`; `edit` gets its current value.
+pub(crate) fn edit_record(
+    key: String,
+    edit: impl Fn(&Context<'_>, Option<&[u8]>) -> Result<Edit, ApiError> + Send + Sync + 'static,
+) -> Next {
+    edit_record_then(key, edit, |_, response| Ok(Step::Reply(response)))
+}
+
+/// Like [`edit_record`], but continues with `then` once the change is visible.
+pub(crate) fn edit_record_then(
+    key: String,
+    edit: impl Fn(&Context<'_>, Option<&[u8]>) -> Result<Edit, ApiError> + Send + Sync + 'static,
+    then: impl FnOnce(&Context<'_>, HttpResponse) -> Next + Send + 'static,
+) -> Next {
+    attempt(key, Arc::new(edit), Box::new(then), 1)
+}
+
+fn attempt(key: String, edit: EditFn, then: ThenFn, tries: u32) -> Next {
+    let request = MetaRequest::Get { key: key.clone() };
+    Step::meta(request, move |context, response| match response {
+        MetaResponse::Value(found) => put(context, key, found, (edit, then), tries),
+        other => Err(meta_error(&key, other)),
+    })
+}
+
+fn put(
+    context: &Context<'_>,
+    key: String,
+    found: Option<Versioned>,
+    (edit, then): (EditFn, ThenFn),
+    tries: u32,
+) -> Next {
+    let Edit { compare, writes, response: reply } = edit(context, found.as_ref().map(|item| item.value.as_ref()))?;
+    if writes.is_empty() {
+        return then(context, reply);
+    }
+    let own = match found {
+        Some(item) => Compare::Version { key: key.clone(), version: item.version },
+        None => Compare::Absent { key: key.clone() },
+    };
+    let (conditions, errors): (Vec<Compare>, Vec<ApiError>) = compare.into_iter().unzip();
+    let compare = std::iter::once(own).chain(conditions).collect();
+    Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {
+        MetaResponse::Committed { revision } => {
+            // I2; I4 of the API
+            Step::wait(move |core| core.revision() >= revision, move |context| then(context, reply))
+        }
+        MetaResponse::Conflict { index: 0, .. } if tries < TRIES_MAX => attempt(key, edit, then, tries + 1), // I1
+        MetaResponse::Conflict { index, .. } => {
+            let on_conflict =
+                usize::try_from(index).ok().and_then(|index| errors.into_iter().nth(index.wrapping_sub(1)));
+            Err(on_conflict
+                .unwrap_or_else(|| ApiError::new(409, "Concurrent modification: others keep changing it, try again")))
+        }
+        other => Err(meta_error(&key, other)),
+    })
+}
+
+/// Runs one transaction without reading first; `on_conflict` is the error for a failed condition.
+pub(crate) fn transact(
+    compare: Vec<Compare>,
+    writes: Vec<Write>,
+    on_conflict: ApiError,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
+    Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {
+        MetaResponse::Committed { revision } => Step::wait(move |core| core.revision() >= revision, then),
+        MetaResponse::Conflict { .. } => Err(on_conflict),
+        other => Err(meta_error("the transaction", other)),
+    })
+}
+
+/// Deletes every key below `prefix`, then continues.
+pub(crate) fn purge(prefix: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
+    const BATCH: u32 = 500;
+    let request = MetaRequest::Range { prefix: prefix.clone(), after: None, limit: BATCH };
+    Step::meta(request, move |context, response| match response {
+        MetaResponse::Range { items, .. } if items.is_empty() => then(context),
+        MetaResponse::Range { items, .. } => {
+            let writes = items.into_iter().map(|(key, _)| Write::Delete { key }).collect();
+            let busy = ApiError::new(409, "Concurrent modification: try again");
+            // Boxed, because a recursive closure would have an infinite type.
+            let then: Box<dyn FnOnce(&Context<'_>) -> Next + Send> = Box::new(then);
+            transact(Vec::new(), writes, busy, move |_| purge(prefix, then))
+        }
+        other => Err(meta_error(&prefix, other)),
+    })
+}
+
+/// Maps a failed or unexpected metadata response to an error.
+pub(crate) fn meta_error(key: &str, response: MetaResponse) -> ApiError {
+    match response {
+        MetaResponse::Unavailable { reason } => ApiError::new(
+            503,
+            format!("the metadata store did not respond ({reason}): check whether {key} changed, then try again"),
+        ),
+        MetaResponse::Refused { reason } => ApiError::new(412, format!("the metadata store refuses {key}: {reason}")),
+        other => ApiError::new(500, format!("unexpected metadata store response for {key}: {other:?}")),
+    }
+}
+
+/// Reads a stored record.
+pub(crate) fn decode<T: DeserializeOwned>(value: &[u8], key: &str) -> Result<T, ApiError> {
+    serde_json::from_slice(value)
+        .map_err(|error| ApiError::new(500, format!("the stored record {key} cannot be read: {error}")))
+}
+
+/// Writes a record.
+pub(crate) fn put_json(key: String, record: &impl Serialize) -> Result<Write, ApiError> {
+    match serde_json::to_vec(record) {
+        Ok(bytes) => Ok(Write::Put { key, value: bytes.into() }),
+        Err(error) => Err(ApiError::new(500, format!("the record {key} cannot be written: {error}"))),
+    }
+}
+
+/// Changes a namespace's record and raises its version, so that other regions adopt it.
+pub(crate) fn edit_namespace(
+    namespace: NamespaceName,
+    response: HttpResponse,
+    change: impl Fn(&Context<'_>, &mut PolicyRecord) -> Result<(), ApiError> + Send + Sync + 'static,
+) -> Next {
+    edit_namespace_with_response(namespace, move |context, record| change(context, record).map(|()| response.clone()))
+}
+
+/// Like [`edit_namespace`], but `change` computes the response.
+pub(crate) fn edit_namespace_with_response(
+    namespace: NamespaceName,
+    change: impl Fn(&Context<'_>, &mut PolicyRecord) -> Result<HttpResponse, ApiError> + Send + Sync + 'static,
+) -> Next {
+    let key = keys::namespace_key(&namespace);
+    edit_record(key.clone(), move |context, found| {
+        let bytes = found.ok_or_else(|| no_namespace(context, &namespace))?;
+        let before: PolicyRecord = decode(bytes, &key)?;
+        let mut record = before.clone();
+        let response = change(context, &mut record)?;
+        let record = record.versioned(&before, context.directory().cluster_name());
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response })
+    })
+}
+
+/// Pulsar's client tests match on these two texts.
+pub(crate) fn no_namespace(context: &Context<'_>, namespace: &NamespaceName) -> ApiError {
+    match context.directory().tenant(namespace.tenant()) {
+        Some(_) => ApiError::new(404, "Namespace does not exist"),
+        None => ApiError::new(404, "Tenant does not exist"),
+    }
+}
+
+/// Checks that the namespace exists in this node's view.
+pub(crate) fn require_namespace(context: &Context<'_>, namespace: &NamespaceName) -> Result<(), ApiError> {
+    match context.directory().namespace(namespace) {
+        Some(_) => Ok(()),
+        None => Err(no_namespace(context, namespace)),
+    }
+}
+
+pub(crate) fn no_tenant() -> ApiError {
+    ApiError::new(404, "Tenant does not exist")
+}
+
+pub(crate) fn policies<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Policies, ApiError> {
+    context.directory().namespace(namespace).ok_or_else(|| no_namespace(context, namespace))
+}

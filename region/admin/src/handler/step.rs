@@ -1,0 +1,141 @@
+//! Handler continuations: respond, query the metadata, run broker commands, or wait for a change to become visible.
+//!
+//! A request that cannot complete at once runs as a chain of steps. Each step carries the continuation for its outcome.
+//!
+//! **Out of scope**  Storing steps and matching outcomes to them (`state_machine`).
+
+use crate::http::report::{Measure, Report};
+use crate::http::response::ApiError;
+use crate::metrics::console::Snapshot;
+use crate::{HttpBody, HttpRequest, HttpResponse};
+use api::admin_command::{AdminCommand, AdminReply};
+use base::{Mono, Now};
+use context::BrokerContext;
+use meta_api::{MetaRequest, MetaResponse};
+use std::sync::Arc;
+use std::time::Duration;
+use tenancy::Directory;
+
+/// How long a write waits for its commit to become visible before it responds anyway.
+pub(crate) const VISIBLE_TIME_MAX: Duration = Duration::from_secs(5);
+
+/// Read-only state for handlers.
+pub(crate) struct Context<'a> {
+    pub now: Now,
+    pub core: &'a BrokerContext,
+}
+
+impl Context<'_> {
+    pub(crate) fn directory(&self) -> &Directory {
+        &self.core.directory
+    }
+}
+
+/// The next step, or an error that ends the request.
+pub(crate) type Next = Result<Step, ApiError>;
+
+/// A continuation.
+pub(crate) type Then<T> = Box<dyn FnOnce(&Context<'_>, T) -> Next + Send>;
+
+/// A predicate on the metadata view.
+pub(crate) type Until = Box<dyn Fn(&BrokerContext) -> bool + Send>;
+
+/// Progress in resolving the owners of the commands' topics.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct OwnerSearch {
+    /// The owner lookup has run.
+    pub resolved: bool,
+    /// Earlier rounds, in which topics had moved.
+    pub rounds: u32,
+}
+
+pub(crate) enum Step {
+    Reply(HttpResponse),
+    /// Fetches the keys of the token's issuer, then dispatches the request again.
+    FetchKeys {
+        issuer: String,
+        request: Box<HttpRequest>,
+    },
+    /// Dispatches a rewritten request.
+    Redispatch(Box<HttpRequest>),
+    Meta {
+        request: MetaRequest,
+        then: Then<MetaResponse>,
+    },
+    /// The replies come in the order of the commands.
+    Broker {
+        commands: Vec<AdminCommand>,
+        then: Then<Vec<AdminReply>>,
+        search: OwnerSearch,
+    },
+    /// Disables redirects from this step on.
+    NoRedirect(Box<Self>),
+    /// Yields to other work, then continues.
+    Yield {
+        then: Then<()>,
+    },
+    /// Like `Yield`, for any number of requests: the oldest runs to completion first, so the others hold little memory.
+    Queue {
+        then: Then<()>,
+    },
+    /// Continues with the cached console snapshot; `new`, if given, replaces it in the cache.
+    Snapshot {
+        new: Option<Arc<Snapshot>>,
+        then: Then<Option<Arc<Snapshot>>>,
+    },
+    /// Continues when the condition holds, or after a timeout: the awaited change is already durable.
+    Wait {
+        until: Until,
+        /// By default [`VISIBLE_TIME_MAX`] from now.
+        deadline: Option<Mono>,
+        then: Then<()>,
+    },
+}
+
+impl Step {
+    /// Responds 200 with the output of `write`, which runs off the node thread.
+    pub(crate) fn report(write: impl Fn(Measure<'_>) -> serde_json::Result<Vec<u8>> + Send + Sync + 'static) -> Next {
+        let body = HttpBody::Report(Report::new(write));
+        Ok(Self::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: "application/json", body }))
+    }
+
+    /// Sends a metadata request.
+    pub(crate) fn meta(
+        request: MetaRequest,
+        then: impl FnOnce(&Context<'_>, MetaResponse) -> Next + Send + 'static,
+    ) -> Next {
+        Ok(Self::Meta { request, then: Box::new(then) })
+    }
+
+    /// Runs one broker command; a failure ends the request.
+    pub(crate) fn command(
+        command: AdminCommand,
+        then: impl FnOnce(&Context<'_>, AdminReply) -> Next + Send + 'static,
+    ) -> Next {
+        Self::commands(vec![command], move |context, mut replies| match replies.pop() {
+            Some(AdminReply::Failed(failure)) => Err(failure.into()),
+            Some(reply) => then(context, reply),
+            None => Err(ApiError::new(500, "the broker did not reply")),
+        })
+    }
+
+    /// Runs broker commands; `then` also receives failures.
+    pub(crate) fn commands(
+        commands: Vec<AdminCommand>,
+        then: impl FnOnce(&Context<'_>, Vec<AdminReply>) -> Next + Send + 'static,
+    ) -> Next {
+        Ok(Self::Broker { commands, then: Box::new(then), search: OwnerSearch::default() })
+    }
+
+    /// Sends `response` once the condition holds.
+    pub(crate) fn reply_when(until: impl Fn(&BrokerContext) -> bool + Send + 'static, response: HttpResponse) -> Next {
+        Self::wait(until, move |_| Ok(Self::Reply(response)))
+    }
+
+    pub(crate) fn wait(
+        until: impl Fn(&BrokerContext) -> bool + Send + 'static,
+        then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+    ) -> Next {
+        Ok(Self::Wait { until: Box::new(until), deadline: None, then: Box::new(move |context, ()| then(context)) })
+    }
+}

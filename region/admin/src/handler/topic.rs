@@ -1,0 +1,60 @@
+//! The topic in a request's path: whether it exists and is of the required kind.
+
+use crate::handler::call::Call;
+use crate::handler::record::require_namespace;
+use crate::handler::step::Context;
+use crate::http::response::ApiError;
+use base::{Domain, TopicName};
+
+/// Rejects non-persistent topics, which have no log.
+pub(crate) fn require_persistent(topic: &TopicName) -> Result<(), ApiError> {
+    match topic.domain() {
+        Domain::Persistent => Ok(()),
+        Domain::NonPersistent => {
+            Err(ApiError::new(405, format!("{topic} is non-persistent: it has no log, and this operation needs one")))
+        }
+    }
+}
+
+/// The topic in the path; 405 if it is partitioned.
+pub(crate) fn single(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
+    let topic = call.topic()?;
+    if context.directory().partitions(&topic).is_some_and(|count| count > 0) {
+        let reason =
+            format!("{topic} is a partitioned topic: this is not supported on it, query its partitions one by one");
+        return Err(ApiError::new(405, reason));
+    }
+    Ok(topic)
+}
+
+/// Like [`single`], but with Pulsar's 404, on which tools retry the topic as partitioned.
+pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
+    let topic = call.topic()?;
+    match context.directory().partitions(&topic) {
+        Some(_) => Err(ApiError::new(404, format!("Topic {topic} not found: it is partitioned, query its partitions"))),
+        None => Ok(topic),
+    }
+}
+
+/// The topic in the path; 404 if it does not exist.
+pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    if exists(context, &topic) { Ok(topic) } else { Err(not_found(&topic)) }
+}
+
+pub(crate) fn not_found(topic: &TopicName) -> ApiError {
+    ApiError::new(404, format!("Topic {topic} not found"))
+}
+
+/// Whether the topic exists: non-partitioned, as a partition, or partitioned.
+pub(crate) fn exists(context: &Context<'_>, topic: &TopicName) -> bool {
+    let directory = context.directory();
+    directory.has_topic(topic) || directory.partitions(topic).is_some() || is_partition(context, topic)
+}
+
+/// Whether the name is a partition of a partitioned topic.
+pub(crate) fn is_partition(context: &Context<'_>, topic: &TopicName) -> bool {
+    let count = context.directory().partitions(&topic.partitioned());
+    topic.partition().is_some_and(|index| count.is_some_and(|count| index < count))
+}

@@ -1,0 +1,7 @@
+//! Endpoints that report on the local node: Prometheus metrics, broker stats, top topics and diagnostics.
+
+pub(crate) mod broker_stats;
+pub(crate) mod collect;
+pub(crate) mod diagnostics;
+pub(crate) mod prometheus;
+pub(crate) mod top_topics;

@@ -1,0 +1,162 @@
+//! Request dispatch: authentication, routing and authorization, before any handler runs.
+//!
+//! **Invariants**
+//! - I1  only probes need no credentials, and metrics if so configured.
+//! - I2  authentication is decided before any other error is reported.
+
+use crate::handler::access::{Access, check, is_allowed};
+use crate::handler::call::{Call, Identity, query, segments};
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::ApiError;
+use crate::http::warnings::Warnings;
+use crate::router::path_names::{AmbiguousName, with_spaces};
+use crate::router::routes::{RouteMatch, find, nearest};
+use crate::router::tenant_limiter::TenantLimiter;
+use crate::router::{audit, non_persistent};
+use crate::{HttpId, HttpRequest};
+use auth::{AuditEvent, AuthError, AuthMethod, Principal};
+use base::ErrorClass;
+use std::collections::BTreeSet;
+use tenancy::{Interface, Operation};
+
+/// Why authentication did not succeed.
+enum AuthnFailure {
+    /// This issuer's keys must be fetched first.
+    NeedsKeys(String),
+    Rejected(ApiError),
+}
+
+/// Whether a request may wait for a token issuer's keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum KeyFetch {
+    Allowed,
+    /// The request has already waited once.
+    Done,
+}
+
+/// Authenticates, routes, authorizes and runs a request. `audit_event` receives the event to audit: a rejection is logged at
+/// once, a change when its response is known.
+pub(crate) fn dispatch(
+    context: &Context<'_>,
+    request: HttpRequest,
+    metrics_roles: Option<&BTreeSet<String>>,
+    keys: KeyFetch,
+    slot: (&mut TenantLimiter, HttpId),
+    warnings: Warnings,
+    audit_event: &mut Option<Box<AuditEvent>>,
+) -> Next {
+    let path = segments(&request.path);
+    let found = path.as_deref().map(|path| with_spaces(find(request.method, path), &request.path));
+    let (open, line) = match &found {
+        Ok(RouteMatch::Route(route, params)) => {
+            let open = match route.access {
+                Access::Open => true,
+                Access::Metrics => metrics_roles.is_none(),
+                Access::AnyRole | Access::On(..) => false, // I1
+            };
+            (open, audit::request_line(request.method, Some((route, params))))
+        }
+        Ok(RouteMatch::WrongMethod | RouteMatch::NotFound) | Err(_) => {
+            (false, audit::request_line(request.method, None))
+        }
+    };
+    let identity = match if open { Ok(None) } else { authenticate(context, &request, keys).map(Some) } {
+        Ok(identity) => identity,
+        Err(AuthnFailure::NeedsKeys(issuer)) => return Ok(Step::FetchKeys { issuer, request: Box::new(request) }),
+        Err(AuthnFailure::Rejected(error)) => {
+            *audit_event = Some(audit::authn_failure(&request, line, &error));
+            return Err(error); // I2
+        }
+    };
+    let (route, params) = match found.map_err(Clone::clone)? {
+        RouteMatch::Route(route, params) => (route, params),
+        RouteMatch::WrongMethod => {
+            return Err(ApiError::new(405, format!("{} does not support this method", truncated(&request.path))));
+        }
+        RouteMatch::NotFound => {
+            return Err(unknown_path(&request.path, path.as_deref().unwrap_or_default()));
+        }
+    };
+    let ambiguity = AmbiguousName::of(&request, route.pattern, path.as_deref().unwrap_or_default(), &params);
+    let (scheme, query) = (request.scheme, query(&request.query));
+    let (host, pattern) = (request.host, route.pattern);
+    let is_strict = context.directory().defaults().fail_on_unknown_properties;
+    let (query_text, body) = (request.query, request.body);
+    let mut call = Call { identity, scheme, host, pattern, params, query, query_text, body, is_strict, warnings };
+    // A caller without permission on the name with the plus must not learn whether it exists.
+    if let Some(ambiguity) =
+        ambiguity.filter(|ambiguity| ambiguity.as_plus(&mut call, |call| is_allowed(context, route.access, call)))
+    {
+        return ambiguity.resolve(context, call);
+    }
+    if let (Some(identity), Access::On(operation, target)) = (&call.identity, route.access) {
+        let (object, outcome) = check(context, identity, operation, target, &call)?;
+        let object = crate::cluster::revocations::audit_object(&call).unwrap_or(object);
+        let event = audit::change(request.peer, identity, line, (operation, object));
+        if let Err(error) = outcome {
+            *audit_event = Some(audit::denied(event, &error));
+            return Err(error);
+        }
+        charge_tenant(context, slot, identity, operation, &call)?;
+        *audit_event = audit::is_change(request.method, operation).then_some(event);
+    }
+    if let (Access::Metrics, Some(roles)) = (route.access, metrics_roles) {
+        crate::monitoring::prometheus::authorize(context, &call, roles)?;
+    }
+    non_persistent::check(route.method, &call)?;
+    (route.handler)(context, call)
+}
+
+/// Charges an authorized request to its tenant's limits. Super users and the tenant record, which holds the rate, are exempt.
+fn charge_tenant(
+    context: &Context<'_>,
+    slot: (&mut TenantLimiter, HttpId),
+    identity: &Identity,
+    operation: Operation,
+    call: &Call,
+) -> Result<(), ApiError> {
+    let is_exempt = matches!(operation, Operation::ReadTenant | Operation::WriteTenant)
+        || context.core.authorization.is_super_user(Some(identity.caller()));
+    let (Ok(tenant), false) = (call.tenant(), is_exempt) else { return Ok(()) };
+    let (limiter, id) = slot;
+    limiter.acquire(context, id, tenant)
+}
+
+/// The only place that authenticates admin requests.
+fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) -> Result<Identity, AuthnFailure> {
+    let (core, now_ms) = (context.core, context.now.wall_ms);
+    let (authorization, certificate) = (request.authorization.as_deref(), request.tls_common_name.as_deref());
+    let principal = core.authenticator.authenticate_http(authorization, certificate, &request.peer, now_ms);
+    let principal = principal.map_err(|error| match (error.class(), error) {
+        (_, AuthError::KeysNeeded { issuer }) if keys == KeyFetch::Allowed => AuthnFailure::NeedsKeys(issuer),
+        (ErrorClass::Retry { after }, error) => AuthnFailure::Rejected(ApiError::retry_later(after, error.to_string())),
+        (ErrorClass::Reject | ErrorClass::Fatal, error) => {
+            AuthnFailure::Rejected(ApiError::new(401, error.to_string()))
+        }
+    })?;
+    let original = request.original_principal.as_deref().map(str::trim).filter(|role| !role.is_empty());
+    let original = original.filter(|_| core.authenticator.is_enabled());
+    // Pulsar's proxy forwards the client's own token and repeats its primary role: the token's other roles still count.
+    let named = |role: &str| {
+        if role == principal.role { principal.clone() } else { Principal::new(role, AuthMethod::Anonymous) }
+    };
+    let identity = Identity { original: original.map(named), principal };
+    let admitted = core.admit(identity.caller(), Interface::Http, now_ms);
+    admitted.map_err(|error| AuthnFailure::Rejected(ApiError::new(401, error.to_string())))?;
+    Ok(identity)
+}
+
+/// A 404 that names the matching prefix of the path and the segments that could follow it.
+fn unknown_path(whole: &str, path: &[String]) -> ApiError {
+    let (known, next) = nearest(path);
+    let known = path.iter().take(known).map(|segment| format!("/{segment}")).collect::<String>();
+    let next = next.into_iter().collect::<Vec<_>>().join(", ");
+    let after =
+        if known.is_empty() { "a path begins with".to_owned() } else { format!("after {} comes", truncated(&known)) };
+    let hint = if next.is_empty() { "nothing".to_owned() } else { next };
+    ApiError::new(404, format!("no such path: {}; {after} {hint}", truncated(whole)))
+}
+
+fn truncated(path: &str) -> String {
+    path.chars().take(200).collect()
+}

@@ -1,0 +1,465 @@
+//! The admin API state machine: requests in, responses out, pending work in one bounded task table.
+//!
+//! **States**  A request gets an immediate response or becomes a task. A task waits for the metadata store, for broker commands,
+//! or for a commit to become visible in the directory.
+//!
+//! **Invariants**
+//! - I1  each request gets exactly one response: a task without progress for [`TASK_TIME_MAX`] gets 503.
+//! - I2  nothing is done for a request before `router` has authorized it.
+//! - I3  at most [`TASKS_MAX`] tasks exist, each with at most [`COMMANDS_IN_FLIGHT`] broker commands in flight.
+//! - I4  a write returns only after its commit, once local reads see it or [`VISIBLE_TIME_MAX`] has passed.
+//!
+//! **Out of scope**  Sockets and HTTP syntax (`server`); routing (`router`); work on other nodes (`forwarding`).
+//!
+//! **Tests**  `tests/`: every endpoint through a broker and a metadata model.
+
+mod commands;
+pub(crate) mod peer_requests;
+
+use crate::handler::forwarding;
+use crate::handler::step::{Context, Next, Step, Then, Until, VISIBLE_TIME_MAX};
+use crate::http::response::ApiError;
+use crate::http::warnings::WarningLog;
+use crate::metrics::console::Snapshot;
+use crate::router::audit;
+use crate::router::dispatch::{self, KeyFetch};
+use crate::router::tenant_limiter::TenantLimiter;
+use crate::state_machine::peer_requests::{PeerRequests, Requester};
+use crate::{HttpId, HttpRequest, HttpResponse, Scheme};
+use api::admin_command::{AdminCommand, AdminReply};
+use api::io::AdminId;
+use auth::{AuditEvent, AuditKind};
+use base::{Effects, Mono, NodeId, Now, OwnerId, RequestId, earliest};
+use bytes::Bytes;
+use context::BrokerContext;
+use meta_api::{MetaRequest, MetaResponse};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Maximum concurrent requests.
+const TASKS_MAX: usize = 1024;
+/// Maximum concurrent broker commands per request.
+const COMMANDS_IN_FLIGHT: usize = 64;
+/// Maximum yielded requests per tenant, or for all super users: each holds its partial results in memory.
+const YIELDED_MAX: u64 = 4;
+/// A task without progress for this long times out.
+const TASK_TIME_MAX: Duration = Duration::from_secs(30);
+/// Maximum total bytes of peer responses for one request.
+const GATHERED_BYTES_MAX: usize = 64 << 20;
+
+/// An effect of the admin API.
+#[derive(Debug)]
+pub enum AdminEffect {
+    Reply {
+        id: HttpId,
+        response: HttpResponse,
+    },
+    Meta {
+        id: RequestId,
+        request: MetaRequest,
+    },
+    Broker {
+        id: AdminId,
+        command: AdminCommand,
+    },
+    /// A request to another node of the region; the response echoes `id`.
+    PeerRequest {
+        to: NodeId,
+        id: u64,
+        content: Bytes,
+    },
+    PeerResponse {
+        to: Requester,
+        content: Bytes,
+    },
+    /// For the audit log.
+    Audit(Box<AuditEvent>),
+    /// For the server log.
+    Warn {
+        text: String,
+    },
+}
+
+/// Settings of the API.
+#[derive(Clone, Debug)]
+pub struct AdminOptions {
+    /// Owner of the metadata requests.
+    pub owner: OwnerId,
+    /// If `/metrics` requires authentication: the roles, besides super users, that may read all of it. `None`: open.
+    pub metrics_roles: Option<BTreeSet<String>>,
+}
+
+/// The admin REST API.
+pub struct AdminApi {
+    options: AdminOptions,
+    tasks: BTreeMap<u64, Task>,
+    /// Id of a metadata request or broker command → its task and its index among the task's commands.
+    in_flight: BTreeMap<u64, (u64, usize)>,
+    last_number: u64,
+    peers: PeerRequests,
+    limiter: TenantLimiter,
+    snapshot: Option<Arc<Snapshot>>,
+    /// Scheme, path and query of requests that may still be redirected; empty in a single-node region.
+    targets: BTreeMap<HttpId, (Scheme, String)>,
+    /// Audit events for changes, emitted with the response.
+    changes: BTreeMap<HttpId, Box<AuditEvent>>,
+    warnings: WarningLog,
+}
+
+struct Task {
+    http: HttpId,
+    deadline: Mono,
+    state: State,
+}
+
+enum State {
+    Keys {
+        request: Box<HttpRequest>,
+    },
+    Meta {
+        then: Then<MetaResponse>,
+    },
+    Broker {
+        queue: VecDeque<(usize, AdminCommand)>,
+        replies: Vec<Option<AdminReply>>,
+        open: usize,
+        /// Bytes received from other nodes so far.
+        gathered: usize,
+        then: Then<Vec<AdminReply>>,
+    },
+    Wait {
+        until: Until,
+        then: Then<()>,
+    },
+    /// Resumes at the next deadline, which is immediate.
+    Yield {
+        then: Then<()>,
+    },
+    /// Like `Yield`, but not counted against [`YIELDED_MAX`].
+    Queue {
+        then: Then<()>,
+    },
+}
+
+impl fmt::Debug for AdminApi {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("AdminApi").field("tasks", &self.tasks.len()).field("asked", &self.in_flight.len()).finish()
+    }
+}
+
+impl AdminApi {
+    pub fn new(options: AdminOptions) -> Self {
+        Self {
+            options,
+            tasks: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
+            last_number: 0,
+            peers: PeerRequests::default(),
+            limiter: TenantLimiter::new(),
+            snapshot: None,
+            targets: BTreeMap::new(),
+            changes: BTreeMap::new(),
+            warnings: WarningLog::default(),
+        }
+    }
+
+    pub fn handle_http(
+        &mut self,
+        now: Now,
+        id: HttpId,
+        request: HttpRequest,
+        core: &BrokerContext,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        self.expire_tasks(now, core, fx);
+        let context = Context { now, core };
+        if core.cluster.view().is_some() {
+            let query = if request.query.is_empty() { String::new() } else { format!("?{}", request.query) };
+            self.targets.insert(id, (request.scheme, format!("{}{query}", request.path)));
+        }
+        self.dispatch(&context, id, request, KeyFetch::Allowed, fx);
+    }
+
+    /// Whether the request's tenant may have one more yielded request.
+    fn may_yield(&self, http: HttpId) -> bool {
+        let mut budget = api::budget::TenantBudget::new(YIELDED_MAX);
+        for task in self.tasks.values().filter(|task| task.holds_data()) {
+            budget.take(&self.limiter.tenant_of(task.http), 1);
+        }
+        budget.has_room(&self.limiter.tenant_of(http), 1)
+    }
+
+    /// Admits and runs a request, or rejects it.
+    fn dispatch(
+        &mut self,
+        context: &Context<'_>,
+        id: HttpId,
+        request: HttpRequest,
+        keys: KeyFetch,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        let mut audit = None;
+        let next = if self.tasks.len() >= TASKS_MAX {
+            let reason = format!("{TASKS_MAX} admin requests are in progress: try again in a moment"); // I3
+            Err(ApiError::new(503, reason))
+        } else {
+            let (slot, warnings) = ((&mut self.limiter, id), self.warnings.begin(id, &request.path));
+            dispatch::dispatch(context, request, self.options.metrics_roles.as_ref(), keys, slot, warnings, &mut audit) // I2
+        };
+        match audit {
+            Some(event) if event.kind == AuditKind::Change => {
+                self.changes.insert(id, event);
+            }
+            Some(event) => fx.push(AdminEffect::Audit(event)),
+            None => (),
+        }
+        let number = self.next_number();
+        self.advance(context, number, id, next, fx);
+    }
+
+    /// Handles a metadata response.
+    pub fn handle_meta(
+        &mut self,
+        now: Now,
+        id: RequestId,
+        response: MetaResponse,
+        core: &BrokerContext,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        let Some((number, _)) = self.in_flight.remove(&id.seq) else { return };
+        let Some(Task { http, state: State::Meta { then }, .. }) = self.tasks.remove(&number) else { return };
+        let context = Context { now, core };
+        let next = then(&context, response);
+        self.advance(&context, number, http, next, fx);
+    }
+
+    /// Handles the reply to a broker command.
+    pub fn handle_broker(
+        &mut self,
+        now: Now,
+        id: AdminId,
+        reply: AdminReply,
+        core: &BrokerContext,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        match self.peers.handle_reply(id.0, &reply, core) {
+            Some(effect) => fx.push(effect),
+            None => self.record_reply(now, id.0, reply, 0, core, fx),
+        }
+    }
+
+    /// Dispatches a request again after its issuer's keys were fetched, or fails it if the fetch failed.
+    fn finish_key_fetch(
+        &mut self,
+        context: &Context<'_>,
+        number: u64,
+        reply: AdminReply,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        let Some(Task { http, state: State::Keys { request }, .. }) = self.tasks.remove(&number) else { return };
+        match reply {
+            AdminReply::Failed(failure) => self.advance(context, number, http, Err(failure.into()), fx),
+            _ => self.dispatch(context, http, *request, KeyFetch::Done, fx),
+        }
+    }
+
+    /// Handles an admin operation that another node forwards for a topic served here.
+    pub fn handle_peer_request(
+        &mut self,
+        now: Now,
+        requester: Requester,
+        content: &Bytes,
+        core: &BrokerContext,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        let number = self.next_number();
+        self.peers.handle_request(now, number, requester, content, core).into_iter().for_each(|effect| fx.push(effect));
+    }
+
+    pub fn handle_peer_response(
+        &mut self,
+        now: Now,
+        from: NodeId,
+        id: u64,
+        content: &Bytes,
+        core: &BrokerContext,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        if let Some(reply) = self.peers.handle_response(from, id, content) {
+            self.record_reply(now, id, reply, content.len(), core, fx);
+        }
+    }
+
+    /// Handles a peer request that could not be sent.
+    pub fn handle_unsent(
+        &mut self,
+        now: Now,
+        to: NodeId,
+        id: u64,
+        core: &BrokerContext,
+        fx: &mut Effects<AdminEffect>,
+    ) {
+        if let Some(reply) = self.peers.handle_unsent(to, id, core) {
+            self.record_reply(now, id, reply, 0, core, fx);
+        }
+    }
+
+    /// Fails all requests to a node that went down.
+    pub fn handle_node_down(&mut self, now: Now, node: NodeId, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
+        for (id, reply) in self.peers.handle_node_down(node, core) {
+            self.record_reply(now, id, reply, 0, core, fx);
+        }
+    }
+
+    /// The earliest timeout of a task, an outgoing peer request or an incoming one.
+    pub fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.peers.next_deadline(), self.tasks.values().map(|task| task.deadline).min())
+    }
+
+    pub fn on_deadline(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
+        self.peers.expire_incoming(now).into_iter().for_each(|effect| fx.push(effect));
+        for (id, reply) in self.peers.expire_outgoing(now, core) {
+            self.record_reply(now, id, reply, 0, core, fx);
+        }
+        // Resume one task at a time, so that other work waits for at most one batch.
+        let yielded = self.tasks.iter().find(|(_, task)| task.is_yielded()).map(|(number, _)| *number);
+        if let Some(number) = yielded
+            && let Some(Task { http, state: State::Yield { then } | State::Queue { then }, .. }) =
+                self.tasks.remove(&number)
+        {
+            let context = Context { now, core };
+            let next = then(&context, ());
+            self.advance(&context, number, http, next, fx);
+        }
+        self.expire_tasks(now, core, fx);
+    }
+
+    /// Call after the metadata view changed.
+    pub fn poll(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
+        self.peers.poll(core).into_iter().for_each(|effect| fx.push(effect));
+        let visible: Vec<u64> = self.tasks.iter().filter(|(_, task)| task.is_visible(core)).map(|(n, _)| *n).collect();
+        for number in visible {
+            self.finish_wait(&Context { now, core }, number, fx);
+        }
+        self.expire_tasks(now, core, fx);
+    }
+
+    /// Number of requests without a response yet.
+    pub fn pending(&self) -> usize {
+        self.tasks.len()
+    }
+
+    fn next_number(&mut self) -> u64 {
+        self.last_number += 1;
+        self.last_number
+    }
+
+    /// Sends the response and, for a change, its audit event.
+    fn reply(&mut self, id: HttpId, mut response: HttpResponse, fx: &mut Effects<AdminEffect>) {
+        self.targets.remove(&id);
+        self.limiter.release(id);
+        let audit = self.changes.remove(&id).and_then(|event| audit::with_outcome(event, &response));
+        audit.into_iter().for_each(|event| fx.push(AdminEffect::Audit(event)));
+        self.warnings.finish(id, &mut response).into_iter().for_each(|text| fx.push(AdminEffect::Warn { text }));
+        fx.push(AdminEffect::Reply { id, response });
+    }
+
+    /// Runs a request until it responds or has to wait.
+    fn advance(&mut self, context: &Context<'_>, number: u64, http: HttpId, next: Next, fx: &mut Effects<AdminEffect>) {
+        let step = match next {
+            Ok(step) => step,
+            Err(error) => Step::Reply(error.into()),
+        };
+        let now = context.now.mono;
+        match step {
+            Step::Reply(response) => self.reply(http, response, fx),
+            Step::NoRedirect(step) => {
+                self.targets.remove(&http);
+                self.advance(context, number, http, Ok(*step), fx);
+            }
+            Step::Redispatch(request) => self.dispatch(context, http, *request, KeyFetch::Done, fx),
+            Step::FetchKeys { issuer, request } => {
+                let command_id = self.next_number();
+                self.in_flight.insert(command_id, (number, 0));
+                self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Keys { request } });
+                fx.push(AdminEffect::Broker { id: AdminId(command_id), command: AdminCommand::FetchKeys { issuer } });
+            }
+            Step::Meta { request, then } => {
+                let seq = self.next_number();
+                self.in_flight.insert(seq, (number, 0));
+                self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Meta { then } });
+                fx.push(AdminEffect::Meta { id: RequestId::new(self.options.owner, seq), request });
+            }
+            Step::Broker { commands, then, search } if forwarding::may_be_remote(context.core, &commands) => {
+                self.route_commands(context, number, http, (commands, then, search), fx);
+            }
+            Step::Broker { commands, then, .. } => self.start_commands(context, number, http, commands, then, fx),
+            Step::Yield { .. } if !self.may_yield(http) => {
+                let error = ApiError::new(503, "too many large requests are in progress: try again in a moment");
+                self.reply(http, error.into(), fx);
+            }
+            Step::Yield { then } => {
+                self.tasks.insert(number, Task { http, deadline: now, state: State::Yield { then } });
+            }
+            Step::Queue { then } => {
+                self.tasks.insert(number, Task { http, deadline: now, state: State::Queue { then } });
+            }
+            Step::Snapshot { new, then } => {
+                let kept = self.snapshot.clone();
+                self.snapshot = new.or_else(|| kept.clone());
+                self.advance(context, number, http, then(context, kept), fx);
+            }
+            Step::Wait { until, deadline, then } => {
+                let deadline = deadline.unwrap_or(now + VISIBLE_TIME_MAX);
+                let task = Task { http, deadline, state: State::Wait { until, then } };
+                let visible = task.is_visible(context.core); // I4
+                self.tasks.insert(number, task);
+                if visible {
+                    self.finish_wait(context, number, fx);
+                }
+            }
+        }
+    }
+
+    fn finish_wait(&mut self, context: &Context<'_>, number: u64, fx: &mut Effects<AdminEffect>) {
+        if let Some(Task { http, state: State::Wait { then, .. }, .. }) = self.tasks.remove(&number) {
+            let next = then(context, ());
+            self.advance(context, number, http, next, fx);
+        }
+    }
+
+    /// Times out tasks that are past their deadline (I1).
+    fn expire_tasks(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
+        let is_late = |task: &Task| task.deadline <= now.mono && !task.is_yielded();
+        let late: Vec<u64> = self.tasks.iter().filter(|(_, task)| is_late(task)).map(|(n, _)| *n).collect();
+        for number in late {
+            self.finish_wait(&Context { now, core }, number, fx);
+            if self.tasks.get(&number).is_some_and(|task| task.deadline <= now.mono)
+                && let Some(task) = self.tasks.remove(&number)
+            {
+                let reason = "the request timed out and the outcome is not known: check the state before retrying";
+                self.reply(task.http, ApiError::new(503, reason).into(), fx);
+            }
+        }
+        if !self.in_flight.is_empty() {
+            let tasks = &self.tasks;
+            self.in_flight.retain(|_, (task, _)| tasks.contains_key(task));
+        }
+    }
+}
+
+impl Task {
+    fn is_yielded(&self) -> bool {
+        matches!(self.state, State::Yield { .. } | State::Queue { .. })
+    }
+
+    fn holds_data(&self) -> bool {
+        matches!(self.state, State::Yield { .. })
+    }
+
+    fn is_visible(&self, core: &BrokerContext) -> bool {
+        matches!(&self.state, State::Wait { until, .. } if until(core))
+    }
+}

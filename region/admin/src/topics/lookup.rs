@@ -1,0 +1,130 @@
+//! Topic lookup over HTTP.
+//!
+//! A standalone server that detected its own hostname may be known by another name outside, as in a container. Its lookups return
+//! the host that the client used.
+
+use crate::handler::call::Call;
+use crate::handler::record::{no_namespace, require_namespace};
+use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::existing;
+use crate::http::response::{ApiError, json, text};
+use crate::topics::auto_create;
+use crate::{HttpResponse, Scheme};
+use api::admin_command::AdminCommand;
+use base::{RegionName, TopicName};
+use context::BrokerContext;
+use context::primary::HttpLookup;
+use membership::Owner;
+use serde_json::json as object;
+use tenancy::keys;
+use wire::commands::BrokerUrls;
+
+pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    let listener = call.query.get("listenerName").map_or("", String::as_str);
+    if !listener.is_empty() && listener != "internal" {
+        let listener: String = listener.chars().take(64).collect();
+        return Err(ApiError::new(400, format!("the broker has no listener '{listener}': leave listenerName out")));
+    }
+    // A client that reads the local replica is not redirected to the primary region.
+    let target = if call.flag("local") { HttpLookup::Local } else { context.core.http_lookup(&topic) };
+    match target {
+        HttpLookup::Local if topic.is_persistent() && auto_create::rule(context, &topic).is_none() => {
+            auto_create::catch_up(context, topic, |context| {
+                existing(context, &call).and_then(|_| lookup_local(context, call))
+            })
+        }
+        HttpLookup::Local => lookup_local(context, call),
+        HttpLookup::Region { name, http_url, https_url } => {
+            let url = if call.scheme == Scheme::Https { https_url } else { http_url };
+            let url = url.ok_or_else(|| no_url(&topic, &name))?;
+            Ok(Step::Reply(redirect_to_region(&url, &topic)))
+        }
+        HttpLookup::Unavailable(_) => {
+            let again = topic.clone();
+            let is_known = move |core: &BrokerContext| !matches!(core.http_lookup(&again), HttpLookup::Unavailable(_));
+            Step::wait(is_known, move |context| match context.core.http_lookup(&topic) {
+                HttpLookup::Unavailable(reason) => Err(ApiError::new(503, reason)),
+                HttpLookup::Local | HttpLookup::Region { .. } => broker(context, call),
+            })
+        }
+    }
+}
+
+fn no_url(topic: &TopicName, region: &RegionName) -> ApiError {
+    ApiError::new(
+        503,
+        format!(
+            "topic {topic} is served in region {region}, and no URL of it is registered here for this port: register one with \
+             `clusters update {region} --url …`, or ask region {region} itself"
+        ),
+    )
+}
+
+/// Redirects the lookup to another region.
+fn redirect_to_region(url: &str, topic: &TopicName) -> HttpResponse {
+    let (domain, namespace, local) = (topic.domain().as_str(), topic.namespace(), keys::encode(topic.local()));
+    let location = format!("{}/lookup/v2/topic/{domain}/{namespace}/{local}", url.trim_end_matches('/'));
+    HttpResponse { status: 307, headers: vec![("Location".to_owned(), location)], ..text("") }
+}
+
+fn lookup_local(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    let core = context.core;
+    let options = &core.options;
+    match core.owner_of(&topic) {
+        Owner::Local { .. } => {
+            let host = call.host.as_deref().filter(|_| core.keep_client_address).and_then(host_name);
+            let there = |url: &str| host.map_or_else(|| url.to_owned(), |host| at_host(url, host));
+            let [plain, tls] = [&options.urls.plain, &options.urls.tls].map(|url| url.as_deref().map(there));
+            let https = options.https_url.as_deref().map(there);
+            lookup_response(&BrokerUrls { plain, tls }, Some(&there(&options.http_url)), https.as_deref())
+        }
+        Owner::Remote(node) => {
+            let record = core.cluster.view().and_then(|view| view.node(node));
+            let http = record.map(|record| record.http_url.as_str());
+            lookup_response(&core.urls_of(node), http, record.and_then(|record| record.https_url.as_deref()))
+        }
+        Owner::Unowned => Step::command(AdminCommand::FindOwner { topic }, move |context, _| broker(context, call)),
+    }
+}
+
+/// The host in `host:port`; `None` if it is not valid in a URL.
+pub(crate) fn host_name(host: &str) -> Option<&str> {
+    let name = match host.rsplit_once(':') {
+        Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) && !name.is_empty() => name,
+        _ => host,
+    };
+    let address = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or_default();
+    let is_address =
+        address.contains(':') && address.bytes().all(|byte| byte.is_ascii_hexdigit() || b":.".contains(&byte));
+    let is_name = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
+    (is_name || is_address).then_some(name)
+}
+
+/// The same URL at another host.
+fn at_host(url: &str, host: &str) -> String {
+    match url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once(':')?.1))) {
+        Some((scheme, port)) => format!("{scheme}://{host}:{port}"),
+        None => url.to_owned(),
+    }
+}
+
+/// Clients fail when one of the two broker keys is missing.
+fn lookup_response(urls: &BrokerUrls, http: Option<&str>, https: Option<&str>) -> Next {
+    Ok(Step::Reply(json(&object!({
+        "brokerUrl": urls.plain,
+        "brokerUrlTls": urls.tls,
+        "httpUrl": http.filter(|url| !url.starts_with("https:")),
+        "httpUrlTls": https,
+        "nativeUrl": urls.plain,
+    }))))
+}
+
+pub(crate) fn bundle(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    let policies =
+        context.directory().namespace(topic.namespace()).ok_or_else(|| no_namespace(context, topic.namespace()))?;
+    Ok(Step::Reply(text(policies.bundles.range_of(&topic).to_string())))
+}

@@ -1,0 +1,66 @@
+//! User-defined topic properties. A partitioned topic's are edited in its record here; other topics update their own.
+
+use crate::handler::call::Call;
+use crate::handler::commands::command;
+use crate::handler::record::{Edit, decode, edit_record, meta_error, put_json};
+use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::existing;
+use crate::http::response::{ApiError, json, no_content};
+use crate::topics::not_partitioned;
+use crate::topics::unsupported::warn_of_shadow;
+use api::admin_command::TopicOp;
+use api::log_command::{LogOp, PropertyChange};
+use meta_api::{MetaRequest, MetaResponse};
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use tenancy::{PartitionedRecord, keys};
+
+/// The field common to partitioned and non-partitioned topic records.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Record {
+    properties: BTreeMap<String, String>,
+}
+
+pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
+    let topic = existing(context, &call)?;
+    let key = match context.directory().partitions(&topic) {
+        Some(_) => keys::partitioned_key(&topic),
+        None => keys::topic_key(&topic),
+    };
+    Step::meta(MetaRequest::Get { key: key.clone() }, move |_, response| {
+        let record = match response {
+            MetaResponse::Value(Some(found)) => decode(&found.value, &key)?,
+            // A partition that is not created yet.
+            MetaResponse::Value(None) => Record::default(),
+            other => return Err(meta_error(&key, other)),
+        };
+        Ok(Step::Reply(json(&record.properties)))
+    })
+}
+
+pub(crate) fn add(context: &Context<'_>, call: Call) -> Next {
+    let more = call.optional("map of properties")?.unwrap_or_default();
+    warn_of_shadow(&call, &more);
+    change(context, &call, PropertyChange::Add(more))
+}
+
+pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
+    let key = call.query.get("key").filter(|key| !key.is_empty());
+    let key = key.ok_or_else(|| ApiError::bad_value("name the property: ?key=NAME"))?;
+    change(context, &call, PropertyChange::Remove(key.clone()))
+}
+
+fn change(context: &Context<'_>, call: &Call, change: PropertyChange) -> Next {
+    let topic = existing(context, call)?;
+    if context.directory().partitions(&topic).is_none() {
+        let op = TopicOp::Log(LogOp::ChangeProperties(change));
+        return Step::command(command(topic, op), |_, _| Ok(Step::Reply(no_content())));
+    }
+    let key = keys::partitioned_key(&topic);
+    edit_record(key.clone(), move |_, found| {
+        let mut record: PartitionedRecord = decode(found.ok_or_else(|| not_partitioned(&topic))?, &key)?;
+        record.properties = change.applied_to(record.properties).map_err(ApiError::bad_value)?;
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response: no_content() })
+    })
+}

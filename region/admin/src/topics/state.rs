@@ -1,0 +1,113 @@
+//! Topic endpoints for message ids, termination and compaction.
+
+use crate::HttpResponse;
+use crate::handler::call::Call;
+use crate::handler::commands::{command, unexpected};
+use crate::handler::record::require_namespace;
+use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::{single, unpartitioned};
+use crate::http::response::{ApiError, json, no_content};
+use crate::topics::message_id::message_id;
+use crate::topics::{create_missing, existing_partitions};
+use api::admin_command::{AdminReply, CompactionStatus, FailureKind, TopicOp};
+use api::log_command::LogOp;
+use base::TopicName;
+use serde_json::json as object;
+use std::collections::BTreeMap;
+
+/// The topic in the path, partitioned or not, after checking that its namespace exists.
+fn topic_in_namespace(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    Ok(topic)
+}
+
+/// Runs `op` on each topic and responds from the replies, skipping topics deleted meanwhile.
+fn query_each(
+    topics: Vec<TopicName>,
+    op: TopicOp,
+    response: impl FnOnce(Vec<(TopicName, AdminReply)>) -> Result<HttpResponse, ApiError> + Send + 'static,
+) -> Next {
+    let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
+    Step::commands(commands, move |_, replies| {
+        let mut results = Vec::with_capacity(topics.len());
+        for (name, reply) in topics.into_iter().zip(replies) {
+            match reply {
+                AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => (),
+                AdminReply::Failed(failure) => return Err(failure.into()),
+                reply => results.push((name, reply)),
+            }
+        }
+        Ok(Step::Reply(response(results)?))
+    })
+}
+
+/// Runs an operation that returns a message id.
+fn query_message_id(topic: TopicName, op: TopicOp) -> Next {
+    Step::command(command(topic, op), |_, reply| match reply {
+        AdminReply::MessageId(view) => Ok(Step::Reply(json(&message_id(view)))),
+        _ => Err(unexpected()),
+    })
+}
+
+pub(crate) fn last_message_id(context: &Context<'_>, call: Call) -> Next {
+    query_message_id(unpartitioned(context, &call)?, TopicOp::LastMessageId)
+}
+
+pub(crate) fn message_id_at(context: &Context<'_>, call: Call) -> Next {
+    let publish_time_ms = call.number("time")?;
+    query_message_id(single(context, &call)?, TopicOp::FirstAt { publish_time_ms })
+}
+
+pub(crate) fn message_id_by_index(context: &Context<'_>, call: Call) -> Next {
+    let index = call.query.get("index").and_then(|text| text.parse().ok());
+    let index = index.ok_or_else(|| ApiError::new(404, "Invalid message index: write ?index= and a number, from 0"))?;
+    query_message_id(single(context, &call)?, TopicOp::Log(LogOp::FindIndex(index)))
+}
+
+pub(crate) fn terminate(context: &Context<'_>, call: Call) -> Next {
+    query_message_id(single(context, &call)?, TopicOp::Terminate)
+}
+
+/// Terminates every partition. Missing ones are created first, or a later producer would create them unterminated.
+pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
+    let topic = topic_in_namespace(context, &call)?;
+    let count = context.directory().partitions(&topic).ok_or_else(|| {
+        let reason = format!("{topic} is not partitioned: terminate it with POST …/{}/terminate", topic.local());
+        ApiError::new(405, reason)
+    })?;
+    let all: Vec<TopicName> = (0..count).map(|index| topic.with_partition(index)).collect();
+    create_missing(context, &topic, count, move |_| {
+        query_each(all, TopicOp::Terminate, |replies| {
+            let mut last = BTreeMap::new();
+            for (name, reply) in replies {
+                let AdminReply::MessageId(view) = reply else { return Err(unexpected()) };
+                last.insert(name.partition().unwrap_or_default(), message_id(view));
+            }
+            Ok(json(&last))
+        })
+    })
+}
+
+/// Begins to compact a topic, or each of its partitions that exists.
+pub(crate) fn compact(context: &Context<'_>, call: Call) -> Next {
+    let topic = topic_in_namespace(context, &call)?;
+    let topics = match context.directory().partitions(&topic) {
+        Some(count) => existing_partitions(context, &topic, count),
+        None => return Step::command(command(topic, TopicOp::Compact), |_, _| Ok(Step::Reply(no_content()))),
+    };
+    query_each(topics, TopicOp::Compact, |_| Ok(no_content()))
+}
+
+pub(crate) fn compaction(context: &Context<'_>, call: Call) -> Next {
+    Step::command(command(unpartitioned(context, &call)?, TopicOp::Compaction), |_, reply| {
+        let AdminReply::Compaction(status) = reply else { return Err(unexpected()) };
+        let (status, last_error) = match status {
+            CompactionStatus::NotRun => ("NOT_RUN", String::new()),
+            CompactionStatus::Running => ("RUNNING", String::new()),
+            CompactionStatus::Done => ("SUCCESS", String::new()),
+            CompactionStatus::Failed { reason } => ("ERROR", reason),
+        };
+        Ok(Step::Reply(json(&object!({ "status": status, "lastError": last_error }))))
+    })
+}
