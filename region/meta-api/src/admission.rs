@@ -12,7 +12,7 @@
 //! - I2  a transaction whose conditions do not hold is not refused: its sender must see the conflict, which may prove that an
 //!   earlier attempt committed.
 //!
-//! **Out of scope**  Whether all nodes can decode the marker (`meta::admission`).
+//! **Out of scope**  Whether all nodes can decode the marker (`meta::requests::admission`).
 //!
 //! **Tests**  below.
 

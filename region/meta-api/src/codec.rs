@@ -3,7 +3,7 @@
 //! A format byte (1), a tag byte, then the fields: little-endian integers, strings and values prefixed with a 32-bit length,
 //! lists with a 32-bit count. The enclosing record provides integrity.
 //!
-//! **Out of scope**  Checksums and framing (`meta::wal`), snapshots (`snapshot`).
+//! **Out of scope**  Checksums and framing (`meta::storage::wal`), snapshots (`snapshot`).
 //!
 //! **Tests**  `codec/tests.rs`: golden bytes, round trips, every truncation rejected.
 

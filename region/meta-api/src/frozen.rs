@@ -9,7 +9,7 @@
 //! **Invariants**
 //! - I1  the view yields the state as of its creation: each item once, in key order.
 //!
-//! **Out of scope**  Scheduling the reads (`meta::state_machine`).
+//! **Out of scope**  Scheduling the reads (`meta::storage::state_machine`).
 //!
 //! **Tests**  `frozen/tests.rs` against a copy of the state.
 

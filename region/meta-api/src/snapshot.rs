@@ -3,7 +3,7 @@
 //! Magic `MDNMETA`, a format byte, revision, count, then key, version and value of every item in key order, then the CRC32C of
 //! all preceding bytes. The same state always encodes to the same bytes.
 //!
-//! **Out of scope**  Files and their location (`meta::snapshots`).
+//! **Out of scope**  Files and their location (`meta::storage::snapshots`).
 //!
 //! **Tests**  `codec/tests.rs`.
 

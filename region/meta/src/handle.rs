@@ -1,23 +1,27 @@
 //! The client handle of the metadata store.
 
-use crate::applied::SharedApplied;
-use crate::chunking::Reassembler;
-use crate::leader_tracker::{LeaderAt, LeaderTracker};
-use crate::leadership_transfer::LeadershipTransfer;
-use crate::members::{MemberChange, MemberError, MemberSender};
-use crate::peer_handler::handle_request;
-use crate::peer_messages::{PeerRequest, PeerResponse};
-use crate::peers::PeerError;
-use crate::pre_vote::PreVote;
+mod peer_handler;
+pub(crate) mod status;
+
+use crate::election::leader_tracker::{LeaderAt, LeaderTracker, MetaRole};
+use crate::election::leadership_transfer::LeadershipTransfer;
+use crate::election::pre_vote::PreVote;
+use crate::election::role::{Connectivity, Leadership};
+use crate::handle::peer_handler::handle_request;
+use crate::handle::status::{MetaStatus, status};
+use crate::network::chunking::Reassembler;
+use crate::network::member_change::{MemberChange, MemberError};
+use crate::network::messages::{PeerRequest, PeerResponse};
+use crate::network::transport::PeerError;
 use crate::raft_types::Raft;
-use crate::read_queue::{ReadIndexError, ReadSender};
-use crate::role::{Connectivity, Leadership, MetaRole};
-use crate::snapshots::Snapshots;
-use crate::status::{MetaStatus, status};
-use crate::vote_floor::VoteFloor;
-use crate::wal::WalCounters;
-use crate::watch::{Watch, WatchClosed};
-use crate::write_queue::{WriteCounters, WriteSender};
+use crate::requests::members::MemberSender;
+use crate::requests::read_queue::{ReadIndexError, ReadSender};
+use crate::requests::write_queue::{WriteCounters, WriteSender};
+use crate::state::applied::SharedApplied;
+use crate::state::watch::{Watch, WatchClosed};
+use crate::storage::snapshots::Snapshots;
+use crate::storage::vote_floor::VoteFloor;
+use crate::storage::wal::WalCounters;
 use base::NodeId;
 use meta_api::{MetaRequest, MetaResponse};
 use std::sync::Arc;

@@ -15,55 +15,34 @@
 //!   acknowledged, is truncated;
 //! - the first failed write or fsync stops the store: nothing is acknowledged after it.
 //!
+//! **Modules**, each using only those after it: `store`, `handle`, `requests`, `election`, `options`, `network`, `storage`,
+//! `state`, `fatal`, `error`, `raft_types`.
+//!
 //! **Out of scope**  The state machine (`meta-api`), the network between nodes ([`PeerTransport`]), membership policy and the
 //! lock on the data directory (`server`).
 
-mod admission;
-mod applied;
-mod chunk_size;
-mod chunking;
-mod compaction;
-mod directory;
+mod election;
 mod error;
-mod fast_election;
 mod fatal;
 mod handle;
-mod identity;
-mod leader_tracker;
-mod leadership_transfer;
-mod log_recovery;
-mod log_store;
-mod mem_log;
-mod members;
+mod network;
 mod options;
-mod peer_handler;
-mod peer_messages;
-mod peers;
-mod pre_vote;
-mod quorum_monitor;
 mod raft_types;
-mod read_queue;
-mod rejoin;
-mod role;
-mod snapshots;
-mod staggered_election;
-mod state_machine;
-mod status;
+mod requests;
+mod state;
+mod storage;
 mod store;
-mod vote_floor;
-mod wal;
-mod watch;
-mod write_queue;
 
-pub use chunking::RequestChunk;
+pub use election::leader_tracker::MetaRole;
+pub use election::role::{Connectivity, Leadership};
 pub use error::{IoFailure, MetaFatal, OpenError};
-pub use fast_election::PreVoteResponse;
+pub use handle::status::MetaStatus;
 pub use handle::{MetaHandle, MetaMetrics};
-pub use members::{MemberChange, MemberError};
+pub use network::member_change::{MemberChange, MemberError};
+pub use network::messages::{
+    PEER_MESSAGE_BYTES_MAX, PeerCodecError, PeerRequest, PeerResponse, PreVoteResponse, RequestChunk, WriteOutcome,
+};
+pub use network::transport::{PeerError, PeerFuture, PeerTransport};
 pub use options::{MetaOptions, Start};
-pub use peer_messages::{PEER_MESSAGE_BYTES_MAX, PeerCodecError, PeerRequest, PeerResponse, WriteOutcome};
-pub use peers::{PeerError, PeerFuture, PeerTransport};
-pub use role::{Connectivity, Leadership, MetaRole};
-pub use status::MetaStatus;
+pub use state::watch::{Watch, WatchClosed, WatchReceiver};
 pub use store::MetaStore;
-pub use watch::{Watch, WatchClosed, WatchReceiver};

@@ -1,6 +1,6 @@
 //! Configuration of a metadata node.
 
-use crate::peers::PeerTransport;
+use crate::network::transport::PeerTransport;
 use base::NodeId;
 use meta_api::Admission;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
 //! The types that openraft is instantiated with.
 
 use meta_api::{MetaRequest, MetaResponse};
+use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
 use std::io::Cursor;
 use std::sync::Arc;
@@ -84,3 +85,18 @@ pub(crate) type SnapshotMeta = openraft::SnapshotMeta<u64, openraft::EmptyNode>;
 pub(crate) type StorageError = openraft::StorageError<u64>;
 pub(crate) type StoredMembership = openraft::StoredMembership<u64, openraft::EmptyNode>;
 pub(crate) type Vote = openraft::Vote<u64>;
+
+/// Heartbeat interval in milliseconds; also the pace of Raft's own clock.
+pub(crate) const HEARTBEAT_MS: u64 = 100;
+
+/// Bytes that an entry takes in the log beside its requests.
+pub(crate) const ENTRY_OVERHEAD: u64 = 256;
+
+/// Bytes that these entries take in the log, at most.
+pub(crate) fn log_bytes(entries: &[Entry]) -> u64 {
+    let requests = |entry: &Entry| match &entry.payload {
+        EntryPayload::Normal(batch) => batch.requests().iter().map(|request| request.encoded_len() as u64 + 4).sum(),
+        EntryPayload::Blank | EntryPayload::Membership(_) => 0,
+    };
+    entries.iter().map(|entry| ENTRY_OVERHEAD + requests(entry)).sum()
+}

@@ -3,28 +3,28 @@
 //! The `meta-raft` thread runs a dedicated runtime for all of openraft; `meta-wal` writes the log. Callers keep their own
 //! runtime, so a busy one does not delay Raft's timers.
 
-use crate::admission::AdmissionControl;
-use crate::applied::SharedApplied;
-use crate::chunking::{PeerClient, Reassembler};
-use crate::compaction::Compaction;
-use crate::directory::open_directory;
+use crate::election::leader_tracker::{LeaderTracker, MetaRole};
+use crate::election::leadership_transfer::LeadershipTransfer;
+use crate::election::pre_vote::PreVote;
+use crate::election::role::{Leadership, RoleTask, RoleTaskParts};
 use crate::error::{MetaFatal, OpenError};
 use crate::fatal::FatalSwitch;
 use crate::handle::{HandleParts, MetaHandle};
-use crate::leader_tracker::LeaderTracker;
-use crate::leadership_transfer::LeadershipTransfer;
-use crate::log_recovery::Peers;
-use crate::members::MemberWorker;
+use crate::network::chunking::{PeerClient, Reassembler};
+use crate::network::messages::{INSTALL_WAIT_MAX, SNAPSHOT_CHUNK_BYTES};
+use crate::network::peers::PeerNetwork;
 use crate::options::{MetaOptions, Start};
-use crate::peer_messages::{INSTALL_WAIT_MAX, SNAPSHOT_CHUNK_BYTES};
-use crate::peers::PeerNetwork;
-use crate::pre_vote::PreVote;
-use crate::raft_types::Raft;
-use crate::read_queue::ReadQueue;
-use crate::role::{Leadership, MetaRole, RoleTask, RoleTaskParts};
-use crate::vote_floor::VoteFloor;
-use crate::wal::FileOptions;
-use crate::write_queue::{WriteCounters, WriteQueue, WriteQueueParts};
+use crate::raft_types::{HEARTBEAT_MS, Raft};
+use crate::requests::admission::AdmissionControl;
+use crate::requests::members::MemberWorker;
+use crate::requests::read_queue::ReadQueue;
+use crate::requests::write_queue::{WriteCounters, WriteQueue, WriteQueueParts};
+use crate::state::applied::SharedApplied;
+use crate::storage::compaction::Compaction;
+use crate::storage::directory::open_directory;
+use crate::storage::log_recovery::Peers;
+use crate::storage::vote_floor::VoteFloor;
+use crate::storage::wal::FileOptions;
 use openraft::{RaftMetrics, ServerState, SnapshotPolicy};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -33,8 +33,6 @@ use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
-/// Heartbeat interval in milliseconds; also the pace of Raft's own clock.
-pub(crate) const HEARTBEAT_MS: u64 = 100;
 /// Election timeout in milliseconds. Openraft adds a lease of the maximum after a leader is lost, so a new one is elected within
 /// a second and a half.
 const ELECTION_MS_MIN: u64 = 300;
@@ -134,7 +132,7 @@ async fn run_node(
     background.spawn(reads.run());
     background.spawn(members.run());
     background.spawn(role.run());
-    background.spawn(crate::rejoin::run(
+    background.spawn(crate::election::rejoin::run(
         parts.node,
         raft.clone(),
         parts.leader_tracker.clone(),
@@ -225,13 +223,8 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         vote_floor: vote_floor.clone(),
     };
     let has_rejoined = watch::Sender::new(is_sole);
-    let background = RoleTaskParts {
-        transport,
-        compaction,
-        space,
-        vote_floor: vote_floor.clone(),
-        has_rejoined: has_rejoined.subscribe(),
-    };
+    let (floor, rejoined) = (vote_floor.clone(), has_rejoined.subscribe());
+    let background = RoleTaskParts { transport, compaction, space, vote_floor: floor, has_rejoined: rejoined };
     let mut role_tx = RoleTask::new(node, raft.clone(), applied.clone(), background, (role_tx, leads), connectivity_rx);
     role_tx.publish();
     let parts = HandleParts {

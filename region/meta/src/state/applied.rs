@@ -1,0 +1,200 @@
+//! The applied state, shared by the Raft node that changes it and the handles that read it.
+//!
+//! **Invariants**
+//! - I1  only committed entries are applied, each once, in log order.
+//! - I2  watchers are notified of a change under the lock under which it is made.
+//!
+//! **Tests**  `applied/tests.rs`, and `tests/` through the whole store.
+
+use crate::raft_types::{Entry, LogId, StoredMembership, WriteResponses};
+use crate::state::watch::{Watch, WatchClosed, Watchers};
+use bytes::BytesMut;
+use meta_api::{FrozenView, MetaEvent, MetaRequest, MetaState, Versioned};
+use openraft::EntryPayload;
+use std::collections::BTreeMap;
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use tokio::sync::Notify;
+
+/// The result of applying the log.
+#[derive(Debug, Default)]
+pub(crate) struct Applied {
+    pub(crate) state: MetaState,
+    pub(crate) last: Option<LogId>,
+    pub(crate) membership: StoredMembership,
+    watchers: Watchers,
+    /// The view from which a snapshot is being built, with its id.
+    frozen: Option<(u64, FrozenView)>,
+    views: u64,
+    /// A voter change may have been proposed but not yet applied here.
+    expects_other_voters: bool,
+    /// The last entry known at startup; the state is stale until it has been applied.
+    last_at_start: Option<LogId>,
+    membership_changed: Arc<Notify>,
+}
+
+/// Shared handle to [`Applied`]. The lock is never held while waiting.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SharedApplied(Arc<RwLock<Applied>>);
+
+impl Applied {
+    /// Applies one committed entry.
+    pub(crate) fn apply(&mut self, entry: &Entry) -> WriteResponses {
+        assert!(
+            self.last.is_none_or(|last| last.index < entry.log_id.index),
+            "Applied I1: each entry is applied once, in log order"
+        );
+        self.last = Some(entry.log_id);
+        match &entry.payload {
+            EntryPayload::Blank => WriteResponses::default(),
+            EntryPayload::Membership(membership) => {
+                self.set_membership(StoredMembership::new(Some(entry.log_id), membership.clone()));
+                WriteResponses::default()
+            }
+            EntryPayload::Normal(batch) => {
+                let mut all_events = Vec::new();
+                let mut responses = Vec::with_capacity(batch.requests().len());
+                let is_admitted = batch.requests().first().is_some_and(MetaRequest::is_admitted_marker);
+                let apply = if is_admitted { MetaState::apply_admitted } else { MetaState::apply };
+                for request in batch.requests() {
+                    if let Some((_, view)) = &mut self.frozen {
+                        view.preserve(&self.state, request);
+                    }
+                    let (response, events) = apply(&mut self.state, request);
+                    responses.push(response);
+                    all_events.extend(events);
+                }
+                self.watchers.deliver(&all_events);
+                WriteResponses(responses)
+            }
+        }
+    }
+
+    /// The watch events caused by replacing the state with `later`.
+    pub(crate) fn difference(&self, later: &MetaState) -> Vec<MetaEvent> {
+        difference(&self.state, later)
+    }
+
+    /// Replaces everything with a snapshot's content and returns the old state. Watchers receive the difference as ordinary
+    /// events (I2).
+    pub(crate) fn replace(
+        &mut self,
+        state: MetaState,
+        last: Option<LogId>,
+        membership: StoredMembership,
+        events: &[MetaEvent],
+    ) -> MetaState {
+        self.watchers.deliver(events);
+        self.frozen = None;
+        self.last = last;
+        self.set_membership(membership);
+        std::mem::replace(&mut self.state, state)
+    }
+
+    /// Starts a frozen view of the current state, ending any earlier one. Returns its id.
+    pub(crate) fn freeze(&mut self) -> u64 {
+        self.views += 1;
+        self.frozen = Some((self.views, FrozenView::new(&self.state)));
+        self.views
+    }
+
+    fn view(&self, number: u64) -> Option<&FrozenView> {
+        self.frozen.as_ref().filter(|(own, _)| *own == number).map(|(_, view)| view)
+    }
+
+    /// Bytes of the snapshot of a view; `None` when it has ended.
+    pub(crate) fn frozen_bytes(&self, number: u64) -> Option<u64> {
+        self.view(number).map(FrozenView::snapshot_bytes)
+    }
+
+    /// Reads the next part of a view and returns whether it was the last; `None` if the view has ended.
+    pub(crate) fn read_frozen(&mut self, number: u64, items_max: usize, out: &mut BytesMut) -> Option<bool> {
+        let (_, view) = self.frozen.as_mut().filter(|(own, _)| *own == number)?;
+        Some(view.read_next(&self.state, items_max, out))
+    }
+
+    /// Ends a view and returns it, unless it has already ended.
+    pub(crate) fn thaw(&mut self, number: u64) -> Option<FrozenView> {
+        self.view(number)?;
+        self.frozen.take().map(|(_, view)| view)
+    }
+
+    fn set_membership(&mut self, membership: StoredMembership) {
+        self.membership = membership;
+        self.expects_other_voters = false;
+        self.membership_changed.notify_one();
+    }
+
+    /// Called before a voter change is proposed, and when startup finds one in the log.
+    pub(crate) fn expect_other_voters(&mut self) {
+        self.expects_other_voters = true;
+    }
+
+    /// Called at startup with the last entry that this node has, or once had.
+    pub(crate) fn set_last_at_start(&mut self, last: Option<LogId>) {
+        self.last_at_start = self.last_at_start.max(last);
+    }
+
+    /// Begins a watch at the present revision.
+    ///
+    /// # Errors
+    /// [`WatchClosed::TooMany`].
+    pub(crate) fn watch(&mut self, prefixes: &[&str]) -> Result<Watch, WatchClosed> {
+        let events = self.watchers.add(prefixes)?;
+        let items = prefixes.iter().flat_map(|prefix| self.state.iter_prefix(prefix));
+        // Sort and deduplicate, in case the prefixes overlap.
+        let items: BTreeMap<&str, &Versioned> = items.collect();
+        let items = items.into_iter().map(|(key, item)| (key.to_owned(), item.clone())).collect();
+        Ok(Watch { items, revision: self.state.revision(), events })
+    }
+
+    pub(crate) fn close_watchers(&mut self) {
+        self.watchers.close_all(WatchClosed::Stopped);
+    }
+
+    pub(crate) fn watchers(&self) -> usize {
+        self.watchers.len()
+    }
+
+    /// Whether `node` is the sole voter and up to date, so that a local read is linearizable.
+    ///
+    /// That requires: it is the only voter; its log has no unapplied voter change; it has applied an entry of its own, and so
+    /// everything that earlier leaders committed; and it has reapplied all entries it knew at startup.
+    pub(crate) fn is_sole_leader(&self, node: u64) -> bool {
+        let voters = self.membership.membership().get_joint_config();
+        let is_sole_voter = matches!(voters.as_slice(), [only] if only.len() == 1 && only.contains(&node));
+        let has_led = self.last.is_some_and(|last| last.leader_id.node_id == node);
+        is_sole_voter && has_led && !self.expects_other_voters && self.last >= self.last_at_start
+    }
+}
+
+/// The changes from one state to a later one, in revision order: the last put of each key, or its deletion at the later state's
+/// revision, because the actual revision of a deletion is not recorded.
+fn difference(earlier: &MetaState, later: &MetaState) -> Vec<MetaEvent> {
+    let everything = |state| MetaState::iter_prefix(state, "");
+    let puts = everything(later).filter(|(key, item)| earlier.get(key).is_none_or(|old| old.version != item.version));
+    let mut events: Vec<MetaEvent> = puts
+        .map(|(key, item)| MetaEvent { revision: item.version, key: key.to_owned(), value: Some(item.value.clone()) })
+        .collect();
+    events.sort_by_key(|event| event.revision);
+    let deleted = everything(earlier).filter(|(key, _)| later.get(key).is_none());
+    events.extend(deleted.map(|(key, _)| MetaEvent { revision: later.revision(), key: key.to_owned(), value: None }));
+    events
+}
+
+impl SharedApplied {
+    /// Notified when a membership is applied.
+    pub(crate) fn membership_changed(&self) -> Arc<Notify> {
+        Arc::clone(&self.read().membership_changed)
+    }
+
+    pub(crate) fn read(&self) -> RwLockReadGuard<'_, Applied> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn write(&self) -> RwLockWriteGuard<'_, Applied> {
+        self.0.write().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests;
