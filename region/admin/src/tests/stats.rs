@@ -79,3 +79,12 @@ fn a_partitioned_topic_has_its_creation_time_before_and_after_its_first_use() {
     fixture.ok(Put, &format!("{TP}/subscription/s"), "");
     assert_eq!(fixture.get(&stats)["topicCreationTimeStamp"], created_ms);
 }
+
+#[test]
+fn allocator_stats_exist_for_pulsars_two_allocators() {
+    let mut fixture = Fixture::seeded();
+    for name in ["default", "ml-cache"] {
+        assert_eq!(fixture.get(&format!("{NODE}/allocator-stats/{name}"))["usedDirectMemory"], json!(0));
+    }
+    assert_eq!(fixture.rejected(Get, &format!("{NODE}/allocator-stats/other"), "").0, 406);
+}

@@ -62,3 +62,12 @@ fn a_bundle_lists_requested_topics_and_is_deletable_when_empty() {
     fixture.ok(Delete, TP, "");
     fixture.ok(Delete, &bundle, "");
 }
+
+#[test]
+fn a_namespace_without_traffic_has_no_hot_bundle() {
+    let mut fixture = Fixture::seeded();
+    for action in ["unload", "split"] {
+        let (status, reason) = fixture.rejected(Put, &format!("{NS}/HOT/{action}"), "");
+        assert!(status == 412 && reason.contains("carries any traffic"), "{status} {reason}");
+    }
+}

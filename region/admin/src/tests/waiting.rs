@@ -1,7 +1,8 @@
 //! Tests of waiting requests: visibility in the directory, conflicts and missing responses.
 
 use super::fixture::{Fixture, Order};
-use crate::Method::{Get, Post, Put};
+use crate::HttpId;
+use crate::Method::{Delete, Get, Post, Put};
 use meta_api::MetaResponse;
 use serde_json::json;
 use std::time::Duration;
@@ -73,4 +74,33 @@ fn tasks_are_bounded() {
     fixture.release_events();
     assert_eq!(fixture.api.pending(), 0);
     assert_eq!(fixture.responses.len(), 1024);
+}
+
+/// Starts a forced deletion of the namespace while the broker creates a topic that the directory does not show yet.
+fn delete_during_a_creation() -> (Fixture, HttpId) {
+    let mut fixture = Fixture::seeded();
+    fixture.order = Order::EventsHeld;
+    fixture.start(Put, "/admin/v2/persistent/acme/orders/t", "");
+    fixture.order = Order::ResponseFirst;
+    let deletion = fixture.start(Delete, "/admin/v2/namespaces/acme/orders?force=true", "");
+    assert_eq!(fixture.response_to(deletion), None);
+    (fixture, deletion)
+}
+
+#[test]
+fn a_forced_namespace_deletion_waits_for_topics_that_are_being_created() {
+    let (mut fixture, deletion) = delete_during_a_creation();
+    fixture.release_events();
+    assert_eq!(fixture.response_to(deletion).unwrap().status, 204);
+    assert_eq!(fixture.get("/admin/v2/namespaces/acme"), json!([]));
+}
+
+#[test]
+fn other_metadata_changes_neither_end_nor_extend_the_wait_for_creations() {
+    let (mut fixture, deletion) = delete_during_a_creation();
+    fixture.advance(Duration::from_secs(4));
+    fixture.ok(Post, "/admin/v2/namespaces/globex/events/messageTTL", "60");
+    assert_eq!(fixture.response_to(deletion), None);
+    fixture.advance(Duration::from_secs(1));
+    assert_eq!(fixture.response_to(deletion).unwrap().status, 409);
 }
