@@ -18,24 +18,13 @@
 //!
 //! **Tests**  `tests/authorize.rs`: the whole matrix of operations × principals.
 
-use crate::caller::Caller;
+use crate::caller::{Authorization, Caller};
 use crate::directory::Directory;
 use crate::operation::{Needs, Object, Operation};
 use crate::tenant::TenantInfo;
 use crate::values::SubscriptionAuthMode;
 use auth::{Access, Action, Principal, ROLES_MAX};
 use base::{ErrorClass, NamespaceName, TenantName, TopicName};
-use std::collections::BTreeSet;
-
-/// Whether authorization is enforced.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Authorization {
-    /// Every operation is allowed.
-    Off,
-    Enforced {
-        super_users: BTreeSet<String>,
-    },
-}
 
 /// An authorization denial.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -77,16 +66,6 @@ pub fn authorize(
         remedy: format!("a super user ends that with `meridian admin tenants resume {tenant}`"),
         ..deny(caller.map(|caller| caller.original.unwrap_or(caller.principal)), op, on)
     })
-}
-
-impl Authorization {
-    /// Whether authorization is enforced and the caller, including any original principal, is a super user.
-    pub fn is_super_user(&self, caller: Option<Caller<'_>>) -> bool {
-        let (Self::Enforced { super_users }, Some(Caller { principal, original })) = (self, caller) else {
-            return false;
-        };
-        original.into_iter().chain([principal]).all(|one| one.roles().any(|role| super_users.contains(role)))
-    }
 }
 
 fn check_permissions(

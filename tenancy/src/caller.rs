@@ -12,7 +12,6 @@
 //!
 //! **Tests**  `tests/caller.rs`: the table of pairs; `broker::session` and `admin` for both interfaces.
 
-use crate::authorize::Authorization;
 use crate::directory::Directory;
 use crate::revocation::RevokedToken;
 use auth::Principal;
@@ -125,5 +124,25 @@ fn check_pair(proxies: &BTreeSet<String>, caller: Caller<'_>, interface: Interfa
         (true, Some(_)) | (false, None) => Ok(()),
         (false, Some(original)) if interface == Interface::Http && original == role => Ok(()),
         (false, Some(original)) => Err(CallerError::NotAProxy { role: role.clone(), original: original.clone() }), // I2
+    }
+}
+
+/// Whether authorization is enforced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Authorization {
+    /// Every operation is allowed.
+    Off,
+    Enforced {
+        super_users: BTreeSet<String>,
+    },
+}
+
+impl Authorization {
+    /// Whether authorization is enforced and the caller, including any original principal, is a super user.
+    pub fn is_super_user(&self, caller: Option<Caller<'_>>) -> bool {
+        let (Self::Enforced { super_users }, Some(Caller { principal, original })) = (self, caller) else {
+            return false;
+        };
+        original.into_iter().chain([principal]).all(|one| one.roles().any(|role| super_users.contains(role)))
     }
 }

@@ -38,12 +38,12 @@ mod topic_policies;
 mod usage;
 mod values;
 
-pub use authorize::{Authorization, Denied, authorize};
+pub use authorize::{Denied, authorize};
 pub use backlog::{
     Backlog, BacklogAction, BacklogExcess, BacklogPolicy, BacklogQuota, BacklogQuotaType, BacklogQuotas, check_backlog,
 };
 pub use bundle::{BUNDLES_DEFAULT, BUNDLES_MAX, BundleRange, Bundles, SplitError, topic_hash};
-pub use caller::{Caller, CallerError, Interface, ProxyRules, admit};
+pub use caller::{Authorization, Caller, CallerError, Interface, ProxyRules, admit};
 pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
 pub use directory::{Directory, DirectoryChange, PartitionedRecord, TopicRecord};

@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  it holds at most [`INBOX_WEIGHT_MAX`] plus one frame. Further frames are rejected whole, and resent later.
 
-use crate::replicated_cursor::{CursorView, last_of};
+use crate::view::{CursorView, last_of};
 use crate::{AckedSet, EpochState};
 use base::{LedgerId, Position, RegionId};
 use std::collections::BTreeMap;

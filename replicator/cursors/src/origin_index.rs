@@ -11,6 +11,7 @@
 //!
 //! **Out of scope**  When entries are observed and the index is saved (`broker`).
 
+use crate::extent::{self, Extent};
 use crate::position_sync::MappedRange;
 use crate::varint::{put, take, take_count};
 use crate::{AckedSet, FrameError};
@@ -23,24 +24,6 @@ const EXTENTS_MAX: usize = 65_536;
 const THIN_FACTOR: usize = 16;
 /// Version of the checkpoint format.
 const FORMAT: u64 = 1;
-
-/// Entries that are consecutive both at their origin and here.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Extent {
-    origin: Position,
-    local: Position,
-    /// 0 for a marker: entries from here to the next extent must be looked up in the log.
-    entries: u32,
-}
-
-impl Extent {
-    /// Origin and local position of the last entry; for a marker, of the marked entry.
-    fn last(&self) -> (Position, Position) {
-        let more = i64::from(self.entries.max(1)) - 1;
-        let behind = |first: Position| Position::new(first.ledger, first.entry.0 + more);
-        (behind(self.origin), behind(self.local))
-    }
-}
 
 /// The result of looking up an origin position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -443,22 +426,7 @@ impl OriginIndex {
         put(&mut out, self.origins.len() as u64);
         for (region, extents) in &self.origins {
             put(&mut out, u64::from(region.0));
-            put(&mut out, extents.len() as u64);
-            let mut before = (Position::EARLIEST, Position::EARLIEST);
-            for extent in extents {
-                // Two flag bits: the ledger is the same as in the previous extent, and the entry is a delta.
-                let (same_origin, same_local) =
-                    (extent.origin.ledger == before.0.ledger, extent.local.ledger == before.1.ledger);
-                put(&mut out, u64::from(extent.entries) << 2 | u64::from(same_origin) << 1 | u64::from(same_local));
-                for (at, before, same) in [(extent.origin, before.0, same_origin), (extent.local, before.1, same_local)]
-                {
-                    if !same {
-                        put(&mut out, at.ledger.0);
-                    }
-                    put(&mut out, at.entry.0.abs_diff(if same { before.entry.0 } else { 0 }));
-                }
-                before = extent.last();
-            }
+            extent::encode(extents, &mut out);
         }
         out
     }
@@ -475,25 +443,7 @@ impl OriginIndex {
         let mut index = Self::new(own);
         for _ in 0..take_count(rest, 2)? {
             let region = RegionId(u8::try_from(take(rest)?).map_err(|_| FrameError::OutOfRange)?);
-            let count = take_count(rest, 3)?;
-            let mut extents: Vec<Extent> = Vec::with_capacity(count);
-            for _ in 0..count {
-                let before = extents.last().map_or((Position::EARLIEST, Position::EARLIEST), Extent::last);
-                let head = take(rest)?;
-                let mut position = |same: bool, before: Position| {
-                    let ledger = if same { before.ledger } else { LedgerId(take(rest)?) };
-                    let from = if same { before.entry.0 } else { 0 };
-                    let entry = from.checked_add_unsigned(take(rest)?).filter(|entry| *entry < i64::MAX / 2);
-                    Ok::<_, FrameError>(Position::new(ledger, entry.ok_or(FrameError::OutOfRange)?))
-                };
-                let (origin, local) = (position(head & 2 != 0, before.0)?, position(head & 1 != 0, before.1)?);
-                let entries = u32::try_from(head >> 2).map_err(|_| FrameError::OutOfRange)?;
-                let ascends = extents.is_empty() || origin > before.0 && local > before.1;
-                if origin.ledger.region() != region || !ascends {
-                    return Err(FrameError::OutOfRange); // I1
-                }
-                extents.push(Extent { origin, local, entries });
-            }
+            let extents = extent::decode(region, rest)?;
             index.extents += extents.len();
             if !extents.is_empty() {
                 index.origins.insert(region, extents);

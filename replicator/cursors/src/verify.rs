@@ -7,7 +7,8 @@
 //! - I1  only entries stored here count: one that has not arrived yet or was trimmed is no difference.
 
 use crate::inbox::AckInbox;
-use crate::replicated_cursor::{CursorView, ReplicatedCursor, last_entry_of};
+use crate::replicated_cursor::ReplicatedCursor;
+use crate::view::{CursorView, last_entry_of};
 use crate::{AckSync, AckedSet};
 use base::Position;
 use std::ops::Range;

@@ -1,13 +1,12 @@
 //! The endpoint's public handle: sets peers, sends frames, emits events.
 
 use crate::peers::PeerTable;
-use crate::shared::{PeerSlot, Shared};
+use crate::shared::{Shared, Slots};
 use crate::supervisor::Supervisor;
 use crate::{Peer, QuicConfig, QuicEvent, tls, transport};
 use base::{RegionId, RegionName};
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
@@ -75,9 +74,6 @@ pub struct PeerStatus {
     /// Of the connection in use.
     pub lost_packets: u64,
 }
-
-/// The slots of all peers, replaced as a whole when peers change.
-pub(crate) type Slots = Arc<RwLock<Arc<BTreeMap<RegionName, Arc<PeerSlot>>>>>;
 
 /// The region's end of all connections to other regions. Dropping it ends them without waiting; see `close`.
 #[derive(Debug)]

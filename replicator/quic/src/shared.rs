@@ -3,8 +3,10 @@
 use crate::outbound::Outbound;
 use crate::peers::PeerTable;
 use crate::{FrameSendError, Peer, PeerStatus, QuicConfig, QuicEvent, SendErrorKind, SendStatus};
+use base::RegionName;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use tokio::sync::watch;
 use wire::region::RegionFrame;
 
@@ -108,3 +110,6 @@ impl PeerSlot {
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+/// The slots of all peers, replaced as a whole when peers change.
+pub(crate) type Slots = Arc<RwLock<Arc<BTreeMap<RegionName, Arc<PeerSlot>>>>>;

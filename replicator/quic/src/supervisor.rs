@@ -4,13 +4,12 @@
 //! refused. Nothing that a client sends is parsed before its certificate was checked. An authenticated connection goes to its
 //! peer's task.
 
-use crate::Peer;
 use crate::close::{CloseCode, close};
-use crate::endpoint::Slots;
-use crate::handshake::{self, Candidate, HandshakeError};
+use crate::handshake::{Candidate, HandshakeError};
 use crate::peer::PeerTask;
-use crate::shared::{PeerSlot, Shared};
+use crate::shared::{PeerSlot, Shared, Slots};
 use crate::tie_break::{ConnectionKey, DialledBy};
+use crate::{Peer, handshake};
 use base::RegionName;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};

@@ -3,7 +3,7 @@
 use super::group::{GROUP_HEADER_BYTES, GroupHeader, group_footprint};
 use super::record::RecordView;
 use super::scan::split_records;
-use crate::disk::FileId;
+use super::types::FileId;
 use bytes::Bytes;
 
 /// The result of verifying a group.

@@ -23,7 +23,7 @@
 //! A bad group followed by a valid one is corruption; a bad group at the end is a torn write.
 
 use super::record::{u32_at, u64_at};
-use crate::disk::FileId;
+use super::types::FileId;
 
 /// Bytes of a group's header.
 pub const GROUP_HEADER_BYTES: usize = 64;

@@ -12,7 +12,7 @@
 //! **Tests**  `layout/tests.rs`.
 
 use super::record::{LimboMark, Loss, RecordKind, RecordView, i64_at, u32_at, u64_at};
-use crate::disk::FileId;
+use super::types::FileId;
 use base::{EntryId, LedgerId};
 use bytes::{BufMut, Bytes, BytesMut};
 use std::collections::{BTreeMap, BTreeSet};

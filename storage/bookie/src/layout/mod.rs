@@ -24,6 +24,7 @@ mod record;
 mod recover;
 mod scan;
 mod select;
+pub(crate) mod types;
 mod writer;
 
 pub(crate) use check::{GroupCheck, check_group};

@@ -1,6 +1,6 @@
 //! Buffered access to a log file, with read-ahead.
 
-use crate::disk::DiskReadError;
+use super::types::DiskReadError;
 use bytes::Bytes;
 
 /// Random access to the bytes of one log file.

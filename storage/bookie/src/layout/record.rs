@@ -16,7 +16,7 @@
 //!
 //! The header has its own checksum, so that a reader can skip records without reading their content.
 
-use crate::disk::{FileId, Record};
+use super::types::{FileId, Record};
 use base::{EntryData, EntryId, LedgerId};
 use bytes::Bytes;
 

@@ -9,9 +9,9 @@
 use super::read_ahead::LogBytes;
 use super::record::Loss;
 use super::scan::{DamageReport, ScanOutcome, TornTail, read_footer, scan};
+use super::types::FileId;
 use super::writer::{GroupWriter, OpenFile, Resume};
 use super::{FileIndex, FooterRef, LayoutOptions};
-use crate::disk::FileId;
 use crate::layout::group::{GROUP_HEADER_BYTES, GroupHeader};
 use std::collections::{BTreeMap, BTreeSet};
 

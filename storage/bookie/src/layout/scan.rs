@@ -12,8 +12,8 @@ use super::group::{GROUP_ALIGN, GROUP_HEADER_BYTES, GroupHeader};
 use super::index::FileIndex;
 use super::read_ahead::{LogBytes, ReadAhead};
 use super::record::{RECORD_HEADER_BYTES, RecordHeader, RecordKind, RecordView};
+use super::types::FileId;
 use super::writer::FilesList;
-use crate::disk::FileId;
 use bytes::Bytes;
 use std::fmt;
 

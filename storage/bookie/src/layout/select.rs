@@ -10,8 +10,8 @@
 //!
 //! **Out of scope**  Verifying entries (`collect`), choosing the runs (`machine/reads`).
 
+use super::types::{FileId, Selection};
 use super::{CHUNK_BYTES, RecordScanner, ScanStep};
-use crate::disk::{FileId, Selection};
 use base::{EntryId, FixedMap, LedgerId};
 use bytes::Bytes;
 use std::collections::VecDeque;

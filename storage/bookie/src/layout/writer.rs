@@ -21,8 +21,8 @@
 use super::group::{GROUP_ALIGN, GROUP_HEADER_BYTES, GroupHeader, group_footprint};
 use super::index::{FOOTER_BYTES_PER_RECORD, FileIndex};
 use super::record::{self, RECORD_HEADER_BYTES, RecordView};
+use super::types::{AppendId, FileId, Placement, Record};
 use super::{FooterRef, LayoutOptions};
-use crate::disk::{AppendId, FileId, Placement, Record};
 use bytes::{Bytes, BytesMut};
 use std::collections::{BTreeMap, VecDeque};
 
