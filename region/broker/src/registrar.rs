@@ -24,8 +24,8 @@ use bytes::Bytes;
 use check::SchemaCheck;
 use context::BrokerContext;
 use context::outbox::Outbox;
-use context::owners::SCHEMAS;
 use context::schema;
+use context::owners::Component;
 use meta_api::{Compare, MetaRequest, MetaResponse, VALUE_BYTES_MAX, Write};
 use prost::Message;
 use queue::FairQueue;
@@ -151,7 +151,7 @@ impl Registrar {
     pub(crate) fn new() -> Self {
         Self {
             queue: FairQueue::new(),
-            writes: PendingMeta::new(SCHEMAS, WRITES_MAX),
+            writes: PendingMeta::new(Component::Schemas.id(), WRITES_MAX),
             step: Mono::default(),
             budget: Budget::new(STEP_WORK),
         }
