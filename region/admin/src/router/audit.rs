@@ -5,7 +5,7 @@
 //! **Invariants**
 //! - D1  an event contains nothing from a request's body, query or headers, and no value that its path sets.
 //!
-//! **Out of scope**  Authorization (`access`); the log format (`auth::AuditEvent`).
+//! **Out of scope**  Authorization (`dispatch`); the log format (`auth::AuditEvent`).
 
 use crate::handler::call::{Identity, Params};
 use crate::http::response::ApiError;

@@ -7,7 +7,7 @@
 //! **Invariants**
 //! - I1  a message has at most [`PEER_MESSAGE_BYTES_MAX`] bytes; larger ones are neither encoded nor decoded.
 //!
-//! **Out of scope**  Sending (`peers`, `write_queue`, `read_queue`, `members`), handling (`peer_handler`), the transport
+//! **Out of scope**  Sending (`transport`, `write_queue`, `read_queue`, `members`), handling (`peer_handler`), the transport
 //! ([`crate::PeerTransport`]).
 //!
 //! **Tests**  `messages/tests.rs`: golden bytes, round trips, every damaged byte rejected.
