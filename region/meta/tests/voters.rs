@@ -1,11 +1,7 @@
 //! Tests with three voters in one process: every node serves every request, and any one may be lost.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod cluster;
-
+use crate::cluster::{Cluster, must_put, put, value};
 use base::NodeId;
-use cluster::{Cluster, must_put, put, value};
 use meta::{Connectivity, Start};
 use meta_api::{MetaRequest, MetaResponse};
 use std::time::Duration;

@@ -1,10 +1,10 @@
 //! Schema replication between regions.
 //!
 //! A version registered here is sent at once, on the stream that messages cannot delay; all versions are sent when regions
-//! connect. Version numbers encode the registering region (`schema::SchemaRegistry`), so a number names the same schema in every
+//! connect. Version numbers encode the registering region (`context::schema`), so a number names the same schema in every
 //! region.
 //!
-//! **Out of scope**  Clients that request a version still in transit (`schema_queries`).
+//! **Out of scope**  Clients that request a version still in transit (`session::schema::queries`).
 //!
 //! **Tests**  `tests/schemas.rs`.
 

@@ -42,7 +42,13 @@ fn body(text: &str) -> Bytes {
 }
 
 fn publish(fixture: &mut TestBroker, conn: u64, sequence_id: u64, text: &str) -> Vec<ClientEvent> {
-    let publish = PublishRequest { producer_id: 7, sequence_id, highest_sequence_id: None, body: body(text) };
+    let publish = PublishRequest {
+        producer_id: 7,
+        sequence_id,
+        highest_sequence_id: None,
+        format: Default::default(),
+        body: body(text),
+    };
     request(fixture, conn, ClientRequest::Publish(publish))
 }
 
@@ -224,4 +230,14 @@ fn topics_are_listed_by_a_pattern_that_the_broker_can_evaluate() {
     assert_eq!(list("acme/orders", "("), Err(ErrorCode::InvalidName));
     assert_eq!(list("acme/orders", "(?!x).*"), Err(ErrorCode::NotAllowed));
     assert_eq!(list("acme/missing", ".*"), Err(ErrorCode::TopicNotFound));
+}
+
+#[test]
+fn an_api_client_gets_layouts_and_pongs_as_events() {
+    let mut fixture = opened(1);
+    produce(&mut fixture, 1);
+    let watch = ClientRequest::WatchLayout { session_id: 3, topic: TOPIC.to_owned(), create: false };
+    let layout = api::event::TopicLayout { topic: base::TopicName::parse(TOPIC).unwrap(), partitions: 0 };
+    assert_eq!(request(&mut fixture, 1, watch), [ClientEvent::Layout { session_id: 3, outcome: Ok(Box::new(layout)) }]);
+    assert_eq!(request(&mut fixture, 1, ClientRequest::Ping), [ClientEvent::Pong]);
 }

@@ -1,0 +1,121 @@
+//! Authorization of client requests, for all protocols.
+
+use crate::session::env::SessionEnv;
+use crate::session::table::Session;
+use api::event::{BrokerError, ErrorCode};
+use api::io::{BrokerEffect, ConnId};
+use auth::{AuditCaller, AuditEvent};
+use base::{SubscriptionName, TenantName, TopicName};
+use context::scheduling::SchedulingClass;
+use tenancy::{Denied, Object, Operation};
+
+/// The audit log's code for a missing permission; Pulsar's name for it.
+const DENIED: &str = "AuthorizationError";
+
+impl SessionEnv<'_> {
+    /// Checks a permission without writing an audit event.
+    ///
+    /// # Errors
+    /// The role, the operation and the missing grant.
+    pub(crate) fn check_permission(
+        &self,
+        conn: ConnId,
+        operation: Operation,
+        object: Object<'_>,
+    ) -> Result<(), Denied> {
+        let caller = self.sessions.get(&conn).and_then(Session::caller);
+        tenancy::authorize(&self.router.core.directory, caller, &self.router.core.authorization, operation, object)
+    }
+
+    /// False where authorization is off.
+    pub(crate) fn is_super_user(&self, conn: ConnId) -> bool {
+        self.router.core.authorization.is_super_user(self.sessions.get(&conn).and_then(|session| session.caller()))
+    }
+
+    /// # Errors
+    /// `Unauthorized` with the role, the operation and the missing grant; also written to the audit log.
+    pub(crate) fn authorize(
+        &mut self,
+        conn: ConnId,
+        operation: Operation,
+        object: Object<'_>,
+    ) -> Result<(), BrokerError> {
+        self.check_permission(conn, operation, object).map_err(|denied| {
+            self.audit_denied(conn, operation, &denied);
+            (ErrorCode::Unauthorized, denied.to_string())
+        })
+    }
+
+    /// Writes a denied operation to the audit log.
+    pub(crate) fn audit_denied(&mut self, conn: ConnId, operation: Operation, denied: &Denied) {
+        if let Some(session) = self.sessions.get(&conn) {
+            let (caller, target) = (session.audit_caller(), (format!("{operation:?}"), denied.object()));
+            let event = AuditEvent::denied(&session.info.peer, caller, target, DENIED, &denied.to_string());
+            self.router.out.effect(BrokerEffect::Audit(Box::new(event)));
+        }
+    }
+
+    /// Writes a rejected or revoked authentication to the audit log.
+    pub(crate) fn audit_auth_failure(&mut self, conn: ConnId, caller: AuditCaller, reason: &str) {
+        if let Some(session) = self.sessions.get(&conn) {
+            let event = AuditEvent::login_failed(&session.info.peer, caller, reason);
+            self.router.out.effect(BrokerEffect::Audit(Box::new(event)));
+        }
+    }
+
+    /// Assigns a connection to the tenant of a topic that it was authorized for.
+    fn set_class(&mut self, conn: ConnId, tenant: &TenantName) {
+        let class = self.router.limits.classes.register(tenant, &self.router.core.directory);
+        let Some(session) = self.sessions.get_mut(&conn) else { return };
+        if class != SchedulingClass::UNASSIGNED && std::mem::replace(&mut session.class, class) != class {
+            self.router.out.set_class(conn, class);
+            self.router.ingress.set_class(conn, class);
+        }
+    }
+
+    /// Parses a topic name and authorizes the operation.
+    ///
+    /// # Errors
+    /// `InvalidName`, `Unauthorized`.
+    pub(crate) fn authorize_topic(
+        &mut self,
+        conn: ConnId,
+        text: &str,
+        operation: Operation,
+    ) -> Result<TopicName, BrokerError> {
+        let name = parse_topic(text)?;
+        // Also for a missing tenant, so that clients cannot discover which tenants exist.
+        self.authorize(conn, operation, Object::Topic(&name))?;
+        self.set_class(conn, name.tenant());
+        Ok(name)
+    }
+
+    /// Like [`Self::authorize_topic`], for a subscription. A bad subscription name has code 16, as in Pulsar.
+    ///
+    /// # Errors
+    /// The same, and `ProducerBusy` (sic) for a bad subscription name.
+    pub(crate) fn authorize_subscription(
+        &mut self,
+        conn: ConnId,
+        topic: &str,
+        subscription: &str,
+        operation: Operation,
+    ) -> Result<(TopicName, SubscriptionName), BrokerError> {
+        let name = parse_topic(topic)?;
+        let subscription =
+            SubscriptionName::parse(subscription).map_err(|error| (ErrorCode::ProducerBusy, error.to_string()))?;
+        self.authorize(conn, operation, Object::Subscription(&name, &subscription))?;
+        self.set_class(conn, name.tenant());
+        Ok((name, subscription))
+    }
+}
+
+pub(crate) fn parse_topic(text: &str) -> Result<TopicName, BrokerError> {
+    if let Some(Ok(name)) = text.strip_prefix("topic://").map(TopicName::parse) {
+        return Err((
+            ErrorCode::InvalidName,
+            format!("{text} is a scalable topic, which Meridian does not support; use {name}"),
+        ));
+    }
+    TopicName::parse(text).map_err(|error| (ErrorCode::InvalidName, error.to_string()))
+}

@@ -1,0 +1,163 @@
+//! The table of client sessions: each connection's phase and identity, and what it counts for in its tenants' limits.
+//!
+//! **Out of scope**  A connection's producers and consumers (`handles`), its in-flight bytes (`outbox`, `ingress`).
+
+use crate::resource_usage::ResourceUsage;
+use crate::session::authentication::identity::{ConnIdentity, audit_caller};
+use crate::session::authentication::issuer_keys::KeyWait;
+use crate::session::error_pacing::DelayedErrors;
+use api::event::BrokerError;
+use api::io::{ConnId, ConnInfo};
+use api::protocol::WireProtocol;
+use auth::AuditCaller;
+use base::{Mono, Now, TenantName, earliest};
+use context::BrokerOptions;
+use context::scheduling::SchedulingClass;
+use std::collections::{BTreeMap, BTreeSet};
+use tenancy::{Caller, Directory, Resource};
+
+/// The state of a connection.
+#[derive(Debug)]
+pub(crate) enum Phase {
+    Handshaking { since: Mono },
+    Active(Box<ConnIdentity>),
+    Closing,
+}
+
+/// One connection.
+#[derive(Debug)]
+pub(crate) struct Session {
+    pub info: ConnInfo,
+    pub phase: Phase,
+    pub client_version: String,
+    /// Tenants that count this connection.
+    pub tenants: BTreeSet<TenantName>,
+    pub class: SchedulingClass,
+    pub last_received: Mono,
+    pub pong_deadline: Option<Mono>,
+    pub next_auth_check: Mono,
+    pub since_ms: u64,
+    /// Credentials waiting for their issuer's keys.
+    pub pending_auth: Option<KeyWait>,
+}
+
+impl Session {
+    pub(crate) fn new(now: Now, info: ConnInfo, options: &BrokerOptions) -> Self {
+        Self {
+            info,
+            phase: Phase::Handshaking { since: now.mono },
+            client_version: String::new(),
+            tenants: BTreeSet::new(),
+            class: SchedulingClass::UNASSIGNED,
+            last_received: now.mono,
+            pong_deadline: None,
+            next_auth_check: now.mono + options.auth_check,
+            since_ms: now.wall_ms,
+            pending_auth: None,
+        }
+    }
+
+    /// Any input counts as the response to a ping.
+    pub(crate) fn record_input(&mut self, now: Mono) {
+        self.last_received = now;
+        self.pong_deadline = None;
+    }
+
+    /// The authenticated caller, if any.
+    pub(crate) fn caller(&self) -> Option<Caller<'_>> {
+        match &self.phase {
+            Phase::Active(identity) => Some(identity.caller()),
+            Phase::Handshaking { .. } | Phase::Closing => None,
+        }
+    }
+
+    pub(crate) fn audit_caller(&self) -> AuditCaller {
+        audit_caller(self.caller())
+    }
+}
+
+/// All sessions, by connection id.
+#[derive(Default)]
+pub(crate) struct Sessions {
+    by_conn: BTreeMap<ConnId, Session>,
+    /// The protocol of connections that send frames.
+    pub(crate) protocol: Option<&'static dyn WireProtocol>,
+    /// Each tenant's open producers, consumers and connections.
+    pub(crate) usage: ResourceUsage,
+    /// Delayed error responses.
+    pub(crate) delayed_errors: DelayedErrors,
+    /// Connections that began to close during this input; `Clients` drops their watchers and layout sessions.
+    pub(crate) closing: Vec<ConnId>,
+    /// When all connections are checked next.
+    pub(crate) housekeeping: Mono,
+}
+
+impl Sessions {
+    pub(crate) fn is_active(&self, conn: ConnId) -> bool {
+        self.get(&conn).is_some_and(|session| matches!(session.phase, Phase::Active(_)))
+    }
+
+    pub(crate) fn class_of(&self, conn: ConnId) -> SchedulingClass {
+        self.get(&conn).map_or(SchedulingClass::UNASSIGNED, |session| session.class)
+    }
+
+    pub(crate) fn get(&self, conn: &ConnId) -> Option<&Session> {
+        self.by_conn.get(conn)
+    }
+
+    pub(crate) fn get_mut(&mut self, conn: &ConnId) -> Option<&mut Session> {
+        self.by_conn.get_mut(conn)
+    }
+
+    pub(crate) fn has(&self, conn: &ConnId) -> bool {
+        self.by_conn.contains_key(conn)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&ConnId, &Session)> {
+        self.by_conn.iter()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_conn.is_empty()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.by_conn.len()
+    }
+
+    pub(crate) fn insert(&mut self, now: Now, conn: ConnId, session: Session) {
+        if self.by_conn.is_empty() {
+            self.housekeeping = now.mono;
+        }
+        self.by_conn.insert(conn, session);
+    }
+
+    pub(crate) fn remove(&mut self, conn: &ConnId) -> Option<Session> {
+        self.by_conn.remove(conn)
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let housekeeping = if self.by_conn.is_empty() { None } else { Some(self.housekeeping) };
+        earliest(housekeeping, self.delayed_errors.next_deadline())
+    }
+
+    /// Whether the periodic check of all connections is due.
+    pub(crate) fn are_due(&self, now: Now) -> bool {
+        !self.by_conn.is_empty() && self.housekeeping <= now.mono
+    }
+
+    /// Counts a producer or consumer for the tenant of its topic.
+    ///
+    /// # Errors
+    /// The exceeded limit.
+    pub(crate) fn admit(
+        &mut self,
+        conn: ConnId,
+        directory: &Directory,
+        tenant: &TenantName,
+        resource: Resource,
+    ) -> Result<(), BrokerError> {
+        let Some(session) = self.by_conn.get_mut(&conn) else { return Ok(()) };
+        self.usage.admit(directory, &mut session.tenants, tenant, resource)
+    }
+}
