@@ -7,7 +7,7 @@
 
 use crate::resource_usage::ResourceUsage;
 use api::io::BrokerEffect;
-use api::throttling::{Quota, ThrottleInfo, Throttling};
+use api::throttling::{Quota, ThrottleInfo};
 use base::{Now, TenantName};
 use context::BrokerContext;
 use context::limits::Limits;

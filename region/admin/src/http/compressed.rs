@@ -2,9 +2,9 @@
 
 use crate::http::response::ApiError;
 use crate::{HttpBody, HttpResponse};
-use api::compression::decompress;
 use base::Position;
 use bytes::Bytes;
+use entry::compression::decompress;
 use wire::pulsar::CompressionType;
 
 /// An entry's payload, still compressed by its producer.

@@ -14,7 +14,6 @@ use api::stats::iso_time;
 use base::{LedgerId, Position, SubscriptionName, TopicName};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use entry::compression::decompress;
 use prost::Message;
 use std::collections::BTreeMap;
 use std::fmt::Write;

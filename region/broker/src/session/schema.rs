@@ -9,7 +9,7 @@ use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use base::OwnerId;
 use base::TopicName;
-use context::schema::is_registrable;
+use context::schema::{NO_STRUCTURE, is_registrable};
 use tenancy::{Object, Operation};
 use topic::admin;
 use topic::call::{ClientHandle, TopicCall, failure_kind};
