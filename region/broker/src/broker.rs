@@ -8,33 +8,36 @@
 //!
 //! **Out of scope**  Command semantics (`session`), topic behaviour (`topic`), executing effects (`node`).
 
-use crate::deleting_namespaces::DeletingNamespaces;
+mod admin;
+mod regions;
+mod reports;
+mod watch;
+
 use crate::health::Health;
-use crate::maintenance::loader::BackgroundLoader;
-use crate::ownership::{BundleEnv, Bundles};
-use crate::policy_sync::PolicySync;
-use crate::primary_region::switchover::PrimaryState;
+use crate::maintenance::Maintenance;
+use crate::ownership::Bundles;
 use crate::registrar::Registrar;
+use crate::replication::policy_sync::PolicySync;
+use crate::replication::switchover::PrimaryState;
 use crate::router::{TopicRouter, router};
 use crate::session::clients::Clients;
 use crate::session::env::SessionEnv;
 use crate::session::table::Sessions;
 use crate::topics::Topics;
-use api::admin_command::BrokerStats;
+use crate::topics::deleting_namespaces::DeletingNamespaces;
+use crate::usage::sweep::Sweeper;
+use api::admin_command::{BrokerStats, PrimaryStats};
 use api::io::{BrokerEffect, BrokerInput};
 use api::protocol::WireProtocol;
-use base::{Mono, NodeId, Now, OwnerId, RequestId, Rng, TopicName, earliest};
+use base::{Mono, NamespaceName, NodeId, Now, RequestId, Rng, earliest};
 use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
 use context::outbox::{Outbox, TopicEvent};
-use context::owners::Component;
+use context::owners::{Component, SWEEP_REQUEST};
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
-use topic::call::TopicCall;
-use topic::open::CreateTopic;
 use topic::settings::SharedSettings;
-use topic::{Topic, TopicEnv};
 
 /// One node's broker.
 pub struct Broker {
@@ -53,7 +56,8 @@ pub struct Broker {
     pub(crate) health: Health,
     pub(crate) policy_sync: PolicySync,
     pub(crate) primaries: PrimaryState,
-    pub(crate) loader: BackgroundLoader,
+    pub(crate) maintenance: Maintenance,
+    sweeper: Sweeper,
 }
 
 impl Broker {
@@ -75,8 +79,8 @@ impl Broker {
             health: Health::new(),
             policy_sync: PolicySync::default(),
             primaries: PrimaryState::default(),
-            loader: BackgroundLoader::default(),
-
+            maintenance: Maintenance::default(),
+            sweeper: Sweeper::default(),
             topics: Topics::new(region, rng),
         }
     }
@@ -98,7 +102,7 @@ impl Broker {
         self.out.wall_ms = now.wall_ms;
         self.out.work.begin_step();
         if !matches!(input, BrokerInput::MetaEvents(_)) {
-            self.start_primary_tracking(now);
+            self.primaries.start(&mut router!(self, now));
         }
         match input {
             BrokerInput::Client(input) => self.handle_client(now, input),
@@ -148,7 +152,9 @@ impl Broker {
         let clients = earliest(clients, self.policy_sync.transfers.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
-        let rest = earliest(rest, earliest(self.maintenance_deadline(), self.usage_deadline()));
+        let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
+        let rest = earliest(rest, self.topics.accountant.next_deadline());
+        let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
         earliest(earliest(clients, self.primaries.next_deadline()), rest)
     }
 
@@ -165,50 +171,43 @@ impl Broker {
         if self.sessions.are_due(now) {
             self.with_clients(now, Clients::check_sessions);
             crate::quotas::warn(now, &self.core, &mut self.limits, &mut self.sessions.usage, &mut self.out);
-            let (topics, mut env) = self.topics_at(now);
-            topics.fail_overdue(&mut env);
+            self.router(now).with_table(Topics::fail_overdue);
         }
         self.with_clients(now, Clients::run_due_checks);
         self.out.work.begin_step();
         self.policy_sync.transfers.advance(now.mono, &self.core, &mut self.out);
         self.with_clients(now, Clients::continue_queries);
-        self.with_bundles(now, Bundles::on_deadline);
-        self.with_health(now, Health::on_deadline);
-        self.on_primary_deadline(now);
-        self.on_maintenance_deadline(now);
-        self.on_sweep_deadline(now);
+        self.run_background_jobs(now);
         self.out.work.begin_step();
-        let (topics, mut env) = self.topics_at(now);
-        topics.on_deadline(&mut env);
+        self.router(now).with_table(Topics::on_deadline);
         self.settle(now);
         self.resume_waiting_producers(now);
     }
 
-    /// The topics, and the environment in which they handle an input.
-    pub(crate) fn topics_at(&mut self, now: Now) -> (&mut Topics, TopicEnv<'_>) {
-        let Self { core, out, ingress, limits, settings, close_limiter, topics, .. } = self;
-        (topics, TopicEnv { now, core, out, ingress, limits, settings, close_limiter })
-    }
-
-    /// Runs `act` on a topic and marks it for settling.
-    pub(crate) fn with_topic<R>(
-        &mut self,
-        slot: OwnerId,
-        now: Now,
-        act: impl FnOnce(&mut Topic, &mut TopicEnv<'_>) -> R,
-    ) -> Option<R> {
-        let (topics, mut env) = self.topics_at(now);
-        topics.with(slot, &mut env, act)
-    }
-
-    /// Runs `act` on the loaded persistent topics whose names match.
-    pub(crate) fn with_topics(
-        &mut self,
-        now: Now,
-        matches: impl Fn(&TopicName) -> bool,
-        act: impl FnMut(&mut Topic, &mut TopicEnv<'_>),
-    ) {
-        self.router(now).with_persistent_topics(matches, act);
+    fn run_background_jobs(&mut self, now: Now) {
+        self.router(now).with_bundles(Bundles::on_deadline);
+        self.router(now).with_health(Health::on_deadline);
+        for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
+            self.apply_primary(now, &namespace);
+        }
+        self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
+        self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
+        let router = &mut router!(self, now);
+        router.refresh_step();
+        self.maintenance.keys.on_deadline(now, router.core, router.out);
+        // The loader and the sweep may load topics before any input has started the tracking of primaries.
+        if self.maintenance.loader.is_due(now.mono) {
+            self.primaries.start(router);
+            self.maintenance.loader.step(router);
+        }
+        while self.maintenance.inactive.expire_next(&mut router!(self, now)) {
+            self.settle(now); // Sets the topic's next deadline.
+        }
+        if self.sweeper.next_deadline(&self.topics.sweep).is_some_and(|due| due <= now.mono) {
+            let router = &mut router!(self, now);
+            self.primaries.start(router);
+            self.sweeper.step(router);
+        }
     }
 
     /// Runs `act` on the components that serve clients.
@@ -224,24 +223,15 @@ impl Broker {
         router!(self, now)
     }
 
-    pub(crate) fn call(&mut self, now: Now, name: &TopicName, create: CreateTopic, call: TopicCall) {
-        self.router(now).call(name, create, call);
-    }
-
-    pub(crate) fn with_bundles<R>(&mut self, now: Now, act: impl FnOnce(&mut Bundles, &mut BundleEnv<'_>) -> R) -> R {
-        self.router(now).with_bundles(act)
-    }
-
     /// Settles every touched topic and delivers topic events until none are left (I1).
     pub(crate) fn settle(&mut self, now: Now) {
         loop {
-            let (topics, mut env) = self.topics_at(now);
-            topics.settle(&mut env);
+            self.router(now).with_table(Topics::settle);
             let events = self.out.take_topic_events();
             if events.is_empty() && self.topics.touched.is_empty() {
-                self.with_bundles(now, Bundles::release);
+                self.router(now).with_bundles(Bundles::release);
                 if self.topics.touched.is_empty() {
-                    return self.flush_usage(now);
+                    return self.topics.flush_usage(now, &self.core, &mut self.out);
                 }
             }
             for event in events {
@@ -272,7 +262,7 @@ impl Broker {
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
             TopicEvent::ReplicaIsNew { topic, region } => {
-                crate::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
+                crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }
         }
     }
@@ -287,24 +277,29 @@ impl Broker {
                 self.with_clients(now, |clients, env| clients.resume_after_schema(registered, env));
             }
             Some(Component::PolicySync) => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
-            Some(Component::Bundles) => self.with_bundles(now, |bundles, env| bundles.handle_meta(id, response, env)),
+            Some(Component::Bundles) => {
+                self.router(now).with_bundles(|bundles, env| bundles.handle_meta(id, response, env))
+            }
             Some(Component::OwnershipChecks) => {
-                let checked = self.with_bundles(now, |bundles, env| bundles.handle_check_response(id, &response, env));
+                let checked =
+                    self.router(now).with_bundles(|bundles, env| bundles.handle_check_response(id, &response, env));
                 if let Some(held) = checked {
                     self.with_clients(now, |clients, env| {
                         clients.handles.create(held.conn, held.command, held.check, env)
                     });
                 }
             }
-            Some(Component::Accounting) => self.handle_usage_meta(now, id.seq, response),
+            Some(Component::Accounting) if id.seq & SWEEP_REQUEST != 0 => {
+                self.sweeper.handle_page(now.mono, id.seq, response, &mut self.topics, &self.core);
+            }
+            Some(Component::Accounting) => {
+                self.router(now).with_table(|topics, env| topics.handle_usage_meta(id.seq, response, env))
+            }
             Some(Component::NoReply) => (),
             _ if self.health.owns(id.owner) => {
-                self.with_health(now, |health, env| health.handle_meta(id, response, env))
+                self.router(now).with_health(|health, env| health.handle_meta(id, response, env))
             }
-            _ => {
-                let (topics, mut env) = self.topics_at(now);
-                topics.handle_meta(id, response, &mut env);
-            }
+            _ => self.router(now).with_table(|topics, env| topics.handle_meta(id, response, env)),
         }
     }
 
@@ -319,9 +314,18 @@ impl Broker {
             publish_latency_us_total: self.topics.totals.publishes.latency_us,
             cache: self.topics.totals.cache(now.mono),
             audit: self.core.audit,
-            primaries: self.primary_stats(),
+            primaries: PrimaryStats {
+                waiting_lookups: self.clients.lookups.parked.len() as u64,
+                redirected_total: self.clients.lookups.redirected,
+                ..self.primaries.stats(&self.core)
+            },
             balance: self.bundles.counts,
         }
+    }
+
+    /// Whether this node is creating a topic of the namespace that the directory does not show yet.
+    pub fn is_creating_in(&self, namespace: &NamespaceName) -> bool {
+        self.topics.creating.of_namespace(namespace) > 0
     }
 
     /// Stores the under-replication stats of this node's auditor.
@@ -332,7 +336,7 @@ impl Broker {
     /// Starts a graceful shutdown by closing every topic; finished when [`Broker::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now) {
         self.router(now).with_topics(|_| true, |topic, env| topic.begin_close(env));
-        self.with_bundles(now, Bundles::drain);
+        self.router(now).with_bundles(Bundles::drain);
         self.topics.accountant.stop();
         self.settle(now);
     }
@@ -347,15 +351,15 @@ impl Broker {
         if !connected {
             self.sessions.usage.remote.forget_node(node);
         }
-        self.with_bundles(now, |bundles, env| bundles.set_peer(node, connected, env));
+        self.router(now).with_bundles(|bundles, env| bundles.set_peer(node, connected, env));
         self.settle(now);
     }
 
     /// Sets whether this node is partitioned from the majority of its region.
     pub fn set_isolated(&mut self, now: Now, isolated: bool) {
-        self.with_bundles(now, |bundles, env| bundles.set_isolated(isolated, env));
+        self.router(now).with_bundles(|bundles, env| bundles.set_isolated(isolated, env));
         if isolated {
-            self.with_health(now, Health::handle_isolated);
+            self.router(now).with_health(Health::handle_isolated);
         }
         self.settle(now);
     }
