@@ -104,6 +104,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("http_by_certificate.py", 2),
     // Over HTTP any node serves any topic.
     waiting("http_of_three.py", 16),
+    // A certificate login reaches any owner without plaintext ports.
+    waiting("web/any_owner.py", 20),
     // One WebSocket reads topics of three nodes under permissions and quotas.
     timed("web/several_topics.py", 12),
     // Metrics are compressed and connections announce their idle time.

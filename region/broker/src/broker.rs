@@ -96,6 +96,11 @@ impl Broker {
         &self.core
     }
 
+    /// The identity of a connection, for a session on another node; `None` unless it is authenticated.
+    pub fn authenticated_client(&self, conn: api::io::ConnId) -> Option<api::remote::AuthenticatedClient> {
+        self.sessions.get(&conn)?.authenticated_client()
+    }
+
     /// Handles one input; effects are taken with [`Broker::take_effects`].
     pub fn handle(&mut self, now: Now, input: BrokerInput) {
         self.limits.set_now(now.mono);

@@ -1,26 +1,28 @@
 //! Server startup, in dependency order, and shutdown.
 
-pub(crate) mod data_dir;
 pub(crate) mod format;
-pub(crate) mod listeners;
+mod listeners;
 mod records;
-pub(crate) mod urls;
-
-pub use listeners::Ports;
 
 use crate::audit::{AuditLog, AuditThread};
+use crate::boot_error::{BootError, io_error};
 use crate::certificates::Certificates;
 use crate::clock::Clock;
 use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::{ConfigError, DeduplicationConfig, ServerConfig};
 use crate::conn::ConnContext;
+use crate::data_dir::{self, DataDirState};
 use crate::geo::GeoHandle;
 use crate::http::pages::Pages;
 use crate::issuers::{IssuerClient, Issuers};
+use crate::listener::Ports;
 use crate::lock::DataLock;
 use crate::metrics::{ServerMetrics, metadata, volume};
-use crate::shard::{Executors, NodeHandle, Shard, ShardInput};
+use crate::node_handle::{NodeHandle, ShardInput};
+use crate::protocols::HandlerContext;
+use crate::shard::{Executors, Shard};
 use crate::spans::ExporterHandle;
+use crate::urls::Urls;
 use crate::watch::{feed_snapshot, watch};
 use crate::{cluster, geo, spans, stop, task};
 use admin::{AdminApi, AdminOptions};
@@ -30,7 +32,6 @@ use bookie::{Bookie, BookieOptions, LedgerListing};
 use broker::Broker;
 use context::keyring::Keyring;
 use context::{BrokerContext, BrokerOptions};
-use data_dir::DataDirState;
 use disk::{DiskOptions, LogDevice};
 use listeners::Listeners;
 use meta::{MetaHandle, MetaOptions, MetaStore, Watch};
@@ -45,7 +46,6 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use tenancy::BrokerDefaults;
 use tokio::runtime::{Builder, Handle, Runtime};
-use urls::Urls;
 
 /// The node id in a single-node region.
 const STANDALONE_NODE: NodeId = NodeId(1);
@@ -53,39 +53,6 @@ const STANDALONE_NODE: NodeId = NodeId(1);
 const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 /// How often the node thread yields to its connections after the node has stopped.
 const SHUTDOWN_YIELDS: u32 = 64;
-
-/// Why a server did not start.
-#[derive(Debug, thiserror::Error)]
-pub enum BootError {
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    #[error("another server is running on the data folder {}: stop it, or choose another folder with --data", .0.display())]
-    Busy(PathBuf),
-    #[error("cannot {what}: {source}")]
-    Io {
-        what: String,
-        #[source]
-        source: std::io::Error,
-    },
-    #[error("{0}")]
-    Storage(String),
-}
-
-impl BootError {
-    /// The exit code, as docs/operating.md lists it.
-    pub fn exit_code(&self) -> i32 {
-        match self {
-            Self::Config(_) => 78,
-            Self::Busy(_) => 75,
-            Self::Io { .. } | Self::Storage(_) => stop::EXIT_IO,
-        }
-    }
-}
-
-fn io_error(what: impl Into<String>) -> impl FnOnce(std::io::Error) -> BootError {
-    let what = what.into();
-    move |source| BootError::Io { what, source }
-}
 
 /// A running server.
 #[derive(Debug)]
@@ -135,7 +102,7 @@ impl Server {
         // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
         let clock = Clock::start();
-        let listeners = pool.block_on(Listeners::open(&config, pages))?;
+        let listeners = pool.block_on(Listeners::open(&config))?;
         let (node, inputs) = NodeHandle::channel();
         let (device, log) = open_log(&config, dir_state, node.clone())?;
         let identity = load_identity(&config)?;
@@ -150,7 +117,7 @@ impl Server {
             dir_state.check_log_present(&config, storage.ledgers.known.len())?;
         }
         let (geo, geo_events) = pool.block_on(async { open_quic(&config, storage.number, identity, seed) })?;
-        let urls = Urls::of(&config, listeners.ports, geo.local_addr());
+        let urls = Urls::of(&config, listeners.ports.clone(), geo.local_addr());
         let meta = storage.meta.handle();
         let me = match &mut startup {
             Some(startup) => pool.block_on(startup.register(&meta, &config, &urls))?,
@@ -191,12 +158,11 @@ impl Server {
             spawn_cluster_tasks(startup, &config, &meta, &connections, server_pool);
             pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
-        let (ports, quic) = (listeners.ports, urls.quic);
-        listeners.serve(certificates.ports().as_ref(), connections, metrics.clone(), server_pool);
-        task::spawn(server_pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
-        task::spawn(server_pool, "volume", volume::watch(config.data.clone(), metrics.clone()));
+        let context = HandlerContext::new(connections, &metrics, server_pool, pages);
+        let ports = listeners.serve(certificates.ports().as_ref(), &context);
+        spawn_size_monitors(&config, &meta, &metrics, server_pool);
         task::spawn(server_pool, "certificates", certificates.watch(clock, metrics));
-        let (region, data) = (config.region, config.data);
+        let (region, data, quic) = (config.region, config.data, urls.quic);
         Ok(Self { region, ports, quic, data, node, thread, meta: storage.meta, pool, audit, last_spans, _lock: lock })
     }
 
@@ -233,6 +199,12 @@ fn open_audit(config: &ServerConfig, clock: Clock) -> Result<(ServerMetrics, Aud
     let started = AuditLog::start(config, clock, &metrics);
     let (log, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
     Ok((metrics, log, thread))
+}
+
+/// Spawns the tasks that export the size of the metadata and of the data volume.
+fn spawn_size_monitors(config: &ServerConfig, meta: &MetaHandle, metrics: &ServerMetrics, pool: &Handle) {
+    task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
+    task::spawn(pool, "volume", volume::watch(config.data.clone(), metrics.clone()));
 }
 
 /// Spawns the background tasks of a multi-node region.
