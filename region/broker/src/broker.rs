@@ -20,7 +20,6 @@ use crate::registrar::Registrar;
 use crate::replication::policy_sync::PolicySync;
 use crate::replication::switchover::PrimaryState;
 use crate::router::{TopicRouter, router};
-use crate::schema::SchemaRegistry;
 use crate::session::clients::Clients;
 use crate::session::env::SessionEnv;
 use crate::session::table::Sessions;
@@ -102,21 +101,6 @@ impl Broker {
         self.sessions.get(&conn)?.authenticated_client()
     }
 
-    /// The revision of the newest metadata change applied by this broker.
-    pub fn metadata_revision(&self) -> u64 {
-        self.core.revision()
-    }
-
-    /// The newest revision this broker has seen; owner records may arrive ahead of the watch.
-    pub fn known_revision(&self) -> u64 {
-        self.core.known_revision()
-    }
-
-    /// The schemas of all topics.
-    pub fn schemas(&self) -> &SchemaRegistry {
-        &self.schemas.registry
-    }
-
     /// Handles one input; effects are taken with [`Broker::take_effects`].
     pub fn handle(&mut self, now: Now, input: BrokerInput) {
         self.limits.set_now(now.mono);
@@ -196,7 +180,7 @@ impl Broker {
         }
         self.with_clients(now, Clients::run_due_checks);
         self.out.work.begin_step();
-        self.policy_sync.transfers.advance(now.mono, &self.schemas.registry, &self.core, &mut self.out);
+        self.policy_sync.transfers.advance(now.mono, &self.core, &mut self.out);
         self.with_clients(now, Clients::continue_queries);
         self.run_background_jobs(now);
         self.out.work.begin_step();
@@ -221,7 +205,7 @@ impl Broker {
             self.primaries.start(router);
             self.maintenance.loader.step(router);
         }
-        while self.maintenance.inactive.expire_next(&self.schemas.registry, &mut router!(self, now)) {
+        while self.maintenance.inactive.expire_next(&mut router!(self, now)) {
             self.settle(now); // Sets the topic's next deadline.
         }
         if self.sweeper.next_deadline(&self.topics.sweep).is_some_and(|due| due <= now.mono) {
@@ -283,13 +267,7 @@ impl Broker {
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
             TopicEvent::ReplicaIsNew { topic, region } => {
-                crate::replication::policy_sync::send_topic(
-                    &topic,
-                    &region,
-                    &self.schemas.registry,
-                    &self.core,
-                    &mut self.out,
-                );
+                crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }
         }
     }
@@ -300,7 +278,7 @@ impl Broker {
                 self.with_clients(now, |clients, env| clients.handle_partitions_stored(id, &response, env))
             }
             Some(Component::Schemas) => {
-                let registered = self.schemas.handle_meta(now, id, response, &self.core, &mut self.out);
+                let registered = self.schemas.handle_meta(now, id, response, &mut self.core, &mut self.out);
                 self.with_clients(now, |clients, env| clients.resume_after_schema(registered, env));
             }
             Some(Component::PolicySync) => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),

@@ -12,7 +12,7 @@
 //! | `Topics` (`topics`) | loaded topics from open to close, with their caches, links, usage and pending policy changes |
 //! | `Bundles` (`ownership`) | the bundles this node owns, and lookups waiting for an owner |
 //! | `Health` | the log that health checks write and read |
-//! | `Registrar` | schemas and pending registrations |
+//! | `Registrar` | pending schema registrations |
 //! | `PolicySync`, `PrimaryState` (`replication`) | metadata records being replicated between regions; switchovers |
 //! | `Sweeper` (`usage`) | the scan that counts the usage of unloaded topics |
 //! | `Maintenance` | background jobs: loading topics, deleting inactive ones, creating encryption keys |
@@ -34,12 +34,11 @@ mod health;
 mod maintenance;
 mod ownership;
 mod pending_meta;
-pub mod quotas;
+mod quotas;
 mod registrar;
 mod replication;
 mod resource_usage;
 mod router;
-pub mod schema;
 mod session;
 mod tenant_classes;
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use super::fixture::Fixture;
 use super::multi_node::TestCluster;
 use crate::Method::{Delete, Get, Post, Put};
-use crate::sweep::BATCH_TOPICS;
+use crate::namespaces::sweep::BATCH_TOPICS;
 use base::TopicName;
 use serde_json::json;
 use std::time::Duration;
@@ -61,4 +61,13 @@ fn a_bundle_lists_requested_topics_and_is_deletable_when_empty() {
     fixture.ok(Delete, &format!("{bundle}?force=true"), "");
     fixture.ok(Delete, TP, "");
     fixture.ok(Delete, &bundle, "");
+}
+
+#[test]
+fn a_namespace_without_traffic_has_no_hot_bundle() {
+    let mut fixture = Fixture::seeded();
+    for action in ["unload", "split"] {
+        let (status, reason) = fixture.rejected(Put, &format!("{NS}/HOT/{action}"), "");
+        assert!(status == 412 && reason.contains("carries any traffic"), "{status} {reason}");
+    }
 }

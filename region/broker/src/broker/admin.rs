@@ -69,17 +69,26 @@ impl Broker {
                 reply::reply(&mut self.out, id, reply);
             }
             AdminCommand::Survey { from, scope } => {
-                let reply = crate::replication::lag::page(
-                    from,
-                    &scope,
-                    now,
-                    &self.topics,
-                    &self.core,
-                    &mut self.maintenance.loader,
-                );
+                let loader = &mut self.maintenance.loader;
+                let reply = crate::replication::lag::page(from, &scope, now, &self.topics, &self.core, loader);
                 reply::reply(&mut self.out, id, reply);
             }
+            AdminCommand::BrokerStats => self.reply_to_admin(id, AdminReply::BrokerStats(Box::new(self.stats(now)))),
+            AdminCommand::Throttling { tenants } => {
+                let found = tenants.into_iter().filter_map(|name| self.throttling(now, &name).map(|one| (name, one)));
+                self.reply_to_admin(id, AdminReply::Throttling(found.collect()));
+            }
+            AdminCommand::HottestBundle { namespace } => {
+                self.reply_to_admin(id, AdminReply::HottestBundle(self.hottest_bundle(now, &namespace)));
+            }
+            AdminCommand::IsCreatingTopics { namespace } => {
+                self.reply_to_admin(id, AdminReply::IsCreatingTopics(self.is_creating_in(&namespace)));
+            }
         }
+    }
+
+    fn reply_to_admin(&mut self, id: AdminId, reply: AdminReply) {
+        admin::reply(&mut self.out, id, reply);
     }
 }
 

@@ -21,7 +21,7 @@ impl Broker {
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 policy_sync::send_all_records(&region, &self.core, &mut self.out);
                 let scope = TransferScope::Region(region);
-                self.policy_sync.transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
+                self.policy_sync.transfers.start(now.mono, scope, &self.core, &mut self.out);
             }
             RegionEvent::Down { region, reason } => {
                 self.core.record_region_down(&region, reason, now);
@@ -42,7 +42,7 @@ impl Broker {
                 if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {
                     self.apply_primary(now, &namespace);
                 }
-                if !is_known_version(&from, &key, value.as_deref(), &self.schemas.registry, &self.core, &mut self.out) {
+                if !is_known_version(&from, &key, value.as_deref(), &self.core, &mut self.out) {
                     self.policy_sync.receive_record(&from, key, value, &self.core, &mut self.out);
                 }
             }

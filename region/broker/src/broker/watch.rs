@@ -60,7 +60,7 @@ impl Broker {
                 if clusters != clusters_at(&event.key, &self.core) {
                     let scope = TransferScope::Namespace(namespace.clone());
                     let transfers = &mut self.policy_sync.transfers;
-                    transfers.start(now.mono, scope, &self.schemas.registry, &self.core, &mut self.out);
+                    transfers.start(now.mono, scope, &self.core, &mut self.out);
                 }
                 if before.is_some() && before != bundles_at(&event.key, &self.core) {
                     split.insert(namespace.clone());
@@ -119,7 +119,7 @@ impl Broker {
                     return router.topics.creating.end(topic);
                 }
                 router.deleting_namespaces.record_progress(now.mono, topic.namespace());
-                inactive::handle_topic_gone(topic, &self.schemas.registry, router);
+                inactive::handle_topic_gone(topic, router);
                 // If this node creates the topic again, its positions must follow those that other regions have from the old owner.
                 if topic.is_persistent() && router.core.cluster.view().is_some() && router.core.is_replicated(topic) {
                     router.topics.ledger_ids.discard_block();
@@ -141,12 +141,11 @@ impl Broker {
     fn handle_non_directory_record(&mut self, now: Now, event: &MetaEvent) -> bool {
         let (key, router) = (event.key.as_str(), &mut router!(self, now));
         if key.starts_with(keys::SCHEMAS) {
-            let registry = &mut self.schemas.registry;
-            if let Some(tenant) = registry.apply(key, event.value.as_deref()) {
-                router.core.usage.set_schema_bytes(&tenant, registry.usage_of_tenant(&tenant).bytes);
+            if let Some(tenant) = router.core.schemas.apply(key, event.value.as_deref()) {
+                router.core.usage.set_schema_bytes(&tenant, router.core.schemas.usage_of_tenant(&tenant).bytes);
                 storage_quota::apply(&tenant, router);
             }
-            policy_sync::schemas::send_registered(key, registry, router.core, router.out);
+            policy_sync::schemas::send_registered(key, router.core, router.out);
             self.with_clients(now, |clients, env| clients.schema_queries.finish_schema_queries(Some(key), env));
         } else if key.starts_with(keys::ENCRYPTION) {
             if let Some(tenant) = self.maintenance.keys.handle_record(now, event, &mut router.core.keyring, router.out)

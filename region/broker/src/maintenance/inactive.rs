@@ -10,7 +10,6 @@
 //! **Out of scope**  When to delete (`topics::idle`).
 
 use crate::router::TopicRouter;
-use crate::schema::SchemaRegistry;
 use crate::topics::idle::{IdleAction, IdleTracker};
 use api::io::BrokerEffect;
 use base::{Mono, OwnerId, RequestId, TopicName};
@@ -41,7 +40,7 @@ impl InactiveCleanup {
     }
 
     /// Handles the next topic that is due; returns false when the step is over. Topics must settle between two calls.
-    pub(crate) fn expire_next(&mut self, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>) -> bool {
+    pub(crate) fn expire_next(&mut self, router: &mut TopicRouter<'_>) -> bool {
         let (now, idle) = (router.now.mono, &mut router.topics.idle);
         if self.next_deadline(idle).is_some_and(|due| due <= now) {
             (self.paused_until, self.budget) = (now + STEP_INTERVAL, DELETIONS_PER_STEP);
@@ -52,13 +51,13 @@ impl InactiveCleanup {
             return false;
         };
         self.budget -= 1;
-        expire(slot, schemas, router);
+        expire(slot, router);
         true
     }
 }
 
 /// Performs one due action on a topic: expires a subscription, suspends its links or deletes it.
-fn expire(slot: OwnerId, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>) -> Option<()> {
+fn expire(slot: OwnerId, router: &mut TopicRouter<'_>) -> Option<()> {
     let name = router.with_persistent(slot, |topic, _| topic.log.name.clone())?;
     router.refresh_early(&name);
     let topic = router.topics.by_slot.get(&slot)?;
@@ -66,34 +65,34 @@ fn expire(slot: OwnerId, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>)
     router.with_persistent(slot, |topic, env| match action {
         IdleAction::ExpireSubscription(expired) => topic.expire_subscription(expired, env),
         IdleAction::SuspendLinks => topic.suspend_links(env),
-        IdleAction::Delete => topic.delete_as_inactive(owned_key_deletions(&name, env.core, schemas), env),
+        IdleAction::Delete => topic.delete_as_inactive(owned_key_deletions(&name, env.core), env),
     })
 }
 
 /// Called when the directory shows that a topic is deleted.
-pub(crate) fn handle_topic_gone(name: &TopicName, schemas: &SchemaRegistry, router: &mut TopicRouter<'_>) {
+pub(crate) fn handle_topic_gone(name: &TopicName, router: &mut TopicRouter<'_>) {
     let is_inactive =
         |slot: &_| router.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.is_deleting_inactive());
     let Some(slot) = router.topics.slot_of(name).filter(is_inactive) else { return };
     router.with_persistent(slot, Topic::handle_record_deleted); // I1
-    if let Some(request) = partitioned_deletion(&name.partitioned(), router.core, schemas) {
+    if let Some(request) = partitioned_deletion(&name.partitioned(), router.core) {
         router.out.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
     }
 }
 
 /// Deletes of the keys that only this topic uses. Partitions and regions share policies and schemas; the persistent and
 /// non-persistent topics of a name share schemas.
-fn owned_key_deletions(name: &TopicName, core: &BrokerContext, schemas: &SchemaRegistry) -> Vec<Write> {
+fn owned_key_deletions(name: &TopicName, core: &BrokerContext) -> Vec<Write> {
     if name.partition().is_some() || core.is_replicated(name) {
         return Vec::new();
     }
     let is_shared = core.directory.exists_in_other_domain(name);
-    let versions = schemas.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);
+    let versions = core.schemas.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);
     let schemas = versions.into_iter().flatten().map(|(version, _)| keys::schema_version_key(name, *version));
     schemas.chain([keys::topic_policies_key(name)]).map(|key| Write::Delete { key }).collect()
 }
 
-fn partitioned_deletion(name: &TopicName, core: &BrokerContext, schemas: &SchemaRegistry) -> Option<MetaRequest> {
+fn partitioned_deletion(name: &TopicName, core: &BrokerContext) -> Option<MetaRequest> {
     let directory = &core.directory;
     let count = directory.partitions(name).filter(|count| *count <= TXN_KEYS_MAX)?;
     let partitions = || (0..count).map(|index| name.with_partition(index));
@@ -106,7 +105,7 @@ fn partitioned_deletion(name: &TopicName, core: &BrokerContext, schemas: &Schema
     let key = keys::partitioned_key(name);
     let mut compare = vec![Compare::Version { version: core.version_of(&key)?, key: key.clone() }];
     compare.extend(partitions().map(|partition| Compare::Absent { key: keys::topic_key(&partition) })); // I2
-    let mut writes = owned_key_deletions(name, core, schemas);
+    let mut writes = owned_key_deletions(name, core);
     writes.push(Write::Delete { key });
     Some(MetaRequest::Txn { compare, writes })
 }

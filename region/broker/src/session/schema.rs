@@ -3,13 +3,13 @@
 pub(crate) mod queries;
 
 use crate::registrar::{Registered, SchemaSubmission, SchemaWait};
-use crate::schema::{NO_STRUCTURE, is_registrable};
 use crate::session::env::SessionEnv;
 use api::admin_command::{AdminReply, FailureKind, SchemaVerdict};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use base::OwnerId;
 use base::TopicName;
+use context::schema::{NO_STRUCTURE, is_registrable};
 use tenancy::{Object, Operation};
 use topic::call::{ClientHandle, TopicCall, failure_kind, reply};
 use wire::pulsar::Schema;
@@ -74,7 +74,7 @@ impl SessionEnv<'_> {
 
     /// With schema validation enforced, rejects a producer without a schema on a topic that has one.
     pub(crate) fn require_schema(&self, topic: &TopicName, submitted: Option<&Schema>) -> Result<(), BrokerError> {
-        let has_structure = self.schemas.registry.latest(topic).is_some_and(|stored| is_registrable(&stored.schema));
+        let has_structure = self.router.core.schemas.latest(topic).is_some_and(|stored| is_registrable(&stored.schema));
         if submitted.is_some_and(is_registrable) || !has_structure {
             return Ok(());
         }

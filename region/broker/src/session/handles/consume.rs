@@ -19,9 +19,10 @@ use api::request::{
 use base::{Mono, OwnerId};
 use base::{SubscriptionName, TopicName};
 use managed::AckSet;
+use selector::check_rule;
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
-use subscription::{check_rule, distance};
+use subscription::distance;
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
 use topic::TopicEnv;
 use topic::any::AnyTopic;

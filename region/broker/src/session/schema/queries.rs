@@ -6,7 +6,6 @@
 //! - I1  each query is answered once, after [`WAIT_MAX`] at the latest.
 //! - I2  a query is examined only when its version arrives or it times out.
 
-use crate::schema::NO_STRUCTURE;
 use crate::session::env::SessionEnv;
 use api::event::ClientEvent;
 use api::event::{BrokerError, ErrorCode};
@@ -14,6 +13,7 @@ use api::io::ConnId;
 use api::request::GetSchemaRequest;
 use api::request::SchemaSelector;
 use base::{Mono, Now, TenantName, TopicName};
+use context::schema::NO_STRUCTURE;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::Operation;
@@ -105,11 +105,11 @@ impl SchemaQueries {
             return Err((ErrorCode::NotReady, "this connection is not reading its responses".to_owned()));
         }
         let found = match request.version {
-            SchemaSelector::Latest => env.schemas.registry.latest(&topic),
+            SchemaSelector::Latest => env.router.core.schemas.latest(&topic),
             SchemaSelector::Version(NO_STRUCTURE) => {
                 return Ok((Box::new(Schema { name: topic.to_string(), ..Schema::default() }), NO_STRUCTURE));
             }
-            SchemaSelector::Version(version) => env.schemas.registry.get(&topic, version),
+            SchemaSelector::Version(version) => env.router.core.schemas.get(&topic, version),
             SchemaSelector::Malformed => {
                 return Err((ErrorCode::IncompatibleSchema, "Empty schema version".to_owned()));
             }
