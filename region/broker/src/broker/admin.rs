@@ -88,7 +88,7 @@ impl Broker {
     }
 
     fn reply_to_admin(&mut self, id: AdminId, reply: AdminReply) {
-        admin::reply(&mut self.out, id, reply);
+        reply::reply(&mut self.out, id, reply);
     }
 }
 
