@@ -5,11 +5,15 @@
 //!
 //! **Out of scope**  Aggregation, status texts and comparison (`parity`); topic state (`broker`).
 
-use crate::call::Call;
-use crate::record::require_namespace;
-use crate::response::{ApiError, json};
-use crate::step::{Context, Next, Step};
-use crate::topics::{command, exists, require_persistent, single, unexpected};
+pub(crate) mod primaries;
+pub(crate) mod switchover;
+
+use crate::handler::call::Call;
+use crate::handler::commands::{command, unexpected};
+use crate::handler::record::require_namespace;
+use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::{exists, require_persistent, single};
+use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminCommand, AdminReply, LagScope, SurveyCursor, TopicOp};
 use base::{NamespaceName, RegionName, TopicName};
 use context::BrokerContext;
@@ -69,7 +73,7 @@ pub(crate) fn connections(
     context: &Context<'_>,
     is_selected: impl Fn(&NamespaceName) -> bool,
 ) -> (Vec<(RegionName, RegionConnection)>, u64) {
-    let core = context.broker.core();
+    let core = context.core;
     let own = &core.options.region_name;
     let (mut needed, mut unreplicated) = (BTreeSet::new(), 0);
     for (_, record) in context.directory().namespaces().filter(|(name, _)| is_selected(name)) {
@@ -98,7 +102,7 @@ fn gather(mut surveyor: Box<StatusBuilder>, scope: LagScope, unreplicated: u64, 
                 Ok(Step::Yield { then: Box::new(move |_, ()| gather(surveyor, scope, unreplicated, Some(next))) })
             }
             None => {
-                let core = context.broker.core();
+                let core = context.core;
                 let survey = surveyor.finish(&core.options.region_name, unreplicated, other_nodes(core));
                 Ok(Step::Reply(json(&survey)))
             }

@@ -16,4 +16,6 @@ pub mod protocol;
 pub mod request;
 pub mod spans;
 pub mod stats;
+pub mod throttling;
+pub mod top;
 pub mod usage;

@@ -17,7 +17,7 @@ use context::outbox::Outbox;
 use membership::{BundleId, Owner, Ownership};
 use topic::any::AnyTopic;
 use topic::call::TopicCall;
-use topic::open::CreateTopic;
+use topic::log::replay::CreateTopic;
 use topic::settings::SharedSettings;
 use topic::{Topic, TopicEnv};
 
@@ -235,7 +235,7 @@ impl TopicRouter<'_> {
                 self.load(&name);
             }
             OwnershipAction::RefreshBookies => {
-                self.with_persistent_topics(|_| true, |topic, env| topic.handle_bookies_changed(env));
+                self.with_persistent_topics(|_| true, |topic, env| topic.log.handle_bookies_changed(env));
                 self.with_health(Health::handle_bookies_changed);
             }
         }

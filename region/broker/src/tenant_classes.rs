@@ -1,8 +1,9 @@
 //! What the node reads from the broker about tenants: scheduling classes, shares and throttles.
 
 use crate::broker::Broker;
-use crate::quotas::{QuotaView, Throttling};
+use crate::quotas::QuotaView;
 use api::io::ConnId;
+use api::throttling::Throttling;
 use base::Now;
 use base::{Mono, OwnerId, TenantName, TopicName};
 use context::owners::TOPIC_RECORD_BIT;

@@ -3,25 +3,28 @@
 //! The `meta-raft` thread runs a dedicated runtime for all of openraft; `meta-wal` writes the log. Callers keep their own
 //! runtime, so a busy one does not delay Raft's timers.
 
-use crate::admission::AdmissionControl;
-use crate::chunking::{PeerClient, Reassembler};
-use crate::compaction::Compaction;
-use crate::directory::open_directory;
+use crate::election::leader_tracker::{LeaderTracker, MetaRole};
+use crate::election::leadership_transfer::LeadershipTransfer;
+use crate::election::pre_vote::PreVote;
+use crate::election::role::{Leadership, RoleTask, RoleTaskParts};
 use crate::error::{MetaFatal, OpenError};
 use crate::fatal::FatalSwitch;
 use crate::handle::{HandleParts, MetaHandle};
-use crate::leader_tracker::LeaderTracker;
-use crate::leadership_transfer::LeadershipTransfer;
-use crate::log_recovery::Peers;
-use crate::members::MemberWorker;
+use crate::network::chunking::{PeerClient, Reassembler};
+use crate::network::messages::{INSTALL_WAIT_MAX, SNAPSHOT_CHUNK_BYTES};
+use crate::network::peers::PeerNetwork;
 use crate::options::{MetaOptions, Start};
-use crate::peer_messages::{INSTALL_WAIT_MAX, SNAPSHOT_CHUNK_BYTES};
-use crate::peers::PeerNetwork;
-use crate::raft_types::Raft;
-use crate::read_queue::ReadQueue;
-use crate::role::{Leadership, MetaRole, RoleTask, RoleTaskParts};
-use crate::wal::FileOptions;
-use crate::write_queue::{WriteCounters, WriteQueue, WriteQueueParts};
+use crate::raft_types::{HEARTBEAT_MS, Raft};
+use crate::requests::admission::AdmissionControl;
+use crate::requests::members::MemberWorker;
+use crate::requests::read_queue::ReadQueue;
+use crate::requests::write_queue::{WriteCounters, WriteQueue, WriteQueueParts};
+use crate::state::applied::SharedApplied;
+use crate::storage::compaction::Compaction;
+use crate::storage::directory::open_directory;
+use crate::storage::log_recovery::Peers;
+use crate::storage::vote_floor::VoteFloor;
+use crate::storage::wal::FileOptions;
 use openraft::{RaftMetrics, ServerState, SnapshotPolicy};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -30,8 +33,6 @@ use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
-/// Heartbeat interval in milliseconds; also the pace of Raft's own clock.
-pub(crate) const HEARTBEAT_MS: u64 = 100;
 /// Election timeout in milliseconds. Openraft adds a lease of the maximum after a leader is lost, so a new one is elected within
 /// a second and a half.
 const ELECTION_MS_MIN: u64 = 300;
@@ -124,14 +125,20 @@ async fn run_node(
         Err(error) => return drop(opened.send(Err(error))),
     };
     let Tasks { writes, reads, members, role } = tasks;
-    let (raft, applied) = (handle.parts.raft.clone(), handle.parts.applied.clone());
+    let parts = &handle.parts;
+    let (raft, applied) = (parts.raft.clone(), parts.applied.clone());
     // Dropping the set aborts these tasks, even if callers are still waiting.
     let mut background = JoinSet::new();
     background.spawn(reads.run());
     background.spawn(members.run());
     background.spawn(role.run());
-    background.spawn(crate::rejoin::run(Arc::clone(&handle.parts)));
-    background.spawn(crate::pre_vote::run(Arc::clone(&handle.parts)));
+    background.spawn(crate::election::rejoin::run(
+        parts.node,
+        raft.clone(),
+        parts.leader_tracker.clone(),
+        parts.has_rejoined.clone(),
+    ));
+    background.spawn(parts.pre_vote.clone().run());
     if opened.send(Ok(handle)).is_ok() {
         tokio::select! {
             () = writes.run() => (),
@@ -163,6 +170,18 @@ struct Tasks {
     role: RoleTask,
 }
 
+/// Prepares a node that is not the region's only voter.
+fn expect_peers(raft: &Raft, applied: &SharedApplied, vote_floor: &VoteFloor, peers: Peers) -> Result<(), OpenError> {
+    if matches!(peers, Peers::None) {
+        return Err(OpenError::NoTransport);
+    }
+    let last = raft.data_metrics().borrow().last_log;
+    let mut applied = applied.write();
+    applied.expect_other_voters();
+    applied.set_last_at_start(last.max(vote_floor.floor()));
+    Ok(())
+}
+
 async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks), OpenError> {
     let Files { dir, options: file_options, fatal } = files;
     let MetaOptions { node, start, transport, admission } = options;
@@ -175,13 +194,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let raft = Raft::new(node.0, config, PeerNetwork(client.clone()), log, machine).await.map_err(raft_error)?;
     let is_sole = !vote_floor.is_active() && bootstrap(&raft, node.0, start).await?;
     if !is_sole {
-        if transport.is_none() {
-            return Err(OpenError::NoTransport);
-        }
-        let last = raft.data_metrics().borrow().last_log;
-        let mut applied = applied.write();
-        applied.expect_other_voters();
-        applied.set_last_at_start(last.max(vote_floor.floor()));
+        expect_peers(&raft, &applied, &vote_floor, peers)?;
     }
     let counters = Arc::new(WriteCounters::default());
     let (role_tx, role) = watch::channel(MetaRole::Joining);
@@ -201,16 +214,18 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let (read_sender, reads) = ReadQueue::new(raft.clone(), leader_tracker.clone(), Arc::clone(&transfer));
     let (member_sender, members) = MemberWorker::new(raft.clone(), leader_tracker.clone(), applied.clone());
     let (connectivity, connectivity_rx) = watch::channel(None);
-    let publish = (role_tx, leads);
-    let has_rejoined = watch::Sender::new(is_sole);
-    let background = RoleTaskParts {
-        transport,
-        compaction,
-        space,
+    let pre_vote = PreVote {
+        node,
+        raft: raft.clone(),
+        leader_tracker: leader_tracker.clone(),
+        connectivity: connectivity.subscribe(),
+        space: space.clone(),
         vote_floor: vote_floor.clone(),
-        has_rejoined: has_rejoined.subscribe(),
     };
-    let mut role_tx = RoleTask::new(node, raft.clone(), applied.clone(), background, publish, connectivity_rx);
+    let has_rejoined = watch::Sender::new(is_sole);
+    let (floor, rejoined) = (vote_floor.clone(), has_rejoined.subscribe());
+    let background = RoleTaskParts { transport, compaction, space, vote_floor: floor, has_rejoined: rejoined };
+    let mut role_tx = RoleTask::new(node, raft.clone(), applied.clone(), background, (role_tx, leads), connectivity_rx);
     role_tx.publish();
     let parts = HandleParts {
         node,
@@ -229,6 +244,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         transfer,
         snapshots,
         vote_floor,
+        pre_vote,
         reassembler: Reassembler::default(),
     };
     Ok((MetaHandle { parts: Arc::new(parts) }, Tasks { writes, reads, members, role: role_tx }))

@@ -7,7 +7,7 @@
 //! - I3  while acknowledgements of other regions wait to be merged, nothing is dispatched from a log that has grown since the
 //!   last merge: they may cover the new entries.
 //!
-//! **Out of scope**  Origin positions, regions and links (`topic::replicated`).
+//! **Out of scope**  Origin positions, regions and links (`topic::replication::replicated`).
 
 use super::cursor_ops::{CursorOps, Op, OpTarget};
 use crate::env::{Env, cursor, mark_delete};

@@ -3,16 +3,15 @@
 pub(crate) mod queries;
 
 use crate::registrar::{Registered, SchemaSubmission, SchemaWait};
-use crate::schema::{NO_STRUCTURE, is_registrable};
 use crate::session::env::SessionEnv;
 use api::admin_command::{AdminReply, FailureKind, SchemaVerdict};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use base::OwnerId;
 use base::TopicName;
+use context::schema::{NO_STRUCTURE, is_registrable};
 use tenancy::{Object, Operation};
-use topic::admin;
-use topic::call::{ClientHandle, TopicCall, failure_kind};
+use topic::call::{ClientHandle, TopicCall, failure_kind, reply};
 use wire::pulsar::Schema;
 
 impl SessionEnv<'_> {
@@ -45,16 +44,16 @@ impl SessionEnv<'_> {
         match (then, version) {
             (SchemaWait::Cancelled, _) => (),
             (SchemaWait::Admin { id, .. }, _) => match outcome {
-                Ok(verdict) => admin::reply(self.router.out, id, AdminReply::Schema { verdict, warning }),
-                Err((ErrorCode::IncompatibleSchema, text)) => admin::reply(
+                Ok(verdict) => reply::reply(self.router.out, id, AdminReply::Schema { verdict, warning }),
+                Err((ErrorCode::IncompatibleSchema, text)) => reply::reply(
                     self.router.out,
                     id,
                     AdminReply::Schema { verdict: SchemaVerdict::Invalid(text), warning },
                 ),
                 Err((ErrorCode::BacklogQuotaExceeded, text)) => {
-                    admin::fail(self.router.out, id, FailureKind::TooMany, text)
+                    reply::fail(self.router.out, id, FailureKind::TooMany, text)
                 }
-                Err((code, text)) => admin::fail(self.router.out, id, failure_kind(code), text),
+                Err((code, text)) => reply::fail(self.router.out, id, failure_kind(code), text),
             },
             (SchemaWait::Call { create, mut call }, Ok(version)) => {
                 if let TopicCall::Produce(spec) = &mut call {
@@ -75,7 +74,7 @@ impl SessionEnv<'_> {
 
     /// With schema validation enforced, rejects a producer without a schema on a topic that has one.
     pub(crate) fn require_schema(&self, topic: &TopicName, submitted: Option<&Schema>) -> Result<(), BrokerError> {
-        let has_structure = self.schemas.registry.latest(topic).is_some_and(|stored| is_registrable(&stored.schema));
+        let has_structure = self.router.core.schemas.latest(topic).is_some_and(|stored| is_registrable(&stored.schema));
         if submitted.is_some_and(is_registrable) || !has_structure {
             return Ok(());
         }

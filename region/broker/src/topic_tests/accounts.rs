@@ -15,7 +15,6 @@ use meta_api::{MetaResponse, Write};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
-use subscription;
 use tenancy::keys;
 use wire::payload::build_body;
 use wire::pulsar::command_ack::AckType;
@@ -162,7 +161,7 @@ fn entries_sent_by_a_previous_owner_count_when_acked_even_after_another_crash() 
     broker.restart();
     join(&mut broker, SubType::Exclusive);
     usage(&mut broker);
-    broker.broker.topics.by_slot.values_mut().for_each(|topic| topic.ledger.evict_to(0));
+    broker.broker.topics.by_slot.values_mut().for_each(|topic| topic.log.ledger.evict_to(0));
     broker.hold_storage = true;
     ack_up_to(&mut broker, 4);
     while !broker.held_storage.is_empty() {
@@ -208,7 +207,7 @@ fn a_batch_is_out_when_all_of_it_is_acknowledged() {
 #[test]
 fn skipped_and_filtered_entries_do_not_count_as_out_but_reader_traffic_does() {
     let mut broker = fixture();
-    let (name, rule) = (SubscriptionName::parse("s").unwrap(), subscription::RULE_PROPERTY.to_owned());
+    let (name, rule) = (SubscriptionName::parse("s").unwrap(), selector::RULE_PROPERTY.to_owned());
     publish(&mut broker, 0..2);
     broker.topic_op(TopicOp::SkipAll { name: name.clone() });
     let properties = BTreeMap::from([(rule, "colour = 'red'".to_owned())]);

@@ -8,9 +8,9 @@ use base::{OwnerId, RegionName};
 use context::outbox::Outbox;
 use link::link_number;
 use std::collections::BTreeMap;
+use topic::TopicEnv;
 use topic::any::AnyTopic;
-use topic::replicas::ReplicaState;
-use topic::{TopicEnv, replicas};
+use topic::replication::links::replicas::ReplicaState;
 use wire::region::RegionFrame;
 
 /// Maps replication links to topics.
@@ -68,7 +68,7 @@ impl Topics {
             RegionFrame::AckSyncReply { link, ref payload } if link::announced_formats(&frame).is_none() => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| match ReplicaState::decode(payload) {
-                        Some(state) => replicas::handle_state(topic, from, link, state),
+                        Some(state) => topic.replication.links.handle_replica_state(from, link, state),
                         None => topic.handle_sync_reply(from, link, payload, env),
                     });
                 }
@@ -76,7 +76,7 @@ impl Topics {
             RegionFrame::Close { link, .. }
                 if let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) =>
             {
-                self.with(slot, env, |topic, _| topic.handle_link_closed(from, link));
+                self.with(slot, env, |topic, _| topic.replication.links.handle_link_closed(from, link));
             }
             RegionFrame::Opened { link, .. }
             | RegionFrame::Refused { link, .. }
@@ -87,7 +87,7 @@ impl Topics {
             | RegionFrame::Close { link, .. } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| {
-                        replicas::handle_response(topic, from, &frame, env);
+                        topic.replication.links.handle_open_response(from, &frame, &mut topic.log, env);
                         topic.handle_sender_frame(from, &frame, env);
                     });
                 }

@@ -40,7 +40,7 @@ impl Topics {
 
     fn update_of(&mut self, slot: OwnerId) -> Option<(TopicName, MarkUpdate)> {
         if let Some(topic) = self.by_slot.get_mut(&slot) {
-            return topic.take_mark_update().map(|update| (topic.name.clone(), update));
+            return topic.account.take_mark_update(&topic.log).map(|update| (topic.log.name.clone(), update));
         }
         let all = &mut self.accountant.unloaded;
         let unloaded = all.get(&slot)?;
@@ -54,7 +54,9 @@ impl Topics {
     /// Handles the response to a request of a topic's account or of the accountant.
     pub(crate) fn handle_usage_meta(&mut self, seq: u64, response: MetaResponse, env: &mut TopicEnv<'_>) {
         if seq & TOPIC_REQUEST != 0 {
-            self.with(OwnerId(seq & !TOPIC_REQUEST), env, |topic, env| topic.handle_mark(response, env));
+            self.with(OwnerId(seq & !TOPIC_REQUEST), env, |topic, env| {
+                topic.account.handle_mark(response, &mut topic.log, env)
+            });
             return;
         }
         for (slot, update, outcome) in self.accountant.handle_meta(env.now.mono, seq, response) {

@@ -1,7 +1,7 @@
 //! Admin operations on a non-persistent topic.
 
 use crate::TopicEnv;
-use crate::admin::{fail, reply};
+use crate::call::reply::{fail, reply};
 use crate::non_persistent::NonPersistentTopic;
 use crate::stats::publisher;
 use api::admin_command::{AdminReply, FailureKind, Force, TopicDrain, TopicOp};

@@ -1,7 +1,7 @@
 //! Schema replication between regions.
 //!
 //! A version registered here is sent at once, on the stream that messages cannot delay; all versions are sent when regions
-//! connect. Version numbers encode the registering region (`schema::SchemaRegistry`), so a number names the same schema in every
+//! connect. Version numbers encode the registering region (`context::schema`), so a number names the same schema in every
 //! region.
 //!
 //! **Out of scope**  Clients that request a version still in transit (`session::schema::queries`).
@@ -9,11 +9,11 @@
 //! **Tests**  `tests/schemas.rs`.
 
 use crate::replication::policy_sync::merge::is_topic_shared;
-use crate::schema::{SchemaRegistry, StoredSchema, encode, region_of};
 use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use context::BrokerContext;
 use context::outbox::Outbox;
+use context::schema::{StoredSchema, encode, region_of};
 use std::collections::VecDeque;
 use tenancy::keys::{Key, schema_key, schemas_prefix};
 use wire::region::RegionFrame;
@@ -41,9 +41,10 @@ fn regions_of(topic: &TopicName, core: &BrokerContext) -> Vec<RegionName> {
 }
 
 /// Sends a newly stored schema to the other regions if it was registered here.
-pub(crate) fn send_registered(key: &str, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) {
+pub(crate) fn send_registered(key: &str, core: &BrokerContext, out: &mut Outbox) {
     let Some(Key::Schema(topic, version)) = Key::parse(key) else { return };
-    if let Some(stored) = known.registered(&topic, version).filter(|_| region_of(version) == Some(core.options.region))
+    if let Some(stored) =
+        core.schemas.registered(&topic, version).filter(|_| region_of(version) == Some(core.options.region))
     {
         regions_of(&topic, core).iter().for_each(|region| send(&topic, stored, region, core, out));
     }
@@ -75,30 +76,23 @@ pub(crate) struct SchemaTransfers {
 
 impl SchemaTransfers {
     /// Starts a transfer, or restarts the one with this scope: a lost connection may have dropped what that has sent.
-    pub(crate) fn start(
-        &mut self,
-        now: Mono,
-        scope: TransferScope,
-        known: &SchemaRegistry,
-        core: &BrokerContext,
-        out: &mut Outbox,
-    ) {
+    pub(crate) fn start(&mut self, now: Mono, scope: TransferScope, core: &BrokerContext, out: &mut Outbox) {
         self.queue.retain(|transfer| transfer.scope != scope);
         let first_key = match &scope {
             TransferScope::Region(_) => String::new(),
             TransferScope::Namespace(namespace) => schemas_prefix(namespace),
         };
         self.queue.push_front(Transfer { scope, next: (first_key, 0) });
-        self.advance(now, known, core, out);
+        self.advance(now, core, out);
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.queue.front().map(|_| self.due)
     }
 
-    pub(crate) fn advance(&mut self, now: Mono, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) {
+    pub(crate) fn advance(&mut self, now: Mono, core: &BrokerContext, out: &mut Outbox) {
         let Some(transfer) = self.queue.pop_front() else { return };
-        if let Some(next) = transfer.send_some(known, core, out) {
+        if let Some(next) = transfer.send_some(core, out) {
             self.queue.push_back(Transfer { next, ..transfer });
         }
         self.due = now;
@@ -107,8 +101,8 @@ impl SchemaTransfers {
 
 impl Transfer {
     /// Returns where to continue if the budget is spent before the end.
-    fn send_some(&self, known: &SchemaRegistry, core: &BrokerContext, out: &mut Outbox) -> Option<(String, u64)> {
-        for (topic, versions) in known.topics_from(self.next.0.clone()) {
+    fn send_some(&self, core: &BrokerContext, out: &mut Outbox) -> Option<(String, u64)> {
+        for (topic, versions) in core.schemas.topics_from(self.next.0.clone()) {
             let mut regions = regions_of(&topic, core);
             match &self.scope {
                 TransferScope::Region(only) => regions.retain(|region| region == only),
@@ -137,12 +131,11 @@ pub(crate) fn is_known_version(
     from: &RegionName,
     key: &str,
     value: Option<&[u8]>,
-    known: &SchemaRegistry,
     core: &BrokerContext,
     out: &mut Outbox,
 ) -> bool {
     let Some(Key::Schema(topic, version)) = Key::parse(key) else { return false };
-    let Some(is_same) = known.matches_version(&topic, version, value.unwrap_or_default()) else { return false };
+    let Some(is_same) = core.schemas.matches_version(&topic, version, value.unwrap_or_default()) else { return false };
     if !is_same && value.is_some() && is_topic_shared(&topic, from, core) {
         let text = format!(
             "topic {topic} has another schema {version} in region {from}, registered before the namespace was \

@@ -19,14 +19,15 @@ use api::request::{
 use base::{Mono, OwnerId};
 use base::{SubscriptionName, TopicName};
 use managed::AckSet;
+use selector::check_rule;
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
-use subscription::{check_rule, distance};
+use subscription::distance;
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
 use topic::TopicEnv;
 use topic::any::AnyTopic;
+use topic::call::spec::SubscribeSpec;
 use topic::call::{ClientHandle, TopicCall};
-use topic::subscribe::SubscribeSpec;
 use wire::pulsar::schema;
 
 /// A consumer of the connection.
@@ -238,7 +239,7 @@ impl Consumers {
             self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
                 let topic = topic.persistent()?;
                 let id = topic.subs.by_name.get(name).copied()?;
-                topic.with_sub(id, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
+                topic.subs.with_sub(id, &mut topic.log, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
             });
             return Ok(());
         }
@@ -339,7 +340,7 @@ impl Consumers {
         match self.by_conn.get(&conn).and_then(|own| own.redirected.get(&request.consumer_id)) {
             Some(gone) => {
                 env.router.with_persistent(gone.slot, |topic, env| {
-                    topic.handle_late_ack(&gone.subscription, conn, request, env)
+                    topic.subs.handle_late_ack(&gone.subscription, conn, request, &mut topic.log, env)
                 });
             }
             None => {
@@ -378,7 +379,7 @@ impl Consumers {
         }
         self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
             if let Some(topic) = topic.persistent() {
-                topic.handle_failed(name, key, &request, env);
+                topic.subs.handle_failed(name, key, &request, &mut topic.log, env);
             }
         });
     }

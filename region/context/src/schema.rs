@@ -1,0 +1,233 @@
+//! The schema registry: this broker's view of every topic's schema versions, newest last.
+//!
+//! A view of the metadata keys below `/schemas/`, fed by their changes. A schema belongs to a topic without its partition suffix.
+//! Versions count from 0. For a replicated topic the last three digits are the id of the registering region, so regions that
+//! register concurrently or while partitioned get different numbers. A deletion is a version too: earlier versions are no longer
+//! in force, but messages written with them can still be read.
+//!
+//! **Out of scope**  Compatibility (`schemas`); writing (`broker::registrar`).
+
+use base::{NamespaceName, RegionId, TenantName, TopicName};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use prost::Message;
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use tenancy::{SchemaCompatibility, keys};
+use wire::pulsar::{Schema, schema};
+
+const FORMAT: u8 = 1;
+/// Step between the versions of a replicated topic; larger than any region id.
+const VERSION_STRIDE: u64 = 1000;
+
+/// The version after `latest`. `shared`: this region's id if the topic is replicated.
+fn next_version(latest: Option<u64>, shared: Option<RegionId>) -> u64 {
+    match (latest, shared) {
+        (None, _) => shared.map_or(0, |region| u64::from(region.0)),
+        (Some(latest), None) if latest < VERSION_STRIDE => latest + 1,
+        (Some(latest), _) => {
+            (latest / VERSION_STRIDE + 1) * VERSION_STRIDE + shared.map_or(0, |region| u64::from(region.0))
+        }
+    }
+}
+
+/// The region that registered a version of a replicated topic.
+pub fn region_of(version: u64) -> Option<RegionId> {
+    u8::try_from(version % VERSION_STRIDE).ok().filter(|region| *region > 0).map(RegionId)
+}
+
+/// One registered schema.
+#[derive(Debug)]
+pub struct StoredSchema {
+    pub version: u64,
+    pub schema: Schema,
+    /// When it was registered, Unix milliseconds.
+    pub registered_ms: u64,
+    /// The size of its metadata record.
+    bytes: u64,
+    /// Known once a check has parsed it.
+    pub fingerprint: OnceLock<Option<u64>>,
+}
+
+/// The versions of one topic.
+pub type Versions = BTreeMap<u64, StoredSchema>;
+
+pub static NO_VERSIONS: Versions = BTreeMap::new();
+
+/// The storage used by the schemas of a tenant or namespace, including deleted versions.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SchemaUsage {
+    /// Topic names that have versions.
+    pub topics: usize,
+    pub bytes: u64,
+}
+
+/// All schemas of the region.
+#[derive(Debug, Default)]
+pub struct SchemaRegistry {
+    by_prefix: BTreeMap<String, Versions>,
+    by_tenant: BTreeMap<TenantName, SchemaUsage>,
+    by_namespace: BTreeMap<NamespaceName, SchemaUsage>,
+}
+
+impl SchemaRegistry {
+    /// Applies a change below `/schemas/` and returns its tenant; other keys are ignored.
+    pub fn apply(&mut self, key: &str, value: Option<&[u8]>) -> Option<TenantName> {
+        let Some(keys::Key::Schema(topic, version)) = keys::Key::parse(key) else { return None };
+        let (prefix, _) = key.rsplit_once('/')?;
+        let bytes = value.map_or(0, |value| stored_bytes(key, value));
+        let stored = value.and_then(decode).map(|(schema, registered_ms)| StoredSchema {
+            version,
+            schema,
+            registered_ms,
+            bytes,
+            fingerprint: OnceLock::new(),
+        });
+        let versions = self.by_prefix.entry(prefix.to_owned()).or_default();
+        let topics_before = usize::from(!versions.is_empty());
+        let (bytes, replaced) = match stored {
+            Some(stored) => (bytes, versions.insert(version, stored)),
+            None => (0, versions.remove(&version)),
+        };
+        let before = SchemaUsage { topics: topics_before, bytes: replaced.map_or(0, |stored| stored.bytes) };
+        let after = SchemaUsage { topics: usize::from(!versions.is_empty()), bytes };
+        if versions.is_empty() {
+            self.by_prefix.remove(prefix);
+        }
+        update_usage(&mut self.by_tenant, topic.tenant(), before, after);
+        update_usage(&mut self.by_namespace, topic.namespace(), before, after);
+        Some(topic.tenant().clone())
+    }
+
+    pub fn usage_of_tenant(&self, tenant: &TenantName) -> SchemaUsage {
+        self.by_tenant.get(tenant).copied().unwrap_or_default()
+    }
+
+    pub fn usage_of_namespace(&self, namespace: &NamespaceName) -> SchemaUsage {
+        self.by_namespace.get(namespace).copied().unwrap_or_default()
+    }
+
+    pub fn versions(&self, topic: &TopicName) -> Option<&BTreeMap<u64, StoredSchema>> {
+        self.by_prefix.get(&keys::schema_key(&topic.partitioned()))
+    }
+
+    /// The newest schema in force.
+    pub fn latest(&self, topic: &TopicName) -> Option<&StoredSchema> {
+        self.versions(topic)?.values().next_back().filter(|stored| !stored.is_deletion())
+    }
+
+    /// A version, also one that is no longer in force.
+    pub fn get(&self, topic: &TopicName, version: u64) -> Option<&StoredSchema> {
+        self.versions(topic)?.get(&version).filter(|stored| !stored.is_deletion())
+    }
+
+    /// The oldest version in force; those from it to the newest are all in force.
+    pub fn first_in_force(&self, topic: &TopicName) -> Option<u64> {
+        let in_force = self.versions(topic)?.values().rev().take_while(|stored| !stored.is_deletion());
+        in_force.last().map(|stored| stored.version)
+    }
+
+    /// The versions from `first` up to the next deletion, oldest first.
+    pub fn versions_from(&self, topic: &TopicName, first: u64) -> impl Iterator<Item = &StoredSchema> + '_ {
+        let versions = self.versions(topic).unwrap_or(&NO_VERSIONS).range(first..);
+        versions.map(|(_, stored)| stored).take_while(|stored| !stored.is_deletion())
+    }
+
+    /// The next version number. `shared`: this region's id if the topic is replicated.
+    pub fn next_version(&self, topic: &TopicName, shared: Option<RegionId>) -> u64 {
+        next_version(self.versions(topic).and_then(|all| all.last_key_value()).map(|(last, _)| *last), shared)
+    }
+
+    /// Whether the topic never had a schema.
+    pub fn is_empty(&self, topic: &TopicName) -> bool {
+        self.versions(topic).is_none()
+    }
+
+    /// The record of this version, even if it is a deletion.
+    pub fn registered(&self, topic: &TopicName, version: u64) -> Option<&StoredSchema> {
+        self.versions(topic)?.get(&version)
+    }
+
+    /// Whether the stored version equals this encoded schema; `None` if the version is unknown.
+    pub fn matches_version(&self, topic: &TopicName, version: u64, value: &[u8]) -> Option<bool> {
+        let ours = self.registered(topic, version)?;
+        Some(decode(value).is_some_and(|(theirs, _)| same_content(&ours.schema, &theirs)))
+    }
+
+    /// Every topic that has schemas, with its versions, in the order of their metadata keys from `first_key` on.
+    pub fn topics_from(&self, first_key: String) -> impl Iterator<Item = (TopicName, &Versions)> + '_ {
+        self.by_prefix.range(first_key..).filter_map(|(prefix, versions)| {
+            let version = versions.keys().next()?;
+            match keys::Key::parse(&format!("{prefix}/{version:020}")) {
+                Some(keys::Key::Schema(topic, _)) => Some((topic, versions)),
+                _ => None,
+            }
+        })
+    }
+}
+
+fn update_usage<K: Ord + Clone>(
+    all: &mut BTreeMap<K, SchemaUsage>,
+    owner: &K,
+    before: SchemaUsage,
+    after: SchemaUsage,
+) {
+    let usage = all.entry(owner.clone()).or_default();
+    usage.topics = usage.topics + after.topics - before.topics;
+    usage.bytes = usage.bytes + after.bytes - before.bytes;
+    if usage.topics == 0 {
+        all.remove(owner);
+    }
+}
+
+/// What a version counts for in the tenant's quota: its metadata record.
+pub fn stored_bytes(key: &str, value: &[u8]) -> u64 {
+    (key.len() + value.len()) as u64
+}
+
+impl StoredSchema {
+    /// Whether this version marks the earlier ones as deleted. A plain-bytes schema, which only operators register, has the same
+    /// type but a name.
+    pub fn is_deletion(&self) -> bool {
+        self.schema.r#type() == schema::Type::None && self.schema.name.is_empty()
+    }
+}
+
+/// The version of unstructured bytes. It belongs to no topic; some clients put a version in each message and request its schema.
+pub const NO_STRUCTURE: u64 = u64::MAX;
+
+/// A version that deletes those before it.
+pub fn deletion() -> Schema {
+    Schema { r#type: schema::Type::None as i32, ..Schema::default() }
+}
+
+/// A strategy's name as written in policies.
+pub fn name_of(strategy: SchemaCompatibility) -> String {
+    serde_json::to_value(strategy).ok().and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default()
+}
+
+/// Whether the type and the definition are identical.
+pub fn same_content(a: &Schema, b: &Schema) -> bool {
+    a.r#type == b.r#type && a.schema_data == b.schema_data
+}
+
+/// The value stored under a version's key.
+pub fn encode(schema: &Schema, registered_ms: u64) -> Bytes {
+    let mut out = BytesMut::with_capacity(9 + schema.encoded_len());
+    out.put_u8(FORMAT);
+    out.put_u64(registered_ms);
+    out.put_slice(&schema.encode_to_vec());
+    out.freeze()
+}
+
+fn decode(mut value: &[u8]) -> Option<(Schema, u64)> {
+    if value.len() < 9 || value.get_u8() != FORMAT {
+        return None;
+    }
+    let registered_ms = value.get_u64();
+    Some((Schema::decode(value).ok()?, registered_ms))
+}
+
+/// Whether a client's schema is stored; unstructured bytes are not registered.
+pub fn is_registrable(schema: &Schema) -> bool {
+    !matches!(schema.r#type(), schema::Type::None | schema::Type::AutoConsume)
+}
