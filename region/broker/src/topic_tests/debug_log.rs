@@ -16,6 +16,7 @@ fn publish_once(debug_log: bool) -> TestBroker {
 fn records_name_the_topic_and_the_ledger() {
     let records = publish_once(true).debug_log;
     assert!(records.iter().all(|record| record.topic.as_ref().is_some_and(|topic| topic.to_string() == TOPIC)));
+    assert!(records.iter().any(|record| record.message.starts_with("producer 'p' joined")), "{records:?}");
     assert!(records.iter().any(|record| record.message == "ledger created" && record.ledger.is_some()), "{records:?}");
 }
 

@@ -111,6 +111,7 @@ impl Clients {
         publishing: &mut Publishing,
         env: &mut TopicEnv<'_>,
     ) {
+        env.debug(&log.name, format_args!("producer left ({key:?})"));
         publishing.drop_producer(key, log, env);
         publishing.queue.forget_receipts_of(key, log, env);
         if let Some(pending) = publishing.awaiting_epoch.if_used() {

@@ -222,7 +222,10 @@ impl Clients {
             result
         });
         match added {
-            Some(Ok(())) => (),
+            Some(Ok(())) => {
+                let (name, key) = (&spec.consumer.name, spec.consumer.key);
+                env.debug(&log.name, format_args!("consumer '{name}' joined '{}' ({key:?})", spec.subscription));
+            }
             Some(Err(error)) => {
                 let keys = subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, &error));
                 let holders = keys.into_iter().flatten().map(|key| key.conn).collect();

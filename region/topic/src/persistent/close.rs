@@ -55,6 +55,7 @@ impl Topic {
         self.replication.replicated.reject_forwarded(&reason, env.out);
         self.stats_requests.expire_age_requests(Mono(u64::MAX), &self.log, env);
         self.publishing.queue.forget_receipts(|_| true, &self.log, env);
+        env.debug(&self.log.name, format_args!("topic closed: {reason}"));
         self.log.phase = Phase::Gone { code, reason };
         self.log.ledger_fx.take(); // `Topic` I2
         env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot });

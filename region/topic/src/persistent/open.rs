@@ -146,6 +146,7 @@ impl Topic {
     }
 
     fn become_ready(&mut self, load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
+        env.debug(&self.log.name, format_args!("topic loaded"));
         self.log.phase = Phase::Ready;
         self.log.state.next_index = self.log.ledger.resume_index(self.log.state.next_index);
         self.account.open_account(&mut self.log, env);

@@ -98,7 +98,7 @@ impl Topic {
                     ManagedEffect::Meta { id, request } => env.out.effect(BrokerEffect::Meta { id, request }),
                     ManagedEffect::NeedLedgerId { id } => settled.ledger_ids.push(id),
                     ManagedEffect::Log(mut record) => {
-                        record.topic = Some(self.name.clone());
+                        record.topic = Some(self.log.name.clone());
                         env.out.effect(BrokerEffect::Log(record));
                     }
                     ManagedEffect::Event(event) => self.handle_event(event, env),

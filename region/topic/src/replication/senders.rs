@@ -49,6 +49,7 @@ impl Replication {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(link) = self.links.out.remove(region) else { return };
+        env.debug(&log.name, format_args!("replication to region {region} ended"));
         if let Some(mut sender) = link.sender {
             let mut fx = Effects::new();
             sender.close("the namespace no longer replicates to this region", &mut fx);

@@ -173,6 +173,7 @@ impl Subscriptions {
 
     /// Removes a consumer that closed or lost its connection.
     pub fn remove_consumer(&mut self, id: SubId, key: ConsumerKey, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        env.debug(&log.name, format_args!("consumer left ({key:?})"));
         self.with_sub(id, log, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
         self.drop_volatile_if_idle(id, log, env);
     }

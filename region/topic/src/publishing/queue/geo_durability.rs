@@ -131,6 +131,7 @@ impl PublishQueue {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
+        env.debug(&log.name, format_args!("producer '{}' joined ({key:?})", ready.name));
         if ready.last_sequence_id.is_none() {
             return env.out.emit(key.conn, ClientEvent::ProducerReady(ready));
         }
