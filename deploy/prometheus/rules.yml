@@ -1,4 +1,4 @@
-# Alerts for Meridian. Each has its line under "Alerts" in docs/operating.md; rules_test.yml shows when it fires.
+# Alerts for Meridian. Each has its line under "Alerts" in docs/guides/monitoring.md; rules_test.yml shows when it fires.
 groups:
   - name: meridian-nodes
     rules:

@@ -1,4 +1,4 @@
-"""Every route of the official Java admin client against one server: each result is right, and docs/admin-routes.md is true.
+"""Every route of the official Java admin client against one server: each result is right, and docs/reference/admin-routes.md is true.
 With `write` after the folder, that page is written anew."""
 
 import os

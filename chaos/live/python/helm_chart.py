@@ -122,7 +122,7 @@ def check_values():
 
 
 def secrets(folder):
-    """What the user brings: a key for tokens, and a certificate for the names that docs/installing.md asks for."""
+    """What the user brings: a key for tokens, and a certificate for the names that docs/guides/install.md asks for."""
     assert run("token", "keygen", "--out", str(folder / "SECRETKEY"))[0] == 0
     names = "subjectAltName=DNS:*.east-meridian-broker-headless.messages.svc.cluster.local"
     words = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=east", "-addext", names]

@@ -1,7 +1,7 @@
 """Measures a release build beside what the disk allows, and keeps the raw data: `cargo xtask bench [FOLDER]`.
 
 Durability class: D2, one copy, written and synced before the receipt; with three nodes D3, two of three.
-Loads and floors are those of `meridian bench` (docs/benchmarks.md).
+Loads and floors are those of `meridian bench` (docs/guides/benchmarking.md).
 """
 
 import contextlib

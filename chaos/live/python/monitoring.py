@@ -1,4 +1,4 @@
-"""What deploy/ holds for Prometheus and Grafana: every alert has its line in docs/operating.md and passes its unit tests; a real
+"""What deploy/ holds for Prometheus and Grafana: every alert has its line in docs/guides/monitoring.md and passes its unit tests; a real
 Prometheus has data for every panel and for every series that a rule reads, and notices a region that is killed."""
 
 import json
@@ -25,12 +25,12 @@ CHOSEN = {"cluster": "east", "namespace": NAMESPACE, "topic": KEPT, "remote": "w
 
 
 def check_lines(rules: list[Any]) -> None:
-    section = (ROOT / "docs/operating.md").read_text().split("\n## Alerts\n")[1].split("\n## ")[0]
+    section = (ROOT / "docs/guides/cluster.md").read_text().split("\n## Alerts\n")[1].split("\n## ")[0]
     rows = [row for row in section.splitlines() if row.startswith("| ")][1:]
     assert not [row for row in rows if not LINE.fullmatch(row)], f"each line under Alerts is that of a rule in {RULES}"
     written = set(LINE.findall(section))
     ruled = {(rule["alert"], rule["labels"]["severity"], rule["expr"], rule.get("for", "")) for rule in rules}
-    assert written == ruled, f"only in operating.md: {written - ruled}; only in rules.yml: {ruled - written}"
+    assert written == ruled, f"only in monitoring.md: {written - ruled}; only in rules.yml: {ruled - written}"
 
 
 def check_tests(promtool: str, rules: list[Any]) -> None:

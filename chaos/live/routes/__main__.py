@@ -1,6 +1,6 @@
 """Tours a broker of a cluster named `standalone` with the Java admin client, and in the end asks it to shut down.
 
-check   the broker is Meridian: fails unless every result is right and docs/admin-routes.md is true
+check   the broker is Meridian: fails unless every result is right and docs/reference/admin-routes.md is true
 write   the same, and writes that page anew
 record  the broker is Apache Pulsar: keeps its answers for the comparison
 """
@@ -16,7 +16,7 @@ from .tour import Tour, walk
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 RECORDED = HERE / "pulsar-4.2.4.jsonl"
-PAGE = ROOT / "docs" / "admin-routes.md"
+PAGE = ROOT / "docs" / "reference" / "admin-routes.md"
 MARK = "<!-- What follows is written by chaos/live/routes. -->\n"
 
 

@@ -1,4 +1,4 @@
-//! Backup manifest. docs/backup.md describes the format for other tools.
+//! Backup manifest. docs/guides/backup.md describes the format for other tools.
 //!
 //! A header line with the format version and a checksum, then JSON. Each manifest is self-contained: it lists every segment that
 //! its backup needs, including those written by earlier backups.

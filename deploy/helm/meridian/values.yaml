@@ -1,5 +1,5 @@
 # Names are those of Apache Pulsar's chart, but for the section `meridian`. Values of parts that Meridian does not have
-# (zookeeper, proxy, toolset, ...) are ignored. docs/installing.md has the steps.
+# (zookeeper, proxy, toolset, ...) are ignored. docs/guides/install.md has the steps.
 
 meridian:
   # Without auth.authentication.enabled the chart wants to hear that everybody in the network may do everything.
@@ -41,7 +41,7 @@ volumes:
 bookkeeper:
   volumes:
     ledgers:
-      # To enlarge running volumes, see "Larger volumes" in docs/installing.md.
+      # To enlarge running volumes, see "Larger volumes" in docs/guides/install.md.
       size: 50Gi
       storageClassName:
 

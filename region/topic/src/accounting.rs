@@ -1,4 +1,4 @@
-//! Usage accounting per tenant, for billing (docs/accounting.md).
+//! Usage accounting per tenant, for billing (docs/guides/usage-accounting.md).
 //!
 //! Totals are stored in the metadata store, one record per namespace and node. Each topic's log has a *usage mark*: the position
 //! up to which the totals include the topic. One transaction updates marks and totals together, so after a crash the next owner

@@ -21,7 +21,7 @@ const LICENCES: [&str; 8] = [
     "Apache-2.0 WITH LLVM-exception",
 ];
 /// Where the reasons are.
-const REASONS: &str = "docs/dependencies.md";
+const REASONS: &str = "docs/internals/dependencies.md";
 /// Crates that are built in two versions, and why we cannot avoid it. An entry that is not needed any more is a finding.
 const DUPLICATES: [(&str, &str); 19] = [
     ("base64", "pem 4 (rcgen) is ahead of jsonwebtoken"),
@@ -145,7 +145,7 @@ fn split<'a>(expression: &'a str, word: &str) -> Vec<&'a str> {
     parts
 }
 
-/// Checks that every third-party dependency has a line in docs/dependencies.md.
+/// Checks that every third-party dependency has a line in docs/internals/dependencies.md.
 ///
 /// # Errors
 /// If that file cannot be read.

@@ -144,7 +144,7 @@ fn a_long_page_is_split_into_chunks_of_whole_lines() {
 
 #[test]
 fn documented_alert_metrics_exist() {
-    const OPERATING: &str = include_str!("../../../../docs/operating.md");
+    const GUIDE: &str = include_str!("../../../../docs/guides/monitoring.md");
     /// Exported by the server's I/O layer.
     const OF_THE_SERVER: [&str; 7] = [
         "meridian_slow_steps_total",
@@ -156,7 +156,7 @@ fn documented_alert_metrics_exist() {
         "meridian_volume_size_bytes",
     ];
     let page = page();
-    let alerts = OPERATING.split("\n## ").find(|section| section.starts_with("Alerts")).unwrap();
+    let alerts = GUIDE.split("\n## ").find(|section| section.starts_with("Alerts")).unwrap();
     let text = alerts.split(|c: char| !c.is_alphanumeric() && c != '_');
     let ours =
         |word: &&str| ["pulsar_", "meridian_", "auditor_", "replication_"].iter().any(|own| word.starts_with(own));

@@ -1,4 +1,4 @@
-//! Checks the tables in `docs/permissions.md` against tables generated from the code.
+//! Checks the tables in `docs/reference/permissions.md` against tables generated from the code.
 
 use super::fixture::Fixture;
 use crate::Method;
@@ -8,7 +8,7 @@ use base::{RegionName, SubscriptionName, TopicName};
 use std::fmt::Write;
 use tenancy::{Object, Operation, authorize};
 
-const PAGE: &str = include_str!("../../../../docs/permissions.md");
+const PAGE: &str = include_str!("../../../../docs/reference/permissions.md");
 
 /// The columns: a role of the seeded region, and its title.
 const ROLES: [(&str, &str); 5] = [
@@ -77,5 +77,5 @@ fn routes() -> String {
 #[test]
 fn the_permissions_doc_matches_the_code() {
     let missing: Vec<String> = [operations(), routes()].into_iter().filter(|table| !PAGE.contains(table)).collect();
-    assert!(missing.is_empty(), "docs/permissions.md lacks what the code has:\n\n{}", missing.join("\n"));
+    assert!(missing.is_empty(), "docs/reference/permissions.md lacks what the code has:\n\n{}", missing.join("\n"));
 }

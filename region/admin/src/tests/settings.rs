@@ -47,7 +47,7 @@ fn an_invalid_setting_is_rejected_with_the_reason() {
 
 #[test]
 fn every_setting_round_trips_and_is_documented() {
-    const PAGE: &str = include_str!("../../../../docs/settings.md");
+    const PAGE: &str = include_str!("../../../../docs/reference/configuration.md");
     for RegionSetting { section, key, name, scope, set, show } in RegionSetting::all() {
         let mut defaults = BrokerDefaults::standalone();
         let value = show(&defaults);
@@ -57,7 +57,7 @@ fn every_setting_round_trips_and_is_documented() {
             SettingScope::AtStart => format!("| `{section}.{key}` | `{name}` | {value} | |"),
             SettingScope::AtRunTime => format!("| `{section}.{key}` | `{name}` | {value} | yes |"),
         };
-        assert!(PAGE.contains(&row), "docs/settings.md lacks {row}");
+        assert!(PAGE.contains(&row), "docs/reference/configuration.md lacks {row}");
     }
 }
 

@@ -295,7 +295,7 @@ fn no_command_that_names_something_is_forgotten() {
     }
 }
 
-/// The table of `docs/permissions.md`.
+/// The table of `docs/reference/permissions.md`.
 fn table() -> String {
     let mut text =
         format!("| command | what it is about | {TITLES} |\n|---|---|---|---|---|---|---|---|---|---|---|---|\n");
@@ -309,6 +309,6 @@ fn table() -> String {
 
 #[test]
 fn the_page_of_permissions_has_this_matrix() {
-    let page = include_str!("../../../../docs/permissions.md");
-    assert!(page.contains(&table()), "docs/permissions.md lacks this table, which the code has:\n\n{}", table());
+    let page = include_str!("../../../../docs/reference/permissions.md");
+    assert!(page.contains(&table()), "docs/reference/permissions.md lacks this table, which the code has:\n\n{}", table());
 }

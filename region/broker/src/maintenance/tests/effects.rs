@@ -1,4 +1,4 @@
-//! Tests that every policy has an effect at each of its levels, and a row in `docs/policy-effects.md`.
+//! Tests that every policy has an effect at each of its levels, and a row in `docs/reference/policy-effects.md`.
 //!
 //! Each case runs without its policy, with the policy set while clients are connected, and after a restart. A record field that
 //! is in none of the lists here fails the last test.
@@ -218,7 +218,7 @@ fn fields_of<T: DeserializeOwned>(level: &str) -> Vec<String> {
 
 #[test]
 fn every_accepted_policy_has_a_test_and_a_row_in_the_docs() {
-    const PAGE: &str = include_str!("../../../../../docs/policy-effects.md");
+    const PAGE: &str = include_str!("../../../../../docs/reference/policy-effects.md");
     for (_, _, file, test) in TESTED_ELSEWHERE {
         assert!(file.contains(&format!("#[test]\nfn {test}()")), "there is no test {test}");
     }
@@ -227,7 +227,7 @@ fn every_accepted_policy_has_a_test_and_a_row_in_the_docs() {
         let mut first_cells = PAGE.lines().filter_map(|line| line.split('|').nth(1));
         assert!(
             first_cells.any(|cell| cell.contains(&format!("`{name}`"))),
-            "docs/policy-effects.md has no row for {name}"
+            "docs/reference/policy-effects.md has no row for {name}"
         );
     }
     let places = shown.map(|(_, places)| places).chain([NO_EFFECT, NO_POLICIES]).flat_map(str::split_whitespace);
