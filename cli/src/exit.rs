@@ -1,4 +1,4 @@
-//! Command failures: the exit codes of docs/guides/cluster.md, each with a message.
+//! Command failures: the exit codes of docs/reference/exit-codes.md, each with a message.
 
 use std::fmt::Display;
 use std::process::ExitCode;

@@ -1,7 +1,7 @@
 """Data folders of older versions that are kept as test data: what they hold, and how a new one is made.
 
 `python kept.py OUT` fills a server alone and a region of three with the binary of `MERIDIAN_BIN`, and packs their folders and a
-manifest of what they hold into OUT. One such folder is kept for each format version (docs/guides/cluster.md); `old_folders.py`
+manifest of what they hold into OUT. One such folder is kept for each format version (docs/guides/upgrade.md); `old_folders.py`
 opens them all. With `--encrypted` behind OUT all tenants are encrypted, under a master key that is packed with the folders.
 """
 

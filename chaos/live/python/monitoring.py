@@ -25,7 +25,7 @@ CHOSEN = {"cluster": "east", "namespace": NAMESPACE, "topic": KEPT, "remote": "w
 
 
 def check_lines(rules: list[Any]) -> None:
-    section = (ROOT / "docs/guides/cluster.md").read_text().split("\n## Alerts\n")[1].split("\n## ")[0]
+    section = (ROOT / "docs/guides/monitoring.md").read_text().split("\n## Alerts\n")[1].split("\n## ")[0]
     rows = [row for row in section.splitlines() if row.startswith("| ")][1:]
     assert not [row for row in rows if not LINE.fullmatch(row)], f"each line under Alerts is that of a rule in {RULES}"
     written = set(LINE.findall(section))

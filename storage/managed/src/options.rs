@@ -111,7 +111,7 @@ pub struct ManagedOptions {
 }
 
 impl ManagedOptions {
-    /// Sensible values for a region with this replication; sizes as in docs/guides/cluster.md.
+    /// Sensible values for a region with this replication; sizes as in docs/reference/configuration.md.
     pub fn new(region: RegionId, replication: ReplicationConfig) -> Self {
         Self {
             replication,

@@ -16,7 +16,7 @@ use std::io::{self, Write};
 use std::path::Path;
 
 const FILE: &str = "format.json";
-/// The newest format that this binary reads; docs/guides/cluster.md lists them.
+/// The newest format that this binary reads; docs/guides/upgrade.md lists them.
 const FORMAT: u32 = entry::DATA_FORMAT_MAX;
 /// The format that a version must know to open the directory, until the operator raises `data_format`. Format 4 does not count: its
 /// records are rare, older versions refuse each of them, and a higher number would prevent every rollback.
