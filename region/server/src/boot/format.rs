@@ -17,7 +17,7 @@ use std::path::Path;
 use std::{fs, io};
 
 const FILE: &str = "format.json";
-/// The newest format that this binary reads; docs/operating.md lists them.
+/// The newest format that this binary reads; docs/guides/upgrade.md lists them.
 const FORMAT: u32 = entry::DATA_FORMAT_MAX;
 /// The format that a version must know to open the directory, until the operator raises `data_format`. Format 4 does not count: its
 /// records are rare, older versions refuse each of them, and a higher number would prevent every rollback.
