@@ -8,7 +8,7 @@
 //!
 //! **Out of scope**  A waiting topic's behaviour (`topic`): it serves no clients and completes the requests it had accepted.
 //!
-//! **Tests**  `topic/tests/many_topics.rs`.
+//! **Tests**  `region/broker/src/topic_tests/many_topics.rs`.
 
 use base::OwnerId;
 use std::collections::BTreeSet;

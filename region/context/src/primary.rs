@@ -13,7 +13,7 @@
 //!
 //! **Out of scope**  The record and its rules (`tenancy::PrimaryRecord`), its replication (`policy_sync`).
 //!
-//! **Tests**  `topic/tests/primary.rs`: two regions, each a whole broker.
+//! **Tests**  `region/broker/src/topic_tests/primary.rs`: two regions, each a whole broker.
 
 use crate::BrokerContext;
 use api::io::ConnId;

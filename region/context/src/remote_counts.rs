@@ -8,7 +8,7 @@
 //!
 //! **Out of scope**  This node's own counts (`usage`), the report format (`limits::reporting`).
 //!
-//! **Tests**  `session/tests/remote_quotas.rs`.
+//! **Tests**  `region/broker/src/session/tests/remote_quotas.rs`.
 
 use base::{Mono, NodeId, TenantName};
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  only existing tenants have a class, so names that clients make up cost nothing.
 //!
-//! **Tests**  `session/tests/storms.rs`.
+//! **Tests**  `region/broker/src/session/tests/storms.rs`.
 
 use base::{FixedMap, Mono, OwnerId, TenantName, TopicName};
 use std::collections::BTreeMap;

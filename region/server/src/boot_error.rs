@@ -22,7 +22,7 @@ pub enum BootError {
 }
 
 impl BootError {
-    /// The exit code, as docs/operating.md lists it.
+    /// The exit code, as docs/reference/exit-codes.md lists it.
     pub fn exit_code(&self) -> i32 {
         match self {
             Self::Config(_) => 78,

@@ -14,7 +14,7 @@
 //! | `view`, `storage_quota` | every node's view of the totals; the quota on stored bytes |
 //! | `crate::accounting::account` | accounting for one topic |
 //!
-//! **Tests**  `topic/tests/accounts.rs`, `topic/tests/storage_quota.rs`; `chaos/sim` compares the totals with its history.
+//! **Tests**  `region/broker/src/topic_tests/accounts.rs`, `region/broker/src/topic_tests/storage_quota.rs`; `chaos/sim` compares the totals with its history.
 
 pub mod account;
 pub mod accountant;

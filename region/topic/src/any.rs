@@ -1,6 +1,6 @@
 //! One interface to persistent and non-persistent topics, so that callers do not branch on the kind.
 //!
-//! **Tests**  The broker's `session/tests/` and `topic_tests/non_persistent.rs`.
+//! **Tests**  The broker's `session/tests/` and `region/broker/src/topic_tests/non_persistent.rs`.
 
 use crate::call::TopicCall;
 use crate::non_persistent::NonPersistentTopic;

@@ -11,7 +11,7 @@
 //!
 //! **Out of scope**  Choosing the consumer (`subscription::non_persistent`), commands and permissions (`session`).
 //!
-//! **Tests**  `tests.rs`: whole brokers with clients.
+//! **Tests**  `region/broker/src/topic_tests/non_persistent.rs`: whole brokers with clients.
 
 pub mod admin;
 mod backpressure;

@@ -12,7 +12,7 @@
 //!
 //! **Out of scope**  The queued messages (`session::throttle_queue`).
 //!
-//! **Tests**  `session/tests/shares.rs`.
+//! **Tests**  `region/broker/src/session/tests/shares.rs`.
 
 use crate::scheduling::SHARED_FOR;
 use api::client::ProducerKey;

@@ -5,7 +5,7 @@
 //!
 //! **Out of scope**  Detecting duplicates (`dedup`), saving the state (`checkpoint`).
 //!
-//! **Tests**  `topic/tests/deduplication.rs`.
+//! **Tests**  `region/broker/src/topic_tests/deduplication.rs`.
 
 use crate::TopicEnv;
 use crate::checkpoint::Checkpointing;

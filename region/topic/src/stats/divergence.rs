@@ -2,7 +2,7 @@
 //!
 //! **Out of scope**  Learning the state of replicas (`replicas`), descriptions and remedies (`parity::Divergence`).
 //!
-//! **Tests**  `topic/tests/divergence.rs`.
+//! **Tests**  `region/broker/src/topic_tests/divergence.rs`.
 
 use crate::log::TopicLog;
 use crate::publishing::queue::PublishQueue;

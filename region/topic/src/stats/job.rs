@@ -5,7 +5,7 @@
 //!
 //! **Out of scope**  The other stats (`stats`), the age of the backlog (`backlog_age`).
 //!
-//! **Tests**  `tests/scale.rs`.
+//! **Tests**  `region/broker/src/topic_tests/scale.rs`.
 
 use crate::subscriptions::Subscriptions;
 use api::io::AdminId;

@@ -2,7 +2,7 @@
 //!
 //! **Out of scope**  Serving the consumers that wait for it (`subscribe`).
 //!
-//! **Tests**  `tests/scale.rs`.
+//! **Tests**  `region/broker/src/topic_tests/scale.rs`.
 
 use crate::TopicEnv;
 use crate::call::failure_kind;

@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  the index agrees with the subscriptions after every call into one of them (`Subscriptions::with_sub`).
 //!
-//! **Tests**  `tests/scale.rs`.
+//! **Tests**  `region/broker/src/topic_tests/scale.rs`.
 
 use api::client::Durability;
 use base::timers::Timers;

@@ -3,7 +3,7 @@
 //! A connection can have thousands. They leave their topics one step's budget at a time. Until then they get no messages, and a
 //! conflicting new client replaces them at once (`liveness`).
 //!
-//! **Tests**  `topic/tests/scale.rs`.
+//! **Tests**  `topic_tests/scale.rs`.
 
 use super::consume::ConsumerHandle;
 use super::produce::ProducerHandle;

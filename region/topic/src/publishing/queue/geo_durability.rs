@@ -9,7 +9,7 @@
 //!   is gone, or moves to another node, sends no receipt for an unconfirmed message.
 //! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
 //!
-//! **Tests**  `topic/tests/receipts.rs`.
+//! **Tests**  `region/broker/src/topic_tests/receipts.rs`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;

@@ -8,7 +8,7 @@
 //! - I1  a publish gets exactly one response: a receipt or an error.
 //! - I2  a producer that gets this error for one message never gets a receipt for another one that was pending at that time.
 //!
-//! **Tests**  `overdue/tests.rs`.
+//! **Tests**  `region/broker/src/topic_tests/full_disk.rs`.
 
 use crate::TopicEnv;
 use crate::publishing::queue::{PublishQueue, Source, release};

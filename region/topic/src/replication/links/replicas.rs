@@ -8,7 +8,7 @@
 //!
 //! **Out of scope**  Descriptions and remedies (`parity::Divergence`), the links (`links`), lag (`lags`).
 //!
-//! **Tests**  `topic/tests/divergence.rs`.
+//! **Tests**  `region/broker/src/topic_tests/divergence.rs`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;

@@ -4,7 +4,7 @@
 //! over and sent more. A cursor write tells the two apart, because a takeover fences the cursor ledger. Only after it succeeds does
 //! the sender treat the watermark as unknown.
 //!
-//! **Tests**  `topic/tests/restored.rs`.
+//! **Tests**  `region/broker/src/topic_tests/restored.rs`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;

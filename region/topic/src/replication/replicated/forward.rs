@@ -7,7 +7,7 @@
 //! - I1  a client gets its success response only when the subscription is durable in the primary region. The exceptions: that
 //!   region is of an older version, or it is unreachable and this region has a replica of the subscription.
 //!
-//! **Tests**  `topic/tests/standby.rs`.
+//! **Tests**  `region/broker/src/topic_tests/standby.rs`.
 
 use crate::call::spec::{SubscribeSpec, reject_consumer};
 use crate::log::TopicLog;

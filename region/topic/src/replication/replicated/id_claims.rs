@@ -11,7 +11,7 @@
 //!
 //! **Out of scope**  The encoding and the order of claims (`cursors::IdClaim`), ids that clients send (`foreign_ids`).
 //!
-//! **Tests**  `tests/message_ids.rs`
+//! **Tests**  `region/broker/src/topic_tests/message_ids.rs`
 
 use crate::TopicEnv;
 use crate::log::TopicLog;

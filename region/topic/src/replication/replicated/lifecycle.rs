@@ -12,7 +12,7 @@
 //! - I3  a new generation from another region does not skip the backlog of a region that is serving the subscription. The primary
 //!   region has the others return to its backlog, since one of them may take over.
 //!
-//! **Tests**  `topic/tests/generations.rs`.
+//! **Tests**  `region/broker/src/topic_tests/generations.rs`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;

@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  a success response carries the primary region's last sequence id, read while no producer there had the name.
 //!
-//! **Tests**  `topic/tests/standby.rs`.
+//! **Tests**  `region/broker/src/topic_tests/standby.rs`.
 
 use crate::call::spec::ProducerSpec;
 use crate::log::TopicLog;

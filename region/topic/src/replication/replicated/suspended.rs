@@ -1,6 +1,6 @@
 //! Replicated subscriptions that have nothing to do until a deadline passes or the log grows, and cost nothing per input meanwhile.
 //!
-//! **Tests**  `topic/tests/generations.rs`.
+//! **Tests**  `region/broker/src/topic_tests/generations.rs`.
 
 use base::timers::Timers;
 use base::{Mono, Position};
