@@ -139,7 +139,7 @@ fn deny(principal: Option<&Principal>, op: Operation, on: Object<'_>) -> Denied 
     let (missing, remedy) = match (op.needs(), on.tenant(), on.namespace()) {
         _ if principal.is_none() => ("it is not authenticated".to_owned(), "authenticate first".to_owned()),
         _ if !op.applies_to(on) => {
-            ("the operation does not apply to it".to_owned(), "name the right object".to_owned())
+            ("the operation does not apply to it".to_owned(), "specify the correct object".to_owned())
         }
         (Needs::TenantAdmin, Some(tenant), _) if !is_system(on) => (
             format!("it needs to be an admin role of tenant {tenant}"),

@@ -92,7 +92,7 @@ fn quorum(facts: &Facts) -> Finding {
     let votes = format!("{up} of {} voters of the metadata answer", voters.len());
     match leader {
         _ if up < majority => Problem
-            .of("quorum", format!("{votes}, which is no majority: topics are refused"))
+            .of("quorum", format!("{votes}, which is not a majority: topics are unavailable"))
             .remedy("start the nodes that are down"),
         None => Problem
             .of("quorum", format!("{votes}, and none of them leads"))

@@ -25,7 +25,7 @@ const CLOCK_REMEDY: &str =
 
 const MEMORY: &str = "it is memory: everything is lost with a restart of the machine";
 const REMOTE: &str = "its fsyncs and locks depend on another process, or on the network";
-const COPY_ON_WRITE: &str = "it copies on write, so a start on a full disk cannot be promised";
+const COPY_ON_WRITE: &str = "the file system is copy-on-write, so the server may not start on a full disk";
 /// By the type numbers of statfs(2).
 const FILE_SYSTEMS: [(u32, &str, Level, &str); 13] = [
     (0xef53, "ext4", Level::Ok, ""),
@@ -152,19 +152,21 @@ fn clock(machine: &Machine) -> Finding {
     let now = rfc3339(machine.now_ms);
     if machine.now_ms < EARLIEST_MS {
         return Warning
-            .of("clock", format!("it says {now}, which is before this binary was built"))
+            .of("clock", format!("the clock reads {now}, which is before this binary was built"))
             .remedy(CLOCK_REMEDY);
     }
     if let Some(written_ms) = machine.written_ms.filter(|at| *at > machine.now_ms + AHEAD_MAX_MS) {
-        let cause =
-            format!("it says {now}, and the data directory was written at {}: it went back", rfc3339(written_ms));
+        let cause = format!(
+            "the clock reads {now}, and the data directory was written at {}: the clock was set back",
+            rfc3339(written_ms)
+        );
         return Warning.of("clock", cause).remedy(CLOCK_REMEDY);
     }
     match machine.clock_source.as_deref() {
         Some(slow @ ("hpet" | "acpi_pm" | "jiffies")) => Warning
             .of("clock", format!("its source is {slow}, which is slow to read or coarse"))
             .remedy("see in the kernel's log why it does not use tsc or the hypervisor's clock"),
-        _ => Level::Ok.of("clock", format!("it says {now}")),
+        _ => Level::Ok.of("clock", format!("the clock reads {now}")),
     }
 }
 

@@ -237,12 +237,12 @@ fn missing_lines(missing: &PossibleLoss) -> Vec<String> {
     let from = &missing.from;
     let mut lines = vec![match missing.since_ms {
         Some(since) => format!(
-            "Nothing was heard of region {from} since {}. What was published or acknowledged there and not sent by then is missing \
-             until {from} is back; nothing of it is thrown away.",
+            "There has been no contact with region {from} since {}. What was published or acknowledged there and not sent by then is missing \
+             until {from} is back; none of it is discarded.",
             format_time(since)
         ),
         None => format!(
-            "Region {from} does not answer, and nothing says when it was last heard of. What only {from} has is missing until it is back."
+            "Region {from} does not answer, and the time of the last contact is unknown. What only {from} has is missing until it is back."
         ),
     }];
     let mut topics: Vec<_> = missing.topics.iter().collect();

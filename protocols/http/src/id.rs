@@ -23,7 +23,7 @@ const TEXT_BYTES_MAX: usize = 2048;
 const UNKNOWN_SIZE: u32 = u32::MAX;
 /// The error for acknowledging such a message.
 pub(crate) const UNKNOWN_BATCH_ERROR: &str =
-    "is one message of a batch, and does not say how many that has: send the id as it was read";
+    "is one message of a batch, but lacks the batch size: send the id as it was read";
 
 /// A field appended to a MessageIdData. Other readers of the id skip it.
 #[derive(Message)]

@@ -2,9 +2,9 @@
 //!
 //! Used by the admin REST API and the CLI; independent of HTTP. The caller has already authorized the command.
 
-pub use crate::position::{MessageIdView, StartAt};
 use crate::insight::{DispatchStatus, MessageTrace};
 use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
+pub use crate::position::{MessageIdView, StartAt};
 use crate::stats::{BacklogAgeScope, BalanceCounts, InternalStats, TopicMetrics, TopicStats};
 use crate::throttling::Throttling;
 use base::{NamespaceName, OwnerId, Position, RegionName, SubscriptionName, TenantName, TopicName};

@@ -188,11 +188,11 @@ const LINK_COUNT_STRIDE: u64 = 0x9e_3779;
 const HOLD_ALARM_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Message for rejected producers and for the operator.
-pub const LOG_FULL: &str = "the disk of this region is nearly full: publishing is refused, reading and deleting \
-     go on; consume, delete topics or add space, then try again";
+pub const LOG_FULL: &str = "the disk of this region is nearly full: publishing is refused, reading \
+     and deleting continue; consume, delete topics or add space, then try again";
 /// Message for the operator when other nodes still have space.
-const BOOKIE_FULL: &str = "the disk of this node is nearly full: other nodes keep new entries, reading and deleting go \
-     on; consume, delete topics or add space";
+const BOOKIE_FULL: &str = "the disk of this node is nearly full: other nodes keep new entries, reading \
+     and deleting continue; consume, delete topics or add space";
 
 impl BrokerContext {
     pub fn new(
@@ -288,7 +288,7 @@ impl BrokerContext {
         changed.then_some(match (self.log_full, full) {
             (true, _) => LOG_FULL,
             (false, true) => BOOKIE_FULL,
-            (false, false) => "the disk has room again: publishing goes on",
+            (false, false) => "the disk has free space again: publishing resumes",
         })
     }
 

@@ -94,8 +94,9 @@ fn compile(list: &str, patterns: &[String]) -> Result<RegexSet, String> {
         return Err(format!("{list} has more than {TEXT_BYTES_MAX} bytes: let one pattern match several names"));
     }
     for text in patterns {
-        let wrong =
-            |error: regex_syntax::ast::Error| format!("'{text}' in {list} is no regular expression: {}", error.kind());
+        let wrong = |error: regex_syntax::ast::Error| {
+            format!("'{text}' in {list} is not a valid regular expression: {}", error.kind())
+        };
         Parser::new().parse(text).map_err(wrong)?;
     }
     let whole = patterns.iter().map(|text| format!("^(?:{text})$"));

@@ -61,7 +61,7 @@ impl OpenError {
 /// An error that must end the process. All acknowledged writes are durable, and the store serves no more requests.
 #[derive(Debug, thiserror::Error)]
 pub enum MetaFatal {
-    #[error("{0}; what the disk holds is uncertain now, so the process ends: check the disk and start again")]
+    #[error("{0}; the state of the disk is unknown, so the process exits: check the disk and start again")]
     Io(#[from] IoFailure),
     #[error("the raft node of the metadata store stopped: {reason}")]
     Raft { reason: String },

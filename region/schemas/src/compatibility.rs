@@ -127,8 +127,8 @@ impl Comparison {
         match (old.body.as_ref()?, new.body.as_ref()?) {
             (Body::Avro(before), Body::Avro(after)) => {
                 let directions = [
-                    (wanted.new_reads_old, after, before, "it does not read what the schema before has written"),
-                    (wanted.old_reads_new, before, after, "the schema before does not read what it writes"),
+                    (wanted.new_reads_old, after, before, "it cannot read data written with the previous schema"),
+                    (wanted.old_reads_new, before, after, "the previous schema cannot read data written with it"),
                 ];
                 for (_, reader, writer, context) in directions.into_iter().filter(|(is_wanted, ..)| *is_wanted) {
                     let bytes = old.data.len() + new.data.len();

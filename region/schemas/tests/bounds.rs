@@ -164,7 +164,7 @@ fn a_full_name_is_the_same_however_it_is_written() {
         assert_eq!(compare(&old, &with(same)).0, Ok(()));
     }
     let error = compare(&old, &with(json!({ "name": "F", "namespace": "" }))).0.unwrap_err();
-    assert!(error.ends_with("its name is 'F', what was written has 'a.b.E'"), "{error}");
+    assert!(error.ends_with("its name is 'F', the writer's schema has 'a.b.E'"), "{error}");
 }
 
 /// Each record's fields; each field is a union of types. 0 is int, 1 is long, and `n + 2` is record `n`.

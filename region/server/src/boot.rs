@@ -236,8 +236,8 @@ fn io_threads() -> std::io::Result<Runtime> {
 /// Creates and locks the data directory, and checks that its contents are consistent.
 fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirState), BootError> {
     let data = config.data.display();
-    files::create_dir_durable(&config.data).map_err(io_error(format!("create the data folder {data}")))?;
-    let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data folder {data}")))?;
+    files::create_dir_durable(&config.data).map_err(io_error(format!("create the data directory {data}")))?;
+    let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data directory {data}")))?;
     let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
     format::check(&config.data)?;
     let dir_state = DataDirState::inspect(&config.data)?;

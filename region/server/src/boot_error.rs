@@ -9,7 +9,7 @@ use std::path::PathBuf;
 pub enum BootError {
     #[error(transparent)]
     Config(#[from] ConfigError),
-    #[error("another server is running on the data folder {}: stop it, or choose another folder with --data", .0.display())]
+    #[error("another server is running on the data directory {}: stop it, or choose another directory with --data", .0.display())]
     Busy(PathBuf),
     #[error("cannot {what}: {source}")]
     Io {

@@ -160,7 +160,7 @@ impl ListenerCertificate {
     fn open(options: ServerTlsOptions, host: String) -> Result<Self, FileError> {
         let mut warnings = Vec::new();
         let tls = ServerTls::load(options, &mut warnings)?;
-        let remedy = "put a new one in its place, it is used without a restart".to_owned();
+        let remedy = "replace the file; it is reloaded without a restart".to_owned();
         let expiry = ExpiryWarning::new("client-port", "the certificate of the TLS ports", remedy);
         let ports = Self { tls, expiry, host };
         ports.warn(warnings);

@@ -32,35 +32,35 @@ pub(crate) struct DataDirState {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 enum Inconsistency {
     #[error(
-        "it is empty, and node.json says that node {0} has run on this data folder: a voter that lost its votes may \
-         vote twice. Empty the whole data folder to join as a new node, and remove the old one with `meridian admin \
+        "it is empty, and node.json says that node {0} has run on this data directory: a voter that lost its votes may \
+         vote twice. Empty the whole data directory to join as a new node, and remove the old one with `meridian admin \
          cluster remove-node {0}`"
     )]
     VotesLost(NodeId),
     #[error(
-        "it is empty, and node.json says that node {0} has run on this data folder: a bookie that lost its entries \
-         may deny acknowledged writes. Empty the whole data folder to join as a new node, and remove the old one \
+        "it is empty, and node.json says that node {0} has run on this data directory: a bookie that lost its entries \
+         may deny acknowledged writes. Empty the whole data directory to join as a new node, and remove the old one \
          with `meridian admin cluster remove-node {0}`"
     )]
     EntriesLost(NodeId),
     #[error(
         "it is missing, and meta/ or log/ beside it are not empty: the node that they belong to is unknown. Restore \
-         it, or empty the whole data folder to join as a new node"
+         it, or empty the whole data directory to join as a new node"
     )]
     NodeFileMissing,
     #[error(
-        "this data folder is that of node {0} of a region of several: name [node] founders or [node] join in the \
+        "this data directory belongs to node {0} of a multi-node region: set [node] founders or [node] join in the \
          configuration"
     )]
     NotStandalone(NodeId),
     #[error(
         "it is empty, and the metadata beside it knows {0} ledgers: their entries are missing. Put log/ back, or \
-         empty the whole data folder to begin a new region"
+         empty the whole data directory to begin a new region"
     )]
     LogMissing(usize),
     #[error(
         "it is empty, and the log beside it holds {0} ledgers that only the metadata can name: a start would delete them. \
-         Put meta/ back, or empty the whole data folder to begin a new region"
+         Put meta/ back, or empty the whole data directory to begin a new region"
     )]
     MetaMissing(usize),
 }
@@ -73,7 +73,7 @@ impl DataDirState {
     pub(crate) fn inspect(data: &Path) -> Result<Self, BootError> {
         let any = |name: &str, counts: fn(&str) -> bool| {
             let dir = data.join(name);
-            contains_file(&dir, counts).map_err(io_error(format!("read the folder {}", dir.display())))
+            contains_file(&dir, counts).map_err(io_error(format!("read the directory {}", dir.display())))
         };
         // I3: ignore temporary files and empty directories, which a rejected start may leave.
         Ok(Self {
@@ -204,7 +204,7 @@ mod tests {
             let entries = multi_node(DataDirState { meta: true, log: false }, Some(&begun)).unwrap();
             assert_eq!(entries, ("log", Inconsistency::EntriesLost(NODE)));
             for text in [votes.1.to_string(), entries.1.to_string()] {
-                assert!(text.contains("Empty the whole data folder") && text.contains("remove-node 2"), "{text}");
+                assert!(text.contains("Empty the whole data directory") && text.contains("remove-node 2"), "{text}");
             }
         }
         assert_eq!(multi_node(NEITHER, Some(&identity(0, None))), None, "it was stopped while it joined");

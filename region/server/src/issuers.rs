@@ -87,7 +87,7 @@ impl IssuerClient {
         let request = request.map_err(|_| failed("invalid URL".to_owned()))?;
         let response = self.http.send(request).await.map_err(|error| match error.kind() {
             ErrorKind::Timeout => {
-                failed(format!("no whole answer within {} ms", self.http.config().response_timeout.as_millis()))
+                failed(format!("no complete response within {} ms", self.http.config().response_timeout.as_millis()))
             }
             _ => failed(error.to_string()),
         })?;

@@ -52,7 +52,9 @@ pub(crate) fn keyring(config: &ServerConfig) -> Result<Keyring, ConfigError> {
 fn read(path: &Path, data: &Path) -> Result<MasterKey, String> {
     let shown = path.display().to_string();
     if MasterKey::parse(&shown).is_ok() {
-        return Err("this is a key, which settings do not hold: name the file that it is in".to_owned());
+        return Err(
+            "this value is a key, which does not belong in the settings: give the path of the key file".to_owned()
+        );
     }
     let unreadable = |error: io::Error| format!("cannot read the file {shown}: {error}");
     let file = File::open(path).map_err(unreadable)?;
@@ -67,7 +69,7 @@ fn read(path: &Path, data: &Path) -> Result<MasterKey, String> {
     }
     if path.canonicalize().is_ok_and(|path| data.canonicalize().is_ok_and(|data| path.starts_with(data))) {
         return Err(format!(
-            "{shown} is in the data folder, every copy of which would hold its key: keep it elsewhere"
+            "{shown} is in the data directory, so every copy of the data would contain its key: keep it elsewhere"
         ));
     }
     Ok(key)
@@ -100,7 +102,7 @@ mod tests {
             let rule = read(path, data).unwrap_err();
             assert!(rule.contains(expected) && !rule.contains(&digits[2..]), "{rule}");
         };
-        refused(&path, dir.path(), "in the data folder");
+        refused(&path, dir.path(), "in the data directory");
         refused(Path::new(digits), &data, "name the file");
         refused(&data, &data, "cannot read");
         fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();

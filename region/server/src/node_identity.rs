@@ -73,29 +73,29 @@ impl fmt::Display for DiskVersion {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum IdentityMismatch {
     #[error(
-        "{FILE} in this data folder belongs to region {found}, and the configuration says {wanted}: use the data folder \
+        "{FILE} in this data directory belongs to region {found}, and the configuration says {wanted}: use the data directory \
          of this region, or an empty one to join it as a new node"
     )]
     Region { found: RegionName, wanted: RegionName },
     #[error(
-        "node {0} was removed from this region: what this data folder holds is not needed any more. Use an empty data \
-         folder to join as a new node"
+        "node {0} was removed from this region: what this data directory holds is not needed any more. Use an empty data \
+         directory to join as a new node"
     )]
     Removed(NodeId),
     #[error(
-        "the region knows node {0} with another disk (their cookies differ): two data folders claim one identity. Use \
-         an empty data folder to join as a new node"
+        "the region knows node {0} with another disk (their cookies differ): two data directorys claim one identity. Use \
+         an empty data directory to join as a new node"
     )]
     Cookie(NodeId),
     #[error(
         "another process is running as node {0} of this region: two processes share one identity. Stop it, or use an empty \
-         data folder to join as a new node"
+         data directory to join as a new node"
     )]
     Running(NodeId),
     #[error(
-        "this data folder is an old copy of node {node}'s: it was last used at {disk}, the region has seen \
+        "this data directory is an old copy of node {node}'s: it was last used at {disk}, the region has seen \
          {region}. It lacks writes acknowledged since then, so it must not serve. Use the newer disk, or remove the \
-         node and join with an empty data folder"
+         node and join with an empty data directory"
     )]
     StaleCopy { node: NodeId, disk: DiskVersion, region: DiskVersion },
 }

@@ -34,6 +34,6 @@ pub(crate) fn storage_failed(what: &str, error: &dyn std::fmt::Display) -> ! {
 
 /// Exits because this process may no longer act as its node; storage already rejects its writes.
 pub(crate) fn identity_lost(reason: &str) -> ! {
-    tracing::error!("{reason}; stopping. To run another node, start it with an empty data folder");
+    tracing::error!("{reason}; stopping. To run another node, start it with an empty data directory");
     exit_now(EXIT_BUSY)
 }

@@ -23,8 +23,8 @@ use base::EntryData;
 use base::lazy_box::LazyBox;
 use base::{Now, Position, RegionName};
 use cursors::IdMapping;
-use managed::{AckSet, CursorId, Entry};
 use entry::EntryFormat;
+use managed::{AckSet, CursorId, Entry};
 use wire::stored::StoredHead;
 
 /// The parts of a subscription that its dispatcher borrows.

@@ -12,8 +12,8 @@
 //! **Out of scope**  Parsing and evaluation (`selector`); where the filter is applied (`deliver`).
 
 use super::Subscription;
-use super::key_shared::{KeyRanges, RangeError};
 use super::filter_parser;
+use super::key_shared::{KeyRanges, RangeError};
 use api::client::{ConsumerSpec, KeySharedMode, SubType};
 use api::stats::FilterStats;
 use bytes::Bytes;

@@ -10,8 +10,8 @@ use api::client::{ConsumerKey, Durability, KeyOrder};
 pub use api::event::ConsumerReport;
 use api::properties::is_own_property;
 use api::stats::{
-    ConsumerStats, ConsumerTraffic, CursorInternals, DrainingHash, DrainingStats, RetryingStats,
-    SubscriptionBacklog, SubscriptionMetrics, SubscriptionStats, SubscriptionTraffic, iso_time,
+    ConsumerStats, ConsumerTraffic, CursorInternals, DrainingHash, DrainingStats, RetryingStats, SubscriptionBacklog,
+    SubscriptionMetrics, SubscriptionStats, SubscriptionTraffic, iso_time,
 };
 use base::{Mono, Now};
 use managed::{Cursor, CursorId, ManagedLedger};

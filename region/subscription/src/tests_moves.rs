@@ -153,9 +153,19 @@ fn skipping_counts_only_entries_that_are_not_acknowledged() {
     let all = fixture.published.clone();
     fixture.ack(1, &[all[1], all[2], all[8], all[9]]);
     for (nth, expected) in [(1, 0), (2, 3), (6, 7), (7, 10), (16, 19)] {
-        assert_eq!(crate::backlog::nth_unacked(fixture.sub.cursor(), nth, &fixture.log), Some(all[expected]), "the {nth}th");
+        assert_eq!(
+            crate::backlog::nth_unacked(fixture.sub.cursor(), nth, &fixture.log),
+            Some(all[expected]),
+            "the {nth}th"
+        );
     }
-    assert_eq!((crate::backlog::nth_unacked(fixture.sub.cursor(), 17, &fixture.log), crate::backlog::nth_unacked(fixture.sub.cursor(), 0, &fixture.log)), (None, None));
+    assert_eq!(
+        (
+            crate::backlog::nth_unacked(fixture.sub.cursor(), 17, &fixture.log),
+            crate::backlog::nth_unacked(fixture.sub.cursor(), 0, &fixture.log)
+        ),
+        (None, None)
+    );
     fixture.act(|sub, env| sub.skip(7, ADMIN, env));
     fixture.settle();
     assert_eq!((fixture.mark_delete(), fixture.backlog()), (all[10], 9));

@@ -177,7 +177,7 @@ impl Compaction {
                 .is_some_and(|cursor| cursor.holes() >= holes_max && run.next > cursor.last_acked())
             {
                 let reason =
-                    format!("its newest values lie in more than {holes_max} separate places: use more partitions");
+                    format!("its newest values are spread over more than {holes_max} ranges: use more partitions");
                 return self.fail_compaction(reason, log, env);
             }
             let ctx = log.requests.context(SubId(0));

@@ -320,7 +320,7 @@ impl RemoteStatus {
     /// Sets health (S2), state text and advice.
     fn evaluate_health(&mut self, name: &str, now_ms: u64) {
         let RegionConnection { is_up, since_ms, reason, address, is_needed, by } = &self.connection;
-        let up = if by.is_empty() { "connected".to_owned() } else { format!("reached by way of {}", by.join(", ")) };
+        let up = if by.is_empty() { "connected".to_owned() } else { format!("reached via {}", by.join(", ")) };
         let (is_well, state, advice) = match (is_needed, is_up, address) {
             (false, _, _) if self.topics == 0 => (true, "nothing is replicated there".to_owned(), None),
             (_, false, None) => {

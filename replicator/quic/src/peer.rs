@@ -106,7 +106,7 @@ impl PeerTask {
         active.check_liveness();
         if let Some(waited) = active.is_hung() {
             let region = self.slot.peer().region.clone();
-            let reason = format!("region {region} has answered nothing for {} s; reconnecting", waited.as_secs());
+            let reason = format!("region {region} has not responded for {} s; reconnecting", waited.as_secs());
             tracing::warn!("{reason}");
             self.disconnect(CloseCode::Broken, &reason).await;
             self.shared.emit(QuicEvent::HungReset { region });

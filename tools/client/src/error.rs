@@ -28,7 +28,7 @@ pub enum ClientError {
     Config(String),
     #[error("no response within {0} s")]
     Timeout(u64),
-    #[error("the server did not take what was sent within {0} s")]
+    #[error("the server did not accept the data within {0} s")]
     WriteTimeout(u64),
     /// The server responds, but incorrectly.
     #[error("{0}")]

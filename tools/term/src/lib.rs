@@ -98,7 +98,7 @@ pub fn confirm(prompt: &str, yes_flag: &str) -> Result<(), Failure> {
     }
     error_line(&format!("{prompt} [y/N]"));
     let mut reply = String::new();
-    io::stdin().read_line(&mut reply).map_err(|error| Failure::io("cannot read the answer", error))?;
+    io::stdin().read_line(&mut reply).map_err(|error| Failure::io("cannot read the response", error))?;
     match reply.trim().to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
         _ => Err(Failure::refused("not confirmed: nothing was changed")),

@@ -253,12 +253,15 @@ impl Held<'_> {
         let dispatch = self.evidence.state.map(|state| &state.dispatch);
         if dispatch.is_some_and(|dispatch| dispatch.some_keys_only) {
             return Note
-                .of("unowned-keys", "its consumer asked for some keys only: messages of the others stay in the backlog")
+                .of(
+                    "unowned-keys",
+                    "its consumer reads only some key ranges: messages of the others stay in the backlog",
+                )
                 .remedy("consume it without key ranges");
         }
         let oldest = dispatch.and_then(|dispatch| dispatch.oldest.as_ref());
-        let oldest =
-            oldest.and_then(|(id, place)| Some(format!("; the oldest, {id}, lies with {}", place.consumer.as_ref()?)));
+        let oldest = oldest
+            .and_then(|(id, place)| Some(format!("; the oldest, {id}, was delivered to {}", place.consumer.as_ref()?)));
         let acked = self.own.times.last_acked_timestamp;
         let entries = self.own.backlog.msg_backlog - self.own.backlog.msg_delayed;
         let cause = format!(

@@ -157,7 +157,7 @@ impl Authentication {
         if let Some(wanted) = wanted.filter(|url| !is_own_address(url, &core.options.urls)) {
             let own = core.options.urls.plain.as_ref().or(core.options.urls.tls.as_ref());
             let text = format!(
-                "this connection asks to be passed on to {wanted}, but this is the broker {}, which passes nothing on: \
+                "this connection asks to be proxied to {wanted}, but broker {} is not a proxy: \
                  connect to {wanted} itself, or to a Pulsar proxy",
                 own.map_or("of another address", String::as_str)
             );
@@ -289,8 +289,8 @@ fn auth_error_message(error: &AuthError, credentials: &Credentials, certificate:
              token"
         ),
         (AuthError::NoCredentials, None, Some(name)) => format!(
-            "no credentials were given: the certificate of this connection names '{name}', but the client must ask to log \
-             in by it (its authentication is AuthenticationTls, the method 'tls')"
+            "no credentials were given: the certificate of this connection names '{name}', but the \
+             client must select certificate authentication (its authentication is AuthenticationTls, the method 'tls')"
         ),
         _ => error.to_string(),
     }

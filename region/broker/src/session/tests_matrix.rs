@@ -310,5 +310,9 @@ fn table() -> String {
 #[test]
 fn the_page_of_permissions_has_this_matrix() {
     let page = include_str!("../../../../docs/reference/permissions.md");
-    assert!(page.contains(&table()), "docs/reference/permissions.md lacks this table, which the code has:\n\n{}", table());
+    assert!(
+        page.contains(&table()),
+        "docs/reference/permissions.md lacks this table, which the code has:\n\n{}",
+        table()
+    );
 }

@@ -50,7 +50,7 @@ type ReadIndexResult = Result<Option<LogId>, ReadIndexError>;
 pub(crate) enum ReadIndexError {
     #[error("the metadata voters have no leader")]
     NotLeader,
-    #[error("this node's metadata log has no room for what the leader has: free some space on its disk")]
+    #[error("this node's metadata log has no space for the leader's entries: free some space on its disk")]
     Behind,
     #[error("{0}")]
     Unavailable(String),

@@ -37,7 +37,7 @@ pub enum WatchClosed {
     FellBehind,
     #[error("there are {WATCHERS_MAX} watchers already, more are refused")]
     TooMany,
-    #[error("this node's metadata log has no room for what the leader has: free some space on its disk")]
+    #[error("this node's metadata log has no space for the leader's entries: free some space on its disk")]
     Behind,
     #[error("the metadata store stopped, or cannot prove that it is current")]
     Stopped,

@@ -93,7 +93,7 @@ impl RecoveredLog {
     fn reset_with_vote_floor(&mut self, snapshot: Option<LogId>, peers: Peers) -> Result<(), AlignError> {
         let (vote, floor) = (self.memory.vote(), self.memory.last());
         let from = floor.map_or(0, |last| last.index);
-        let gap = format!("the log starts behind entry {from}, and no snapshot holds what came before");
+        let gap = format!("the log starts behind entry {from}, and no snapshot covers the earlier entries");
         // A former leader may have held entries that no other node has.
         let me = self.file.node();
         let Some(vote) = vote.filter(|vote| vote.leader_id().node_id != me && peers == Peers::Reachable) else {

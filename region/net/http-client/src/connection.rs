@@ -77,7 +77,7 @@ async fn drive<T>(driver: &mut Driver, work: impl Future<Output = T>) -> T {
 
 async fn read(mut body: Incoming, ends_at_close: bool, config: &Config) -> Result<Bytes, Error> {
     let limit = config.response_bytes_max;
-    let too_large = || Error::new(ErrorKind::TooLarge, format!("the answer is longer than {limit} bytes"));
+    let too_large = || Error::new(ErrorKind::TooLarge, format!("the response is longer than {limit} bytes"));
     let declared = body.size_hint().lower();
     if declared > limit as u64 {
         return Err(too_large());

@@ -62,8 +62,8 @@ impl Error {
     pub(crate) fn interrupted(error: &hyper::Error, tls: &Tls) -> Self {
         let message = match tls_error(error) {
             Some(cause) => (tls.explain)(cause),
-            None if error.is_parse() => format!("the answer is not HTTP: {error}"),
-            None => format!("the answer broke off: {}", root_cause(error)),
+            None if error.is_parse() => format!("the response is not HTTP: {error}"),
+            None => format!("the response was cut off: {}", root_cause(error)),
         };
         Self::new(ErrorKind::Interrupted, message)
     }

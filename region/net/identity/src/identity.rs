@@ -106,7 +106,7 @@ impl Identity {
         let generated = ca_params(region).and_then(|params| issue(region, &Issuer::new(params, ca_key)));
         let (cert, key) = generated.map_err(|error| invalid(format!("a certificate cannot be made: {error}")))?;
         validate(&ca, &cert, &key, region).map_err(|_| {
-            invalid(format!("{CA_KEY} is not the key of {CA}: ask the authority that issued {CERT} for a new one"))
+            invalid(format!("{CA_KEY} is not the key of {CA}: ask the CA that issued {CERT} for a new one"))
         })?;
         for (name, text) in [(KEY, key), (CERT, cert)] {
             let (path, beside) = (dir.join(name), dir.join(name).with_extension("new"));

@@ -223,7 +223,7 @@ pub(crate) fn explain(error: &io::Error, shared: &Shared) -> String {
     match tls_error(error) {
         // CAs for the same region name have the same subject, so only the signature distinguishes them.
         Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
-            format!("the certificate presented comes from another authority than that of region {region}; {remedy}")
+            format!("the certificate presented is not signed by the CA of region {region}; {remedy}")
         }
         Some(rustls::Error::InvalidCertificate(
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },

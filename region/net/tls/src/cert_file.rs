@@ -98,8 +98,7 @@ impl CertFile {
         let name = path.display();
         let cause = match self.unsupported.first() {
             Some(UnsupportedContent::SigningRequest) => {
-                "it is a certificate request: an authority has to sign it, name the certificate that it answers with"
-                    .to_owned()
+                "it is a certificate request: have a CA sign it and use the resulting certificate".to_owned()
             }
             Some(UnsupportedContent::Pkcs7) => format!(
                 "it is a PKCS#7 bundle: take the certificates out with \
@@ -107,7 +106,7 @@ impl CertFile {
             ),
             Some(store @ (UnsupportedContent::Pkcs12 | UnsupportedContent::JavaKeystore)) => keystore(*store, path),
             _ if !self.keys.is_empty() => {
-                "it holds a private key and no certificate: were certificate and key exchanged?".to_owned()
+                "it holds a private key and no certificate: the certificate and key files may be swapped".to_owned()
             }
             _ => "it holds no certificate: name a file with -----BEGIN CERTIFICATE-----".to_owned(),
         };

@@ -25,7 +25,7 @@ pub(crate) enum Unusable {
 pub fn explain_server(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            "the server's certificate is signed by an unknown CA: name the file of the authority that issued it"
+            "the server's certificate is signed by an unknown CA: add that CA to the trusted certificates"
                 .to_owned()
         }
         Error::InvalidCertificate(CertificateError::NotValidForNameContext { expected, presented }) => {
@@ -50,7 +50,7 @@ pub fn explain_server(error: &Error) -> String {
         }
         Error::AlertReceived(
             AlertDescription::UnknownCA | AlertDescription::BadCertificate | AlertDescription::CertificateUnknown,
-        ) => "the server does not trust the authority of this client's certificate".to_owned(),
+        ) => "the server does not trust the CA of this client's certificate".to_owned(),
         Error::AlertReceived(AlertDescription::CertificateRevoked) => {
             "the server says that this client's certificate is revoked: ask for a new one".to_owned()
         }
@@ -65,7 +65,7 @@ pub fn explain_server(error: &Error) -> String {
 pub fn explain_client(error: &Error) -> String {
     match error {
         Error::InvalidMessage(_) => {
-            "it does not speak TLS: this port is for pulsar+ssl:// and https://, the plain ones are others".to_owned()
+            "it does not speak TLS: this port is for pulsar+ssl:// and https://; use the plaintext port instead".to_owned()
         }
         Error::NoCertificatesPresented => {
             "it presented no certificate, and tlsRequireTrustedClientCertOnConnect demands one".to_owned()
@@ -75,7 +75,7 @@ pub fn explain_client(error: &Error) -> String {
         }
         Error::AlertReceived(
             AlertDescription::UnknownCA | AlertDescription::BadCertificate | AlertDescription::CertificateUnknown,
-        ) => "it does not trust this server's certificate: give it the file of the authority that issued it, and connect by a \
+        ) => "it does not trust this server's certificate: add the issuing CA to its trusted certificates, and connect by a \
               name that the certificate has"
             .to_owned(),
         Error::AlertReceived(AlertDescription::CertificateExpired) => {

@@ -90,7 +90,7 @@ pub(crate) fn validity_warning(file: &Path, validity: Validity, now_s: u64) -> O
     let name = file.display();
     if validity.not_after_s < now_s {
         let ended = date(validity.not_after_s);
-        Some(format!("{name}: the certificate expired on {ended}, clients refuse it: put a new one in its place"))
+        Some(format!("{name}: the certificate expired on {ended}, clients refuse it: replace it"))
     } else if validity.not_before_s > now_s {
         let begins = date(validity.not_before_s);
         Some(format!(
@@ -106,6 +106,6 @@ fn permission_warning(key: &Path) -> Option<String> {
     let mode = std::fs::metadata(key).ok()?.permissions().mode();
     let name = key.display();
     (mode & 0o004 != 0).then(|| {
-        format!("{name}: everybody on this machine can read this private key: `chmod o-rwx {name}` keeps it private")
+        format!("{name}: every user on this machine can read this private key: `chmod o-rwx {name}` keeps it private")
     })
 }

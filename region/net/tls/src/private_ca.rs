@@ -92,7 +92,7 @@ fn issue_server_certificate(
     let wrong_key = || {
         let name = own.trust.display();
         let cause = format!(
-            "it is not the key of {name}: put the right one back, or remove {name} so that a new authority is made, which \
+            "it is not the key of {name}: put the right one back, or remove {name} so that a new CA is created, which \
              clients then have to trust"
         );
         FileError::new(key_path, cause)

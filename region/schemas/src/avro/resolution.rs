@@ -177,7 +177,7 @@ impl Resolution {
                 Cause::Types((read, written)) => {
                     break difference(&self.reader.types[read], &self.writer.types[written]);
                 }
-                Cause::Missing => break "it is missing in what was written and has no default".to_owned(),
+                Cause::Missing => break "it is missing in the writer's schema and has no default".to_owned(),
             }
         };
         if path.is_empty() { reason } else { format!("{}: {reason}", path.join(".")) }
@@ -314,7 +314,7 @@ impl Search {
                 let (record, field, kind) =
                     (&read.name.display, &field.display, defs.reader.types[field.at].describe());
                 return Err(format!(
-                    "field '{field}' of record '{record}' is missing in what was written, and its default does not fit \
+                    "field '{field}' of record '{record}' is missing in the writer's schema, and its default does not fit \
                      its type, {kind}: correct the default; in a union, put the default's branch first"
                 ));
             }
@@ -391,7 +391,7 @@ fn difference(reader: &Shape, writer: &Shape) -> String {
             format!("it has {size} bytes, written were {written}")
         }
         (.., Some((name, theirs))) if discriminant(reader) == discriminant(writer) => {
-            format!("its name is '{}', what was written has '{}'", name.display, theirs.display)
+            format!("its name is '{}', the writer's schema has '{}'", name.display, theirs.display)
         }
         _ => format!("{} does not read {}", reader.describe(), writer.describe()),
     }

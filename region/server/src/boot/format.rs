@@ -56,12 +56,12 @@ fn incompatibility(bytes: &[u8]) -> Option<String> {
     let own = membership::VERSION;
     match serde_json::from_slice(bytes) {
         Ok(FormatFile { format, version }) if format > FORMAT => Some(format!(
-            "this data folder has format {format}, written by Meridian {version}, and this is Meridian {own}, which reads \
+            "this data directory has format {format}, written by Meridian {version}, and this is Meridian {own}, which reads \
              formats up to {FORMAT}: start Meridian {version} or a later one. Nothing was changed"
         )),
         Ok(FormatFile { .. }) => None,
         Err(error) => Some(format!(
-            "it does not say which format this data folder has ({error}): delete the file if no later version than \
+            "it does not say which format this data directory has ({error}): delete the file if no later version than \
              Meridian {own} has run here"
         )),
     }

@@ -85,7 +85,7 @@ pub(super) async fn region_number(
     {
         if config.region_number.is_some_and(|wanted| wanted != number) {
             let rule =
-                format!("region {} has number {number} on this data folder; numbers never change", config.region);
+                format!("region {} has number {number} on this data directory; numbers never change", config.region);
             return Err(ConfigError::new("--region-number", rule).into());
         }
         return Ok(number);

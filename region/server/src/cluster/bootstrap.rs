@@ -70,7 +70,7 @@ pub(crate) fn decide(region: &RegionName, first: bool, others: &[ProbeResult]) -
         return BootstrapAction::Create; // I1
     }
     if missing.is_empty() {
-        return BootstrapAction::Wait("the first of the founders has not founded the region yet".to_owned());
+        return BootstrapAction::Wait("the first node of [node] founders has not created the region yet".to_owned());
     }
     BootstrapAction::Wait(format!("these nodes do not answer: {}", missing.join(", ")))
 }

@@ -93,7 +93,7 @@ pub(crate) fn decode(mut bytes: Bytes) -> Result<Call, String> {
         Some(&CLUSTER) => serde_json::from_slice(&content)
             .map(Call::Cluster)
             .map_err(|error| format!("this node does not understand the request: {error}")),
-        _ => Err("this node does not know such calls: do all nodes run the same version?".to_owned()),
+        _ => Err("this node does not support the call; check that all nodes run the same version".to_owned()),
     }
 }
 

@@ -174,7 +174,8 @@ impl ServerConfig {
             anonymous_role: auth.anonymous_user_role.clone(),
         };
         if !providers.has_any_method() {
-            let rule = "authentication is on but no way to log in is configured: set tokenSecretKey or tokenPublicKey";
+            let rule =
+                "authentication is on but no authentication method is configured: set tokenSecretKey or tokenPublicKey";
             return Err(ConfigError::new("authenticationEnabled", rule));
         }
         Ok(Authenticator::On(providers))

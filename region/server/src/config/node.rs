@@ -62,7 +62,7 @@ impl ServerConfig {
             return Err(ConfigError::new("[node] join", rule));
         }
         if node.seed_nodes.len() == 1 {
-            let rule = "one founder is a region of one node: leave the setting out, or name all of the first nodes";
+            let rule = "a single entry means a single-node region: omit the setting, or list all seed nodes";
             return Err(ConfigError::new("[node] founders", rule));
         }
         if node.watchdog_ms != 0 && !(100..=60_000).contains(&node.watchdog_ms) {
@@ -74,7 +74,7 @@ impl ServerConfig {
             return Err(ConfigError::new("[node] watchdog_ms", rule));
         }
         if node.is_multi_node() && node.peer_port == 0 {
-            let rule = "the other nodes must know the port: name one";
+            let rule = "the other nodes must know the port: set a fixed one";
             return Err(ConfigError::new("[node] peer_port", rule));
         }
         if !node.seed_nodes.is_empty()

@@ -206,7 +206,7 @@ async fn nonsense_and_endless_answers_are_refused_with_their_cause() {
 async fn a_silent_or_unreachable_issuer_fails_the_fetch() {
     let silent = TestIssuer::start(|_, _, _| None, None).await;
     let refused = error_text(fetch(&client(None, 50), &silent.url).await);
-    assert!(refused.contains("no whole answer within 50 ms"), "{refused}");
+    assert!(refused.contains("no complete response within 50 ms"), "{refused}");
     // A port that was just released has no listener.
     let port = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port();
     let refused = error_text(fetch(&client(None, 10_000), &format!("http://127.0.0.1:{port}")).await);

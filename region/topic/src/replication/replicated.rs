@@ -304,7 +304,9 @@ impl ReplicatedSubs {
 
     /// Sends the replies whose acks have become durable (I2).
     fn send_pending_replies(&mut self, id: SubId, subs: &Subscriptions, env: &mut TopicEnv<'_>) {
-        if !self.state.pending_replies.contains_key(&id) || subs.by_id.get(&id).is_none_or(|sub| !sub.merger.is_merged()) {
+        if !self.state.pending_replies.contains_key(&id)
+            || subs.by_id.get(&id).is_none_or(|sub| !sub.merger.is_merged())
+        {
             return;
         }
         for (to, link, reply) in self.state.pending_replies.remove(&id).unwrap_or_default() {
@@ -381,7 +383,8 @@ impl ReplicatedSubs {
         }
         let has_pending = self.state.by_sub.get(&id).is_some_and(ReplicatedCursor::has_pending_acks);
         let last = log.ledger.last_confirmed();
-        let is_released = subs.by_id.get_mut(&id).is_some_and(|sub| sub.merger.limit_dispatch(has_pending, is_behind, last));
+        let is_released =
+            subs.by_id.get_mut(&id).is_some_and(|sub| sub.merger.limit_dispatch(has_pending, is_behind, last));
         if is_released && !log.has_grown {
             subs.with_sub(id, log, env, |sub, sub_env| sub.wake(sub_env));
         }

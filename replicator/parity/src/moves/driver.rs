@@ -221,7 +221,7 @@ impl PrimaryMove {
             Stage::Draining(_) => "draining",
             Stage::Promoting(_) | Stage::Propagating => "arriving",
             Stage::RollingBack(..) => "going back",
-            Stage::AssessingLoss => "asking what came",
+            Stage::AssessingLoss => "checking what has arrived",
             Stage::TakingOver => "taking over",
         };
         MoveProgress { step, waits_for: self.waits_for.clone() }

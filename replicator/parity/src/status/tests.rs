@@ -121,7 +121,7 @@ fn an_unhealthy_region_is_reported_with_a_remedy() {
     let (state, _) = judged(RegionConnection { since_ms: None, reason: None, ..down.clone() }, None);
     assert_eq!(state, "not connected since this node started");
     let far = RegionConnection { by: vec!["north".to_owned()], ..up() };
-    assert_eq!(judged(far, Some("full")).0, "reached by way of north, but 1 of 1 topic not moving");
+    assert_eq!(judged(far, Some("full")).0, "reached via north, but 1 of 1 topic not moving");
     let (_, advice) = judged(RegionConnection { address: None, ..down }, None);
     assert!(advice.contains("--replicator-url"), "{advice}");
     let (state, advice) = judged(up(), Some("the remote region refuses the topic"));

@@ -50,7 +50,7 @@ impl Regions {
         let status = read(&http, &format!("/admin/v2/meridian/geo/status{path}?topics=0")).await?;
         let own = status["region"].as_str().unwrap_or_default();
         let own = RegionName::parse(own).map_err(|_| {
-            Failure::refused("the server does not say which region it is: is it a Meridian of this version?")
+            Failure::refused("the server did not report its region; check that it runs this version of Meridian")
         })?;
         let mut known = BTreeMap::from([(own.clone(), http)]);
         for (name, location) in overrides {

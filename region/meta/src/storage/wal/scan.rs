@@ -100,7 +100,7 @@ fn check_steps(scan: &Scan, len: usize, step: usize) -> Result<(), Damage> {
     if durable_end <= whole {
         return Ok(());
     }
-    let what = format!("it ends here, and what had been durable reaches past byte {whole}: the file was cut short");
+    let what = format!("it ends here, but durable data extended past byte {whole}: the file was cut short");
     Err(Damage { offset: len, what })
 }
 

@@ -220,7 +220,7 @@ impl WriterThread {
                 if !self.disk_full {
                     tracing::warn!(
                         free_bytes = self.file.free_bytes(),
-                        "{failure}; the metadata log uses its preallocated room until there is space again"
+                        "{failure}; the metadata log uses its preallocated space until there is space again"
                     );
                 }
                 self.disk_full = true;

@@ -104,12 +104,12 @@ fn what_is_no_certificate_is_named_with_the_remedy() {
         (
             "tls.key",
             bytes("broker.key"),
-            "it holds a private key and no certificate: were certificate and key exchanged?",
+            "it holds a private key and no certificate: the certificate and key files may be swapped",
         ),
         (
             "tls.csr",
             b"-----BEGIN CERTIFICATE REQUEST-----\nAAAA\n-----END CERTIFICATE REQUEST-----\n".to_vec(),
-            "it is a certificate request: an authority has to sign it, name the certificate that it answers with",
+            "it is a certificate request: have a CA sign it and use the resulting certificate",
         ),
         (
             "tls.p7b",
@@ -210,7 +210,7 @@ fn an_invalid_period_and_a_world_readable_key_cause_warnings() {
     use std::os::unix::fs::PermissionsExt;
     let dir = TestDir::new();
     let cases = [
-        (2001..2002, "tls.crt: the certificate expired on 2002-01-01, clients refuse it: put a new one in its place"),
+        (2001..2002, "tls.crt: the certificate expired on 2002-01-01, clients refuse it: replace it"),
         (
             2901..2902,
             "tls.crt: the certificate begins to be valid on 2901-01-01, clients refuse it until then: is the clock of this \
@@ -227,6 +227,6 @@ fn an_invalid_period_and_a_world_readable_key_cause_warnings() {
     std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o644)).unwrap();
     let (_, warnings) = load(options(&fixture("broker.pem"), &key)).unwrap();
     let expected =
-        "open.key: everybody on this machine can read this private key: `chmod o-rwx open.key` keeps it private";
+        "open.key: every user on this machine can read this private key: `chmod o-rwx open.key` keeps it private";
     assert_eq!(warnings.iter().map(|warning| dir.strip_path(warning)).collect::<Vec<_>>(), [expected]);
 }

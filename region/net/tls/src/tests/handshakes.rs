@@ -155,7 +155,7 @@ fn a_server_is_checked_for_its_issuer_and_its_name() {
     let untrusted = ClientTlsOptions { trust: Some(fixture("curve.pem")), ..ClientTlsOptions::default() };
     assert_eq!(
         handshake(&server, &untrusted, "localhost").client.unwrap_err(),
-        "the server's certificate is signed by an unknown CA: name the file of the authority that issued it"
+        "the server's certificate is signed by an unknown CA: add that CA to the trusted certificates"
     );
     let insecure = ClientTlsOptions { allow_insecure: true, ..ClientTlsOptions::default() };
     assert_eq!(handshake(&server, &insecure, "elsewhere").client, Ok(()));
@@ -194,7 +194,7 @@ fn a_plaintext_client_is_detected() {
     let error = listener.process_new_packets().unwrap_err();
     assert_eq!(
         explain_client(&error),
-        "it does not speak TLS: this port is for pulsar+ssl:// and https://, the plain ones are others"
+        "it does not speak TLS: this port is for pulsar+ssl:// and https://; use the plaintext port instead"
     );
 }
 

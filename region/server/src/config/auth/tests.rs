@@ -40,7 +40,7 @@ fn without_a_list_every_configured_provider_is_enabled() {
     assert!(offered(&format!("{keys}\n{users}\n{issuers}")).ends_with("use one of token, basic"));
     let tls = "brokerServicePortTls=6651\ntlsCertificateFilePath=/server.pem\ntlsTrustCertsFilePath=/ca.pem";
     assert!(offered(tls).ends_with("use one of tls"));
-    assert!(offered("").contains("no way to log in is configured"));
+    assert!(offered("").contains("no authentication method is configured"));
 }
 
 #[test]
