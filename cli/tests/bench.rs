@@ -206,7 +206,7 @@ fn a_stalled_server_fails_the_run_with_1_also_during_a_write() {
     // The second load's messages exceed any socket buffer, and its next send is due long before a receipt times out.
     let runs = [
         ("a", "latency --seconds 3600 --rate 10", "no response within 10 s"),
-        ("b", "latency --seconds 3600 --rate 2 --message-size 5000000", "did not take what was sent within 10 s"),
+        ("b", "latency --seconds 3600 --rate 2 --message-size 5000000", "did not accept the data within 10 s"),
         ("c", ENDLESS_FAN_OUT, "no response within 10 s"),
     ];
     let runs = runs.map(|(name, args, reason)| (server.loaded_by(name, &format!("{args} --timeout 10")), reason));

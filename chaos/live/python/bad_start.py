@@ -88,7 +88,7 @@ def check_emptied_folders(region):
     for emptied, other in (("log", "metadata"), ("meta", "log")):
         folder = os.path.join(region.folder, emptied)
         os.rename(folder, folder + "-aside")
-        words = (folder, "it is empty", f"the {other} beside it", "ledgers", "empty the whole data folder")
+        words = (folder, "it is empty", f"the {other} beside it", "ledgers", "empty the whole data directory")
         # A supervisor starts it again: what the first start made must not stand for what was lost.
         for tries in ("at first", "again"):
             check(f"{emptied} emptied, {tries}", start(region.folder), CONFIG, *words)

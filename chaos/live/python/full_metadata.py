@@ -103,7 +103,7 @@ def fills_up(cluster, disk, node, name, writer, told):
     until("the node has all metadata", lambda: listed(node, name) == known, 30)
     told[f"{name}_has_all_after_s"] = round(time.monotonic() - freed, 2)
     # Until its next look at the disk it refuses entries, and the region cannot spare another node.
-    until("the node takes entries again", lambda: "the disk has room again" in node.logged())
+    until("the node takes entries again", lambda: "the disk has free space again" in node.logged())
     assert node.running() and cluster.leader() is leader
 
 

@@ -53,16 +53,16 @@ def replace_a_killed_node(cluster, writer):
     assert number(cluster, new) > 3, "a number is never given again"
     assert sum(votes(cluster, one) for one in nodes(cluster)) == 3
     writer.goes_on("with the new node")
-    refused(gone, "node.json", f"node {id} was removed from this region", "empty data folder")
+    refused(gone, "node.json", f"node {id} was removed from this region", "empty data directory")
     shutil.rmtree(os.path.join(gone.folder, "data", "meta"))
-    refused(gone, "meta", f"node {id} has run on this data folder", f"remove-node {id}")
+    refused(gone, "meta", f"node {id} has run on this data directory", f"remove-node {id}")
 
 
 def refuse_wrong_certificates(cluster):
     foreign = os.path.join(cluster.folder, "foreign-identity")
     code, _, error = run("identity", "create", "--region", cluster.name, "--out", foreign)
     assert code == 0, error
-    refused(join(cluster, 4, identity=foreign), "cannot be of one region", "another authority", "copy the directory of a member")
+    refused(join(cluster, 4, identity=foreign), "cannot be of one region", "is not signed by the CA", "copy the directory of a member")
     assert len(nodes(cluster)) == 3, "a stranger got a number"
 
 
@@ -75,7 +75,7 @@ def refuse_disks_that_forgot(cluster, writer):
     for folder, rule in (("meta", "lost its votes"), ("log", "lost its entries")):
         aside = os.path.join(node.folder, folder + "-aside")
         os.rename(os.path.join(data, folder), aside)
-        refused(node, os.path.join(data, folder), rule, "Empty the whole data folder", f"remove-node {id}")
+        refused(node, os.path.join(data, folder), rule, "Empty the whole data directory", f"remove-node {id}")
         os.makedirs(os.path.join(data, folder), exist_ok=True)
         refused(node, os.path.join(data, folder), rule)
         shutil.rmtree(os.path.join(data, folder))

@@ -61,7 +61,7 @@ def equal(names=NAMES):
 
 publish(500)
 equal()
-assert way(west, "east").startswith("reached by way of middle"), way(west, "east")
+assert way(west, "east").startswith("reached via middle"), way(west, "east")
 assert way(west, "middle").startswith("connected"), way(west, "middle")
 
 # A message for the far end only leaves nothing in the middle.
@@ -83,7 +83,7 @@ publish(200)
 west.http("POST", "/admin/v2/clusters/east", {**records["east"], "replicatorUrl": None})
 east.http("POST", "/admin/v2/clusters/west", {**records["west"], "replicatorUrl": None})
 publish(500)
-until("the way leads through the middle", lambda: way(west, "east").startswith("reached by way of middle"))
+until("the way leads through the middle", lambda: way(west, "east").startswith("reached via middle"))
 equal()
 
 # A region that is taken out of the namespace holds up no log; it gets everything when it is back.

@@ -238,7 +238,7 @@ mod tests {
             (|m| m.open_files_max = Some(1024), Warning, "limits", "LimitNOFILE"),
             (|m| m.file_bytes_max = Some(1 << 20), Problem, "limits", "ulimit -f"),
             (|m| (m.now_ms, m.written_ms) = (0, None), Warning, "clock", "1970"),
-            (|m| m.written_ms = Some(NOW_MS + 3_600_000), Warning, "clock", "went back"),
+            (|m| m.written_ms = Some(NOW_MS + 3_600_000), Warning, "clock", "was set back"),
             (|m| m.clock_source = Some("hpet".into()), Warning, "clock", "hpet"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "another with --http-port"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "doctor --running"),

@@ -65,7 +65,7 @@ fn invalid_input_is_reported_and_not_stored() {
     let before = fixture.meta.clone();
     for (field, value, named) in [
         ("/primary", json!([]), "primary"),
-        ("/primary", json!(["a)|(b"]), "no regular expression"),
+        ("/primary", json!(["a)|(b"]), "not a valid regular expression"),
         ("/secondary", json!(["(?!a).*"]), "look-around"),
         ("/namespaces", json!(["(a{999}){999}"]), "simpler"),
         ("/namespaces", json!(["a".repeat(5_000)]), "4096 bytes"),

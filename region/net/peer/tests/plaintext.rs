@@ -75,5 +75,5 @@ async fn a_plaintext_node_still_needs_the_region_certificates() {
     let (mut a, b) = (own.start(1), foreign.start(2));
     a.dial(&[(2, b.address())]);
     let (reason, _) = a.until_down(2).await;
-    assert!(reason.contains("comes from another authority than that of region eu"), "{reason}");
+    assert!(reason.contains("is not signed by the CA of region eu"), "{reason}");
 }

@@ -18,7 +18,7 @@ async fn a_certificate_of_another_authority_is_refused_with_the_remedy() {
     let (mut a, b) = (own.start(1), foreign.start(2));
     a.dial(&[(2, b.address())]);
     let (reason, refused) = a.until_down(2).await;
-    assert!(reason.contains("comes from another authority than that of region eu"), "{reason}");
+    assert!(reason.contains("is not signed by the CA of region eu"), "{reason}");
     assert!(reason.contains("copy the directory of a member"), "{reason}");
     assert!(!refused, "the port is open");
     let asked = b.endpoint.call_address(&a.address().to_string(), Bytes::new(), TIMEOUT).await;

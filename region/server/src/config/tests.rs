@@ -168,7 +168,7 @@ fn with_seed_nodes(founders: &[&str]) -> ServerConfig {
 fn founders_are_addresses_that_differ_and_name_this_node() {
     assert!(with_seed_nodes(&["127.0.0.1:6655", "127.0.0.1:6665", "127.0.0.1:6675"]).check().is_ok());
     let refused = [
-        (vec!["127.0.0.1:6655"], "one founder is a region of one node"),
+        (vec!["127.0.0.1:6655"], "a single entry means a single-node region"),
         (vec!["127.0.0.1:6655", "127.0.0.1:6655"], "names an address twice"),
         (vec!["127.0.0.1:6655", "nowhere"], "'nowhere' is not a node address"),
         (vec!["127.0.0.1:6665", "127.0.0.1:6675"], "lacks this node, whose address is 127.0.0.1:6655"),

@@ -197,7 +197,7 @@ async fn nonsense_and_endless_answers_are_refused_with_their_cause() {
     let other: Responder = |_, path, count| good("http://localhost:1", path, count);
     assert!(matches!(fetched(other).await.unwrap_err(), IssuerError::OtherIssuer { .. }));
     let broken: Responder = |_, _, _| Some("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{".to_owned());
-    assert!(error_text(fetched(broken).await).contains("broke off"));
+    assert!(error_text(fetched(broken).await).contains("was cut off"));
     let gone: Responder = |_, _, _| Some("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n".to_owned());
     assert!(error_text(fetched(gone).await).contains("503"));
 }

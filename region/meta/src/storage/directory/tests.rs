@@ -58,7 +58,7 @@ async fn a_missing_log_is_damage_and_not_a_new_node() {
 async fn a_missing_snapshot_is_damage_once_the_log_relies_on_it() {
     let (_dir, path) = used_directory().await;
     std::fs::remove_file(path.join(SNAPSHOT_FILE)).unwrap();
-    assert!(open_error(&path).contains("no snapshot holds what came before"));
+    assert!(open_error(&path).contains("no snapshot covers the earlier entries"));
 }
 
 #[tokio::test]

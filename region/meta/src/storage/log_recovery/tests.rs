@@ -126,7 +126,7 @@ async fn a_former_leader_or_single_node_fails_to_open_with_the_remedy() {
         let before = std::fs::read(dir.path().join(LOG_FILE)).unwrap();
         let refused = open_directory(dir.path(), 1, FileOptions::PRODUCTION, others, &no_fatal());
         let refused = refused.map(|_| ()).unwrap_err().to_string();
-        assert!(refused.contains("no snapshot holds what came before"), "{refused}");
+        assert!(refused.contains("no snapshot covers the earlier entries"), "{refused}");
         assert!(refused.contains("join again as a new node"), "{refused}");
         assert_eq!(std::fs::read(dir.path().join(LOG_FILE)).unwrap(), before, "nothing was changed");
     }
