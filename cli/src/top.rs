@@ -2,8 +2,7 @@
 
 use crate::finding::{one_line, print_json};
 use crate::template::rfc3339;
-use ::api::top::{Activity, RankBy, TopTopics};
-use admin::{Activity, RankBy, TopTopics};
+use api::top::{Activity, RankBy, TopTopics};
 use client::clock;
 use client::http::encode;
 use client::node::NodeClient;

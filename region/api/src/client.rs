@@ -118,3 +118,14 @@ pub const HANDLES_MAX: usize = 10_000;
 /// One client connection; never reused within the life of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
+
+/// Connection details from the listener that accepted it.
+#[derive(Clone, Debug)]
+pub struct ConnInfo {
+    /// `ip:port` of the peer, for stats and logs.
+    pub peer: String,
+    /// Common name of a verified client certificate.
+    pub tls_common_name: Option<String>,
+    /// Whether the connection is encrypted; decides which URL a lookup names first.
+    pub tls: bool,
+}

@@ -6,11 +6,11 @@
 //! **Out of scope**  Client requests ([`crate::request`]), wire formats.
 
 use crate::position::MessageIdView;
-use crate::remote::RelayTarget;
 use crate::stats::ConsumerStats;
-use base::{Position, RegionName, TopicName};
+use base::{NodeId, Position, RegionName, TopicName};
 use bytes::Bytes;
 use managed::Entry;
+use std::num::NonZeroU32;
 pub use wire::commands::BrokerUrls;
 use wire::pulsar::Schema;
 
@@ -327,5 +327,20 @@ impl ClientEvent {
             Self::Entry(entry) => EVENT_OVERHEAD_BYTES + entry.body.len() as u64,
             _ => EVENT_OVERHEAD_BYTES,
         }
+    }
+}
+
+/// The id of a node that accepts remote sessions. Four bytes, so that it does not enlarge every [`ClientEvent`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RelayTarget(NonZeroU32);
+
+impl RelayTarget {
+    /// Node ids count up from 1, so all of them fit.
+    pub fn new(node: NodeId) -> Option<Self> {
+        NonZeroU32::new(node.0.try_into().ok()?).map(Self)
+    }
+
+    pub fn node(self) -> NodeId {
+        NodeId(self.0.get().into())
     }
 }

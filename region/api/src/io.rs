@@ -1,6 +1,7 @@
 //! The broker's inputs and effects.
 
 pub use crate::client::ConnId;
+use crate::client::ConnInfo;
 use crate::event::ClientEvent;
 use crate::request::ClientRequest;
 use auth::{AuditEvent, FetchedKeys};
@@ -14,17 +15,6 @@ use wire::region::RegionFrame;
 /// Identifies one admin command; echoed in its reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AdminId(pub u64);
-
-/// Connection details from the listener that accepted it.
-#[derive(Clone, Debug)]
-pub struct ConnInfo {
-    /// `ip:port` of the peer, for stats and logs.
-    pub peer: String,
-    /// Common name of a verified client certificate.
-    pub tls_common_name: Option<String>,
-    /// Whether the connection is encrypted; decides which URL a lookup names first.
-    pub tls: bool,
-}
 
 /// An input from a client connection. Produced by the I/O layer and opaque to the layers between it and the broker.
 #[derive(Debug)]

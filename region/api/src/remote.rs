@@ -8,27 +8,12 @@
 //!
 //! [`LookupResult::relay_to`]: crate::event::LookupResult::relay_to
 
+use crate::client::ConnId;
+use crate::client::ConnInfo;
 use crate::event::ClientEvent;
-use crate::io::{ConnId, ConnInfo};
 use crate::request::ClientRequest;
 use auth::Principal;
 use base::NodeId;
-use std::num::NonZeroU32;
-
-/// The id of a node that accepts remote sessions. Four bytes, so that it does not enlarge every [`ClientEvent`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RelayTarget(NonZeroU32);
-
-impl RelayTarget {
-    /// Node ids count up from 1, so all of them fit.
-    pub fn new(node: NodeId) -> Option<Self> {
-        NonZeroU32::new(node.0.try_into().ok()?).map(Self)
-    }
-
-    pub fn node(self) -> NodeId {
-        NodeId(self.0.get().into())
-    }
-}
 
 /// One remote session of a connection. The protocol chooses `index`, and never reuses it on that connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

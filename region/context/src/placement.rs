@@ -49,7 +49,7 @@ impl BrokerContext {
             urls: self.urls_of(node),
             http_url,
             https_url,
-            relay_to: api::remote::RelayTarget::new(node),
+            relay_to: api::event::RelayTarget::new(node),
         }
     }
 

@@ -3,7 +3,8 @@
 use crate::inbox::Inbox;
 use crate::write_buffer::WriteBuffer;
 use admin::{HttpRequest, HttpResponse};
-use api::io::{ConnId, ConnInfo};
+use api::client::ConnInfo;
+use api::io::ConnId;
 use api::remote::RemoteId;
 use api::request::ClientRequest;
 use base::NodeId;

@@ -11,8 +11,6 @@
 //!
 //! **Out of scope**  Parsing and evaluation (`selector`); where the filter is applied (`deliver`).
 
-use super::Subscription;
-use super::filter_parser;
 use super::key_shared::{KeyRanges, RangeError};
 use api::client::{ConsumerSpec, KeySharedMode, SubType};
 use api::stats::FilterStats;

@@ -2,8 +2,7 @@
 
 use super::fixture::{Client, local_owner, request};
 use crate::route::{Request, Verb, route};
-use api::event::{ClientEvent, ErrorCode, LookupResult};
-use api::remote::RelayTarget;
+use api::event::{ClientEvent, ErrorCode, LookupResult, RelayTarget};
 use api::request::ClientRequest;
 use base::{Effects, NodeId, RegionName};
 use std::time::Duration;

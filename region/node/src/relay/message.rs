@@ -5,10 +5,12 @@
 
 use super::codec::{CodecError, CodecResult, Field, converted, records, variants};
 use api::admin_command::{Force, MessageIdView, StartAt};
-use api::client::{Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
-use api::event::{BrokerUrls, ClientEvent, ErrorCode, LookupResult, OwnedDelivery, ProducerReady, Redirected};
-use api::io::{ConnId, ConnInfo};
-use api::remote::{AuthenticatedClient, RelayTarget, RemoteId};
+use api::client::{ConnInfo, Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
+use api::event::{
+    BrokerUrls, ClientEvent, ErrorCode, LookupResult, OwnedDelivery, ProducerReady, Redirected, RelayTarget,
+};
+use api::io::ConnId;
+use api::remote::{AuthenticatedClient, RemoteId};
 use api::request::{
     AccessMode, AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer,
     ListTopicsRequest, OrderedNackRequest, PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,

@@ -224,7 +224,7 @@ impl Clients {
         match added {
             Some(Ok(())) => {
                 let (name, key) = (&spec.consumer.name, spec.consumer.key);
-                env.debug(&log.name, format_args!("consumer '{name}' joined '{}' ({key:?})", spec.subscription));
+                env.debug(&log.name, format_args!("consumer '{name}' joined '{}' ({key:?})", spec.name));
             }
             Some(Err(error)) => {
                 let keys = subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, &error));

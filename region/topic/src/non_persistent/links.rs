@@ -6,6 +6,8 @@
 //! **Invariants**
 //! - L1  messages from another region are not forwarded, so loops cannot form.
 //! - L2  messages of one topic stay in order, because they share an ordering group.
+//!
+//! **Tests**  `region/broker/src/topic_tests/non_persistent_links.rs`.
 
 use crate::TopicEnv;
 use crate::non_persistent::{DropStats, NonPersistentTopic};

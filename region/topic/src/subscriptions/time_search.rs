@@ -13,6 +13,8 @@
 //!   timestamps are ordered (PublishQueue I4).
 //! - I2  a seek to a message's publish time delivers that message, perhaps after some earlier ones, if its producer's clock is
 //!   ahead by at most [`CLOCK_SKEW_MAX_MS`]. If the scan limit is reached, the result is the first unscanned entry.
+//!
+//! **Tests**  `region/broker/src/topic_tests/time_search.rs`.
 
 use crate::TopicEnv;
 use crate::call::spec::SubscribeSpec;

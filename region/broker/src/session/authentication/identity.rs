@@ -9,7 +9,7 @@
 //!
 //! **Out of scope**  Requests and responses (`authentication`), whether the two roles may be combined (`tenancy::admit`).
 
-use api::io::ConnInfo;
+use api::client::ConnInfo;
 use api::request::Credentials;
 use auth::{AuditCaller, AuthError, AuthMethod, AuthSession, Authenticator, Principal, RefreshSupport};
 use tenancy::{Caller, ProxyRules};

@@ -1,9 +1,9 @@
 //! Tests of non-Pulsar clients, which submit requests and receive events.
 
 use crate::fixture::{TOPIC, TestBroker, options};
-use api::client::{Durability, SubType};
+use api::client::{ConnInfo, Durability, SubType};
 use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
-use api::io::{BrokerInput, ClientInput, ConnId, ConnInfo};
+use api::io::{BrokerInput, ClientInput, ConnId};
 use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, ListTopicsRequest,
     ONLY_EXISTING, PublishRequest, SubscribeRequest,

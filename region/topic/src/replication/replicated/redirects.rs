@@ -19,6 +19,7 @@ use crate::replication::replicated::ReplicatedSubs;
 use crate::subscriptions::Subscriptions;
 use api::client::{ConsumerSpec, Durability};
 use api::client_library::ClientLibrary;
+use api::event::BrokerUrls;
 use api::event::{ClientEvent, ErrorCode, ProducerReady, Redirected};
 use base::{Mono, RegionName, TopicName};
 use context::outbox::TopicEvent;
@@ -27,7 +28,6 @@ use managed::Cursor;
 use std::time::Duration;
 use subscription::env::SubId;
 use subscription::{MoveReply, Subscription};
-use wire::commands::BrokerUrls;
 
 /// The remaining consumers are redirected this long before the switchover's deadline.
 const DRAIN_MARGIN: Duration = Duration::from_millis(500);
