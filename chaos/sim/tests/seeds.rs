@@ -91,7 +91,8 @@ fn twenty_recreated_topic_seeds_pass() {
 
 #[test]
 fn the_plain_entry_format_survives_failover_and_replication() {
-    let kinds: [(fn(u64) -> Options, &str); _] = [
+    type OfSeed = fn(u64) -> Options;
+    let kinds: [(OfSeed, &str); _] = [
         (Options::of_seed, "run"),
         (Options::of_takeover_seed, "takeover"),
         (Options::of_geo_seed, "geo"),
