@@ -192,6 +192,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("encryption.py", 32),
     // Data directories of older versions open whole and go on.
     waiting("old_folders.py", 30),
+    // The plain entry format survives kill -9, backup and restore.
+    waiting("formats/plain_entries.py", 6),
     // Three nodes are upgraded from the oldest version and rolled back under load.
     timed("upgrade.py", 68),
     // A data directory and a node of a later version are refused by name.
