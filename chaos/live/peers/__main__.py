@@ -57,7 +57,9 @@ def _check_left_out(names: Sequence[str], servers: Sequence[str]) -> None:
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="peers", description="Measures running servers side by side: docs/internals/comparing.md.")
+    parser = argparse.ArgumentParser(
+        prog="peers", description="Measures running servers side by side: docs/internals/comparing.md."
+    )
     commands = parser.add_subparsers(dest="command", required=True)
     run = commands.add_parser("run", help="measure, and write raw.json, table.md and chart.svg")
     report = commands.add_parser("report", help="write table.md and chart.svg from raw data")

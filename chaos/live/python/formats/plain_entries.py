@@ -21,6 +21,11 @@ BATCHES = [["a", "b", "c"], ["d"], ["e", "f"]]
 TEXTS = [text for batch in BATCHES for text in batch]
 
 
+class Format5Cluster(Cluster):
+    def config(self, *arguments: object, **options: object) -> str:
+        return super().config(*arguments, **options).replace("[server]\n", FORMAT_5, 1)
+
+
 def tagged_plain(sequence_id: int, texts: list[str]) -> bytes:
     """A batch in the plain format, tagged for a SEND command. Each value is also its record's key."""
     fields = [b"plain"] + [text.encode() for text in texts for _ in ("key", "value")]
@@ -61,7 +66,12 @@ def start(folder: str, name: str) -> Region:
 
 
 def addresses(server: Region) -> list[str]:
-    return ["--service-url", f"pulsar://127.0.0.1:{server.ports['pulsar']}", "--admin-url", f"http://127.0.0.1:{server.ports['http']}"]
+    return [
+        "--service-url",
+        f"pulsar://127.0.0.1:{server.ports['pulsar']}",
+        "--admin-url",
+        f"http://127.0.0.1:{server.ports['http']}",
+    ]
 
 
 def check(folder: str) -> None:
@@ -95,7 +105,7 @@ def keep(out: str) -> None:
         held = fill(alone)
         alone.stop()
         kept.pack(out, "alone", {"data": alone.folder}, held)
-        region = Cluster(folder, extra=FORMAT_5, net=kept.Loopback(), plans=kept.PLANS)
+        region = Format5Cluster(folder, net=kept.Loopback(), plans=kept.PLANS)
         held = fill(region.nodes[0])
         region.stop()
         folders = {f"data-{node.index}": os.path.join(node.folder, "data") for node in region.nodes}
