@@ -1,5 +1,5 @@
-"""Every route of the official Java admin client against one server: each result is right, and docs/reference/admin-routes.md is true.
-With `write` after the folder, that page is written anew."""
+"""Every route of the official Java admin client against one server: each result is right, and docs/reference/admin-routes.md
+is true. With `write` after the folder, that page is written anew."""
 
 import os
 import subprocess

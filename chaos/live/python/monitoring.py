@@ -1,5 +1,6 @@
-"""What deploy/ holds for Prometheus and Grafana: every alert has its line in docs/guides/monitoring.md and passes its unit tests; a real
-Prometheus has data for every panel and for every series that a rule reads, and notices a region that is killed."""
+"""What deploy/ holds for Prometheus and Grafana: every alert has its line in docs/guides/monitoring.md and passes its unit
+tests; a real Prometheus has data for every panel and for every series that a rule reads, and notices a region that is
+killed."""
 
 import json
 import os

@@ -1,6 +1,6 @@
 """Three nodes of the oldest version are upgraded, restarted and rolled back, one after the other and under load, by the steps of
-docs/guides/upgrade.md: nothing acknowledged is lost, publishing pauses as in a restart, and the oldest version finds all that the new
-one wrote. Prints the pauses as JSON. `MERIDIAN_OLDEST_BIN` names the old program; `cargo xtask oldest` builds it.
+docs/guides/upgrade.md: nothing acknowledged is lost, publishing pauses as in a restart, and the oldest version finds all that
+the new one wrote. Prints the pauses as JSON. `MERIDIAN_OLDEST_BIN` names the old program; `cargo xtask oldest` builds it.
 `--old-too` after the folder measures a restart of the old program as well."""
 
 import json

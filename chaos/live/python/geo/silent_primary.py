@@ -48,7 +48,7 @@ def expect_sync_warning(west: Region) -> None:
 
 
 class Publisher:
-    """With `reconnects`, it creates a client for the next region after a timeout, as docs/guides/disaster-recovery.md recommends."""
+    """With `reconnects`, it creates a client for the next region after a timeout, as the disaster recovery guide recommends."""
 
     def __init__(self, regions: list[Region], reconnects: bool) -> None:
         hosts = [f"127.0.0.1:{region.ports['pulsar']}" for region in regions]
