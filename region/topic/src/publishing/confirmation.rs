@@ -59,7 +59,8 @@ impl Publishing {
 
     /// The record is durable up to `change`.
     pub(crate) fn confirm_stored_epochs(&mut self, change: u64, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        self.awaiting_epoch.stored = change;
+        let Some(pending) = self.awaiting_epoch.if_used() else { return };
+        pending.stored = change;
         self.confirm_pending_producers(log, env);
     }
 
