@@ -38,6 +38,15 @@ pub fn try_to_pulsar(data: &EntryData) -> Option<Cow<'_, Bytes>> {
     }
 }
 
+/// The size of a body after conversion for a Pulsar reader; `None` if it needs none or cannot be converted.
+#[inline]
+pub fn converted_len(format: EntryFormat, body: &[u8]) -> Option<usize> {
+    match format {
+        EntryFormat::Plain => from_plain(body).ok().map(|converted| converted.len()),
+        EntryFormat::Pulsar | EntryFormat::Unknown(_) => None,
+    }
+}
+
 fn from_plain(body: &[u8]) -> Result<Bytes, PayloadError> {
     let batch = Batch::parse(body)?;
     let first = batch.first()?;

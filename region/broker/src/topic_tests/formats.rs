@@ -137,3 +137,13 @@ fn a_backup_reads_the_stored_format_and_a_restore_writes_it() {
     restored.frame(2, CommandSend { producer_id: 1, ..CommandSend::default() }, Some(backup[0].clone()));
     assert_eq!(back_up(&mut restored), backup);
 }
+
+#[test]
+fn a_plain_entry_that_is_too_large_after_conversion_is_rejected() {
+    let header = Header { producer: "p", sequence_id: 0, publish_time_ms: 1 };
+    for (key_bytes, outcome) in [(1 << 20, Ok(())), (4 << 20, Err(ErrorCode::NotAllowed))] {
+        let key = vec![0xff; key_bytes];
+        let body = plain::encode(header, &[Record { key: Some(&key), value: None }, Record::default()]);
+        assert_eq!(publish(&mut subscribed(5), 2, EntryFormat::Plain, body), outcome, "a key of {key_bytes} bytes");
+    }
+}

@@ -29,10 +29,16 @@ pub(crate) fn channel() -> (mpsc::Sender<DecodedEvent>, mpsc::Receiver<DecodedEv
 }
 
 /// Decodes an endpoint event on the thread that read it, and queues it without blocking.
-pub(crate) fn enqueue(events: &mpsc::Sender<DecodedEvent>, event: PeerEvent) {
+///
+/// `relays`: whether remote sessions are used. An owner trusts the principal in their frames, so they need an encrypted connection.
+pub(crate) fn enqueue(events: &mpsc::Sender<DecodedEvent>, event: PeerEvent, relays: bool) {
     let decoded = match event {
         PeerEvent::Up { node, hello } => {
-            DecodedEvent::Up { node, incarnation: hello.incarnation, relay_version: hello.relay_version }
+            let relay_version = if relays { hello.relay_version } else { 0 };
+            DecodedEvent::Up { node, incarnation: hello.incarnation, relay_version }
+        }
+        PeerEvent::Frame { from, kind: FrameKind::Relay, .. } if !relays => {
+            return tracing::warn!("dropped a relayed session's frame of node {}: encrypt_entries is false", from.0);
         }
         PeerEvent::Down { node, reason, refused } => DecodedEvent::Down { node, reason, refused },
         PeerEvent::Activity { node } => DecodedEvent::Input(Box::new(ShardInput::Node(Input::PeerActivity { node }))),
@@ -113,6 +119,26 @@ pub(crate) async fn forward_leadership(meta: MetaHandle, node: NodeHandle) {
         let input = Input::Leadership { leader, term, isolated };
         if node.send(ShardInput::Node(input)).await.is_err() || leadership.changed().await.is_err() {
             return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{DecodedEvent, channel, enqueue};
+    use base::{NodeId, RegionName};
+    use peer::{Hello, PeerEvent};
+
+    #[test]
+    fn a_node_without_encryption_treats_its_peers_as_unable_to_relay() {
+        for (relays, expected) in [(true, 1), (false, 0)] {
+            let (region, address) = (RegionName::parse("east").unwrap(), "a:1".parse().unwrap());
+            let hello = Hello { region, node: None, incarnation: 1, cookie: 1, address, relay_version: 1 };
+            let (sender, mut events) = channel();
+            enqueue(&sender, PeerEvent::Up { node: NodeId(2), hello }, relays);
+            assert!(
+                matches!(events.try_recv(), Ok(DecodedEvent::Up { relay_version, .. }) if relay_version == expected)
+            );
         }
     }
 }

@@ -102,13 +102,14 @@ impl ClusterStartup {
     ) -> Result<Self, BootError> {
         let handler = Arc::new(ClusterHandler::new(config.region.clone()));
         let (sender, events) = events::channel();
+        let relays = config.node.encrypt_entries;
         let hello = Hello {
             region: config.region.clone(),
             node: None,
             incarnation: 0,
             cookie,
             address: config.peer_address(),
-            relay_version: node::RELAY_VERSION,
+            relay_version: if relays { node::RELAY_VERSION } else { 0 },
         };
         let peers = PeerConfig {
             bind: SocketAddr::new(config.bind, config.node.peer_port),
@@ -119,7 +120,7 @@ impl ClusterStartup {
             hello: hello.clone(),
         };
         let call_handler: Arc<dyn peer::CallHandler> = handler.clone();
-        let endpoint = PeerEndpoint::open(peers, call_handler, move |event| events::enqueue(&sender, event));
+        let endpoint = PeerEndpoint::open(peers, call_handler, move |event| events::enqueue(&sender, event, relays));
         let endpoint = Arc::new(endpoint.map_err(|error| BootError::Storage(error.to_string()))?);
         let membership = joining::load_or_join(config, &endpoint, &handler, cookie, folders).await?;
         // The expected next incarnation, according to this disk.
