@@ -12,7 +12,7 @@ import time
 import kept
 import pulsar
 from cluster import Cluster
-from region import Region, run, until
+from region import Region, run
 from wire import crc32c
 
 TOPIC = "persistent://public/default/plain"
@@ -93,20 +93,17 @@ def check(folder: str) -> None:
 
 
 def keep(out: str) -> None:
-    def fill(server: Region) -> dict:
-        held = kept.fill(server)
-        until("the region accepts the plain format", lambda: publish(server) == ["send_receipt"] * len(BATCHES))
-        held["unread"][f"{TOPIC} all"] = TEXTS
-        return held
-
+    """Writes what `kept.py` writes, and on the single server entries in the plain format."""
     os.makedirs(out, exist_ok=True)
     with tempfile.TemporaryDirectory() as folder:
         alone = start(folder, "standalone")
-        held = fill(alone)
+        held = kept.fill(alone)
+        assert publish(alone) == ["send_receipt"] * len(BATCHES)
+        held["unread"][f"{TOPIC} all"] = TEXTS
         alone.stop()
         kept.pack(out, "alone", {"data": alone.folder}, held)
         region = Format5Cluster(folder, net=kept.Loopback(), plans=kept.PLANS)
-        held = fill(region.nodes[0])
+        held = kept.fill(region.nodes[0])
         region.stop()
         folders = {f"data-{node.index}": os.path.join(node.folder, "data") for node in region.nodes}
         kept.pack(out, "three", folders | {"identity": region.identity}, held)

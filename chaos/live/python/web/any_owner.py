@@ -32,7 +32,7 @@ class TlsCluster(Cluster):
         ports = iter(free_ports(12))
         super().__init__(folder, plans=[{name: next(ports) for name in ("pulsar", "http", "quic", "peer")} for _ in range(3)])
         for node in self.nodes:
-            node.ask = lambda method, path, body=None, node=node: request(node, self.admin, method, path, body)
+            node.ask = lambda method, path, body=None, _token=None, node=node: request(node, self.admin, method, path, body)
 
     def login(self, role: str | None) -> ssl.SSLContext:
         context = ssl.create_default_context(cafile=self.authority.certificate)
