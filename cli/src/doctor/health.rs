@@ -306,7 +306,7 @@ mod tests {
         let rows: [Row; 21] = [
             (|_| (), &[], ""),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
-            (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "no majority"),
+            (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "not a majority"),
             (|f| f.status.nodes[0].metadata = "voter".into(), &[(Problem, "quorum"), (Note, "repair")], "none of them leads"),
             (|f| of(f, 2).metrics = Err("busy".into()), &[(Warning, "nodes")], "not checked in full: busy"),
             (|f| of(f, 2).probe = Err("no room".into()), &[(Problem, "storage")], "no room"),

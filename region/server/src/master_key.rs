@@ -103,7 +103,7 @@ mod tests {
             assert!(rule.contains(expected) && !rule.contains(&digits[2..]), "{rule}");
         };
         refused(&path, dir.path(), "in the data directory");
-        refused(Path::new(digits), &data, "name the file");
+        refused(Path::new(digits), &data, "give the path of the key file");
         refused(&data, &data, "cannot read");
         fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
         refused(&path, &data, "chmod 600");

@@ -169,7 +169,7 @@ async fn a_peer_that_is_alive_but_sends_no_responses_is_reconnected() {
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
     let asked = Instant::now();
     let reason = ra.until_down().await;
-    assert!(reason.contains("region us has answered nothing for 1"), "{reason}");
+    assert!(reason.contains("region us has not responded for 1"), "{reason}");
     assert!(asked.elapsed() < Duration::from_secs(15), "{:?}", asked.elapsed());
     assert!(matches!(ra.next().await, QuicEvent::HungReset { .. }));
     ra.until_up().await;

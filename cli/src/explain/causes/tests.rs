@@ -105,7 +105,7 @@ fn backlog_causes_are_reported_and_slow_differs_from_stuck() {
         (json!({ "sub": { "msgDelayed": 5 }, "inside": { "delayedFull": true } }), Problem, "delayed", "nothing after them"),
         (json!({ "sub": { "lastConsumedTimestamp": 1 } }), Problem, "storage", "doctor"),
         (json!({ "inside": { "unread": 0, "oldest": [{ "ledger": 7, "entry": 1 }, { "consumer": "a" }] } }), Warning, "unacked", "7:1, was delivered to a"),
-        (json!({ "inside": { "unread": 0, "someKeysOnly": true } }), Note, "unowned-keys", "some keys"),
+        (json!({ "inside": { "unread": 0, "someKeysOnly": true } }), Note, "unowned-keys", "some key ranges"),
     ]);
 }
 
