@@ -152,7 +152,7 @@ impl Console {
     async fn access(&self, request: &PageRequest, node: Option<u64>) -> HandlerResult<ClientConfig> {
         // Forwarding drops this header, which would give the request all the proxy's permissions.
         if request.headers.contains_key("x-original-principal") {
-            return Err(reject(StatusCode::FORBIDDEN, "requests with X-Original-Principal are not passed on"));
+            return Err(reject(StatusCode::FORBIDDEN, "requests of a proxy (X-Original-Principal) are not passed on"));
         }
         let listing = read(request, "nodes").await?;
         let id = node.or_else(|| listing["here"].as_u64()).unwrap_or_default();
