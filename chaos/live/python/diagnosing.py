@@ -213,7 +213,7 @@ def check_losses(folder, cluster, ledger):
     out = os.path.join(folder, "hurt.tar.gz")
     assert "it is down" in told("bundle", "--out", out, *at(last), code=1)["missing"].values() and "doctor.json" in opened(out)
     others[1].kill()
-    assert "no majority" in causes(doctor(last), "problem")["quorum"]
+    assert "not a majority" in causes(doctor(last), "problem")["quorum"]
     last.kill()
     out = os.path.join(folder, "dead.tar.gz")
     assert "region" in told("bundle", "--out", out, "--config", last.config, *at(last), code=1)["missing"]
