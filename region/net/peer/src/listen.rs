@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
-use tokio::task::JoinSet;
+use tokio::task::{JoinError, JoinSet};
 
 /// Backoff after an accept error, such as running out of file descriptors.
 const EXHAUSTED_PAUSE: Duration = Duration::from_millis(50);
@@ -19,7 +19,8 @@ pub(crate) async fn run(shared: Arc<Shared>, listener: TcpListener) {
     loop {
         tokio::select! {
             Some(ended) = connections.join_next() => {
-                if let Err(error) = ended {
+                // Tasks are cancelled when the runtime shuts down.
+                if let Some(error) = ended.err().filter(JoinError::is_panic) {
                     tracing::error!(%error, "peer: a connection's task failed");
                 }
             }
