@@ -52,6 +52,10 @@ pub enum RelayInput {
         from: NodeId,
         bytes: Bytes,
     },
+    /// The turn of a session that was [`RelayOutput::Ready`].
+    Serve {
+        conn: ConnId,
+    },
     /// A connection to a node with this [`RELAY_VERSION`] was established.
     PeerUp {
         node: NodeId,
@@ -99,6 +103,7 @@ impl Relay {
                 self.origin.record_consumed(id, bytes, &mut self.links, fx);
             }
             RelayInput::Frame { from, bytes } => self.handle_frame(now, from, &bytes, fx),
+            RelayInput::Serve { conn } => self.owner.serve(conn, &mut self.links, fx),
             RelayInput::PeerUp { node, version } => {
                 self.handle_peer_down(node, fx);
                 self.versions.insert(node, version);

@@ -283,6 +283,9 @@ impl Shard {
             // The receiver detects a frame that is not sent.
             Output::Relay(RelayOutput::Frame { to, chunks }) => _ = self.send_to_node(to, FrameKind::Relay, chunks),
             Output::Relay(RelayOutput::Client { id, event }) => self.api_clients.push_remote(id, event),
+            Output::Relay(RelayOutput::Ready { conn }) => {
+                self.fair_queue.push_relayed(conn, self.node.broker().share_of_connection(conn));
+            }
             Output::Disk(op) => self.disk_ops.push(op),
             Output::Meta { id, request } => {
                 self.spawn_meta_request(id, |meta| async move { meta.request(request).await })

@@ -1,6 +1,6 @@
 //! The relay's effects.
 
-use api::io::ClientInput;
+use api::io::{ClientInput, ConnId};
 use api::remote::{RemoteEvent, RemoteId};
 use base::NodeId;
 use bytes::Bytes;
@@ -16,6 +16,10 @@ pub enum RelayOutput {
     Client {
         id: RemoteId,
         event: RemoteEvent,
+    },
+    /// A session of another node's client has work. It waits for `RelayInput::Serve`.
+    Ready {
+        conn: ConnId,
     },
 }
 

@@ -3,10 +3,12 @@
 //! **Invariants**
 //! - I1  while the broker pauses a connection, its requests and its close wait in order and earn no credit, as in a socket that is
 //!   not read.
+//! - I2  a session's work reaches the broker only in [`OwnerSessions::serve`], so that the node thread schedules it like a local
+//!   client's. At most one [`RelayOutput::Ready`] of a session is outstanding.
 //!
 //! **Tests**  `relay/tests.rs`.
 
-use super::effect::RelayEffect;
+use super::effect::{RelayEffect, RelayOutput};
 use super::link::Links;
 use super::message::{self, REQUEST_WINDOW_BYTES, ToOrigin, ToOwner};
 use api::io::{ClientEffect, ClientInput, ConnId};
@@ -17,6 +19,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// Connection ids from here on are remote sessions; listeners count up from 1.
 const FIRST_CONN: u64 = 1 << 63;
+/// Requests that a session passes to the broker before another tenant may run.
+pub(super) const TURN_REQUESTS: usize = 32;
 
 /// Whether a connection of the broker is a client of another node.
 pub(crate) fn is_relayed(conn: ConnId) -> bool {
@@ -34,6 +38,19 @@ struct Session {
     is_closing: bool,
     /// Credit that the origin has not been sent yet.
     credit: u64,
+    /// Bytes that the client has consumed, and that the broker has not been told of yet.
+    consumed: u64,
+    is_scheduled: bool,
+}
+
+impl Session {
+    /// Asks for a turn, if there is work that the broker may take (I1, I2).
+    fn schedule(&mut self, conn: ConnId, fx: &mut Effects<RelayEffect>) {
+        let has_requests = !self.is_paused && (self.is_closing || !self.held.is_empty());
+        if (has_requests || self.consumed > 0) && !std::mem::replace(&mut self.is_scheduled, true) {
+            fx.push(RelayEffect::Output(RelayOutput::Ready { conn }));
+        }
+    }
 }
 
 /// The sessions of other nodes' clients on this node.
@@ -65,32 +82,39 @@ impl OwnerSessions {
         match message {
             Ok(ToOwner::Request(request)) => session.held.push_back((request, content.len() as u64)),
             Ok(ToOwner::Close) => session.is_closing = true,
-            Ok(ToOwner::Consumed(bytes)) => fx.push(RelayEffect::Broker(ClientInput::Written { conn, bytes })),
-            Ok(ToOwner::Open(_)) => self.close(conn, "the session was opened twice", links, fx),
-            Err(error) => self.close(conn, error.reason(), links, fx),
+            Ok(ToOwner::Consumed(bytes)) => session.consumed = session.consumed.saturating_add(bytes),
+            Ok(ToOwner::Open(_)) => return self.close(conn, "the session was opened twice", links, fx),
+            Err(error) => return self.close(conn, error.reason(), links, fx),
         }
-        self.deliver(conn, links, fx);
+        session.schedule(conn, fx);
     }
 
     fn insert(&mut self, origin: NodeId, id: RemoteId) -> ConnId {
         let conn = ConnId(FIRST_CONN + self.opened);
         self.opened += 1;
         self.conns.insert((origin, id), conn);
-        let session = Session { origin, id, is_paused: false, held: VecDeque::new(), is_closing: false, credit: 0 };
-        self.by_conn.insert(conn, session);
+        let (is_paused, is_closing, is_scheduled, held) = Default::default();
+        self.by_conn.insert(conn, Session { origin, id, is_paused, held, is_closing, credit: 0, consumed: 0, is_scheduled });
         conn
     }
 
-    /// Passes the held requests to the broker, unless it has paused the connection (I1).
-    fn deliver(&mut self, conn: ConnId, links: &mut Links, fx: &mut Effects<RelayEffect>) {
-        let Some(session) = self.by_conn.get_mut(&conn).filter(|session| !session.is_paused) else { return };
-        for (request, bytes) in std::mem::take(&mut session.held) {
+    /// Takes one turn of a session: passes its work to the broker, but no request while that has paused the connection (I1).
+    pub(super) fn serve(&mut self, conn: ConnId, links: &mut Links, fx: &mut Effects<RelayEffect>) {
+        let Some(session) = self.by_conn.get_mut(&conn) else { return };
+        session.is_scheduled = false;
+        let count = if session.is_paused { 0 } else { session.held.len().min(TURN_REQUESTS) };
+        for (request, bytes) in session.held.drain(..count) {
             session.credit += bytes;
             fx.push(RelayEffect::Broker(ClientInput::Request { conn, request }));
         }
-        if session.is_closing {
-            self.close(conn, "the client has disconnected", links, fx);
-        } else if session.credit >= REQUEST_WINDOW_BYTES / 4 {
+        if session.consumed > 0 {
+            fx.push(RelayEffect::Broker(ClientInput::Written { conn, bytes: std::mem::take(&mut session.consumed) }));
+        }
+        if session.is_closing && session.held.is_empty() && !session.is_paused {
+            return self.close(conn, "the client has disconnected", links, fx);
+        }
+        session.schedule(conn, fx);
+        if session.credit >= REQUEST_WINDOW_BYTES / 4 {
             let credit = ToOrigin::Credit(std::mem::take(&mut session.credit));
             self.send(conn, &credit, links, fx);
         }
@@ -103,8 +127,8 @@ impl OwnerSessions {
             ClientEffect::PauseReads { conn } | ClientEffect::ResumeReads { conn } => {
                 if let Some(session) = self.by_conn.get_mut(&conn) {
                     session.is_paused = matches!(effect, ClientEffect::PauseReads { .. });
+                    session.schedule(conn, fx);
                 }
-                self.deliver(conn, links, fx);
             }
             ClientEffect::Send { .. } | ClientEffect::Authenticated { .. } => (),
         }

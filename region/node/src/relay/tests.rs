@@ -6,6 +6,7 @@ mod messages;
 use super::link::{HEARTBEAT_INTERVAL, SILENCE_MAX, WINDOW_BYTES};
 use super::message::{MESSAGE_BYTES_MAX, REQUEST_WINDOW_BYTES};
 use super::origin::UNCREDITED_BYTES_MAX;
+use super::owner::TURN_REQUESTS;
 use super::{RELAY_VERSION, Relay, RelayEffect, RelayInput, RelayOutput, is_relayed};
 use api::client::ConnInfo;
 use api::event::{ClientEvent, OwnedDelivery};
@@ -58,13 +59,15 @@ struct Pair {
     /// What the owner's broker and the origin's clients have received.
     inputs: Vec<ClientInput>,
     events: Vec<(RemoteId, RemoteEvent)>,
+    /// The owner's sessions that wait for a turn; `None` if they are served at once.
+    ready: Option<Vec<ConnId>>,
 }
 
 impl Pair {
     fn new() -> Self {
         let (relays, identity) = ([Relay::new(1), Relay::new(1)], Some(client("app")));
         let (frames, inputs, events) = Default::default();
-        let mut pair = Self { now: Mono(0), relays, identity, frames, inputs, events };
+        let mut pair = Self { now: Mono(0), relays, identity, frames, inputs, events, ready: None };
         pair.input(ORIGIN, RelayInput::PeerUp { node: OWNER, version: RELAY_VERSION });
         pair
     }
@@ -76,6 +79,10 @@ impl Pair {
             match effect {
                 RelayEffect::Broker(input) => self.inputs.push(input),
                 RelayEffect::Output(RelayOutput::Client { id, event }) => self.events.push((id, event)),
+                RelayEffect::Output(RelayOutput::Ready { conn }) => match &mut self.ready {
+                    Some(ready) => ready.push(conn),
+                    None => self.input(OWNER, RelayInput::Serve { conn }),
+                },
                 RelayEffect::Output(RelayOutput::Frame { to, chunks }) => {
                     self.frames.push_back((to, chunks.concat().into()));
                 }
@@ -185,6 +192,24 @@ fn a_paused_connection_pauses_its_client_and_no_other() {
     pair.deliver();
     assert_eq!(pair.take_inputs(), ["0", "1"]);
     assert_eq!(pair.take_events(), [RemoteEvent::Resumed]);
+}
+
+#[test]
+fn requests_wait_for_their_turn_and_earn_no_credit_before() {
+    let mut pair = Pair::new();
+    let conn = pair.open(1);
+    pair.ready = Some(Vec::new());
+    (0..=TURN_REQUESTS as u64).for_each(|number| pair.request(1, publish(number, REQUEST_WINDOW_BYTES as usize / 32)));
+    pair.send(1, RemoteInput::Consumed(20_000));
+    pair.on(ORIGIN, |relay, fx| relay.handle_closed(ConnId(1), fx));
+    pair.deliver();
+    assert_eq!((pair.take_inputs().len(), pair.take_events()), (0, vec![RemoteEvent::Paused]));
+    assert_eq!(pair.ready.replace(Vec::new()), Some(vec![conn]), "OwnerSessions I2");
+    pair.input(OWNER, RelayInput::Serve { conn });
+    assert_eq!(pair.take_inputs()[TURN_REQUESTS - 1..], ["31", "written 20000"]);
+    assert_eq!(pair.ready.replace(Vec::new()), Some(vec![conn]));
+    pair.input(OWNER, RelayInput::Serve { conn });
+    assert_eq!((pair.take_inputs(), pair.ready), (vec!["32".to_owned(), "closed".to_owned()], Some(Vec::new())));
 }
 
 #[test]

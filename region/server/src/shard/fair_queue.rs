@@ -1,7 +1,8 @@
 //! Fair scheduling of client inputs across tenants on the node thread.
 //!
 //! While several tenants are active, each is charged the time that its inputs take: commands, acknowledgements, and the dispatch
-//! that permits and writable sockets trigger. Responses from disks, metadata and other nodes bypass this queue.
+//! that permits and writable sockets trigger. That includes the clients that other nodes relay. Responses from disks, metadata and
+//! other nodes bypass this queue.
 //!
 //! **Invariants**
 //! - I1  the inputs of one connection stay in order: its scheduling class changes only while none of them is queued.
@@ -36,6 +37,7 @@ fn conn_of(input: &ShardInput) -> Option<ConnId> {
         ShardInput::Frames { conn, .. }
         | ShardInput::Requests { conn, .. }
         | ShardInput::ConnClosed { conn }
+        | ShardInput::Node(Input::Relay(RelayInput::Serve { conn }))
         | ShardInput::Node(Input::Client(
             ClientInput::Frames { conn, .. } | ClientInput::Malformed { conn, .. } | ClientInput::Written { conn, .. },
         )) => Some(*conn),
@@ -84,6 +86,11 @@ impl FairQueue {
             whole => push(whole),
         }
         None
+    }
+
+    /// Queues one turn of a relayed client. Its requests stay in the relay until then.
+    pub(super) fn push_relayed(&mut self, conn: ConnId, share: Share) {
+        self.offer(ShardInput::Node(Input::Relay(RelayInput::Serve { conn })), |_| share);
     }
 
     /// The next input and the class to charge for it.
@@ -152,6 +159,15 @@ mod tests {
         let rest: Vec<_> = std::iter::from_fn(|| serve(&mut queue)).collect();
         assert_eq!(rest, [(1, Some(32)), (1, Some(64)), (1, None)], "FairQueue I1");
         assert!(queue.by_conn.is_empty() && queue.extra_chunks == 0);
+    }
+
+    #[test]
+    fn a_relayed_client_is_scheduled_with_its_tenant() {
+        let (mut queue, permits) = (FairQueue::new(), Arc::new(Semaphore::new(1)));
+        (1..=3).for_each(|conn| queue.push_relayed(ConnId(conn), NOISY));
+        queue.offer(frames(9, 1, &permits), |_| QUIET);
+        let order: Vec<_> = std::iter::from_fn(|| serve(&mut queue)).map(|(conn, _)| conn).collect();
+        assert_eq!(order, [1, 9, 2, 3]);
     }
 
     #[test]

@@ -14,7 +14,7 @@ use api::io::{ClientInput, ConnId};
 use base::{Mono, TopicName};
 use broker::Broker;
 use context::scheduling::SchedulingClass;
-use node::Input;
+use node::{Input, RelayInput};
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
@@ -60,6 +60,7 @@ impl Step {
         let (kind, source) = match input {
             ShardInput::Frames { conn, .. }
             | ShardInput::Requests { conn, .. }
+            | ShardInput::Node(Input::Relay(RelayInput::Serve { conn }))
             | ShardInput::Node(Input::Client(ClientInput::Frames { conn, .. })) => {
                 ("commands", Source::Connection(*conn))
             }
