@@ -11,8 +11,10 @@ use std::sync::Arc;
 
 /// Longest accepted name part, in bytes.
 const PART_BYTES_MAX: usize = 256;
-/// Longest accepted full topic name, in bytes.
+/// Longest accepted topic name in bytes, without the namespace and a partition suffix.
 const TOPIC_BYTES_MAX: usize = 1024;
+/// Above the longest full topic name.
+const FULL_TOPIC_BYTES_MAX: usize = 2 * TOPIC_BYTES_MAX;
 
 /// An invalid name: the kind of object, the offending text and the violated rule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -227,7 +229,7 @@ impl TopicName {
     /// [`NameError`] naming the broken rule; the old four-part form with a cluster is refused.
     pub fn parse(text: &str) -> Result<Self, NameError> {
         const KIND: &str = "topic name";
-        if text.len() > TOPIC_BYTES_MAX {
+        if text.len() > FULL_TOPIC_BYTES_MAX {
             return Err(invalid(KIND, text, "it is longer than 1024 bytes"));
         }
         let (domain, rest) = match text.split_once("://") {
@@ -257,13 +259,14 @@ impl TopicName {
         if local.is_empty() {
             return Err(invalid(KIND, local, "the part after the namespace is empty"));
         }
-        if local.len() > TOPIC_BYTES_MAX {
-            return Err(invalid(KIND, local, "it is longer than 1024 bytes"));
-        }
         if local.chars().any(|c| c == '/' || c.is_control()) {
             return Err(invalid(KIND, local, "slashes and control characters are not allowed"));
         }
-        Ok(Self { domain, namespace, local: local.into() })
+        let name = Self { domain, namespace, local: local.into() };
+        if local.len() > TOPIC_BYTES_MAX && name.split_partition().is_none_or(|(base, _)| base.len() > TOPIC_BYTES_MAX) {
+            return Err(invalid(KIND, local, "it is longer than 1024 bytes"));
+        }
+        Ok(name)
     }
 
     /// The lowest name of this domain and namespace in sort order.
@@ -357,6 +360,18 @@ mod tests {
         assert_eq!(TopicName::parse("t").unwrap(), full);
         assert_eq!(TopicName::parse("public/default/t").unwrap(), full);
         assert_eq!(full.to_string(), "persistent://public/default/t");
+    }
+
+    #[test]
+    fn the_longest_name_and_its_partitions_parse_in_full_form() {
+        let (part, local) = ("p".repeat(PART_BYTES_MAX), "t".repeat(TOPIC_BYTES_MAX));
+        let longest = TopicName::new(Domain::NonPersistent, NamespaceName::new(&part, &part).unwrap(), &local).unwrap();
+        for name in [longest.with_partition(9_999), longest] {
+            assert_eq!(TopicName::parse(&name.to_string()), Ok(name));
+        }
+        for too_long in [format!("{local}t"), format!("{local}t-partition-0"), local.repeat(3)] {
+            assert_eq!(TopicName::parse(&too_long).unwrap_err().rule, "it is longer than 1024 bytes");
+        }
     }
 
     #[test]
