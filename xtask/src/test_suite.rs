@@ -87,8 +87,10 @@ fn test(root: &Path, metadata: &Metadata, steps: &Steps, prepare: impl FnOnce() 
     if built == Outcome::Passed {
         thread::scope(|scope| {
             scope.spawn(|| steps.run("simulator campaign (in the background)", || campaign(metadata)));
-            steps.run("unit and property tests", || steps::execute(cargo_test(root).arg("--no-fail-fast")));
-            steps.run("the oldest version", || oldest::build(root, metadata));
+            thread::scope(|scope| {
+                scope.spawn(|| steps.run("the oldest version", || oldest::build(root, metadata)));
+                steps.run("unit and property tests", || steps::execute(cargo_test(root).arg("--no-fail-fast")));
+            });
             steps.run("live tests", || live(root, metadata, &not_run, &python));
         });
     }
