@@ -263,7 +263,8 @@ impl TopicName {
             return Err(invalid(KIND, local, "slashes and control characters are not allowed"));
         }
         let name = Self { domain, namespace, local: local.into() };
-        if local.len() > TOPIC_BYTES_MAX && name.split_partition().is_none_or(|(base, _)| base.len() > TOPIC_BYTES_MAX) {
+        if local.len() > TOPIC_BYTES_MAX && name.split_partition().is_none_or(|(base, _)| base.len() > TOPIC_BYTES_MAX)
+        {
             return Err(invalid(KIND, local, "it is longer than 1024 bytes"));
         }
         Ok(name)

@@ -94,7 +94,8 @@ impl OwnerSessions {
         self.opened += 1;
         self.conns.insert((origin, id), conn);
         let (is_paused, is_closing, is_scheduled, held) = Default::default();
-        self.by_conn.insert(conn, Session { origin, id, is_paused, held, is_closing, credit: 0, consumed: 0, is_scheduled });
+        self.by_conn
+            .insert(conn, Session { origin, id, is_paused, held, is_closing, credit: 0, consumed: 0, is_scheduled });
         conn
     }
 
