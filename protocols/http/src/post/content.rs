@@ -204,8 +204,21 @@ fn schema_of(value: &Json) -> Result<Option<Schema>, WebError> {
 fn definition_of(value: &Json) -> Bytes {
     match value {
         Json::Null => Bytes::new(),
-        Json::Text(text) if text.trim_start().starts_with('{') => text.clone().into(),
+        // `null`, which the Python client registers for STRING, happens to be valid Base64.
+        Json::Text(text) if text.trim_start().starts_with('{') || text == "null" => text.clone().into(),
         Json::Text(text) => STANDARD.decode(text).map_or_else(|_| text.clone().into(), Bytes::from),
         Json::Other(text) => text.clone().into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Json, definition_of};
+
+    #[test]
+    fn a_definition_is_decoded_only_if_it_is_not_json() {
+        for (given, expected) in [("{}", "{}"), ("e30=", "{}"), ("null", "null")] {
+            assert_eq!(definition_of(&Json::Text(given.to_owned())), expected);
+        }
     }
 }
