@@ -121,7 +121,7 @@ fn stage(topic: &str, name: &str, delivery: &DeliveryStatus) -> String {
         DeliveryStage::Unread => format!("waits to be delivered; {reason}"),
     };
     if delivery.redeliveries > 0 {
-        text.push_str(&format!("; came back {}", pluralize(delivery.redeliveries.into(), "time")));
+        text.push_str(&format!("; came back {}", pluralize(delivery.redeliveries, "time")));
     }
     text.extend(delivery.unacked_in_batch.map(|left| format!("; of its batch {left} are not acknowledged")));
     text

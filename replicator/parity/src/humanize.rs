@@ -24,10 +24,13 @@ pub fn format_bytes(bytes: u64) -> String {
     format!("{}.{} {}", tenths / 10, tenths % 10, UNITS.get(unit).copied().unwrap_or_default())
 }
 
-/// `1 topic`, `2 topics`.
-pub fn pluralize(count: u64, what: &str) -> String {
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{count} {what}{plural}")
+/// `1 topic`, `2 topics`, `2 keys`, `2 entries`, for any integer type.
+pub fn pluralize<N: std::fmt::Display + PartialEq + From<u8>>(count: N, noun: &str) -> String {
+    match noun.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'o', 'u'])) {
+        _ if count == N::from(1) => format!("1 {noun}"),
+        Some(stem) => format!("{count} {stem}ies"),
+        None => format!("{count} {noun}s"),
+    }
 }
 
 #[cfg(test)]
@@ -40,6 +43,7 @@ mod tests {
         assert_eq!(spans, ["0.0 s", "3.2 s", "12 s", "5 min", "2 h", "2 days"]);
         let sizes = [0, 1023, 1434, 20 << 20, 5 << 40, 1 << 60].map(format_bytes);
         assert_eq!([pluralize(1, "topic"), pluralize(0, "topic")], ["1 topic", "0 topics"]);
+        assert_eq!([pluralize(2, "key"), pluralize(2, "entry")], ["2 keys", "2 entries"]);
         assert_eq!(sizes, ["0 B", "1023 B", "1.4 KiB", "20.0 MiB", "5.0 TiB", "1048576.0 TiB"]);
     }
 }

@@ -1,9 +1,13 @@
-//! Terminal I/O for commands: the only code that writes to standard output and standard error, apart from the log. `flags` has the
-//! connection flags that commands share.
+//! Terminal I/O for commands: the only code that writes to standard output and standard error, apart from the log. The flags that
+//! commands share are in `flags` (connection), `format` (output) and `duration`.
 //!
 //! **Out of scope**  Formatting of results (`cli`), exit codes (`exit`).
 
+pub mod duration;
 pub mod flags;
+pub mod format;
+
+pub use parity::humanize::{format_bytes, pluralize};
 
 use client::notice::Notice;
 use exit::Failure;
