@@ -10,6 +10,7 @@ import { figures } from "./lib/region.js";
 import { link, useRoute } from "./lib/route.js";
 import { Notice, Trouble } from "./parts/bits.js";
 import { Login } from "./views/login.js";
+import { Namespace } from "./views/namespace.js";
 import { Nodes } from "./views/nodes.js";
 import { Overview } from "./views/overview.js";
 import { Regions } from "./views/regions.js";
@@ -26,6 +27,7 @@ const VIEWS = [
   { view: "overview", title: "Overview", depth: 2, Page: Overview },
   { view: "topics", title: "Topics", depth: 2, Page: Topics },
   { view: "topic", under: "topics", title: "Topic", depth: 2, Page: Topic },
+  { view: "namespace", under: "topics", title: "Namespace", depth: 2, Page: Namespace },
   { view: "regions", title: "Regions", depth: 1, Page: Regions },
   { view: "tenants", title: "Tenants", depth: 1, Page: Tenants },
   { view: "tenant", under: "tenants", title: "Tenant", depth: 1, Page: Tenant },

@@ -210,6 +210,13 @@ export interface TabProps {
   reload: () => void;
 }
 
+/** Props of a namespace's tabs. `namespace` is `tenant/namespace`. */
+export interface NamespaceTabProps {
+  caller: Caller;
+  namespace: string;
+  query: URLSearchParams;
+}
+
 export interface Ledger {
   ledgerId: number;
   entries: number;

@@ -24,6 +24,19 @@ export const Panel = ({ title, tools, children }) => html`
     ${children}
   </section>`;
 
+/**
+ * Links to the tabs of the object `name` in `view`.
+ * @param {{ label: string, view: string, name: string, tabs: { tab: string, title: string, badge?: string }[], shown: string }} props
+ */
+export const Tabs = ({ label, view, name, tabs, shown }) => html`
+  <nav class="tabs" aria-label=${label}>
+    ${tabs.map(
+      ({ tab, title, badge }) => html`
+      <a href=${link(view, { name, tab })} aria-current=${tab === shown ? "page" : undefined}>
+        ${title} ${badge && html`<span class="tag">${badge}</span>`}</a>`,
+    )}
+  </nav>`;
+
 /** @param {{ label: string, value: string, about?: ComponentChildren }} props */
 export const Tile = ({ label, value, about }) => html`
   <div class="tile"><span class="dim">${label}</span><strong>${value}</strong><span class="dim">${about}</span></div>`;

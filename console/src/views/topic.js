@@ -8,7 +8,7 @@ import { html, withValue } from "../lib/html.js";
 import { LIVE_MS, useLoad } from "../lib/load.js";
 import { splitTopic, topicPath, wholeTopic } from "../lib/names.js";
 import { link } from "../lib/route.js";
-import { Heading, Notice, Tile, Trouble, state } from "../parts/bits.js";
+import { Heading, Notice, Tabs, Tile, Trouble, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
 import { Messages } from "./messages.js";
 import { RedriveButton } from "./redrive.js";
@@ -155,10 +155,10 @@ export function Topic({ caller, query }) {
   const { stats, all = [], parts = [] } = loaded.data ?? {};
   const props = { topic, parts, stats, query, reload: loaded.reload };
   const toPart = withValue((name) => (location.hash = link("topic", { name, tab: shown.tab })));
-  const around = name && `${name.tenant}/${name.namespace}/`;
+  const namespace = name && `${name.tenant}/${name.namespace}`;
   return html`
     <${Heading} title=${html`<bdi>${name?.local ?? topic}</bdi>`}
-      about=${around && html`${name?.domain} topic in <a href=${link("topics", { search: around })}>${around.slice(0, -1)}</a>`}>
+      about=${namespace && html`${name?.domain} topic in <a href=${link("namespace", { name: namespace })}>${namespace}</a>`}>
       ${name && star(all.length ? wholeTopic(topic) : topic)}
       ${
         all.length > 0 &&
@@ -177,14 +177,8 @@ export function Topic({ caller, query }) {
       ${stats.publishingHeld && html`<${Notice} tone="warn">${stats.publishingHeld}<//>`}
       <${Tiles} stats=${stats} />
       <section class="panel">
-        <nav class="tabs" aria-label="Of this topic">
-          ${tabs.map(
-            (
-              one,
-            ) => html`<a href=${link("topic", { name: topic, tab: one.tab })} aria-current=${one === shown ? "page" : undefined}>
-            ${one.title} ${one.count && html`<span class="tag">${count(one.count(stats))}</span>`}</a>`,
-          )}
-        </nav>
+        <${Tabs} label="Topic sections" view="topic" name=${topic} shown=${shown.tab}
+          tabs=${tabs.map((one) => ({ ...one, badge: one.count && count(one.count(stats)) }))} />
         ${!shown.count && parts.length > 1 && html`<${Notice} tone="idle">This is partition 0; choose another above.<//>`}
         <${shown.Tab} ...${props} />
       </section>`

@@ -108,8 +108,8 @@ function ByName() {
     </form>`;
 }
 
-/** @param {ViewProps} props */
-function List({ caller, scope, query }) {
+/** `isTab`: the list is inside another page's panel. @param {ViewProps & { isTab?: boolean }} props */
+export function TopicList({ caller, scope, query, isTab }) {
   const [search, after] = [query.get("search") ?? "", query.get("after") ?? ""];
   const order = ORDERS.has(query.get("order") ?? "") ? (query.get("order") ?? "") : "";
   const favourites = useFavourites(caller);
@@ -141,32 +141,34 @@ function List({ caller, scope, query }) {
       : order
         ? "No loaded topic has any."
         : "There is no topic yet.";
-  return html`
-    <${Heading} title="Topics" about=${list.data ? `${counted(list.data.topicCount, "topic")}; partitions count one by one, once they are used` : "\u00a0"}>
-      <${Search} label="Search topics" value=${search} />
-      <select aria-label="Show" value=${order} onChange=${withValue((order) => amend({ order, after: "" }))}>
-        ${[...ORDERS].map(([value, words]) => html`<option value=${value}>${words}</option>`)}
-      </select>
-      <${Export} name="topics" rows=${exported} />
-    <//>
-    <${Trouble} of=${{ ...list, error: page.error ?? list.error }} />
-    <section class="panel" hidden=${!rows && !after}>
+  const tools = html`
+    <${Search} label="Search topics" value=${search} />
+    <select aria-label="Show" value=${order} onChange=${withValue((order) => amend({ order, after: "" }))}>
+      ${[...ORDERS].map(([value, words]) => html`<option value=${value}>${words}</option>`)}
+    </select>
+    <${Export} name="topics" rows=${exported} />`;
+  const trouble = html`<${Trouble} of=${{ ...list, error: page.error ?? list.error }} />`;
+  const table = html`
+    ${
+      rows &&
+      html`<${Table} columns=${columns(favourites.star)} rows=${rows} id=${(/** @type {TopicRow} */ row) => row.name}
+      empty=${search ? html`No topic matches “<bdi>${search}</bdi>”.` : nothing} />`
+    }
+    <footer>
+      <span class="dim">Backlogs count entries. Rates are one-minute averages. A dash means that the topic is not loaded.</span>
       ${
-        rows &&
-        html`<${Table} columns=${columns(favourites.star)} rows=${rows} id=${(/** @type {TopicRow} */ row) => row.name}
-        empty=${search ? html`No topic here matches “<bdi>${search}</bdi>”.` : nothing} />`
+        !order &&
+        html`
+        <button disabled=${!after} onClick=${() => amend({ after: earlier.get(after) ?? "" })}>${!after || earlier.has(after) ? "Previous" : "First"}</button>
+        <button disabled=${!page.data?.hasMore} onClick=${next}>Next</button>`
       }
-      <footer>
-        <span class="dim">Backlogs count entries; rates are those of the last minute. A dash: the topic is not loaded.</span>
-        ${
-          !order &&
-          html`
-          <button disabled=${!after} onClick=${() => amend({ after: earlier.get(after) ?? "" })}>${!after || earlier.has(after) ? "Previous" : "First"}</button>
-          <button disabled=${!page.data?.hasMore} onClick=${next}>Next</button>`
-        }
-      </footer>
-    </section>`;
+    </footer>`;
+  if (isTab) return html`<header><div class="tools">${tools}</div></header>${trouble}${table}`;
+  return html`
+    <${Heading} title="Topics" about=${list.data ? counted(list.data.topicCount, "topic") : "\u00a0"}>${tools}<//>
+    ${trouble}
+    <section class="panel" hidden=${!rows && !after}>${table}</section>`;
 }
 
 /** @param {ViewProps} props */
-export const Topics = (props) => (props.scope === undefined ? html`<${ByName} />` : html`<${List} ...${props} />`);
+export const Topics = (props) => (props.scope === undefined ? html`<${ByName} />` : html`<${TopicList} ...${props} />`);
