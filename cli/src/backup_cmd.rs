@@ -13,6 +13,7 @@ use client::runtime::block_on;
 use exit::Failure;
 use serde_json::{Value, json};
 use term::escape_controls;
+use term::progress::Progress;
 
 /// Runs `meridian backup`.
 pub(crate) fn run(args: &BackupArgs) -> Result<(), Failure> {
@@ -28,8 +29,9 @@ pub(crate) fn run(args: &BackupArgs) -> Result<(), Failure> {
 /// Runs `meridian restore`.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let (began, from) = (clock::now(), &args.source.from);
-    let report =
-        block_on(Box::pin(backup::restore(&args.source.repository(), &args.region.options(), &args.options())));
+    let report = with_progress("restore", |report| {
+        block_on(Box::pin(backup::restore(&args.source.repository(), &args.region.options(), &args.options(), report)))
+    });
     let RestoreReport { flags, namespaces, topics, subscriptions, outcome } =
         report.map_err(|failure| failure.map_reason(escape_controls))?;
     let what = format!("{from} {flags}: {namespaces} namespaces, {topics} topics, {subscriptions} subscriptions");
@@ -46,10 +48,16 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     }))
 }
 
+fn with_progress<T>(label: &str, run: impl FnOnce(backup::OnProgress<'_>) -> T) -> T {
+    let progress = Progress::bar(label);
+    run(&|done, total| progress.update(done, total))
+}
+
 fn create(args: &CreateArgs) -> Result<(), Failure> {
     let (began, repository) = (clock::now(), args.s3.repository(args.to.as_deref().unwrap_or_default()));
-    let Summary { id, scope, begun_ms, topics, size, added, .. } =
-        block_on(Box::pin(backup::create(&repository, &args.region.options(), &args.options())))?;
+    let Summary { id, scope, begun_ms, topics, size, added, .. } = with_progress("backup", |report| {
+        block_on(Box::pin(backup::create(&repository, &args.region.options(), &args.options(), report)))
+    })?;
     let seconds = (clock::now() - began).as_secs_f64();
     term::output(&match args.json {
         true => json!({ "id": id, "topics": topics, "size": size, "added": added, "seconds": seconds }).to_string(),

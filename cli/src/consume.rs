@@ -1,135 +1,202 @@
-//! `meridian consume`: messages of a topic on standard output.
+//! `meridian consume`: messages of topics on standard output.
+//!
+//! A *quick look* is a run without `-s` whose output is a terminal. It uses a non-durable subscription and creates no topic, so
+//! it leaves nothing behind. All other runs without `-s` share the durable subscription `meridian-cli`.
 
-use crate::template::rfc3339;
-use client::pulsar::{Consumer, ConsumerOptions, Received, full_topic};
+mod render;
+
+use base::Rng;
+use client::clock;
+use client::pulsar::{ConsumerOptions, Selection, Subscribed, Subscriber, TopicPattern, full_topic};
 use client::runtime::block_on;
 use exit::Failure;
-use serde_json::{Map, Value, json};
+use render::{Format, Printer};
 use std::time::Duration;
 use term::flags::ServiceArgs;
+use term::format::OutputArgs;
+use term::{pluralize, terminal_note};
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 
+const DEFAULT_SUBSCRIPTION: &str = "meridian-cli";
+const PERMITS: u32 = 1000;
+/// The first pause of this length is explained at a terminal.
+const PAUSE: Duration = Duration::from_millis(500);
+
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Examples:\n  meridian consume orders\n  \
-meridian consume acme/orders/new -s billing --kind shared --from earliest --count 10 -o json")]
+#[command(after_help = "Examples:\n  meridian consume orders --from earliest\n  \
+meridian consume orders payments -o long\n  \
+meridian consume --pattern 'acme/orders/eu-.*' -o json\n  \
+meridian consume acme/orders/new -s billing --type shared --from earliest --count 10")]
 pub(crate) struct ConsumeArgs {
-    /// orders, tenant/namespace/topic or persistent://tenant/namespace/topic
-    topic: String,
-    #[command(flatten)]
-    service: ServiceArgs,
-    /// Name of the subscription
-    #[arg(short, long, value_name = "NAME", default_value = "meridian-cli")]
-    subscription: String,
+    /// orders, tenant/namespace/topic or persistent://tenant/namespace/topic; each may be partitioned
+    #[arg(value_name = "TOPIC", required = true)]
+    topics: Vec<String>,
+    /// Treat the part of each TOPIC after the namespace as a regular expression; also reads topics created later
+    #[arg(long, visible_alias = "regex")]
+    pattern: bool,
+    /// Name of the subscription [default: a temporary one if the output is a terminal, otherwise meridian-cli]
+    #[arg(short, long, value_name = "NAME")]
+    subscription: Option<String>,
     /// Subscription type: exclusive, shared, failover or key_shared
-    #[arg(long, value_name = "KIND", default_value = "exclusive")]
-    kind: String,
-    /// Where a new subscription begins: earliest or latest
-    #[arg(long, value_name = "END", default_value = "latest")]
-    from: String,
-    /// Use a non-durable subscription
-    #[arg(long)]
-    volatile: bool,
+    #[arg(short = 't', long = "type", alias = "kind", value_name = "TYPE", default_value = "exclusive",
+          value_parser = subscription_type)]
+    kind: SubType,
+    /// Where a new subscription starts: earliest or latest [default: latest]
+    #[arg(long, value_name = "POSITION", value_parser = initial_position)]
+    from: Option<InitialPosition>,
+    /// Use a subscription that is deleted on exit
+    #[arg(long, alias = "volatile")]
+    non_durable: bool,
     /// Exit after this many messages; 0 = never
     #[arg(short = 'n', long, value_name = "N", default_value_t = 0)]
     count: u64,
-    /// Exit with code 1 after this many seconds without a message; 0 = never
-    #[arg(long, value_name = "SECONDS", default_value_t = 0)]
-    timeout: u64,
+    /// Exit with code 1 after this long without a message, such as 2s or 500ms; 0 = never
+    #[arg(long, value_name = "DURATION", default_value = "0", value_parser = term::duration::seconds)]
+    timeout: Duration,
     /// Do not acknowledge
     #[arg(long)]
     no_ack: bool,
-    /// text (payload only), long, or json
-    #[arg(short, long, value_name = "FORM", default_value = "text")]
-    output: String,
+    #[command(flatten)]
+    output: OutputArgs<Format>,
+    #[command(flatten)]
+    service: ServiceArgs,
+}
+
+fn subscription_type(text: &str) -> Result<SubType, &'static str> {
+    match text.to_lowercase().replace(['-', '_'], "").as_str() {
+        "exclusive" => Ok(SubType::Exclusive),
+        "shared" => Ok(SubType::Shared),
+        "failover" => Ok(SubType::Failover),
+        "keyshared" => Ok(SubType::KeyShared),
+        _ => Err("use exclusive, shared, failover or key_shared"),
+    }
+}
+
+fn initial_position(text: &str) -> Result<InitialPosition, &'static str> {
+    match text.to_lowercase().as_str() {
+        "earliest" => Ok(InitialPosition::Earliest),
+        "latest" => Ok(InitialPosition::Latest),
+        _ => Err("use earliest or latest"),
+    }
+}
+
+impl ConsumeArgs {
+    fn is_quick_look(&self) -> bool {
+        self.subscription.is_none() && term::is_terminal()
+    }
+
+    fn options(&self) -> ConsumerOptions {
+        let subscription = match (&self.subscription, self.is_quick_look(), self.kind) {
+            (Some(name), ..) => name.clone(),
+            (None, false, _) => DEFAULT_SUBSCRIPTION.to_owned(),
+            (None, true, SubType::Exclusive) => {
+                format!("{DEFAULT_SUBSCRIPTION}-{:08x}", Rng::new(clock::wall_us()).below(1 << 32))
+            }
+            // These types make sense only if several terminals join the same subscription.
+            (None, true, kind) => format!("{DEFAULT_SUBSCRIPTION}-{}", kind.as_str_name().to_lowercase()),
+        };
+        ConsumerOptions {
+            subscription,
+            kind: self.kind,
+            from: self.from.unwrap_or(InitialPosition::Latest),
+            durable: !self.non_durable && !self.is_quick_look(),
+            permits: u32::try_from(self.count).ok().filter(|count| (1..PERMITS).contains(count)).unwrap_or(PERMITS),
+        }
+    }
+
+    fn selection(&self) -> Result<Selection, Failure> {
+        let mut selection = Selection {
+            waits_for_missing: self.is_quick_look(),
+            detects_existing: self.from.is_some() && term::has_terminal_notes(),
+            ..Selection::default()
+        };
+        for topic in &self.topics {
+            if self.pattern {
+                selection.patterns.push(TopicPattern::parse(topic).map_err(Failure::usage)?);
+            } else {
+                selection.topics.push(full_topic(topic));
+            }
+        }
+        Ok(selection)
+    }
 }
 
 /// Prints messages until the count is reached.
 pub(crate) fn run(args: &ConsumeArgs) -> Result<(), Failure> {
-    block_on(consume(args))
-}
-
-fn options(args: &ConsumeArgs) -> Result<ConsumerOptions, Failure> {
-    let kind = match args.kind.to_lowercase().replace('-', "_").as_str() {
-        "exclusive" => SubType::Exclusive,
-        "shared" => SubType::Shared,
-        "failover" => SubType::Failover,
-        "key_shared" => SubType::KeyShared,
-        other => return Err(Failure::usage(format!("--kind {other}: use exclusive, shared, failover or key_shared"))),
-    };
-    let from = match args.from.as_str() {
-        "earliest" => InitialPosition::Earliest,
-        "latest" => InitialPosition::Latest,
-        other => return Err(Failure::usage(format!("--from {other}: use earliest or latest"))),
-    };
-    let permits = if args.count > 0 { u32::try_from(args.count.min(1000)).unwrap_or(1000) } else { 1000 };
-    Ok(ConsumerOptions {
-        topic: full_topic(&args.topic),
-        subscription: args.subscription.clone(),
-        kind,
-        from,
-        durable: !args.volatile,
-        permits,
-    })
+    block_on(Box::pin(consume(args)))
 }
 
 async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
-    let options = options(args)?;
-    let access = args.service.access()?;
-    let mut consumer = Consumer::open(&access.service, &access.caller, &options).await?;
-    let cumulative = matches!(options.kind, SubType::Exclusive | SubType::Failover);
-    let mut taken = 0;
-    while args.count == 0 || taken < args.count {
-        let message = if args.timeout > 0 {
-            let next = tokio::time::timeout(Duration::from_secs(args.timeout), consumer.next()).await;
-            next.map_err(|_| Failure::refused(format!("no message within {} s ({taken} received)", args.timeout)))??
-        } else {
-            consumer.next().await?
+    let (options, selection, access) = (args.options(), args.selection()?, args.service.access()?);
+    let (mut subscriber, found) = Subscriber::open(&access.service, &access.caller, selection, &options).await?;
+    explain_start(args, &options, &found);
+    let is_terminal = term::is_terminal();
+    let has_legacy_columns = !is_terminal
+        && !args.pattern
+        && matches!((&args.topics[..], &found.topics[..]), ([named], [only]) if full_topic(named) == only.to_string());
+    let printer = Printer { format: args.output.format(), is_terminal, has_legacy_columns };
+    let printed = print_messages(args, &mut subscriber, &printer).await;
+    // Also after a timeout or an unreadable message, so that what was printed is not delivered again.
+    let closed = subscriber.consumer.close().await;
+    printed.and(closed.map_err(|error| Failure::from(error).hint("Messages that were printed may be delivered again.")))
+}
+
+async fn print_messages(args: &ConsumeArgs, subscriber: &mut Subscriber, printer: &Printer) -> Result<(), Failure> {
+    let timeout = (!args.timeout.is_zero()).then_some(args.timeout);
+    let mut explains_pause = term::has_terminal_notes() && timeout.is_none_or(|timeout| timeout > PAUSE);
+    let (mut printed, mut limit) = (0, timeout);
+    while args.count == 0 || printed < args.count {
+        let message = match subscriber.next(if explains_pause { Some(PAUSE) } else { limit }).await? {
+            Some(message) => message,
+            None if explains_pause => {
+                explain_pause(args, printed);
+                (explains_pause, limit) = (false, timeout.map(|timeout| timeout - PAUSE));
+                continue;
+            }
+            None => return Err(timed_out(args, printed)),
         };
-        if term::line(&show(&message, &args.output)).is_err() {
+        if printer.print(&message).is_err() {
             return Ok(()); // Standard output is closed.
         }
-        taken += 1;
-        if args.no_ack {
-            continue;
-        }
-        if cumulative && message.ends_entry {
-            consumer.ack_up_to(&message).await?;
-        } else if !cumulative {
-            consumer.ack_entry(&message).await?;
+        (printed, limit) = (printed + 1, timeout);
+        if !args.no_ack {
+            subscriber.consumer.ack(&message).await?;
         }
     }
     Ok(())
 }
 
-fn show(message: &Received, output: &str) -> String {
-    let id = format!("{}:{}:{}", message.id.ledger_id, message.id.entry_id, message.batch_index.map_or(-1, i64::from));
-    match output {
-        "json" => as_json(message, &id).to_string(),
-        "long" => {
-            let key = message.key.as_deref().unwrap_or("-");
-            let text = String::from_utf8_lossy(&message.payload);
-            format!("{} {id} key={key} from={} {text}", rfc3339(message.publish_time_ms), message.producer)
-        }
-        _ => String::from_utf8_lossy(&message.payload).into_owned(),
+fn explain_start(args: &ConsumeArgs, options: &ConsumerOptions, found: &Subscribed) {
+    for topic in &found.missing {
+        let state = if args.is_quick_look() { "does not exist yet" } else { "did not exist and was created" };
+        terminal_note(&format!("topic {topic} {state}; check the name if you expected messages"));
+    }
+    if args.pattern && found.topics.is_empty() {
+        terminal_note("no topic matches yet; a pattern must match the whole name, as in 'orders-.*'");
+    }
+    if found.existed {
+        terminal_note(&format!(
+            "subscription {} already exists and continues where it stopped, so --from has no effect on it; use another name \
+             with -s, or move it with `meridian admin topics reset-cursor`",
+            options.subscription
+        ));
     }
 }
 
-fn as_json(message: &Received, id: &str) -> Value {
-    let properties: Map<String, Value> =
-        message.properties.iter().map(|property| (property.key.clone(), Value::from(property.value.clone()))).collect();
-    // Embedded JSON is easier to use with jq than a string.
-    let payload = serde_json::from_slice::<Value>(&message.payload)
-        .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&message.payload).into_owned()));
-    json!({
-        "id": id,
-        "key": message.key,
-        "producer": message.producer,
-        "publishTime": rfc3339(message.publish_time_ms),
-        "publishTimeMs": message.publish_time_ms,
-        "eventTimeMs": message.event_time_ms,
-        "replicatedFrom": message.replicated_from,
-        "redeliveryCount": message.redeliveries,
-        "properties": properties,
-        "payload": payload,
+fn explain_pause(args: &ConsumeArgs, printed: u64) {
+    let older = match args.is_quick_look() {
+        _ if printed > 0 || args.from == Some(InitialPosition::Earliest) => "",
+        true => "; to see older ones, add --from earliest",
+        false => "; to see older ones, use a new subscription with --from earliest",
+    };
+    terminal_note(&format!("waiting for new messages (Ctrl-C to stop){older}"));
+}
+
+fn timed_out(args: &ConsumeArgs, printed: u64) -> Failure {
+    let (timeout, count) = (args.timeout, args.count);
+    Failure::refused(match (printed, count) {
+        (0, _) => format!("no message within {timeout:?}"),
+        (_, 0) => format!("received {}, then no more within {timeout:?}", pluralize(printed, "message")),
+        _ => format!("received {printed} of {count} messages, then no more within {timeout:?}"),
     })
 }

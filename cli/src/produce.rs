@@ -1,45 +1,55 @@
-//! `meridian produce`: messages from the command line, a template or standard input.
+//! `meridian produce`: messages from the command line, a template, a file or standard input.
+
+mod job;
+mod source;
 
 use crate::template::Template;
-use base::Rng;
-use bytes::Bytes;
-use client::clock;
-use client::error::ClientError;
-use client::pulsar::{Batch, Producer, full_topic};
+use client::pulsar::{Producer, full_topic};
 use client::runtime::block_on;
 use exit::Failure;
+use job::{Fields, Job};
 use serde_json::json;
-use std::time::Duration;
+use source::Stream;
+use std::path::PathBuf;
 use term::flags::ServiceArgs;
-use tokio::sync::mpsc;
+use term::format::OutputArgs;
 use wire::pulsar::KeyValue;
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Templates: {{ n }} {{time}} {{ms}} {{random 100}} {{text 20}}\n\nExamples:\n  \
+#[command(after_help = "Without -m, -n or --file, piped or redirected input is sent, one message per line.\n\n\
+Templates: {{ n }} {{time}} {{ms}} {{random 100}} {{text 20}}\n\nExamples:\n  \
 meridian produce orders -m 'hello {{ n }}' --count 10\n  \
 meridian produce acme/orders/new -m '{\"id\":{{ n }}}' --rate 100 --count 1000 --key 'customer-{{random 10}}'\n  \
-cat lines.txt | meridian produce orders --lines")]
+cat orders.jsonl | meridian produce orders\n  \
+meridian produce images --file logo.png --whole")]
 pub(crate) struct ProduceArgs {
-    /// orders, tenant/namespace/topic or persistent://tenant/namespace/topic
+    /// orders, tenant/namespace/topic or persistent://tenant/namespace/topic; it may be partitioned
     topic: String,
-    #[command(flatten)]
-    service: ServiceArgs,
-    /// Text of the messages, a template
-    #[arg(short, long, value_name = "TEXT", default_value = "message {{n}} at {{time}}")]
-    message: String,
-    /// One message for every line of standard input instead
+    /// Text of the messages, a template [default: "message {{ n }} at {{time}}"]
+    #[arg(short, long, value_name = "TEXT")]
+    message: Option<String>,
+    /// Messages to send [default: 1]
+    #[arg(short = 'n', long, value_name = "N")]
+    count: Option<u64>,
+    /// Send each line of this file as a message; - is standard input
+    #[arg(short, long, value_name = "FILE", conflicts_with_all = ["message", "count"])]
+    file: Option<PathBuf>,
+    /// Send each line of standard input as a message, also at a terminal; empty input sends nothing
     #[arg(long)]
     lines: bool,
-    /// Messages to send
-    #[arg(short = 'n', long, value_name = "N", default_value_t = 1)]
-    count: u64,
+    /// Send the file or standard input as one message, unchanged
+    #[arg(long, conflicts_with_all = ["message", "count", "lines"])]
+    whole: bool,
+    /// Send empty lines as empty messages instead of skipping them
+    #[arg(long)]
+    keep_empty: bool,
     /// Messages per second; 0 = as fast as they are confirmed
     #[arg(short, long, value_name = "N", default_value_t = 0.0)]
     rate: f64,
-    /// Messages in one batch
+    /// Most messages in one batch
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1000))]
     batch: u16,
-    /// Key of the messages, a template
+    /// Key of the messages, a template; it selects the partition
     #[arg(short, long, value_name = "TEXT")]
     key: Option<String>,
     /// Property of the messages
@@ -48,122 +58,72 @@ pub(crate) struct ProduceArgs {
     /// Producer name; deduplication tracks sequence ids by this name
     #[arg(long, value_name = "NAME")]
     producer_name: Option<String>,
-    /// text or json
-    #[arg(short, long, value_name = "FORM", default_value = "text")]
-    output: String,
+    /// Print the line number, or message number, and the id of every message as it is confirmed
+    #[arg(long)]
+    ids: bool,
+    #[command(flatten)]
+    output: OutputArgs,
+    #[command(flatten)]
+    service: ServiceArgs,
 }
 
-/// Maximum messages awaiting a receipt.
-const UNCONFIRMED_MAX: u64 = 5_000;
-
-struct Source {
-    message: Template,
-    key: Option<Template>,
-    properties: Vec<KeyValue>,
-    rng: Rng,
-    last: u64,
-}
-
-impl Source {
-    fn of(args: &ProduceArgs) -> Result<Self, Failure> {
+impl ProduceArgs {
+    fn fields(&self) -> Result<Fields, Failure> {
         let template = |text: &str| Template::parse(text).map_err(Failure::usage);
-        let mut properties = Vec::new();
-        for property in &args.property {
-            let Some((key, value)) = property.split_once('=') else {
-                return Err(Failure::usage(format!("--property {property}: write NAME=VALUE")));
-            };
-            properties.push(KeyValue { key: key.to_owned(), value: value.to_owned() });
-        }
-        Ok(Self {
-            message: template(&args.message)?,
-            key: args.key.as_deref().map(template).transpose()?,
-            properties,
-            rng: Rng::new(clock::wall_us()),
-            last: 0,
+        let property = |text: &String| match text.split_once('=') {
+            Some((key, value)) => Ok(KeyValue { key: key.to_owned(), value: value.to_owned() }),
+            None => Err(Failure::usage(format!("--property {text}: write NAME=VALUE"))),
+        };
+        Ok(Fields {
+            message: template(self.message.as_deref().unwrap_or("message {{n}} at {{time}}"))?,
+            key: self.key.as_deref().map(template).transpose()?,
+            properties: self.property.iter().map(property).collect::<Result<_, _>>()?,
         })
     }
 
-    fn add(&mut self, batch: &mut Batch, line: Option<String>) {
-        self.last += 1;
-        let wall_ms = clock::wall_ms();
-        let text = line.unwrap_or_else(|| self.message.fill(self.last, wall_ms, &mut self.rng));
-        let key = self.key.as_ref().map(|key| key.fill(self.last, wall_ms, &mut self.rng));
-        batch.push(key, self.properties.clone(), Bytes::from(text.into_bytes()));
+    /// The file to read; `None` for standard input.
+    fn path(&self) -> Option<&PathBuf> {
+        self.file.as_ref().filter(|path| path.as_os_str() != "-")
+    }
+
+    fn input_name(&self) -> String {
+        self.path().map_or_else(|| "standard input".to_owned(), |path| path.display().to_string())
     }
 }
 
 /// Sends messages and waits for all receipts.
 pub(crate) fn run(args: &ProduceArgs) -> Result<(), Failure> {
-    block_on(produce(args))
+    block_on(Box::pin(produce(args)))
 }
 
 async fn produce(args: &ProduceArgs) -> Result<(), Failure> {
-    let mut source = Source::of(args)?;
-    let topic = full_topic(&args.topic);
-    let access = args.service.access()?;
-    let mut producer = Producer::open(&access.service, &access.caller, &topic, args.producer_name.as_deref()).await?;
-    let start = clock::now();
-    let mut lines = args.lines.then(standard_input);
-    let mut confirmed = 0;
-    let wanted = if args.lines { u64::MAX } else { args.count };
-    while source.last < wanted {
-        if args.rate > 0.0 {
-            let due = f64::from(u32::try_from(source.last).unwrap_or(u32::MAX)) / args.rate;
-            confirmed += collect(&mut producer, start + Duration::from_secs_f64(due)).await?;
-        }
-        let mut batch = Batch::default();
-        while batch.len() < u64::from(args.batch) && source.last < wanted {
-            match &mut lines {
-                Some(lines) => match lines.recv().await {
-                    Some(Ok(line)) => source.add(&mut batch, Some(line)),
-                    Some(Err(error)) => return Err(Failure::io("cannot read standard input", error)),
-                    None => break,
-                },
-                None => source.add(&mut batch, None),
-            }
-        }
-        if batch.is_empty() {
-            break;
-        }
-        producer.send(&batch).await?;
-        while producer.unconfirmed() >= UNCONFIRMED_MAX {
-            confirmed += producer.confirmed().await?;
-        }
+    let (fields, stream) = (args.fields()?, Stream::open(args)?);
+    let (topic, access) = (full_topic(&args.topic), args.service.access()?);
+    let producer = Producer::open(&access.service, &access.caller, &topic, args.producer_name.as_deref()).await?;
+    if producer.created_topic {
+        term::terminal_note(&format!("topic {topic} did not exist and was created"));
     }
-    while producer.unconfirmed() > 0 {
-        confirmed += producer.confirmed().await?;
-    }
-    report(args, &topic, producer.name(), confirmed, start.elapsed());
+    let mut job = Job::new(args, fields, producer);
+    job.run(stream).await?;
+    term::print_lossy(&summary(args, &topic, &job));
     Ok(())
 }
 
-/// The lines of standard input, read on a separate thread because reading blocks.
-fn standard_input() -> mpsc::Receiver<std::io::Result<String>> {
-    let (read, lines) = mpsc::channel(1024);
-    std::thread::spawn(move || std::io::stdin().lines().try_for_each(|line| read.blocking_send(line)));
-    lines
-}
-
-/// Takes receipts until it is time for the next message.
-async fn collect(producer: &mut Producer, until: std::time::Instant) -> Result<u64, ClientError> {
-    let mut confirmed = 0;
-    let pause = tokio::time::sleep_until(until.into());
-    tokio::pin!(pause);
-    loop {
-        tokio::select! {
-            () = &mut pause => return Ok(confirmed),
-            done = producer.confirmed() => confirmed += done?,
-        }
-    }
-}
-
-fn report(args: &ProduceArgs, topic: &str, producer: &str, confirmed: u64, took: Duration) {
-    if args.output == "json" {
+fn summary(args: &ProduceArgs, topic: &str, job: &Job<'_>) -> String {
+    let (confirmed, took) = (job.confirmed, job.started.elapsed());
+    let (first, last) = job.ends.map(|[(_, first), (_, last)]| (first.to_string(), last.to_string())).unzip();
+    if args.output.is_json() {
         let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
-        term::print_lossy(
-            &json!({ "topic": topic, "producer": producer, "confirmed": confirmed, "ms": ms }).to_string(),
-        );
-    } else {
-        term::print_lossy(&format!("{confirmed} messages are durable on {topic} ({:.1} ms)", took.as_secs_f64() * 1e3));
+        let summary = json!({
+            "topic": topic, "producer": job.producer.name(), "confirmed": confirmed, "ms": ms,
+            "firstMessageId": first, "lastMessageId": last,
+        });
+        return summary.to_string();
+    }
+    let place = format!("durable on {topic} ({:.1} ms)", took.as_secs_f64() * 1e3);
+    match first.zip(last) {
+        Some((id, _)) if confirmed == 1 => format!("1 message is {place}, id {id}"),
+        Some((first, last)) => format!("{confirmed} messages are {place}, first id {first}, last id {last}"),
+        None => format!("0 messages are {place}"),
     }
 }

@@ -186,6 +186,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("backup_full_disk.py", 3),
     // The command line says what it did and why it did not.
     waiting("admin_cli.py", 5),
+    // `produce` and `consume` handle partitions, patterns, files and pipes, and explain themselves at a terminal.
+    waiting("cli/produce_consume.py", 20),
     // Every admin example runs and an export sets up an empty region.
     busy("admin_verbs.py", 66),
     // Encrypted tenants leave no message on any disk and go with their keys.

@@ -7,6 +7,7 @@
 use super::catalog::{Catalog, is_present, tier};
 use super::cut::{Cut, LogSnapshot, Span};
 use super::manifest::{Contents, Log, Manifest, Schema, Segment, Subscription};
+use super::meter::{Meter, OnProgress};
 use super::names::BackupId;
 use super::note;
 use super::progress::Progress;
@@ -40,6 +41,7 @@ const CLEANUP_TIMEOUT: Duration = Duration::from_secs(15);
 
 struct BackupJob<'a> {
     options: &'a CreateOptions,
+    meter: Meter<'a>,
     region: Region,
     catalog: Catalog,
     id: BackupId,
@@ -59,6 +61,7 @@ pub async fn create(
     repository: &Repository,
     region: &RegionOptions,
     options: &CreateOptions,
+    on_progress: OnProgress<'_>,
 ) -> Result<Summary, Failure> {
     let catalog = Catalog { store: ObjectStore::of(repository)? };
     let region = Region::discover(region, options.tenant.as_ref()).await?;
@@ -69,8 +72,8 @@ pub async fn create(
     let progress =
         Progress { region: region.name.clone(), tenant: options.tenant.clone(), ..Progress::default() }.into();
     let (superseded, finished_before) = (vec![id.clone()].into(), catalog.ids().await?);
-    let job =
-        BackupJob { options, region, catalog, id, next_segment: Cell::new(0), progress, superseded, finished_before };
+    let (meter, next_segment) = (Meter::new(on_progress), Cell::new(0));
+    let job = BackupJob { options, meter, region, catalog, id, next_segment, progress, superseded, finished_before };
     // Before reading any manifest, so that a prune that starts later deletes nothing.
     job.catalog.heartbeat(&job.id).await?;
     let copied = tokio::select! {
@@ -241,6 +244,7 @@ impl BackupJob<'_> {
         }
         let cuts: Vec<(TopicName, Cut)> =
             second.into_iter().map(|(name, snapshot)| (name.clone(), Cut::of(first.remove(&name), snapshot))).collect();
+        self.meter.start(cuts.iter().map(|(_, cut)| cut.shape.entries()).sum());
         let copies = stream::iter(&cuts).map(async |(name, cut)| {
             let log = Box::pin(self.log(name, cut, before.get(name), &stored)).await.map_err(in_topic(name))?;
             Ok::<_, Failure>((name.clone(), log))
@@ -287,6 +291,8 @@ impl BackupJob<'_> {
             segments.clear();
         }
         let wanted = snapshot.spans_after(segments.last().map(Segment::end));
+        let to_copy: i64 = wanted.iter().map(|span| span.last.entry - span.next.entry + 1).sum();
+        self.meter.advance(snapshot.entries().saturating_sub(to_copy.cast_unsigned()));
         let mut reader = Reader::new(&self.region, name, snapshot.created_ms, wanted);
         let record = |earlier: &[Segment], segment: &Segment| {
             self.progress.borrow_mut().record(name, snapshot.created_ms, earlier, segment);
@@ -357,6 +363,7 @@ impl BackupJob<'_> {
             .map(|entry| builder.push(&entry.body, &entry.summary))
             .is_some()
         {
+            self.meter.advance(1);
             *next = reader.next().await.map_err(unreadable)?;
         }
         Ok(Some(builder.finish()))

@@ -110,7 +110,7 @@ impl<'a> Reader<'a> {
                     self.spent += summary.messages();
                     return Ok(Some(Entry { position: commands::position(&id), body, summary }));
                 }
-                Incoming::Closed => return Err(ClientError::Closed.into()),
+                Incoming::Closed(_) => return Err(ClientError::Closed.into()),
                 Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
             }
         }

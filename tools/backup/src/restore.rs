@@ -26,6 +26,7 @@ mod writer;
 
 use super::catalog::Catalog;
 use super::manifest::{Contents, Schema};
+use super::meter::{Meter, OnProgress};
 use super::region::{REQUESTS_MAX, Region, in_topic, with_retry};
 use super::settings::Settings;
 use super::{first_lines, maintenance, note};
@@ -43,7 +44,9 @@ use schemas::Versions;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// State shared by all steps.
-struct Restorer {
+struct Restorer<'a> {
+    /// Counts messages.
+    meter: Meter<'a>,
     region: Region,
     catalog: Catalog,
     contents: Contents,
@@ -78,6 +81,7 @@ pub async fn restore(
     repository: &Repository,
     region: &RegionOptions,
     options: &RestoreOptions,
+    on_progress: OnProgress<'_>,
 ) -> Result<RestoreReport, Failure> {
     let catalog = maintenance::catalog(repository)?;
     let mut image = selection::image(&catalog, options).await?;
@@ -89,7 +93,8 @@ pub async fn restore(
     image.adapt_to_region(&region.name, &strings(&known).collect(), &found);
     image.notes.iter().for_each(|text| note(text));
     let Image { contents, flags, .. } = image;
-    let restoring = Restorer { region, catalog, contents };
+    let restoring = Restorer { meter: Meter::new(on_progress), region, catalog, contents };
+    restoring.meter.start(restoring.contents.size().messages);
     let Contents { settings, logs, .. } = &restoring.contents;
     let subscriptions: usize = logs.values().map(|log| log.subscriptions.len()).sum();
     let (namespaces, topics) = (settings.namespaces.len(), settings.topics.len());
@@ -123,7 +128,7 @@ async fn existing_settings(region: &Region, image: &mut Image) -> Result<Setting
     Ok(found)
 }
 
-impl Restorer {
+impl Restorer<'_> {
     /// I1.
     async fn claim(&self, found: &Settings, flags: &str, options: &RestoreOptions) -> Result<Claim, Failure> {
         let mut taken: BTreeSet<TopicName> = found.topics.keys().cloned().collect();

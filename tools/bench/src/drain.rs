@@ -123,7 +123,7 @@ impl Drain {
         loop {
             match self.connection.next_with_timeout(since).await? {
                 Incoming::Message { id, body, .. } => return Ok((id, body.len())),
-                Incoming::Closed => return Err(ClientError::Closed),
+                Incoming::Closed(_) => return Err(ClientError::Closed),
                 Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
             }
         }

@@ -25,7 +25,6 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
     harness.block_on(from.reach())?;
     harness.block_on(to.reach())?;
     let options = ConsumerOptions {
-        topic: harness.topic.clone(),
         subscription: "bench".to_owned(),
         kind: SubType::Exclusive,
         from: InitialPosition::Earliest,
@@ -34,7 +33,7 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
     };
     let producer = harness.block_on(Producer::open(&from.url, &from.caller, &harness.topic, None));
     let mut producer = producer.map_err(|error| from.failed("while creating a producer", error))?;
-    let consumer = harness.block_on(Consumer::open(&to.url, &to.caller, &options));
+    let consumer = harness.block_on(Consumer::open(&to.url, &to.caller, &harness.topic, &options));
     let consumer = consumer.map_err(|error| to.failed("while subscribing", error))?;
     let wanted = u64::from(args.rate) * args.seconds;
     // At a low rate, allow for the gap between two messages.

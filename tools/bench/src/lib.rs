@@ -37,9 +37,14 @@ pub use args::BenchArgs;
 use args::Scenario;
 use exit::Failure;
 use publish::Load;
+use term::progress::Progress;
 
 /// Runs one scenario.
 pub fn run(args: BenchArgs) -> Result<(), Failure> {
+    // The other scenarios run in rounds, for which `series` shows a bar.
+    let is_single_run =
+        matches!(args.scenario, Scenario::Topics(_) | Scenario::Connections(_) | Scenario::Geo(_) | Scenario::Probe(_));
+    let _progress = is_single_run.then(|| Progress::spinner("bench"));
     match args.scenario {
         Scenario::All(args) => all::run(&args),
         Scenario::Publish(args) => {

@@ -298,7 +298,7 @@ impl Publisher {
                 Ok(())
             }
             Incoming::SendError { code, message, .. } => Err(ClientError::Refused { code, message }),
-            Incoming::Closed => Err(ClientError::Closed),
+            Incoming::Closed(_) => Err(ClientError::Closed),
             Incoming::Message { .. } | Incoming::Other(_) => Ok(()),
         }
     }

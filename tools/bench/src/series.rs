@@ -10,6 +10,7 @@ use super::table::Measured;
 use super::{sides, table};
 use exit::Failure;
 use serde_json::Value;
+use term::progress::Progress;
 
 /// Runs one benchmark on already running servers and reports it.
 ///
@@ -44,7 +45,7 @@ pub(super) fn measure<'a>(
     rounds: u32,
 ) -> Result<Measured<'a>, Failure> {
     let mut measured = Measured { row, sides: sides.iter().map(|side| (side.name.as_str(), Vec::new())).collect() };
-    let mut order = Vec::new();
+    let (mut order, progress) = (Vec::new(), Progress::bar(row.name));
     for (side, (_, done)) in sides.iter().zip(&mut measured.sides) {
         if let Some(reason) = skip_reason(row, side) {
             term::error_line(&format!("{}, {}: left out: {reason}", row.name, side.name));
@@ -56,8 +57,11 @@ pub(super) fn measure<'a>(
         }
         order.push((side, done));
     }
+    let (mut finished, total) = (0, u64::from(rounds) * order.len() as u64);
     for round in 1..=rounds {
         for (side, done) in &mut order {
+            progress.update(finished, total);
+            finished += 1;
             done.push(logged_round(harness, row, side, &format!("round {round} of {rounds}"))?);
         }
         order.reverse();

@@ -2,6 +2,7 @@
 
 use wire::frame::FrameError;
 use wire::payload::PayloadError;
+use wire::pulsar::ServerError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
@@ -33,6 +34,13 @@ pub enum ClientError {
     /// The server responds, but incorrectly.
     #[error("{0}")]
     Misbehaved(String),
+}
+
+impl ClientError {
+    /// Whether the server rejected the request with this error code.
+    pub(crate) fn has_code(&self, wanted: ServerError) -> bool {
+        matches!(self, Self::Refused { code, .. } if *code == format!("{wanted:?}"))
+    }
 }
 
 impl From<ClientError> for exit::Failure {

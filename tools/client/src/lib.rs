@@ -2,7 +2,7 @@
 //!
 //! `access` resolves addresses, credentials and TLS trust. `pulsar` speaks the binary protocol over a `stream`. `http` is the
 //! transport under `admin` (requests, manifests), `node` (diagnostics) and `geo` (verification, switchover and failover).
-//! Errors are `exit::Failure`s; warnings go to the handler in `notice`.
+//! `lines` splits input into messages. Errors are `exit::Failure`s; warnings go to the handler in `notice`.
 //!
 //! **Out of scope**  Flags and output (`term`, `cli`).
 
@@ -12,6 +12,7 @@ pub mod clock;
 pub mod error;
 pub mod geo;
 pub mod http;
+pub mod lines;
 pub mod node;
 pub mod notice;
 pub mod pulsar;

@@ -133,7 +133,6 @@ impl Reader {
     async fn run(self) {
         let Ok(url) = ServiceUrl::parse(&self.world.pulsar_urls(&self.region)) else { return };
         let options = ConsumerOptions {
-            topic: LOAD_TOPIC.to_owned(),
             subscription: "playground".to_owned(),
             kind: SubType::Exclusive,
             from: InitialPosition::Earliest,
@@ -149,12 +148,12 @@ impl Reader {
     }
 
     async fn read(&self, url: &ServiceUrl, options: &ConsumerOptions) -> Result<(), ClientError> {
-        let mut consumer = Consumer::open(url, &self.caller, options).await?;
+        let mut consumer = Consumer::open(url, &self.caller, LOAD_TOPIC, options).await?;
         loop {
             let next = tokio::time::timeout(SILENCE_MAX, consumer.next()).await;
             let message = next.map_err(|_| ClientError::Timeout(SILENCE_MAX.as_secs()))??;
             self.count(&message);
-            consumer.ack_up_to(&message).await?;
+            consumer.ack(&message).await?;
         }
     }
 
@@ -163,7 +162,7 @@ impl Reader {
         if numbered.run != self.run || numbered.region == self.region {
             return; // I2
         }
-        let position = (message.id.ledger_id, message.id.entry_id, message.batch_index.unwrap_or(0));
+        let position = (message.id.ledger, message.id.entry, message.id.batch_index.unwrap_or(0));
         let mut invariants = self.world.invariants.lock().unwrap_or_else(PoisonError::into_inner);
         invariants.delivered(&self.region, position, &numbered.region, numbered.n, numbered.sent_ms, clock::wall_ms());
     }

@@ -6,6 +6,7 @@
 pub mod duration;
 pub mod flags;
 pub mod format;
+pub mod progress;
 
 pub use parity::humanize::{format_bytes, pluralize};
 
@@ -22,10 +23,17 @@ static ERROR_SINK: OnceLock<fn(&str)> = OnceLock::new();
 /// # Errors
 /// If the write fails, e.g. on a closed pipe.
 pub fn line(text: &str) -> io::Result<()> {
-    let mut out = io::stdout().lock();
-    out.write_all(text.as_bytes())?;
-    out.write_all(b"\n")?;
-    out.flush()
+    byte_line(text.as_bytes())
+}
+
+/// Like [`line`], for bytes in any encoding.
+pub fn byte_line(bytes: &[u8]) -> io::Result<()> {
+    progress::suspend(|| {
+        let mut out = io::stdout().lock();
+        out.write_all(bytes)?;
+        out.write_all(b"\n")?;
+        out.flush()
+    })
 }
 
 /// Writes a line to standard output, ignoring errors.
@@ -57,7 +65,7 @@ pub fn error_line(text: &str) {
     match ERROR_SINK.get() {
         Some(sink) => sink(text),
         // There is nowhere to report this error.
-        None => drop(writeln!(io::stderr().lock(), "{text}")),
+        None => progress::suspend(|| drop(writeln!(io::stderr().lock(), "{text}"))),
     }
 }
 
@@ -68,6 +76,17 @@ pub fn print_notice(notice: Notice<'_>) {
         Notice::ServerWarning(text) => escape_controls(&format!("warning: {text}")),
         Notice::Note(text) => escape_controls(&format!("meridian: note: {text}")),
     });
+}
+
+/// Prints a note for a person: only if standard error is a terminal.
+pub fn terminal_note(text: &str) {
+    if has_terminal_notes() {
+        print_notice(Notice::Note(text));
+    }
+}
+
+pub fn has_terminal_notes() -> bool {
+    io::stderr().is_terminal()
 }
 
 /// Replaces the last line of a terminal by `text`.

@@ -32,7 +32,11 @@ struct LogComparison {
 ///
 /// # Errors
 /// The differences.
-pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option<Existing>) -> Result<u64, Failure> {
+pub(super) async fn all(
+    restoring: &Restorer<'_>,
+    found: &Settings,
+    existing: Option<Existing>,
+) -> Result<u64, Failure> {
     let Restorer { region, contents, .. } = restoring;
     let mut wanted = contents.settings.clone();
     let is_marked =
@@ -81,7 +85,7 @@ pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option
 
 /// Starts over if the log is trimmed meanwhile.
 async fn log(
-    restoring: &Restorer,
+    restoring: &Restorer<'_>,
     topic: &TopicName,
     log: &Log,
     versions: Option<&Versions>,
@@ -92,8 +96,7 @@ async fn log(
             return Ok(LogComparison { differences: vec!["it does not exist".to_owned()], ..LogComparison::default() });
         };
         let comparison =
-            compare_log(region, topic, &snapshot, log, EntryStream::new(&restoring.catalog, topic, log, versions))
-                .await?;
+            compare_log(region, topic, &snapshot, log, EntryStream::new(restoring, topic, log, versions)).await?;
         if comparison.differences.is_empty()
             || region.snapshot(topic).await?.is_none_or(|now| now.trimmed == snapshot.trimmed)
         {

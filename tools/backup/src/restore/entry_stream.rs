@@ -1,9 +1,11 @@
 //! Stream of the entries of one backed-up log, in order and in the form to be published.
 
+use super::Restorer;
 use super::ordinals::PositionMap;
 use super::schemas::Versions;
 use crate::catalog::Catalog;
 use crate::manifest::{Log, Segment};
+use crate::meter::Meter;
 use crate::segment::EntrySummary;
 use base::{Position, TopicName};
 use bytes::Bytes;
@@ -16,6 +18,7 @@ pub(super) struct EntryStream<'a> {
     /// Message count of the last entry returned.
     pub(super) messages: u32,
     catalog: &'a Catalog,
+    meter: &'a Meter<'a>,
     topic: &'a TopicName,
     versions: Option<&'a Versions>,
     segments: std::slice::Iter<'a, Segment>,
@@ -27,7 +30,7 @@ pub(super) struct EntryStream<'a> {
 
 impl<'a> EntryStream<'a> {
     pub(super) fn new(
-        catalog: &'a Catalog,
+        Restorer { catalog, meter, .. }: &'a Restorer<'a>,
         topic: &'a TopicName,
         log: &'a Log,
         versions: Option<&'a Versions>,
@@ -37,6 +40,7 @@ impl<'a> EntryStream<'a> {
             positions,
             messages: 0,
             catalog,
+            meter,
             topic,
             versions,
             segments,
@@ -66,6 +70,7 @@ impl<'a> EntryStream<'a> {
             {
                 self.positions.push(position);
                 self.messages = summary.messages();
+                self.meter.advance(self.messages.into());
                 return self.renumbered(body, &summary).map(Some);
             }
         }

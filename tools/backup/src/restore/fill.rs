@@ -28,7 +28,7 @@ const ACK_WEIGHT_MAX: usize = 2_000;
 
 /// Returns the number of messages published.
 pub(super) async fn log(
-    restoring: &Restorer,
+    restoring: &Restorer<'_>,
     topic: &TopicName,
     log: &Log,
     versions: Option<&Versions>,
@@ -39,7 +39,7 @@ pub(super) async fn log(
         region.change("PUT", &path, Some(&json!(log.properties))).await?;
     }
     let is_terminated = found.is_some_and(|shape| shape.terminated);
-    let mut walk = EntryStream::new(&restoring.catalog, topic, log, versions);
+    let mut walk = EntryStream::new(restoring, topic, log, versions);
     // Stays open until the end, which keeps other producers out.
     let mut writer = if is_terminated || log.pieces.is_empty() { None } else { Some(writer(region, topic).await?) };
     let (positions, sent) = entries(region, topic, &mut walk, writer.as_mut()).await?;

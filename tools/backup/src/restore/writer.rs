@@ -146,7 +146,7 @@ impl Writer {
                 Ok(())
             }
             Incoming::SendError { code, message, .. } => Err(classify_error(ClientError::Refused { code, message })),
-            Incoming::Closed => Err(ClientError::Closed.into()),
+            Incoming::Closed(_) => Err(ClientError::Closed.into()),
             Incoming::Message { .. } | Incoming::Other(_) => Ok(()),
         }
     }

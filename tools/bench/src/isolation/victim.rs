@@ -118,7 +118,7 @@ impl Victim {
                     undelivered.pop_front().into_iter().for_each(|sent| stats.delivery.record(now - sent));
                 }
                 Some(Incoming::SendError { code, message, .. }) => return Err(ClientError::Refused { code, message }),
-                Some(Incoming::Closed) => return Err(ClientError::Closed),
+                Some(Incoming::Closed(_)) => return Err(ClientError::Closed),
                 Some(Incoming::Other(_)) => (),
             }
         }

@@ -13,9 +13,10 @@ use std::io;
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use wire::commands;
-use wire::frame::{FrameLimits, FrameSplitter, RawFrame, decode_command, encode_command};
+use wire::frame::{FrameError, FrameLimits, FrameSplitter, RawFrame, decode_command, encode_command};
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_lookup_topic_response::LookupType;
+use wire::pulsar::command_partitioned_topic_metadata_response::LookupType as MetadataOutcome;
 use wire::pulsar::{
     AuthData, BaseCommand, CommandAuthResponse, CommandConnect, CommandLookupTopic, CommandLookupTopicResponse,
     CommandProducer, FeatureFlags, MessageIdData, ServerError,
@@ -25,9 +26,12 @@ use wire::pulsar::{
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const PROTOCOL_VERSION: i32 = 20;
 /// Most redirects that a lookup follows.
-const REDIRECTS_MAX: usize = 5;
+pub(super) const REDIRECTS_MAX: usize = 5;
 /// Minimum socket read buffer, in bytes.
 const READ_BYTES: usize = 256 * 1024;
+
+/// The start of an HTTP response, read as a frame size.
+const HTTP_AS_SIZE: u32 = u32::from_be_bytes(*b"HTTP");
 
 /// With several servers, the connect timeout before the next one is tried.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -36,22 +40,25 @@ const FAILOVER_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Debug)]
 pub enum Incoming {
     Receipt {
+        producer_id: u64,
         sequence_id: u64,
         id: Option<MessageIdData>,
     },
     SendError {
+        producer_id: u64,
         sequence_id: u64,
         code: String,
         message: String,
     },
     Message {
+        consumer_id: u64,
         id: MessageIdData,
         redeliveries: u32,
         ack_set: Vec<i64>,
         body: Bytes,
     },
-    /// The server closed the producer or consumer of this connection.
-    Closed,
+    /// The server closed the producer or consumer with this id.
+    Closed(u64),
     /// Any other command, including responses.
     Other(Command),
 }
@@ -64,9 +71,13 @@ pub struct Connection {
     splitter: FrameSplitter,
     buffered: VecDeque<Incoming>,
     last_request: u64,
-    url: ServiceUrl,
+    pub(super) url: ServiceUrl,
     auth: Credentials,
     timeout: Option<Duration>,
+    /// The largest message that the server accepts.
+    pub(super) message_bytes_max: u32,
+    /// Whether messages that arrive before a response are dropped instead of buffered.
+    pub(super) drops_messages: bool,
 }
 
 impl Connection {
@@ -106,6 +117,8 @@ impl Connection {
             url: url.clone(),
             auth,
             timeout: caller.timeout,
+            message_bytes_max: 5 << 20,
+            drops_messages: false,
         };
         let connect = CommandConnect {
             client_version: client_version(),
@@ -127,9 +140,16 @@ impl Connection {
                 }
             }
         };
-        let size = wait.await?;
-        let size = size.and_then(|size| u32::try_from(size).ok()).unwrap_or(5 << 20);
-        connection.splitter.set_limits(FrameLimits::connected(size));
+        let size = wait.await.map_err(|error| match error {
+            ClientError::Frame(FrameError::FrameTooLarge { size: HTTP_AS_SIZE, .. }) => {
+                ClientError::Misbehaved(format!("{url} is an HTTP port: use the server's Pulsar port, by default 6650"))
+            }
+            other => other,
+        })?;
+        if let Some(size) = size.and_then(|size| u32::try_from(size).ok()) {
+            connection.message_bytes_max = size;
+        }
+        connection.splitter.set_limits(FrameLimits::connected(connection.message_bytes_max));
         Ok(connection)
     }
 
@@ -151,7 +171,7 @@ impl Connection {
             }
             authoritative = response.authoritative.unwrap_or(true);
         }
-        Err(ClientError::Unsupported(format!("a lookup of {topic} with more than {REDIRECTS_MAX} redirects")))
+        Err(too_many_redirects(topic))
     }
 
     /// Looks up `topic` on this server, without following redirects.
@@ -164,7 +184,7 @@ impl Connection {
     }
 
     /// The server in a lookup response. Never downgrades from TLS to plaintext, which would expose the token.
-    fn owner(&self, response: &CommandLookupTopicResponse) -> Result<ServiceUrl, ClientError> {
+    pub(super) fn owner(&self, response: &CommandLookupTopicResponse) -> Result<ServiceUrl, ClientError> {
         if response.proxy_through_service_url == Some(true) {
             return Ok(self.url.clone());
         }
@@ -187,18 +207,10 @@ impl Connection {
 
     async fn look_up(&mut self, topic: &str, authoritative: bool) -> Result<CommandLookupTopicResponse, ClientError> {
         let request_id = self.next_request();
-        let lookup = CommandLookupTopic {
-            topic: topic.to_owned(),
-            request_id,
-            authoritative: Some(authoritative),
-            ..CommandLookupTopic::default()
-        };
-        let response = self.call(&lookup.into(), request_id).await?;
-        let Command::LookupTopicResponse(response) = response else { return Err(unexpected("a lookup")) };
-        if response.response == Some(LookupType::Failed as i32) {
-            return Err(server_error(response.error.unwrap_or_default(), response.message.unwrap_or_default()));
+        match self.call(&lookup_command(topic, authoritative, request_id), request_id).await? {
+            Command::LookupTopicResponse(response) => Ok(response),
+            _ => Err(unexpected("a lookup")),
         }
-        Ok(response)
     }
 
     /// Allocates a request id.
@@ -213,14 +225,22 @@ impl Connection {
     /// [`ClientError::Refused`] if the response is an error.
     pub async fn call(&mut self, request: &BaseCommand, request_id: u64) -> Result<Command, ClientError> {
         self.send(request).await?;
+        self.response(request_id).await
+    }
+
+    /// Waits for the response to a request that was sent earlier.
+    pub(super) async fn response(&mut self, request_id: u64) -> Result<Command, ClientError> {
+        let is_response = |command: &Command| request_id_of(command) == Some(request_id);
+        let index = self.buffered.iter().position(|kept| matches!(kept, Incoming::Other(kept) if is_response(kept)));
+        if let Some(Incoming::Other(response)) = index.and_then(|index| self.buffered.remove(index)) {
+            return outcome(response);
+        }
         let limit = self.timeout();
         let wait = async {
             loop {
                 match self.read_one().await? {
-                    Incoming::Other(Command::Error(error)) if error.request_id == request_id => {
-                        return Err(server_error(error.error, error.message));
-                    }
-                    Incoming::Other(response) if request_id_of(&response) == Some(request_id) => return Ok(response),
+                    Incoming::Other(response) if is_response(&response) => return outcome(response),
+                    Incoming::Message { .. } if self.drops_messages => (),
                     other => self.buffered.push_back(other),
                 }
             }
@@ -337,20 +357,29 @@ impl Connection {
                 self.reauthenticate().await?;
                 return Ok(None);
             }
-            Command::SendReceipt(receipt) => {
-                Incoming::Receipt { sequence_id: receipt.sequence_id, id: receipt.message_id }
-            }
+            Command::SendReceipt(receipt) => Incoming::Receipt {
+                producer_id: receipt.producer_id,
+                sequence_id: receipt.sequence_id,
+                id: receipt.message_id,
+            },
             Command::SendError(error) => {
                 let code = code_name(error.error);
-                Incoming::SendError { sequence_id: error.sequence_id, code, message: error.message }
+                Incoming::SendError {
+                    producer_id: error.producer_id,
+                    sequence_id: error.sequence_id,
+                    code,
+                    message: error.message,
+                }
             }
             Command::Message(message) => Incoming::Message {
+                consumer_id: message.consumer_id,
                 id: message.message_id,
                 redeliveries: message.redelivery_count.unwrap_or(0),
                 ack_set: message.ack_set,
                 body: frame.payload.unwrap_or_default(),
             },
-            Command::CloseProducer(_) | Command::CloseConsumer(_) => Incoming::Closed,
+            Command::CloseProducer(close) => Incoming::Closed(close.producer_id),
+            Command::CloseConsumer(close) => Incoming::Closed(close.consumer_id),
             other => Incoming::Other(other),
         };
         Ok(Some(incoming))
@@ -370,6 +399,11 @@ pub fn producer_command(producer_id: u64, request_id: u64, topic: &str, name: Op
     producer.into()
 }
 
+pub(super) fn lookup_command(topic: &str, authoritative: bool, request_id: u64) -> BaseCommand {
+    let (topic, authoritative) = (topic.to_owned(), Some(authoritative));
+    CommandLookupTopic { topic, request_id, authoritative, ..CommandLookupTopic::default() }.into()
+}
+
 fn client_version() -> String {
     format!("Meridian-CLI-v{}", env!("CARGO_PKG_VERSION"))
 }
@@ -380,9 +414,31 @@ fn request_id_of(command: &Command) -> Option<u64> {
         Command::Success(response) => Some(response.request_id),
         Command::ProducerSuccess(response) => Some(response.request_id),
         Command::LookupTopicResponse(response) => Some(response.request_id),
+        Command::PartitionMetadataResponse(response) => Some(response.request_id),
+        Command::GetTopicsOfNamespaceResponse(response) => Some(response.request_id),
+        Command::Error(response) => Some(response.request_id),
         Command::AckResponse(response) => response.request_id,
         _ => None,
     }
+}
+
+/// Turns a response that reports a failure into an error.
+fn outcome(response: Command) -> Result<Command, ClientError> {
+    let (code, message) = match response {
+        Command::Error(error) => (Some(error.error), Some(error.message)),
+        Command::LookupTopicResponse(lookup) if lookup.response() == LookupType::Failed => {
+            (lookup.error, lookup.message)
+        }
+        Command::PartitionMetadataResponse(metadata) if metadata.response() == MetadataOutcome::Failed => {
+            (metadata.error, metadata.message)
+        }
+        success => return Ok(success),
+    };
+    Err(server_error(code.unwrap_or_default(), message.unwrap_or_default()))
+}
+
+pub(super) fn too_many_redirects(topic: &str) -> ClientError {
+    ClientError::Unsupported(format!("a lookup of {topic} with more than {REDIRECTS_MAX} redirects"))
 }
 
 pub fn server_error(code: i32, message: String) -> ClientError {

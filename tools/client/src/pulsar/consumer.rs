@@ -1,90 +1,158 @@
-//! A Pulsar consumer: flow permits, message delivery and acknowledgements.
+//! A Pulsar consumer of any number of topics and partitions: flow permits, message delivery and acknowledgements.
 
-use super::connection::unexpected;
-use super::{Connection, Incoming};
+use super::message::{ack_id, unpack_entry};
+use super::pool::Pool;
+use super::{Incoming, MessageId, Received, server_error};
 use crate::access::{Caller, ServiceUrl};
 use crate::error::ClientError;
-use bytes::Bytes;
-use std::collections::VecDeque;
-use wire::payload::{BatchView, PayloadView};
+use base::TopicName;
+use std::collections::{BTreeMap, VecDeque};
 use wire::pulsar::base_command::Command;
+use wire::pulsar::command_ack::AckType;
+use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 use wire::pulsar::{
-    CommandAck, CommandFlow, CommandSubscribe, CompressionType, KeyValue, MessageIdData, command_ack, command_subscribe,
+    BaseCommand, CommandAck, CommandCloseConsumer, CommandFlow, CommandSubscribe, KeyValue, MessageIdData, ServerError,
 };
 
-/// There is one consumer on a connection.
-const CONSUMER_ID: u64 = 1;
+/// Limit on the permits of all partitions together.
+const PERMITS_MAX: usize = 50_000;
 
 /// How to subscribe.
 #[derive(Clone, Debug)]
 pub struct ConsumerOptions {
-    pub topic: String,
     pub subscription: String,
-    pub kind: command_subscribe::SubType,
-    pub from: command_subscribe::InitialPosition,
+    pub kind: SubType,
+    pub from: InitialPosition,
     pub durable: bool,
-    /// Receiver queue size, in messages.
+    /// Receiver queue size of each partition, in messages.
     pub permits: u32,
 }
 
-/// One message.
-#[derive(Clone, Debug)]
-pub struct Received {
-    pub id: MessageIdData,
-    pub batch_index: Option<u32>,
-    pub redeliveries: u32,
-    pub key: Option<String>,
-    pub properties: Vec<KeyValue>,
-    pub producer: String,
-    pub publish_time_ms: u64,
-    pub event_time_ms: Option<u64>,
-    pub replicated_from: Option<String>,
-    pub payload: Bytes,
-    /// The last of its entry: acking it acks the entry.
-    pub ends_entry: bool,
+/// What a subscribe request may create. If it may not, the topic is skipped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Create {
+    TopicAndSubscription,
+    Subscription,
+    Nothing,
 }
 
-/// A consumer on its own connection.
+/// The consumer of one topic or partition. Its index is its consumer id.
+#[derive(Debug)]
+struct Partition {
+    topic: TopicName,
+    from: InitialPosition,
+    /// `None` while not subscribed.
+    node: Option<ServiceUrl>,
+    /// Permits to return to the server.
+    taken: u32,
+    last_received: Option<MessageId>,
+    /// The last acknowledged message, and the number of messages that follow it in its batch.
+    last_acked: Option<(MessageId, u32)>,
+}
+
 #[derive(Debug)]
 pub struct Consumer {
-    connection: Connection,
+    pub(super) pool: Pool,
+    options: ConsumerOptions,
+    partitions: Vec<Partition>,
+    indexes: BTreeMap<TopicName, usize>,
+    /// The rest of the entry that was received last.
     ready: VecDeque<Received>,
-    permits: u32,
-    /// Messages taken since permits were sent.
-    taken: u32,
+    /// If the server closes the consumer of one topic, the others continue.
+    pub(super) survives_close: bool,
 }
 
 impl Consumer {
-    /// Finds the topic's server, connects and subscribes.
+    /// Connects and subscribes to a topic, or to all its partitions.
     ///
     /// # Errors
     /// [`ClientError`] of any kind.
-    pub async fn open(url: &ServiceUrl, caller: &Caller, options: &ConsumerOptions) -> Result<Self, ClientError> {
-        let mut connection = Connection::open_for_topic(url, caller, &options.topic).await?;
-        let request_id = connection.next_request();
-        let subscribe = CommandSubscribe {
-            topic: options.topic.clone(),
-            subscription: options.subscription.clone(),
-            sub_type: options.kind as i32,
-            consumer_id: CONSUMER_ID,
-            request_id,
-            durable: Some(options.durable),
-            initial_position: Some(options.from as i32),
-            ..CommandSubscribe::default()
-        };
-        let response = connection.call(&subscribe.into(), request_id).await?;
-        if !matches!(response, Command::Success(_)) {
-            return Err(unexpected("a subscription"));
-        }
-        let permits = options.permits.max(2);
-        let mut consumer = Self { connection, ready: VecDeque::new(), permits, taken: 0 };
-        consumer.flow(permits).await?;
+    pub async fn open(
+        url: &ServiceUrl,
+        caller: &Caller,
+        topic: &str,
+        options: &ConsumerOptions,
+    ) -> Result<Self, ClientError> {
+        let mut consumer = Self::connect(url, caller, options).await?;
+        let topics = consumer.pool.layout(topic, true).await?.topics;
+        consumer.subscribe(&topics, options.from, Create::TopicAndSubscription).await?;
         Ok(consumer)
     }
 
-    async fn flow(&mut self, message_permits: u32) -> Result<(), ClientError> {
-        let flow = CommandFlow { consumer_id: CONSUMER_ID, message_permits };
-        self.connection.send(&flow.into()).await
+    pub(super) async fn connect(
+        url: &ServiceUrl,
+        caller: &Caller,
+        options: &ConsumerOptions,
+    ) -> Result<Self, ClientError> {
+        Ok(Self {
+            pool: Pool::open(url, caller).await?,
+            options: options.clone(),
+            partitions: Vec::new(),
+            indexes: BTreeMap::new(),
+            ready: VecDeque::new(),
+            survives_close: false,
+        })
+    }
+
+    /// Subscribes to those of `topics` that it does not consume yet, and returns their number.
+    pub(super) async fn subscribe(
+        &mut self,
+        topics: &[TopicName],
+        from: InitialPosition,
+        create: Create,
+    ) -> Result<usize, ClientError> {
+        let mut wanted = BTreeMap::new();
+        for topic in topics {
+            let index = *self.indexes.entry(topic.clone()).or_insert(self.partitions.len());
+            if index == self.partitions.len() {
+                let topic = topic.clone();
+                self.partitions.push(Partition {
+                    topic,
+                    from,
+                    node: None,
+                    taken: 0,
+                    last_received: None,
+                    last_acked: None,
+                });
+            }
+            if self.partitions[index].node.is_none() {
+                wanted.insert(index, topic);
+            }
+        }
+        let nodes = self.pool.locate(&wanted.values().copied().collect::<Vec<_>>()).await?;
+        let requests: Vec<_> = nodes.into_iter().zip(wanted.into_keys()).collect();
+        let build = |index: &usize, id| subscribe_command(&self.options, &self.partitions[*index], *index, create, id);
+        let responses = self.pool.call_all(&requests, build).await?;
+        let mut subscribed = 0;
+        for ((node, index), response) in requests.into_iter().zip(responses) {
+            match response {
+                Ok(_) => subscribed += 1,
+                Err(error) if create != Create::TopicAndSubscription && error.has_code(ServerError::TopicNotFound) => {
+                    continue;
+                }
+                Err(error) if create == Create::Nothing && error.has_code(ServerError::SubscriptionNotFound) => {
+                    continue;
+                }
+                Err(error) => return Err(error),
+            }
+            (self.partitions[index].node, self.partitions[index].taken) = (Some(node), self.permits());
+            self.return_permits(index).await?;
+        }
+        Ok(subscribed)
+    }
+
+    fn permits(&self) -> u32 {
+        self.options.permits.min((PERMITS_MAX / self.partitions.len()) as u32).max(2)
+    }
+
+    async fn return_permits(&mut self, index: usize) -> Result<(), ClientError> {
+        let message_permits = std::mem::take(&mut self.partitions[index].taken);
+        self.send(index, CommandFlow { consumer_id: index as u64, message_permits }.into()).await
+    }
+
+    async fn send(&mut self, index: usize, command: BaseCommand) -> Result<(), ClientError> {
+        let Some(node) = &self.partitions[index].node else { return Ok(()) };
+        self.pool.to(node).await?.send(&command).await
     }
 
     /// The next message. Cancel-safe while waiting.
@@ -92,124 +160,110 @@ impl Consumer {
     /// # Errors
     /// [`ClientError::Closed`] if the server closes the consumer; also if a message cannot be parsed.
     pub async fn next(&mut self) -> Result<Received, ClientError> {
-        if self.taken >= self.permits / 2 {
-            let taken = std::mem::take(&mut self.taken);
-            self.flow(taken).await?;
-        }
         loop {
             if let Some(message) = self.ready.pop_front() {
-                self.taken += 1;
                 return Ok(message);
             }
-            match self.connection.next().await? {
-                Incoming::Message { id, redeliveries, ack_set, body } => {
-                    let messages = unpack_entry(&id, redeliveries, &body)?;
-                    let total = messages.len();
-                    self.ready.extend(messages.into_iter().filter(|message| is_unacked(message, &ack_set)));
-                    // Messages that were acked before cost permits as well.
-                    self.taken += u32::try_from(total - self.ready.len().min(total)).unwrap_or(0);
+            match self.pool.next().await? {
+                Incoming::Message { consumer_id, id, redeliveries, ack_set, body } => {
+                    let index = consumer_id as usize;
+                    let Some(partition) = self.partitions.get_mut(index) else { continue };
+                    self.ready = unpack_entry(&partition.topic, &id, redeliveries, &ack_set, &body)?.into();
+                    partition.last_received = Some(MessageId::of_entry(&id, &partition.topic));
+                    partition.taken += self.ready.len() as u32;
+                    if partition.taken >= self.permits() / 2 {
+                        self.return_permits(index).await?;
+                    }
                 }
-                Incoming::Closed => return Err(ClientError::Closed),
-                _ => (),
+                Incoming::Closed(consumer_id) => {
+                    if let Some(partition) = self.partitions.get_mut(consumer_id as usize) {
+                        (partition.node, partition.last_acked) = (None, None);
+                    }
+                    if !self.survives_close {
+                        return Err(ClientError::Closed);
+                    }
+                }
+                Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
             }
         }
     }
 
-    /// Acknowledges cumulatively, without waiting for a response.
+    /// Acknowledges a message, without waiting for a response. Call it for every message, in order: an entry is acknowledged
+    /// with its last message, or in part by [`Self::close`].
     ///
     /// # Errors
     /// If the connection is lost.
-    pub async fn ack_up_to(&mut self, message: &Received) -> Result<(), ClientError> {
-        self.ack(message, command_ack::AckType::Cumulative).await
+    pub async fn ack(&mut self, message: &Received) -> Result<(), ClientError> {
+        let Some(&index) = self.indexes.get(&message.topic) else { return Ok(()) };
+        self.partitions[index].last_acked = Some((message.id, message.following));
+        if message.following > 0 {
+            return Ok(());
+        }
+        self.send(index, ack_command(self.options.kind, index, ack_id(message.id, 0), None)).await
     }
 
-    /// Acknowledges the entry of a message once its last message was taken.
+    /// Waits until all acknowledgements are durable and the subscription is free for the next consumer.
     ///
     /// # Errors
-    /// When the connection is lost.
-    pub async fn ack_entry(&mut self, message: &Received) -> Result<(), ClientError> {
-        if message.ends_entry { self.ack(message, command_ack::AckType::Individual).await } else { Ok(()) }
-    }
-
-    async fn ack(&mut self, message: &Received, kind: command_ack::AckType) -> Result<(), ClientError> {
-        let id = MessageIdData {
-            ledger_id: message.id.ledger_id,
-            entry_id: message.id.entry_id,
-            partition: message.id.partition,
-            ..MessageIdData::default()
+    /// If a connection is lost or an acknowledgement is rejected.
+    pub async fn close(mut self) -> Result<(), ClientError> {
+        self.pool.drop_messages();
+        let (mut acks, mut closes) = (Vec::new(), Vec::new());
+        for (index, Partition { topic, node, last_acked, .. }) in self.partitions.into_iter().enumerate() {
+            let Some(node) = node else { continue };
+            if let Some((id, following)) = last_acked.filter(|_| self.options.durable && topic.is_persistent()) {
+                acks.push((node.clone(), (index, ack_id(id, following))));
+            }
+            closes.push((node, index as u64));
+        }
+        // The last acknowledgement is repeated with a request id; its response covers the earlier ones too.
+        let ack = |(index, id): &(usize, MessageIdData), request_id| {
+            ack_command(self.options.kind, *index, id.clone(), Some(request_id))
         };
-        let ack = CommandAck {
-            consumer_id: CONSUMER_ID,
-            ack_type: kind as i32,
-            message_id: vec![id],
-            ..CommandAck::default()
+        for response in self.pool.call_all(&acks, ack).await? {
+            if let Command::AckResponse(response) = response?
+                && let Some(code) = response.error
+            {
+                return Err(server_error(code, response.message.unwrap_or_default()));
+            }
+        }
+        let close = |&consumer_id: &u64, request_id| {
+            CommandCloseConsumer { consumer_id, request_id, ..CommandCloseConsumer::default() }.into()
         };
-        self.connection.send(&ack.into()).await
+        // If this fails, the end of the connection closes the consumers.
+        drop(self.pool.call_all(&closes, close).await);
+        Ok(())
     }
 }
 
-/// Whether a message of a batch is still to be delivered: its bit is set, or there are no bits.
-fn is_unacked(message: &Received, ack_set: &[i64]) -> bool {
-    let Some(index) = message.batch_index else { return true };
-    let word = usize::try_from(index / 64).ok().and_then(|word| ack_set.get(word));
-    match word {
-        Some(word) => word >> (index % 64) & 1 == 1,
-        None => ack_set.is_empty(),
-    }
-}
-
-fn unpack_entry(id: &MessageIdData, redeliveries: u32, body: &Bytes) -> Result<Vec<Received>, ClientError> {
-    let view = PayloadView::parse(body)?;
-    let metadata = &view.metadata;
-    if metadata.compression.unwrap_or(0) != CompressionType::None as i32 {
-        return Err(ClientError::Unsupported("reading compressed messages".to_owned()));
-    }
-    if !metadata.encryption_keys.is_empty() {
-        return Err(ClientError::Unsupported("reading encrypted messages".to_owned()));
-    }
-    let whole = Received {
-        id: id.clone(),
-        batch_index: None,
-        redeliveries,
-        key: metadata.partition_key.clone(),
-        properties: metadata.properties.clone(),
-        producer: metadata.producer_name.clone(),
-        publish_time_ms: metadata.publish_time,
-        event_time_ms: metadata.event_time.filter(|time| *time > 0),
-        replicated_from: metadata.replicated_from.clone(),
-        payload: view.payload.clone(),
-        ends_entry: true,
+fn subscribe_command(
+    options: &ConsumerOptions,
+    partition: &Partition,
+    index: usize,
+    create: Create,
+    request_id: u64,
+) -> BaseCommand {
+    let only_existing = KeyValue { key: api::request::ONLY_EXISTING.to_owned(), value: "true".to_owned() };
+    // A non-durable subscription has lost its position if the server closed its consumer.
+    let resume_at = partition.last_received.filter(|_| !options.durable);
+    let subscribe = CommandSubscribe {
+        topic: partition.topic.to_string(),
+        subscription: options.subscription.clone(),
+        sub_type: options.kind as i32,
+        consumer_id: index as u64,
+        request_id,
+        durable: Some(options.durable),
+        initial_position: Some(partition.from as i32),
+        start_message_id: resume_at.map(|last| ack_id(MessageId { entry: last.entry + 1, ..last }, 0)),
+        force_topic_creation: Some(create == Create::TopicAndSubscription),
+        metadata: if create == Create::Nothing { vec![only_existing] } else { Vec::new() },
+        ..CommandSubscribe::default()
     };
-    let Some(count) = metadata.num_messages_in_batch else { return Ok(vec![whole]) };
-    let count = u32::try_from(count).unwrap_or(0);
-    let mut messages = Vec::new();
-    for (index, message) in (0u32..).zip(BatchView::new(view.payload.clone(), count)) {
-        let message = message?;
-        messages.push(Received {
-            batch_index: Some(index),
-            key: message.metadata.partition_key,
-            properties: message.metadata.properties,
-            event_time_ms: message.metadata.event_time.filter(|time| *time > 0),
-            payload: message.payload,
-            ends_entry: index + 1 == count,
-            ..whole.clone()
-        });
-    }
-    Ok(messages)
+    subscribe.into()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn acked_messages_of_a_batch_are_left_out() {
-        let body = wire::payload::build_body(&wire::pulsar::MessageMetadata::default(), b"x");
-        let mut message = unpack_entry(&MessageIdData::default(), 0, &body).unwrap().remove(0);
-        assert!(is_unacked(&message, &[]) && message.ends_entry);
-        message.batch_index = Some(65);
-        assert!(is_unacked(&message, &[]));
-        assert!(is_unacked(&message, &[0, 2]));
-        assert!(!is_unacked(&message, &[-1, 1]));
-    }
+fn ack_command(kind: SubType, index: usize, id: MessageIdData, request_id: Option<u64>) -> BaseCommand {
+    let is_ordered = matches!(kind, SubType::Exclusive | SubType::Failover);
+    let ack_type = if is_ordered { AckType::Cumulative } else { AckType::Individual } as i32;
+    CommandAck { consumer_id: index as u64, ack_type, message_id: vec![id], request_id, ..CommandAck::default() }.into()
 }

@@ -1,17 +1,27 @@
 //! A small Pulsar client for the playground's load, `produce`, `consume` and `bench`.
 //!
-//! [`Connection`] is one socket after the handshake; [`Producer`] and [`Consumer`] use one each. A single task drives each: there
-//! is no background work, no shared state and no automatic resend.
+//! [`Connection`] is one socket after the handshake. A [`Producer`] or [`Consumer`] has a `pool` of them, one per node. [`Batcher`]
+//! routes messages to partitions, and [`Subscriber`] resolves topic names and patterns for a consumer. A single task drives
+//! each: there is no background work, no shared state and no automatic resend.
 //!
-//! **Out of scope**  Compression, encryption, chunking, partitioned topics, schemas: this is not a client library.
+//! **Out of scope**  Encryption, chunking, schemas, publishing with compression: this is not a client library.
+//!
+//! **Tests**  `chaos/live/python/cli/produce_consume.py`.
 
+mod batch;
 mod connection;
 mod consumer;
+mod message;
+mod pool;
 mod producer;
+mod subscriber;
 
+pub use batch::{Batch, Batcher, Outgoing};
 pub use connection::{Connection, Incoming, producer_command, server_error};
-pub use consumer::{Consumer, ConsumerOptions, Received};
-pub use producer::{Batch, Producer};
+pub use consumer::{Consumer, ConsumerOptions};
+pub use message::{MessageId, Received};
+pub use producer::{Producer, Receipt};
+pub use subscriber::{Selection, Subscribed, Subscriber, TopicPattern};
 
 /// Expands a short topic name: `orders` is `persistent://public/default/orders`.
 pub fn full_topic(text: &str) -> String {

@@ -1,0 +1,249 @@
+//! One run of `meridian produce`: paces and sends messages, and counts their receipts.
+
+use super::ProduceArgs;
+use super::source::{Payloads, Stream};
+use crate::template::Template;
+use base::Rng;
+use client::clock;
+use client::lines::InputError;
+use client::notice::Notice;
+use client::pulsar::{Batch, Batcher, MessageId, Outgoing, Producer};
+use exit::Failure;
+use serde_json::json;
+use std::collections::BTreeSet;
+use std::io::IsTerminal;
+use std::time::{Duration, Instant};
+use term::pluralize;
+use term::progress::Progress;
+use tokio::time::{sleep, sleep_until, timeout};
+use wire::pulsar::KeyValue;
+
+/// Unfinished batches are sent when the input pauses for this long.
+const LINGER: Duration = Duration::from_millis(200);
+/// How long implicit input may stay silent before a note says that the command waits for it.
+const SILENCE_MAX: Duration = Duration::from_secs(2);
+/// How long outstanding receipts are awaited after a failure.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The parts of a message that flags define.
+pub(super) struct Fields {
+    pub(super) message: Template,
+    pub(super) key: Option<Template>,
+    pub(super) properties: Vec<KeyValue>,
+}
+
+pub(super) struct Job<'a> {
+    args: &'a ProduceArgs,
+    fields: Fields,
+    rng: Rng,
+    pub(super) producer: Producer,
+    batcher: Batcher,
+    progress: Option<Progress>,
+    pub(super) started: Instant,
+    /// Messages handed to the batcher.
+    queued: u64,
+    /// Lines read, including empty ones.
+    lines: u64,
+    /// The line numbers, or message numbers, that have no receipt.
+    outstanding: BTreeSet<u64>,
+    pub(super) confirmed: u64,
+    /// The number and id of the first and the last confirmed message, in input order.
+    pub(super) ends: Option<[(u64, MessageId); 2]>,
+}
+
+impl<'a> Job<'a> {
+    pub(super) fn new(args: &'a ProduceArgs, fields: Fields, producer: Producer) -> Self {
+        Self {
+            args,
+            fields,
+            rng: Rng::new(clock::wall_us()),
+            batcher: producer.batcher(args.batch.into()),
+            producer,
+            progress: None,
+            started: clock::now(),
+            queued: 0,
+            lines: 0,
+            outstanding: BTreeSet::new(),
+            confirmed: 0,
+            ends: None,
+        }
+    }
+
+    /// Sends all messages and waits for their receipts.
+    pub(super) async fn run(&mut self, stream: Option<Stream>) -> Result<(), Failure> {
+        let sent = match stream {
+            Some(stream) => self.send_stream(stream).await,
+            None => self.send_generated().await,
+        };
+        let done = match sent {
+            Ok(()) => self.finish().await,
+            failed => failed,
+        };
+        if done.is_err() {
+            // A rejection removes one batch, so the remaining receipts still arrive; a lost connection removes none.
+            let drain = async {
+                let mut before = u64::MAX;
+                while (1..before).contains(&self.producer.unconfirmed()) {
+                    before = self.producer.unconfirmed();
+                    drop(self.take_receipt().await);
+                }
+            };
+            drop(timeout(DRAIN_TIMEOUT, drain).await);
+        }
+        self.progress = None;
+        done.map_err(|failure| failure.hint(&self.describe_stop()))
+    }
+
+    fn describe_stop(&self) -> String {
+        let unit = if self.lines > 0 && !self.args.whole { "line" } else { "message" };
+        let mut text = format!("Sent {}", pluralize(self.confirmed, "message"));
+        if let Some(first) = self.outstanding.first() {
+            text += &format!("; {unit} {first} is the first without a receipt");
+        }
+        if let count @ 1.. = self.producer.unconfirmed() {
+            text += &format!("; {count} more may have been stored");
+        }
+        text + "."
+    }
+
+    async fn send_generated(&mut self) -> Result<(), Failure> {
+        let count = self.args.count.unwrap_or(1);
+        self.progress = (count > 1 && !self.args.ids).then(|| Progress::bar("produce"));
+        for number in 1..=count {
+            self.send(number, None).await?;
+            self.show_progress(number, count);
+        }
+        Ok(())
+    }
+
+    async fn send_stream(&mut self, stream: Stream) -> Result<(), Failure> {
+        let (size, is_implicit) = (stream.bytes, stream.is_implicit);
+        // A bar would overwrite what the user types.
+        if !self.args.ids && (size.is_some() || !std::io::stdin().is_terminal()) {
+            self.progress = Some(if size.is_some() { Progress::bar("produce") } else { Progress::spinner("produce") });
+        }
+        let mut payloads = Payloads::new(stream, self.args.whole, self.producer.message_bytes_max);
+        let mut bytes = 0;
+        while self.wait_for_input(&mut payloads, is_implicit && self.lines == 0).await? {
+            while let Some(payload) = payloads.pop() {
+                self.lines += 1;
+                let payload = match payload {
+                    Ok(payload) => payload,
+                    Err(error) => return self.finish().await.and(Err(self.input_failure(error))),
+                };
+                bytes += payload.len() as u64 + 1;
+                if !payload.is_empty() || self.args.keep_empty || self.args.whole {
+                    self.send(self.lines, Some(payload)).await?;
+                }
+                self.show_progress(bytes, size.unwrap_or(0));
+            }
+        }
+        if let skipped @ 1.. = self.lines - self.queued {
+            Notice::Note(&format!("skipped {}; --keep-empty sends them", pluralize(skipped, "empty line"))).emit();
+        }
+        if is_implicit && self.lines == 0 {
+            Notice::Note("standard input is empty, so the default message is sent; with --lines, nothing is").emit();
+            return self.send_generated().await;
+        }
+        Ok(())
+    }
+
+    fn input_failure(&self, error: InputError) -> Failure {
+        let name = self.args.input_name();
+        let place = if self.args.whole { name } else { format!("line {} of {name}", self.lines) };
+        match error {
+            InputError::TooLong(_) => Failure::refused(format!("cannot send {place}: {error}")),
+            InputError::Io(_) => Failure::io(format!("cannot read {place}"), error),
+        }
+    }
+
+    /// Takes receipts until there is more input; false at its end.
+    async fn wait_for_input(&mut self, payloads: &mut Payloads, mut warns: bool) -> Result<bool, Failure> {
+        let (linger, mut is_flushed) = (clock::now() + LINGER, false);
+        loop {
+            tokio::select! {
+                biased;
+                has_more = payloads.refill() => return Ok(has_more),
+                taken = self.take_receipt() => taken?,
+                () = sleep_until(linger.into()), if !is_flushed => {
+                    self.flush().await?;
+                    is_flushed = true;
+                }
+                () = sleep(SILENCE_MAX), if warns => {
+                    Notice::Note("waiting for messages on standard input; pass -m or -n to ignore it").emit();
+                    warns = false;
+                }
+            }
+        }
+    }
+
+    /// Sends one message, once it is due. Without a payload, the template is used.
+    async fn send(&mut self, number: u64, payload: Option<Vec<u8>>) -> Result<(), Failure> {
+        self.outstanding.insert(number);
+        if self.args.rate > 0.0 && self.queued.is_multiple_of(self.args.batch.into()) {
+            self.flush().await?;
+            let due = Duration::try_from_secs_f64(self.queued as f64 / self.args.rate).unwrap_or(Duration::MAX);
+            while let Ok(taken) = timeout(due.saturating_sub(self.started.elapsed()), self.take_receipt()).await {
+                taken?;
+            }
+        }
+        self.queued += 1;
+        let mut fill = |template: &Template| template.fill(self.queued, clock::wall_ms(), &mut self.rng);
+        let payload = payload.unwrap_or_else(|| fill(&self.fields.message).into_bytes()).into();
+        let (key, properties) = (self.fields.key.as_ref().map(fill), self.fields.properties.clone());
+        let ready = self.batcher.push(Outgoing { number, key, properties, payload });
+        self.send_batches(ready).await
+    }
+
+    async fn flush(&mut self) -> Result<(), Failure> {
+        let unfinished = self.batcher.flush();
+        self.send_batches(unfinished).await
+    }
+
+    async fn send_batches(&mut self, batches: Vec<Batch>) -> Result<(), Failure> {
+        for batch in batches {
+            self.producer.send(&batch).await?;
+            while self.producer.is_full() {
+                self.take_receipt().await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn finish(&mut self) -> Result<(), Failure> {
+        self.flush().await?;
+        while self.producer.unconfirmed() > 0 {
+            self.take_receipt().await?;
+        }
+        Ok(())
+    }
+
+    /// Cancel-safe.
+    async fn take_receipt(&mut self) -> Result<(), Failure> {
+        for (number, id) in self.producer.receipt().await?.messages() {
+            self.outstanding.remove(&number);
+            self.confirmed += 1;
+            let [first, last] = self.ends.get_or_insert([(number, id); 2]);
+            if number < first.0 {
+                *first = (number, id);
+            } else if number > last.0 {
+                *last = (number, id);
+            }
+            if self.args.ids && self.args.output.is_json() {
+                term::output(&json!({ "n": number, "messageId": id.to_string() }).to_string())?;
+            } else if self.args.ids {
+                term::output(&format!("{number} {id}"))?;
+            }
+        }
+        self.describe_progress();
+        Ok(())
+    }
+
+    fn show_progress(&self, done: u64, total: u64) {
+        self.progress.iter().for_each(|progress| progress.update(done, total));
+    }
+
+    fn describe_progress(&self) {
+        self.progress.iter().for_each(|progress| progress.describe(format_args!("{} sent", self.confirmed)));
+    }
+}

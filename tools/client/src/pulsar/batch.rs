@@ -1,0 +1,173 @@
+//! Batches of messages, and the routing of messages to partitions.
+
+use crate::clock;
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use wire::payload::{BatchBuilder, build_body};
+use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
+
+/// Upper bound on the encoding overhead of a message or a property in a batch.
+const OVERHEAD_BYTES: usize = 32;
+/// When unfinished batches together reach this size, all are sent.
+const QUEUED_BYTES_MAX: usize = 16 << 20;
+
+/// A message to publish.
+#[derive(Debug, Default)]
+pub struct Outgoing {
+    /// Identifies the message in its receipt.
+    pub number: u64,
+    pub key: Option<String>,
+    pub properties: Vec<KeyValue>,
+    pub payload: Bytes,
+}
+
+impl Outgoing {
+    fn bytes(&self) -> usize {
+        let properties = self.properties.iter().map(|pair| OVERHEAD_BYTES + pair.key.len() + pair.value.len());
+        OVERHEAD_BYTES + self.key.as_ref().map_or(0, String::len) + properties.sum::<usize>() + self.payload.len()
+    }
+}
+
+/// Messages sent as one entry, to one partition.
+#[derive(Debug, Default)]
+pub struct Batch {
+    pub(super) partition: usize,
+    pub(super) messages: Vec<Outgoing>,
+    bytes: usize,
+}
+
+impl Batch {
+    /// Adds a message with an optional key.
+    pub fn push(&mut self, key: Option<String>, properties: Vec<KeyValue>, payload: Bytes) {
+        self.messages.push(Outgoing { number: 0, key, properties, payload });
+    }
+
+    pub(super) fn len(&self) -> u64 {
+        u64::try_from(self.messages.len()).unwrap_or(u64::MAX)
+    }
+
+    /// Checksum, metadata and payload. A single message is sent unbatched.
+    pub(super) fn body(&self, producer_name: &str, first: u64) -> Bytes {
+        let metadata = MessageMetadata {
+            producer_name: producer_name.to_owned(),
+            sequence_id: first,
+            publish_time: clock::wall_ms(),
+            ..MessageMetadata::default()
+        };
+        if let [Outgoing { key, properties, payload, .. }] = self.messages.as_slice() {
+            let metadata = MessageMetadata { partition_key: key.clone(), properties: properties.clone(), ..metadata };
+            return build_body(&metadata, payload);
+        }
+        let mut batch = BatchBuilder::default();
+        for (sequence_id, Outgoing { key, properties, payload, .. }) in (first..).zip(&self.messages) {
+            let single = SingleMessageMetadata {
+                partition_key: key.clone(),
+                properties: properties.clone(),
+                sequence_id: Some(sequence_id),
+                ..SingleMessageMetadata::default()
+            };
+            batch.push(single, payload);
+        }
+        let metadata = MessageMetadata {
+            num_messages_in_batch: i32::try_from(batch.messages()).ok(),
+            highest_sequence_id: Some(first + self.len().saturating_sub(1)),
+            partition_key: self.messages.first().and_then(|message| message.key.clone()),
+            ..metadata
+        };
+        build_body(&metadata, &batch.finish())
+    }
+}
+
+/// Routes messages as the Java client does by default, and collects them in one batch per partition.
+#[derive(Debug)]
+pub struct Batcher {
+    partitions: usize,
+    messages_max: usize,
+    bytes_max: usize,
+    /// The partition of messages without a key; it advances with each batch.
+    round_robin: usize,
+    unfinished: BTreeMap<usize, Batch>,
+    queued_bytes: usize,
+}
+
+impl Batcher {
+    pub(super) fn new(partitions: usize, first: usize, messages_max: usize, bytes_max: usize) -> Self {
+        Self { partitions, messages_max, bytes_max, round_robin: first, unfinished: BTreeMap::new(), queued_bytes: 0 }
+    }
+
+    /// Adds a message, and returns the batches that are ready.
+    pub fn push(&mut self, message: Outgoing) -> Vec<Batch> {
+        let route = |batcher: &Self| match &message.key {
+            Some(key) => java_string_hash(key) as usize % batcher.partitions,
+            None => batcher.round_robin,
+        };
+        let (bytes, mut ready) = (message.bytes(), Vec::new());
+        while self.unfinished.get(&route(self)).is_some_and(|batch| batch.bytes + bytes > self.bytes_max) {
+            ready.extend(self.finish(route(self)));
+        }
+        let partition = route(self);
+        let batch = self.unfinished.entry(partition).or_insert_with(|| Batch { partition, ..Batch::default() });
+        batch.messages.push(message);
+        batch.bytes += bytes;
+        self.queued_bytes += bytes;
+        if batch.messages.len() >= self.messages_max {
+            ready.extend(self.finish(partition));
+        } else if self.queued_bytes >= QUEUED_BYTES_MAX {
+            ready.extend(self.flush());
+        }
+        ready
+    }
+
+    /// Returns all unfinished batches.
+    pub fn flush(&mut self) -> Vec<Batch> {
+        let partitions: Vec<usize> = self.unfinished.keys().copied().collect();
+        partitions.into_iter().filter_map(|partition| self.finish(partition)).collect()
+    }
+
+    fn finish(&mut self, partition: usize) -> Option<Batch> {
+        let batch = self.unfinished.remove(&partition)?;
+        self.queued_bytes -= batch.bytes;
+        if partition == self.round_robin {
+            self.round_robin = (partition + 1) % self.partitions;
+        }
+        Some(batch)
+    }
+}
+
+/// `String.hashCode()` without its sign.
+fn java_string_hash(text: &str) -> u32 {
+    text.encode_utf16().fold(0u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(u32::from(unit))) & 0x7fff_ffff
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The partition and message numbers of each batch, for messages with these keys and 100 bytes.
+    fn batches(mut batcher: Batcher, keys: &[Option<&str>]) -> Vec<(usize, Vec<u64>)> {
+        let mut ready = Vec::new();
+        for (number, key) in (1..).zip(keys) {
+            let (key, payload) = (key.map(str::to_owned), vec![0; 100].into());
+            ready.extend(batcher.push(Outgoing { number, key, payload, ..Outgoing::default() }));
+        }
+        ready.extend(batcher.flush());
+        ready.iter().map(|batch| (batch.partition, batch.messages.iter().map(|one| one.number).collect())).collect()
+    }
+
+    #[test]
+    fn keys_hash_as_in_java_and_a_batch_has_one_partition() {
+        assert_eq!(java_string_hash("hello"), 99_162_322);
+        assert_eq!(java_string_hash("polygenelubricants"), 0, "Integer.MIN_VALUE");
+        assert_eq!(java_string_hash("😀"), 0xd83d * 31 + 0xde00, "two UTF-16 units");
+        let keys = ["a", "b", "d", "c", "a"].map(Some);
+        let expected = [(1, vec![1, 3]), (0, vec![4]), (1, vec![5]), (2, vec![2])];
+        assert_eq!(batches(Batcher::new(3, 0, 2, 1000), &keys), expected);
+    }
+
+    #[test]
+    fn batches_without_keys_rotate_when_full_by_count_or_by_size() {
+        let expected = [(2, vec![1, 2]), (0, vec![3, 4]), (1, vec![5])];
+        assert_eq!(batches(Batcher::new(3, 2, 2, 1000), &[None; 5]), expected);
+        assert_eq!(batches(Batcher::new(3, 2, 10, 300), &[None; 5]), expected);
+    }
+}
