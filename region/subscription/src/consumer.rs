@@ -1,9 +1,12 @@
 //! Connected consumers: identity, subscribe parameters, permits and counters.
 
 use super::meters::ConsumerMeters;
-use api::client::{ConsumerKey, ConsumerSpec};
+use super::{SubscribeError, rejected};
+use api::admin_command::Force;
+use api::client::{ConsumerKey, ConsumerSpec, SubType};
+use api::event::ErrorCode;
 use api::io::ConnId;
-use base::Position;
+use base::{Position, SubscriptionName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
@@ -31,7 +34,7 @@ thread_local! {
 
 /// All consumers of a subscription.
 #[derive(Debug, Default)]
-pub(crate) struct Consumers {
+pub struct Consumers {
     members: BTreeMap<ConsumerKey, Box<Consumer>>,
     joined: u64,
     /// `None` means all consumers. Boxed, because few topics are terminated.
@@ -71,8 +74,59 @@ impl Consumers {
         self.members.get_mut(&key).map(Box::as_mut)
     }
 
-    pub(super) fn contains(&self, key: ConsumerKey) -> bool {
+    pub fn contains(&self, key: ConsumerKey) -> bool {
         self.members.contains_key(&key)
+    }
+
+    /// Whether a consumer reads the compacted view.
+    pub fn reads_compacted(&self, key: ConsumerKey) -> bool {
+        self.get(key).is_some_and(|consumer| consumer.spec.read_compacted)
+    }
+
+    /// Checks that a consumer may join the connected ones, whose type is `kind`.
+    pub(super) fn check_joining(
+        &self,
+        spec: &ConsumerSpec,
+        kind: Option<SubType>,
+        name: &SubscriptionName,
+    ) -> Result<(), SubscribeError> {
+        let busy = |reason: String| Err(rejected(ErrorCode::ConsumerBusy, reason));
+        if self.contains(spec.key) {
+            return busy(format!("consumer id {} is in use on this connection", spec.key.consumer_id));
+        }
+        if self.is_empty() {
+            return Ok(());
+        }
+        if spec.sub_type == SubType::Exclusive && kind == Some(SubType::Exclusive) {
+            return busy(format!("Exclusive consumer is already connected to subscription '{name}'"));
+        }
+        if kind != Some(spec.sub_type) {
+            return busy(format!("Subscription is of different type: '{name}' is in use with another type"));
+        }
+        Ok(())
+    }
+
+    /// Checks that this consumer may delete the subscription: it is the only one, or uses `force`.
+    ///
+    /// # Errors
+    /// [`SubscribeError`] otherwise.
+    pub fn can_unsubscribe(
+        &self,
+        key: ConsumerKey,
+        force: Force,
+        name: &SubscriptionName,
+    ) -> Result<(), SubscribeError> {
+        if !self.contains(key) {
+            return Err(rejected(ErrorCode::Invalid, "Consumer not found".to_owned()));
+        }
+        if self.len() > 1 && force == Force::No {
+            let others = self.len() - 1;
+            let text = format!(
+                "subscription '{name}' has {others} other connected consumers; close them or unsubscribe with force"
+            );
+            return Err(rejected(ErrorCode::Invalid, text));
+        }
+        Ok(())
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Consumer> + '_ {
@@ -91,7 +145,8 @@ impl Consumers {
         self.members.keys().copied().collect()
     }
 
-    pub(super) fn keys_of(&self, conn: ConnId) -> impl Iterator<Item = ConsumerKey> + '_ {
+    /// The consumers of one connection.
+    pub fn keys_of(&self, conn: ConnId) -> impl Iterator<Item = ConsumerKey> + '_ {
         let key = |consumer_id| ConsumerKey { conn, consumer_id };
         self.members.range(key(0)..=key(u64::MAX)).map(|(key, _)| *key)
     }
@@ -104,11 +159,11 @@ impl Consumers {
         })
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.members.len()
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.members.is_empty()
     }
 }

@@ -1,10 +1,9 @@
 //! Read-only diagnostics: the delivery state of an entry, and what the dispatcher is waiting for.
 
+use super::Subscription;
 use super::consumer::Consumer;
-use super::{Dispatcher, Subscription};
 use crate::backlog;
 use crate::env::Env;
-use api::client::ConsumerKey;
 use api::insight::{DeliveryStage, DeliveryStatus, DispatchStatus};
 use base::Position;
 use managed::{AckSet, ManagedLedger};
@@ -18,7 +17,7 @@ impl Subscription {
         let full = self.consumers.iter().filter(|consumer| !env.out.writable(consumer.spec.key.conn));
         DispatchStatus {
             paused: self.paused,
-            resetting: self.resetting,
+            resetting: self.reset.is_running(),
             terminated: self.terminated,
             unread: unread.map_or(backlog, |unread| unread.min(backlog)),
             in_flight: self.unacked(ledger),
@@ -30,20 +29,20 @@ impl Subscription {
             unacked_max_per_subscription: self.options.unacked_max_per_subscription,
             full_connections: full.map(address).collect(),
             active_address: self.dispatcher.active(&self.consumers).map(address),
-            oldest: backlog::nth_unacked(self.cursor, 1, ledger)
+            oldest: backlog::nth_unacked(self.cursor(), 1, ledger)
                 .map(|oldest| (oldest, self.entry_status(oldest, None, ledger))),
         }
     }
 
     /// `index` selects a message within a batch.
     pub fn entry_status(&self, position: Position, index: Option<u32>, ledger: &ManagedLedger) -> DeliveryStatus {
-        let cursor = ledger.cursor(self.cursor);
+        let cursor = ledger.cursor(self.cursor());
         let left = cursor.and_then(|cursor| cursor.batch_ack(position));
         let is_done = left.zip(index).is_some_and(|(left, index)| !left.is_unacked(index));
         if is_done || cursor.is_none_or(|cursor| cursor.is_acked(position)) {
             return DeliveryStatus { stage: DeliveryStage::Acknowledged, ..DeliveryStatus::default() };
         }
-        let (stage, holder) = self.stage_of(position);
+        let (stage, holder) = self.dispatcher.stage_of(position, &self.consumers, &self.filter, &self.acks.ops);
         let holder: Option<&Consumer> = holder.and_then(|key| self.consumers.get(key));
         DeliveryStatus {
             stage,
@@ -51,28 +50,6 @@ impl Subscription {
             address: holder.map(address),
             redeliveries: self.redeliveries.count(position),
             unacked_in_batch: left.map(AckSet::unacked),
-        }
-    }
-
-    /// The stage of an entry that the cursor has not acknowledged.
-    fn stage_of(&self, position: Position) -> (DeliveryStage, Option<ConsumerKey>) {
-        if self.read_position().is_none_or(|next| position >= next) {
-            return (DeliveryStage::Unread, None);
-        }
-        match &self.dispatcher {
-            Dispatcher::Idle => (DeliveryStage::Unread, None),
-            Dispatcher::Single(single) => {
-                let chooses =
-                    self.filter.has_key_ranges() || single.active().is_some_and(|key| self.reads_compacted(key));
-                (if chooses { DeliveryStage::Offered } else { DeliveryStage::Delivered }, single.active())
-            }
-            // By `shared` I1, these are the only possible states.
-            Dispatcher::Shared(shared) => match shared.pending.holder(position) {
-                Some(key) => (DeliveryStage::Delivered, Some(key)),
-                None if shared.replay.slot(position).is_some() => (DeliveryStage::Waiting, None),
-                None if self.ops.pending_ack(position) == Some(None) => (DeliveryStage::Acknowledged, None),
-                None => (DeliveryStage::Delayed, None),
-            },
         }
     }
 }

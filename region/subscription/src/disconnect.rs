@@ -2,8 +2,8 @@
 //!
 //! **Out of scope**  When that happens (`topic`).
 
+use super::Subscription;
 use super::consumer::Consumers;
-use super::{Dispatcher, Subscription};
 use crate::env::Env;
 use api::client::ConsumerKey;
 use api::event::{BrokerUrls, ClientEvent, Redirected};
@@ -24,22 +24,12 @@ impl Subscription {
 
     /// Entries delivered and not yet acknowledged.
     pub fn unacked(&self, ledger: &ManagedLedger) -> u64 {
-        let Some(cursor) = ledger.cursor(self.cursor) else { return 0 };
-        match &self.dispatcher {
-            Dispatcher::Idle => 0,
-            Dispatcher::Shared(shared) => shared.pending.len() as u64,
-            Dispatcher::Single(single) => {
-                let read_up_to = ledger.previous_position(single.read_from());
-                let passed =
-                    ledger.entries_after(cursor.mark_delete()).saturating_sub(ledger.entries_after(read_up_to));
-                passed.saturating_sub(cursor.acked_up_to(read_up_to))
-            }
-        }
+        self.dispatcher.unacked(self.cursor(), ledger)
     }
 
     /// Whether everything delivered is durably acknowledged.
     pub fn is_settled(&self, ledger: &ManagedLedger) -> bool {
-        self.ops.is_idle() && self.unacked(ledger) == 0
+        self.acks.ops.is_idle() && self.unacked(ledger) == 0
     }
 
     /// Closes every consumer from the broker's side; the clients reconnect.

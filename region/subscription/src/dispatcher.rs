@@ -1,11 +1,19 @@
 //! The dispatcher of a subscription, chosen by the type of its first consumer.
 
 use crate::consumer::{Consumer, Consumers};
+use crate::cursor_ops::CursorOps;
 use crate::deliver::DispatchCtx;
 use crate::env::Env;
+use crate::filter::Filter;
+use crate::route::Split;
 use crate::shared::Shared;
 use crate::single_active::SingleActive;
-use api::client::{ConsumerSpec, SubType};
+use crate::{SubscribeError, rejected};
+use api::client::{ConsumerKey, ConsumerSpec, SubType};
+use api::event::ErrorCode;
+use api::insight::DeliveryStage;
+use base::{Position, SubscriptionName};
+use managed::{CursorId, ManagedLedger};
 
 /// How entries are given to consumers.
 #[derive(Debug)]
@@ -38,6 +46,69 @@ impl Dispatcher {
         match self {
             Self::Single(single) => single.active().and_then(|key| consumers.get(key)),
             Self::Idle | Self::Shared(_) => None,
+        }
+    }
+
+    /// Checks that a joining consumer has the Key_Shared mode of the connected ones.
+    pub(crate) fn check_key_mode(&self, spec: &ConsumerSpec, name: &SubscriptionName) -> Result<(), SubscribeError> {
+        let Some(by_key) = self.shared().and_then(|shared| shared.route.by_key()) else { return Ok(()) };
+        let key_shared = spec.key_shared.clone().unwrap_or_default();
+        if by_key.split() == Split::of(&key_shared.mode) && by_key.order() == key_shared.order {
+            return Ok(());
+        }
+        let detail = "its consumers use another Key_Shared mode or another rule for out-of-order delivery";
+        Err(rejected(ErrorCode::ConsumerBusy, format!("Subscription is of different type: '{name}': {detail}")))
+    }
+
+    /// Where the next read of the log starts; `None` without consumers.
+    pub(crate) fn read_position(&self) -> Option<Position> {
+        match self {
+            Self::Idle => None,
+            Self::Single(single) => Some(single.read_from()),
+            Self::Shared(shared) => Some(shared.read_from()),
+        }
+    }
+
+    /// Entries delivered and not yet acknowledged.
+    pub(crate) fn unacked(&self, cursor: CursorId, ledger: &ManagedLedger) -> u64 {
+        let Some(cursor) = ledger.cursor(cursor) else { return 0 };
+        match self {
+            Self::Idle => 0,
+            Self::Shared(shared) => shared.pending.len() as u64,
+            Self::Single(single) => {
+                let read_up_to = ledger.previous_position(single.read_from());
+                let passed =
+                    ledger.entries_after(cursor.mark_delete()).saturating_sub(ledger.entries_after(read_up_to));
+                passed.saturating_sub(cursor.acked_up_to(read_up_to))
+            }
+        }
+    }
+
+    /// The stage of an entry that the cursor has not acknowledged, and the consumer that holds it.
+    pub(crate) fn stage_of(
+        &self,
+        position: Position,
+        consumers: &Consumers,
+        filter: &Filter,
+        ops: &CursorOps,
+    ) -> (DeliveryStage, Option<ConsumerKey>) {
+        if self.read_position().is_none_or(|next| position >= next) {
+            return (DeliveryStage::Unread, None);
+        }
+        match self {
+            Self::Idle => (DeliveryStage::Unread, None),
+            Self::Single(single) => {
+                let chooses =
+                    filter.has_key_ranges() || single.active().is_some_and(|key| consumers.reads_compacted(key));
+                (if chooses { DeliveryStage::Offered } else { DeliveryStage::Delivered }, single.active())
+            }
+            // By `shared` I1, these are the only possible states.
+            Self::Shared(shared) => match shared.pending.holder(position) {
+                Some(key) => (DeliveryStage::Delivered, Some(key)),
+                None if shared.replay.slot(position).is_some() => (DeliveryStage::Waiting, None),
+                None if ops.pending_ack(position) == Some(None) => (DeliveryStage::Acknowledged, None),
+                None => (DeliveryStage::Delayed, None),
+            },
         }
     }
 }

@@ -4,6 +4,9 @@
 //! them. The cursor in the managed ledger is the only durable state. Pending, waiting and redelivered entries are tracked in
 //! memory and restart from the mark-delete position.
 //!
+//! [`Subscription`] routes inputs between components that own their state: [`Consumers`], the dispatcher (`dispatcher`), the
+//! entry filter (`filter`), [`Acknowledger`], [`CursorReset`], [`AckMerger`], [`SubscriptionMeters`] and [`LimiterSlot`].
+//!
 //! **States**  Idle (no consumers, no dispatcher, minimal memory) ⇄ Serving;  either → Resetting (consumers disconnected, the
 //! cursor moves) → back.
 //!
@@ -22,6 +25,7 @@
 //!
 //! **Tests**  The `tests_` modules: cases per type, and random runs against a reference model over a real managed ledger.
 
+mod acknowledger;
 mod acks;
 mod admission;
 mod analysis;
@@ -40,6 +44,7 @@ pub mod env;
 mod filter;
 mod holes;
 mod key_shared;
+mod limiter;
 mod merge;
 mod meters;
 mod moves;
@@ -51,6 +56,7 @@ mod rebalance;
 mod redelivery;
 mod replay;
 pub mod reply;
+mod reset;
 mod retrying;
 mod round_robin;
 mod route;
@@ -94,31 +100,33 @@ mod tests_stats;
 use crate::env::{Env, SubId, mark_delete};
 pub use crate::reply::MoveReply;
 pub use crate::reply::respond_unsubscribe;
+pub use acknowledger::Acknowledger;
 pub use analysis::analyze;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
 use api::event::ErrorCode;
 use api::request::{OrderedNackRequest, RedeliverRequest};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, SubscriptionName, earliest};
+pub use consumer::Consumers;
+use consumer::PERMITS_MAX;
 #[cfg(feature = "testing")]
 pub use consumer::VISITS;
-use consumer::{Consumers, PERMITS_MAX};
-use cursor_ops::{CursorOps, OpTarget};
+use cursor_ops::OpTarget;
 use cursors::IdMapping;
 use deliver::DispatchCtx;
 use dispatcher::Dispatcher;
 pub use elect::distance;
 use filter::Filter;
 pub use key_shared::{KeyRanges, MovedRanges, RangeError, SlotRange};
+pub use limiter::LimiterSlot;
 use managed::{CursorId, Entry, ReadError, ReadId};
 pub use merge::AckMerger;
-use meters::SubscriptionMeters;
+pub use meters::SubscriptionMeters;
 pub use non_persistent::{NonPersistentMessage, NonPersistentSubscription};
 pub use pace::CALL_ENTRIES_MAX;
 use pending::RedeliveryCounts;
+pub use reset::CursorReset;
 pub use stats::ConsumerReport;
-use std::collections::BTreeMap;
-use tenancy::RateLimiter;
 
 /// Settings of one subscription; a limit of 0 means unlimited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -152,35 +160,27 @@ pub struct FlowError {
 /// One subscription of a topic.
 #[derive(Debug)]
 pub struct Subscription {
-    pub id: SubId,
-    pub name: SubscriptionName,
-    pub cursor: CursorId,
-    pub durability: Durability,
+    name: SubscriptionName,
+    durability: Durability,
     options: SubscriptionOptions,
     /// The type of the last consumers.
-    pub kind: Option<SubType>,
-    consumers: Consumers,
+    kind: Option<SubType>,
+    pub consumers: Consumers,
     dispatcher: Dispatcher,
     redeliveries: RedeliveryCounts,
-    ops: CursorOps,
-    ack_warnings: Option<Box<holes::AckWarnings>>,
     filter: Filter,
-    /// The subscription's own dispatch rate limiter, if it has one.
-    limiter: Option<Box<RateLimiter>>,
-    resetting: bool,
-    /// Its consumers are served in another region, or temporarily in none.
-    paused: bool,
+    pub acks: Acknowledger,
+    pub reset: CursorReset,
+    pub merger: AckMerger,
+    pub meters: LazyBox<SubscriptionMeters>,
+    pub limiter: LimiterSlot,
+    /// The message ids that its consumers see.
     pub ids: LazyBox<IdMapping>,
     /// The generation of its ids is not stored yet.
     awaits_ids: bool,
-    /// Until then, a non-durable subscription waits for the consumers that its reset disconnected.
-    awaits_until: Option<Mono>,
-    /// Cursor properties to store once the current reset has moved the cursor.
-    reset_properties: Option<BTreeMap<String, String>>,
+    /// Its consumers are served in another region, or temporarily in none.
+    paused: bool,
     terminated: bool,
-    mark_delete_seen: Position,
-    meters: LazyBox<SubscriptionMeters>,
-    pub merger: AckMerger,
 }
 
 impl Subscription {
@@ -193,29 +193,23 @@ impl Subscription {
         options: SubscriptionOptions,
     ) -> Self {
         Self {
-            id,
             name,
-            cursor,
             durability,
             options,
             kind: None,
             consumers: Consumers::default(),
             dispatcher: Dispatcher::Idle,
             redeliveries: RedeliveryCounts::default(),
-            ops: CursorOps::default(),
-            ack_warnings: None,
             filter: Filter::default(),
-            limiter: None,
-            resetting: false,
-            paused: false,
+            acks: Acknowledger::new(OpTarget { sub: id, cursor }),
+            reset: CursorReset::default(),
+            merger: AckMerger::default(),
+            meters: LazyBox::default(),
+            limiter: LimiterSlot::default(),
             ids: LazyBox::default(),
             awaits_ids: false,
-            awaits_until: None,
-            reset_properties: None,
-            merger: AckMerger::default(),
+            paused: false,
             terminated: false,
-            mark_delete_seen: Position::EARLIEST,
-            meters: LazyBox::default(),
         }
     }
 
@@ -224,7 +218,8 @@ impl Subscription {
     /// # Errors
     /// [`SubscribeError`]: nothing changed.
     pub fn add_consumer(&mut self, spec: ConsumerSpec, env: &mut Env<'_>) -> Result<(), SubscribeError> {
-        self.check_joining(&spec)?; // I7
+        self.consumers.check_joining(&spec, self.kind, &self.name)?; // I7
+        self.dispatcher.check_key_mode(&spec, &self.name)?; // I7
         self.filter.set_key_ranges(&spec).map_err(|error| rejected(ErrorCode::HashRangeConflict, error.to_string()))?;
         self.reload_filter(env);
         let (key, kind) = (spec.key, spec.sub_type);
@@ -232,7 +227,7 @@ impl Subscription {
             let (dispatcher, members) = self.split();
             *dispatcher = Dispatcher::new(&spec, &members, env);
         }
-        let read_from = self.read_position().unwrap_or_else(|| mark_delete(env, self.cursor).next());
+        let read_from = self.read_position().unwrap_or_else(|| mark_delete(env, self.cursor()).next());
         let taken = match &mut self.dispatcher {
             Dispatcher::Idle | Dispatcher::Single(_) => Ok(()),
             Dispatcher::Shared(shared) => shared.add(&spec),
@@ -242,7 +237,7 @@ impl Subscription {
             return Err(rejected(ErrorCode::HashRangeConflict, error.to_string()));
         }
         self.consumers.insert(spec, read_from);
-        self.awaits_until = None;
+        self.reset.handle_consumer_added();
         self.kind = Some(kind);
         if let (Dispatcher::Single(single), members) = self.split() {
             single.add(key, &members, env);
@@ -257,15 +252,6 @@ impl Subscription {
         }
         self.notify_end_of_topic(env);
         self.dispatch(env);
-    }
-
-    pub fn has_consumer(&self, key: ConsumerKey) -> bool {
-        self.consumers.contains(key)
-    }
-
-    /// Whether a consumer reads the compacted view.
-    pub fn reads_compacted(&self, key: ConsumerKey) -> bool {
-        self.consumers.get(key).is_some_and(|consumer| consumer.spec.read_compacted)
     }
 
     /// Removes a consumer that closed or disconnected; its pending entries go to the others.
@@ -346,19 +332,19 @@ impl Subscription {
     /// When to call [`Self::on_deadline`].
     pub fn next_deadline(&self) -> Option<Mono> {
         let dispatch = match &self.dispatcher {
-            _ if self.resetting || self.paused || self.awaits_ids => None,
+            _ if self.reset.is_running() || self.paused || self.awaits_ids => None,
             Dispatcher::Idle => None,
             Dispatcher::Single(single) => single.next_deadline(),
             Dispatcher::Shared(shared) => shared.next_deadline(),
         };
-        let own = earliest(self.awaits_until, self.merger.next_deadline());
-        earliest(earliest(self.ops.next_deadline(), own), dispatch)
+        let own = earliest(self.reset.next_deadline(), self.merger.next_deadline());
+        earliest(earliest(self.acks.ops.next_deadline(), own), dispatch)
     }
 
     /// A dispatch limit allows more, delayed messages are due, or the log may be less busy.
     pub fn on_deadline(&mut self, env: &mut Env<'_>) {
-        self.ops.submit(self.op_target(), env);
-        self.ops.respond_finished(env);
+        self.acks.submit(env);
+        self.acks.ops.respond_finished(env);
         self.dispatch(env);
     }
 
@@ -375,7 +361,7 @@ impl Subscription {
 
     /// Fails all pending cursor operations because the subscription is deleted.
     pub fn end(&mut self, env: &mut Env<'_>) {
-        self.ops.reject_all(&self.name, env);
+        self.acks.ops.reject_all(&self.name, env);
     }
 
     /// New limits take effect at once.
@@ -388,7 +374,7 @@ impl Subscription {
     }
 
     pub fn id(&self) -> SubId {
-        self.id
+        self.acks.target().sub
     }
 
     pub fn name(&self) -> &SubscriptionName {
@@ -396,20 +382,11 @@ impl Subscription {
     }
 
     pub fn cursor(&self) -> CursorId {
-        self.cursor
+        self.acks.target().cursor
     }
 
     pub fn durability(&self) -> Durability {
         self.durability
-    }
-
-    /// Frees memory that only a busy subscription needs.
-    pub fn shrink(&mut self) {
-        self.ops.shrink();
-    }
-
-    pub fn consumer_count(&self) -> usize {
-        self.consumers.len()
     }
 
     /// Whether its consumer reads for a backup. Such a consumer is Exclusive, so there is no other.
@@ -429,11 +406,7 @@ impl Subscription {
 
     /// Where the next read of the log starts; `None` without consumers.
     pub fn read_position(&self) -> Option<Position> {
-        match &self.dispatcher {
-            Dispatcher::Idle => None,
-            Dispatcher::Single(single) => Some(single.read_from()),
-            Dispatcher::Shared(shared) => Some(shared.read_from()),
-        }
+        self.dispatcher.read_position()
     }
 
     /// Sends as many entries as possible.
@@ -450,23 +423,19 @@ impl Subscription {
     fn split(&mut self) -> (&mut Dispatcher, DispatchCtx<'_>) {
         self.filter.begin();
         let members = DispatchCtx {
-            id: self.id,
-            cursor: self.cursor,
+            id: self.id(),
+            cursor: self.cursor(),
             options: self.options,
-            paused: self.resetting || self.paused || self.awaits_ids,
+            paused: self.reset.is_running() || self.paused || self.awaits_ids,
             ids: &self.ids,
             merged_up_to: self.merger.merged_up_to(),
             consumers: &mut self.consumers,
             redeliveries: &mut self.redeliveries,
             meters: &mut self.meters,
-            ops: &mut self.ops,
+            ops: &mut self.acks.ops,
             filter: &mut self.filter,
         };
         (&mut self.dispatcher, members)
-    }
-
-    fn op_target(&self) -> OpTarget {
-        OpTarget { sub: self.id, cursor: self.cursor }
     }
 
     /// Drops the dispatcher if there are no consumers; only the counters stay in memory.

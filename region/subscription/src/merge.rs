@@ -9,7 +9,8 @@
 //!
 //! **Out of scope**  Origin positions, regions and links (`topic::replication::replicated`).
 
-use super::cursor_ops::{CursorOps, Op, OpTarget};
+use super::cursor_ops::{CursorOps, Op};
+use crate::acknowledger::Acknowledger;
 use crate::env::{Env, cursor, mark_delete};
 use base::{Mono, Position};
 use cursors::AckedSet;
@@ -65,7 +66,7 @@ pub struct AckMerger {
 
 impl AckMerger {
     /// Enables or disables the replication of acknowledgements.
-    pub(super) fn set_replicated(&mut self, replicated: bool, cursor: CursorId, ledger: &ManagedLedger) {
+    pub fn set_replicated(&mut self, replicated: bool, cursor: CursorId, ledger: &ManagedLedger) {
         if replicated == self.merging.is_some() {
             return;
         }
@@ -82,7 +83,7 @@ impl AckMerger {
         self.merging = replicated.then(|| Box::new(merging));
     }
 
-    pub(super) fn is_replicated(&self) -> bool {
+    pub fn is_replicated(&self) -> bool {
         self.merging.is_some()
     }
 
@@ -161,13 +162,8 @@ impl AckMerger {
     }
 
     /// Applies remote acknowledgements, which ends delivery of those entries. Returns the rest to merge later.
-    pub(super) fn merge(
-        &mut self,
-        mut positions: AckedSet,
-        target: OpTarget,
-        ops: &mut CursorOps,
-        env: &mut Env<'_>,
-    ) -> AckedSet {
+    pub fn merge(&mut self, mut positions: AckedSet, acks: &mut Acknowledger, env: &mut Env<'_>) -> AckedSet {
+        let target = acks.target();
         let mark_delete = mark_delete(env, target.cursor);
         let Some(merging) = &mut self.merging else { return AckedSet::default() };
         merging.retry_at = None;
@@ -201,10 +197,10 @@ impl AckMerger {
         each.sort_unstable_by_key(|(position, _)| *position);
         merging.in_flight = u32::from(up_to > mark_delete) + u32::from(!each.is_empty());
         if up_to > mark_delete {
-            ops.start(target, Op::MergeUpTo(up_to), Vec::new(), env);
+            acks.ops.start(target, Op::MergeUpTo(up_to), Vec::new(), env);
         }
         if !each.is_empty() {
-            ops.start(target, Op::Merge(each), Vec::new(), env);
+            acks.ops.start(target, Op::Merge(each), Vec::new(), env);
         }
         later
     }

@@ -84,19 +84,40 @@ impl ConsumerMeters {
 
 /// A subscription's counters, which outlive its consumers.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SubscriptionMeters {
-    pub traffic: ConsumerMeters,
-    pub expired: RateMeter,
-    pub expired_total: u64,
+pub struct SubscriptionMeters {
+    pub(crate) traffic: ConsumerMeters,
+    pub(crate) expired: RateMeter,
+    expired_total: u64,
     /// Unix milliseconds, 0 for never.
-    pub last_expired_ms: u64,
+    last_expired_ms: u64,
     /// Unix milliseconds, 0 for never.
-    pub last_mark_delete_ms: u64,
+    pub(crate) last_mark_delete_ms: u64,
 }
 
 base::untouched!(SubscriptionMeters);
 
 impl SubscriptionMeters {
+    /// Outgoing messages and bytes per second.
+    pub fn sent_rates(&self, now: Now) -> (f64, f64) {
+        let traffic = &self.traffic;
+        (traffic.messages.rate(now.mono), traffic.bytes.rate(now.mono))
+    }
+
+    pub fn traffic(&self, now: Mono) -> SubscriptionTraffic {
+        SubscriptionTraffic {
+            msg_rate_expired: self.expired.rate(now),
+            msg_expired: self.expired.count(now),
+            total_msg_expired: self.expired_total,
+            ..self.traffic.of_subscription(now)
+        }
+    }
+
+    pub(crate) fn record_expired(&mut self, now: Now, entries: u64) {
+        self.expired.record(now.mono, entries);
+        self.expired_total += entries;
+        self.last_expired_ms = now.wall_ms;
+    }
+
     pub(crate) fn times(&self) -> SubscriptionTimes {
         SubscriptionTimes {
             last_expire_timestamp: self.last_expired_ms,

@@ -11,7 +11,7 @@ pub use api::event::ConsumerReport;
 use api::properties::is_own_property;
 use api::stats::{
     ConsumerStats, ConsumerTraffic, CursorInternals, DrainingHash, DrainingStats, RetryingStats, SubscriptionBacklog,
-    SubscriptionMetrics, SubscriptionStats, SubscriptionTraffic, iso_time,
+    SubscriptionMetrics, SubscriptionStats, iso_time,
 };
 use base::{Mono, Now};
 use managed::{Cursor, CursorId, ManagedLedger};
@@ -31,13 +31,7 @@ struct KeyStats {
 impl Subscription {
     /// Entries not acknowledged.
     pub fn backlog(&self, ledger: &ManagedLedger) -> u64 {
-        ledger.cursor(self.cursor).map_or(0, |cursor| cursor.backlog_entries(ledger))
-    }
-
-    /// Outgoing messages and bytes per second.
-    pub fn sent_rates(&self, now: Now) -> (f64, f64) {
-        let traffic = &self.meters.traffic;
-        (traffic.messages.rate(now.mono), traffic.bytes.rate(now.mono))
+        ledger.cursor(self.cursor()).map_or(0, |cursor| cursor.backlog_entries(ledger))
     }
 
     /// The subscription's admin stats.
@@ -50,9 +44,9 @@ impl Subscription {
         draining.draining_hashes_cleared_total = by_key.map_or(0, |by_key| by_key.drained_total());
         let durable = self.durability == Durability::Durable;
         SubscriptionStats {
-            traffic: self.traffic(now.mono),
+            traffic: self.meters.traffic(now.mono),
             backlog: SubscriptionBacklog {
-                non_contiguous_deleted_messages_ranges_serialized_size: ledger.range_bytes(self.cursor),
+                non_contiguous_deleted_messages_ranges_serialized_size: ledger.range_bytes(self.cursor()),
                 ..self.backlog_stats(ledger)
             },
             times: self.meters.times(),
@@ -72,9 +66,9 @@ impl Subscription {
             durable,
             allow_out_of_order_delivery: by_key.is_some_and(|by_key| by_key.order() == KeyOrder::Relaxed),
             key_shared_mode: by_key.map(|by_key| split_name(by_key.split()).to_owned()),
-            is_replicated: self.is_replicated(),
-            replicated: self.is_replicated(),
-            subscription_properties: properties(self.cursor, ledger),
+            is_replicated: self.merger.is_replicated(),
+            replicated: self.merger.is_replicated(),
+            subscription_properties: properties(self.cursor(), ledger),
             ..SubscriptionStats::default()
         }
     }
@@ -90,13 +84,13 @@ impl Subscription {
                 .map(retrying_stats)
                 .unwrap_or_default(),
             consumers: self.consumers.iter().map(redelivered).collect(),
-            ..SubscriptionMetrics::new(self.name.clone(), self.traffic(now))
+            ..SubscriptionMetrics::new(self.name.clone(), self.meters.traffic(now))
         }
     }
 
     /// Fills in the read position and read state, which the cursor does not track.
     pub fn fill_read_state(&self, ledger: &ManagedLedger, shown: &mut CursorInternals) {
-        let Some(done) = ledger.cursor(self.cursor).map(Cursor::mark_delete) else { return };
+        let Some(done) = ledger.cursor(self.cursor()).map(Cursor::mark_delete) else { return };
         let read = self.read_position().map_or(done, |next| ledger.previous_position(next).max(done));
         let (reads_log, replays) = match &self.dispatcher {
             Dispatcher::Idle => (false, false),
@@ -128,20 +122,11 @@ impl Subscription {
         })
     }
 
-    pub fn traffic(&self, now: Mono) -> SubscriptionTraffic {
-        SubscriptionTraffic {
-            msg_rate_expired: self.meters.expired.rate(now),
-            msg_expired: self.meters.expired.count(now),
-            total_msg_expired: self.meters.expired_total,
-            ..self.meters.traffic.of_subscription(now)
-        }
-    }
-
     fn backlog_stats(&self, ledger: &ManagedLedger) -> SubscriptionBacklog {
-        let cursor = ledger.cursor(self.cursor);
+        let cursor = ledger.cursor(self.cursor());
         let entries = self.backlog(ledger);
         let delayed = self.dispatcher.shared().map_or(0, |shared| shared.delayed.len() as u64);
-        let is_paused = super::holes::is_paused(ledger, self.cursor);
+        let is_paused = super::holes::is_paused(ledger, self.cursor());
         SubscriptionBacklog {
             msg_backlog: entries,
             backlog_size: cursor.map_or(0, |cursor| cursor.backlog_bytes(ledger)),
@@ -150,7 +135,7 @@ impl Subscription {
                 || self.dispatcher.shared().is_some_and(|shared| shared.is_full(self.options)),
             blocked_subscription_on_ack_holes: is_paused,
             ack_holes: cursor.map_or(0, |cursor| cursor.holes() as u64),
-            rejected_ack_count: self.ack_warnings.as_ref().map_or(0, |warnings| warnings.rejected_total),
+            rejected_ack_count: self.acks.rejected_total(),
             msg_delayed: delayed,
             msg_in_replay: self.dispatcher.shared().map_or(0, |shared| shared.replay.len() as u64),
             unacked_messages: self.dispatcher.shared().map_or(0, |shared| shared.pending.unacked_total()),

@@ -28,7 +28,7 @@ fn ack_first_message(fixture: &mut Fixture, position: Position) -> Option<String
 }
 
 fn warning(fixture: &mut Fixture) -> Option<String> {
-    fixture.sub.take_ack_warning(fixture.now.mono, &fixture.log)
+    fixture.sub.acks.take_warning(fixture.now.mono, &fixture.log)
 }
 
 #[test]

@@ -340,7 +340,7 @@ impl World {
         let Some(position) = self.rng.pick(&some).copied() else { return };
         self.entries.range_mut(..=position).for_each(|(_, known)| known.unacked = 0);
         self.advancing.push_back(position);
-        self.bed.act(|sub, env| sub.expire_up_to(position, MoveReply::Admin(AdminId(1)), env));
+        self.bed.act(|sub, env| sub.acks.expire_up_to(position, MoveReply::Admin(AdminId(1)), env));
     }
 
     fn reset(&mut self) {

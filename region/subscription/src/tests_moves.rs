@@ -48,10 +48,10 @@ fn a_reset_disconnects_all_consumers_before_success_and_reads_from_its_target() 
         fixture.topic_events[..],
         [TopicEvent::ConsumerGone { consumer_id: 10, .. }, TopicEvent::ConsumerGone { consumer_id: 20, .. }]
     ));
-    assert!(fixture.sub.is_resetting() && !fixture.sub.is_active());
+    assert!(fixture.sub.reset.is_running() && !fixture.sub.is_active());
     fixture.settle();
     assert_eq!(sent(&fixture).last().unwrap(), "1 success 99");
-    assert!(!fixture.sub.is_resetting());
+    assert!(!fixture.sub.reset.is_running());
     fixture.consumer(1, SubType::Shared, 100);
     assert_eq!(fixture.got(1), fixture.published[4..]);
 }
@@ -96,7 +96,7 @@ fn expiry_during_a_reset_into_a_batch_acknowledges_nothing_else() {
     fixture.reset(fixture.published[0], Some(AckSet::default()), ADMIN);
     fixture.drive();
     let up_to = fixture.published[3];
-    fixture.act(|sub, env| sub.expire_up_to(up_to, MoveReply::Ignore, env));
+    fixture.act(|sub, env| sub.acks.expire_up_to(up_to, MoveReply::Ignore, env));
     fixture.settle();
     assert_eq!((fixture.mark_delete(), fixture.backlog()), (fixture.published[3], 2));
 }
@@ -166,7 +166,7 @@ fn skipping_counts_only_entries_that_are_not_acknowledged() {
         ),
         (None, None)
     );
-    fixture.act(|sub, env| sub.skip(7, ADMIN, env));
+    fixture.act(|sub, env| sub.acks.skip(7, ADMIN, env));
     fixture.settle();
     assert_eq!((fixture.mark_delete(), fixture.backlog()), (all[10], 9));
     assert_eq!(
@@ -174,7 +174,7 @@ fn skipping_counts_only_entries_that_are_not_acknowledged() {
         9,
         "skipped entries are not pending"
     );
-    fixture.act(|sub, env| sub.skip(u64::MAX, ADMIN, env));
+    fixture.act(|sub, env| sub.acks.skip(u64::MAX, ADMIN, env));
     fixture.settle();
     assert_eq!(fixture.backlog(), 0);
     assert_eq!(fixture.admin.len(), 2);
@@ -187,12 +187,12 @@ fn expiry_acknowledges_and_counts_without_disconnecting() {
     fixture.consumer(1, SubType::Shared, 4);
     let all = fixture.published.clone();
     fixture.ack(1, &[all[2]]);
-    fixture.act(|sub, env| sub.expire_up_to(all[5], MoveReply::Ignore, env));
+    fixture.act(|sub, env| sub.acks.expire_up_to(all[5], MoveReply::Ignore, env));
     fixture.settle();
     let stats = fixture.sub.stats(&fixture.log, fixture.now);
     assert_eq!((stats.traffic.total_msg_expired, stats.backlog.unacked_messages), (5, 0));
     assert_eq!(stats.times.last_expire_timestamp, fixture.now.wall_ms);
-    assert_eq!(fixture.sub.consumer_count(), 1);
+    assert_eq!(fixture.sub.consumers.len(), 1);
     fixture.taken();
     fixture.flow(1, 100);
     assert_eq!(fixture.got(1), all[6..]);
@@ -203,7 +203,7 @@ fn a_mark_delete_beyond_the_log_stops_at_its_end() {
     let mut fixture = Fixture::new();
     fixture.publish(3);
     fixture.consumer(1, SubType::Exclusive, 1);
-    fixture.act(|sub, env| sub.mark_delete_to(Position::LATEST, ADMIN, env));
+    fixture.act(|sub, env| sub.acks.mark_delete_to(Position::LATEST, ADMIN, env));
     fixture.settle();
     assert_eq!((fixture.mark_delete(), fixture.backlog()), (fixture.published[2], 0));
     fixture.publish(1);
@@ -215,11 +215,17 @@ fn a_mark_delete_beyond_the_log_stops_at_its_end() {
 fn only_a_sole_consumer_may_unsubscribe_without_force() {
     let mut fixture = Fixture::new();
     fixture.consumer(1, SubType::Shared, 0);
-    assert_eq!(fixture.sub.can_unsubscribe(key(1), Force::No), Ok(()));
-    assert_eq!(fixture.sub.can_unsubscribe(key(2), Force::Yes).unwrap_err().message, "Consumer not found");
+    assert_eq!(fixture.sub.consumers.can_unsubscribe(key(1), Force::No, fixture.sub.name()), Ok(()));
+    assert_eq!(
+        fixture.sub.consumers.can_unsubscribe(key(2), Force::Yes, fixture.sub.name()).unwrap_err().message,
+        "Consumer not found"
+    );
     fixture.consumer(2, SubType::Shared, 0);
-    assert_eq!(fixture.sub.can_unsubscribe(key(1), Force::No).unwrap_err().code, ErrorCode::Invalid);
-    assert_eq!(fixture.sub.can_unsubscribe(key(1), Force::Yes), Ok(()));
+    assert_eq!(
+        fixture.sub.consumers.can_unsubscribe(key(1), Force::No, fixture.sub.name()).unwrap_err().code,
+        ErrorCode::Invalid
+    );
+    assert_eq!(fixture.sub.consumers.can_unsubscribe(key(1), Force::Yes, fixture.sub.name()), Ok(()));
 }
 
 #[test]
@@ -231,7 +237,7 @@ fn disconnecting_all_closes_every_consumer_and_keeps_the_backlog() {
     fixture.commands.clear();
     fixture.act(|sub, env| sub.disconnect_all(env));
     assert_eq!(sent(&fixture), vec!["1 close 10", "2 close 20"]);
-    assert_eq!((fixture.sub.consumer_count(), fixture.backlog(), fixture.sub.next_deadline()), (0, 3, None));
+    assert_eq!((fixture.sub.consumers.len(), fixture.backlog(), fixture.sub.next_deadline()), (0, 3, None));
     fixture.taken();
     fixture.consumer(3, SubType::Exclusive, 10);
     assert_eq!(fixture.got(3), fixture.published);
@@ -262,10 +268,10 @@ fn a_skip_that_a_busy_log_refused_does_not_undo_the_reset_behind_it() {
     for index in 0..3 {
         fixture.send_ack(1, AckType::Individual, vec![message_id(fixture.published[index])]);
     }
-    fixture.act(|sub, env| sub.skip(2, ADMIN, env));
+    fixture.act(|sub, env| sub.acks.skip(2, ADMIN, env));
     fixture.drive();
     while fixture.next_event() {}
-    assert!(fixture.admin.is_empty() && !fixture.sub.ops.is_idle(), "the log was busy: the skip is tried again");
+    assert!(fixture.admin.is_empty() && !fixture.sub.acks.ops.is_idle(), "the log was busy: the skip is tried again");
     fixture.reset(Position::EARLIEST, None, CLIENT);
     fixture.settle();
     fixture.advance(100);

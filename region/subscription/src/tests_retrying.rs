@@ -107,7 +107,7 @@ fn skipping_the_backlog_releases_keys() {
     let first = fixture.publish_one(&keyed("a"));
     nack(&mut fixture, 1, &[first], &[]);
     let second = fixture.publish_one(&keyed("a"));
-    fixture.act(|sub, env| sub.mark_delete_to(first, super::MoveReply::Ignore, env));
+    fixture.act(|sub, env| sub.acks.mark_delete_to(first, super::MoveReply::Ignore, env));
     fixture.settle();
     assert_eq!((fixture.got(1), retrying(&fixture)), (vec![first, second], (0, 0)));
 }

@@ -189,9 +189,9 @@ fn skip_expiry_and_clear_unblock_a_consumer() {
     let options = SubscriptionOptions { unacked_max_per_consumer: 1, unacked_max_per_subscription: 1, ..OPTIONS };
     type Take = fn(&mut Fixture, Position);
     let cases: [(&str, Take); 3] = [
-        ("skip", |fixture, _| fixture.act(|sub, env| sub.skip(1, MoveReply::Ignore, env))),
-        ("expiry", |fixture, at| fixture.act(|sub, env| sub.expire_up_to(at, MoveReply::Ignore, env))),
-        ("clearing", |fixture, at| fixture.act(|sub, env| sub.mark_delete_to(at, MoveReply::Ignore, env))),
+        ("skip", |fixture, _| fixture.act(|sub, env| sub.acks.skip(1, MoveReply::Ignore, env))),
+        ("expiry", |fixture, at| fixture.act(|sub, env| sub.acks.expire_up_to(at, MoveReply::Ignore, env))),
+        ("clearing", |fixture, at| fixture.act(|sub, env| sub.acks.mark_delete_to(at, MoveReply::Ignore, env))),
     ];
     for (name, take) in cases {
         let mut fixture = Fixture::with(options, Cache::Warm);

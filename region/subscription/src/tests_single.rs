@@ -71,7 +71,7 @@ fn a_second_exclusive_consumer_and_other_types_are_refused() {
         let error = fixture.join(Fixture::spec(2, other)).unwrap_err();
         assert_eq!(error.code, ErrorCode::ConsumerBusy);
     }
-    assert_eq!(fixture.sub.consumer_count(), 1);
+    assert_eq!(fixture.sub.consumers.len(), 1);
     fixture.leave(1);
     fixture.join(Fixture::spec(2, SubType::Shared)).unwrap();
     assert_eq!(fixture.sub.kind(), Some(SubType::Shared));

@@ -242,7 +242,7 @@ pub(crate) fn admin_unsubscribe(
     env: &mut TopicEnv<'_>,
 ) {
     let Some(sub) = find_subscription(id, name, log, subs, env) else { return };
-    let connected = subs.by_id.get(&sub).is_some_and(|sub| sub.consumer_count() > 0);
+    let connected = subs.by_id.get(&sub).is_some_and(|sub| sub.is_active());
     if connected && force == Force::No {
         let reason = format!("Subscription {name} has active connected consumers; close them or use force");
         return fail(env.out, id, FailureKind::Precondition, reason);

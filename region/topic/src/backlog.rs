@@ -266,7 +266,8 @@ impl BacklogGuard {
         };
         match expire.sub {
             Some(id) => {
-                let begun = subs.with_sub(id, log, env, |sub, sub_env| sub.expire_up_to(up_to, expire.reply, sub_env));
+                let begun =
+                    subs.with_sub(id, log, env, |sub, sub_env| sub.acks.expire_up_to(up_to, expire.reply, sub_env));
                 fail_if_deleted(begun, expire.reply, log, env);
             }
             None if expire.reply == MoveReply::Ignore => expire_slowest_up_to(up_to, log, subs, env),
@@ -288,7 +289,7 @@ impl BacklogGuard {
                     && log.ledger.cursor(sub.cursor()).is_some_and(|cursor| cursor.mark_delete() < up_to)
             };
             if subs.by_id.get(&id).is_some_and(is_behind) {
-                subs.with_sub(id, log, env, |sub, sub_env| sub.expire_up_to(up_to, MoveReply::Ignore, sub_env));
+                subs.with_sub(id, log, env, |sub, sub_env| sub.acks.expire_up_to(up_to, MoveReply::Ignore, sub_env));
             }
             env.out.work.add(SUBSCRIPTION_UNITS);
             if env.out.work.is_spent() {
@@ -355,6 +356,6 @@ fn expire_slowest_up_to(position: Position, log: &mut TopicLog, subs: &mut Subsc
     let behind = subs.slowest(&log.ledger).take_while(|(mark_delete, _)| *mark_delete < position);
     let ids: Vec<SubId> = behind.take(EXPIRED_AT_ONCE_MAX).map(|(_, id)| id).collect();
     for id in ids {
-        subs.with_sub(id, log, env, |sub, sub_env| sub.expire_up_to(position, MoveReply::Ignore, sub_env));
+        subs.with_sub(id, log, env, |sub, sub_env| sub.acks.expire_up_to(position, MoveReply::Ignore, sub_env));
     }
 }

@@ -142,7 +142,7 @@ impl Clients {
         for key in path.publishing.producers.keys_of(conn) {
             self.remove_producer(key, path.log, &mut path.replication.replicated, path.publishing, env);
         }
-        let consumers = path.subs.connected().flat_map(|sub| sub.consumer_keys_of(conn).map(|key| (sub.id(), key)));
+        let consumers = path.subs.connected().flat_map(|sub| sub.consumers.keys_of(conn).map(|key| (sub.id(), key)));
         for (id, key) in consumers.collect::<Vec<_>>() {
             path.subs.remove_consumer(id, key, path.log, env);
         }

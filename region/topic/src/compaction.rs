@@ -323,7 +323,7 @@ impl Compaction {
         }
         let sub = subs.by_name.get(name).and_then(|id| subs.by_id.get(id));
         let compacted = self.state.outcome.filter(|outcome| last.position <= outcome.until);
-        match compacted.filter(|_| sub.is_some_and(|sub| sub.reads_compacted(key))) {
+        match compacted.filter(|_| sub.is_some_and(|sub| sub.consumers.reads_compacted(key))) {
             None => last,
             Some(CompactionResult { last: Some((position, batch_index)), .. }) => {
                 MessageIdView { position, batch_index, ..last }
@@ -346,7 +346,7 @@ impl Compaction {
         let (mut last, acknowledged) = (self.last_message_id_for(name, key, log, subs), subs.mark_delete_of(name, log));
         let mut acknowledged = acknowledged.unwrap_or(Position::EARLIEST);
         if let Some(sub) = subs.by_name.get(name).and_then(|id| subs.by_id.get(id)) {
-            (last.position, acknowledged) = (sub.ids().id_of(last.position), sub.ids().id_of(acknowledged));
+            (last.position, acknowledged) = (sub.ids.id_of(last.position), sub.ids.id_of(acknowledged));
         }
         env.out.emit(key.conn, ClientEvent::LastMessage { request_id, last, acknowledged });
     }

@@ -102,7 +102,7 @@ pub(crate) fn metrics(
 /// Only the metrics that the namespace's counters need, which cost little per subscription.
 pub(crate) fn counters(log: &TopicLog, subs: &Subscriptions, links: &Links, env: &TopicEnv<'_>) -> TopicMetrics {
     let now = env.now.mono;
-    let traffic = log.meters.traffic(now, subs.by_id.values().map(|sub| sub.traffic(now)));
+    let traffic = log.meters.traffic(now, subs.by_id.values().map(|sub| sub.meters.traffic(now)));
     metrics_with(traffic, env.now, log, links)
 }
 

@@ -80,7 +80,7 @@ impl Subscriptions {
 
     /// Frees memory that only a busy topic needs.
     pub(crate) fn shrink(&mut self) {
-        self.by_id.values_mut().for_each(Subscription::shrink);
+        self.by_id.values_mut().for_each(|sub| sub.acks.shrink());
         if self.index.is_empty() {
             self.index = LazyBox::default();
         }
@@ -120,7 +120,7 @@ impl Subscriptions {
             published = log.publish_rate.at(env.now.mono, &log.meters);
             log.settings.apply_relative_rate(log.slot, published, env.limits);
         }
-        let mut own = sub.take_limiter(env.now.mono, rate.rate_above(published));
+        let mut own = sub.limiter.take(env.now.mono, rate.rate_above(published));
         let mut limit = SubscriptionDispatch {
             topic: env.limits.dispatch(log.slot),
             own: own.as_deref_mut(),
@@ -139,25 +139,25 @@ impl Subscriptions {
             partition,
             traced: env.core.options.traces.then(|| (&log.name, sub.name().clone())),
         };
-        let before = sub.consumer_count();
+        let before = sub.consumers.len();
         let done = act(sub, &mut sub_env);
         let has_unread = |next| log.ledger.entries_after(log.ledger.previous_position(next)) > 0;
         if limit.was_throttled && sub.read_position().is_some_and(has_unread) {
             let until = own.as_ref().map(|own| own.wait_until(env.now.mono));
             env.limits.record_dispatch_throttled(env.now, log.slot, &log.name, until);
         }
-        sub.restore_limiter(own);
-        if let Some(warning) = sub.take_ack_warning(env.now.mono, &log.ledger) {
+        sub.limiter.restore(own);
+        if let Some(warning) = sub.acks.take_warning(env.now.mono, &log.ledger) {
             let text = format!("subscription '{}' of topic {} {warning}", sub.name(), log.name);
             env.out.effect(api::io::BrokerEffect::Alarm { text });
         }
-        if sub.is_replicated() {
+        if sub.merger.is_replicated() {
             self.active.insert(id);
         }
         self.index.update(sub, before);
         let has_yielded = sub.next_deadline() == Some(env.now.mono);
         env.out.work.add(if has_yielded { CALL_ENTRIES_MAX.into() } else { SUBSCRIPTION_UNITS });
-        self.has_departure |= sub.consumer_count() < before;
+        self.has_departure |= sub.consumers.len() < before;
         Some(done)
     }
 
@@ -165,13 +165,13 @@ impl Subscriptions {
     pub fn traffic(&self, now: Now, log: &TopicLog) -> (f64, f64) {
         let own = (log.meters.messages_in.rate(now.mono), log.meters.bytes_in.rate(now.mono));
         self.by_id.values().fold(own, |(messages, bytes), sub| {
-            let (more, larger) = sub.sent_rates(now);
+            let (more, larger) = sub.meters.sent_rates(now);
             (messages + more, bytes + larger)
         })
     }
 
     pub(crate) fn is_replicated(&self, id: SubId) -> bool {
-        self.by_id.get(&id).is_some_and(Subscription::is_replicated)
+        self.by_id.get(&id).is_some_and(|sub| sub.merger.is_replicated())
     }
 
     pub(crate) fn serves_everywhere(&self, id: SubId, log: &TopicLog) -> bool {
@@ -240,7 +240,7 @@ impl Subscriptions {
     fn remove_subscription(&mut self, id: SubId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         self.with_sub(id, log, env, Subscription::end);
         if let Some(sub) = self.remove(id) {
-            log.meters.retain_sent(&sub.traffic(env.now.mono));
+            log.meters.retain_sent(&sub.meters.traffic(env.now.mono));
             let ctx = log.requests.context(SubId(0));
             log.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut log.ledger_fx);
         }

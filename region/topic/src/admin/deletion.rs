@@ -23,7 +23,7 @@ impl Admin {
         clients: &mut Clients,
         env: &mut TopicEnv<'_>,
     ) {
-        let connected = path.subs.by_id.values().any(|sub| sub.consumer_count() > 0);
+        let connected = path.subs.by_id.values().any(|sub| sub.is_active());
         if force == Force::No && (!path.publishing.producers.is_empty() || connected) {
             let reason = format!("Topic {} has active producers/subscriptions; close them or use force", path.log.name);
             return fail(env.out, id, FailureKind::Precondition, reason);

@@ -164,5 +164,5 @@ fn expire_before(
         return fail(env.out, id, FailureKind::AlreadyExists, reason);
     }
     let up_to = log.mark_delete_for(place);
-    on_sub(id, name, log, subs, env, |sub, reply, sub_env| sub.expire_up_to(up_to, reply, sub_env));
+    on_sub(id, name, log, subs, env, |sub, reply, sub_env| sub.acks.expire_up_to(up_to, reply, sub_env));
 }

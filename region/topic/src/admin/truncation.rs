@@ -143,7 +143,7 @@ fn advance_all_to(
         log.ledger.ack_up_to(env.now, cursor, end, None, ctx, &mut log.ledger_fx);
     }
     for sub in ids {
-        subs.with_sub(sub, log, env, |sub, sub_env| sub.mark_delete_to(end, MoveReply::Ignore, sub_env));
+        subs.with_sub(sub, log, env, |sub, sub_env| sub.acks.mark_delete_to(end, MoveReply::Ignore, sub_env));
     }
     checkpointing.checkpoint_up_to(end, log, subs, replication, env);
     account.request_flush();

@@ -25,7 +25,7 @@ pub(crate) fn seek(
     let reply = MoveReply::Client { conn: key.conn, request_id };
     match subs.by_name.get(name).copied() {
         Some(id) => {
-            let is_accepted = subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
+            let is_accepted = subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running());
             let is_continued = is_accepted && replicated.continue_ids_above(id, start, log, subs, env);
             let to = log.mark_delete_for(start);
             reset_subscription(id, start, partial, reply, (log, subs, replicated), env);

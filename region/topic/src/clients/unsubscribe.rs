@@ -58,7 +58,7 @@ fn handle_unsubscribe(
     let Some(sub) = subs.by_id.get(&id) else {
         return env.out.reject(key.conn, request_id, no_consumer());
     };
-    if let Err(error) = sub.can_unsubscribe(key, force) {
+    if let Err(error) = sub.consumers.can_unsubscribe(key, force, sub.name()) {
         return env.out.reject(key.conn, request_id, (error.code, error.message));
     }
     delete_subscription(
@@ -90,7 +90,7 @@ pub(crate) fn delete_subscription(
         checkpointing.checkpoint_now(log, subs, replication, env);
     }
     let Some(sub) = subs.remove(id) else { return };
-    log.meters.retain_sent(&sub.traffic(env.now.mono));
+    log.meters.retain_sent(&sub.meters.traffic(env.now.mono));
     let ctx = log.requests.context(SubId(0));
     log.cursor_replies.expect(ctx, reply);
     log.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut log.ledger_fx);

@@ -42,10 +42,10 @@ impl Topic {
             }
             TopicOp::SkipAll { name } => {
                 let last = path.log.ledger.last_confirmed();
-                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.mark_delete_to(last, reply, e));
+                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.mark_delete_to(last, reply, e));
             }
             TopicOp::Skip { name, entries } => {
-                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.skip(entries, reply, e));
+                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.skip(entries, reply, e));
             }
             TopicOp::Expire { name, older_than_s } => {
                 admin_expire(id, name, older_than_s, path.log, path.subs, backlog, env)

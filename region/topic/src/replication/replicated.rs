@@ -111,7 +111,7 @@ impl ReplicatedSubs {
         subs: &'a Subscriptions,
     ) -> Option<&'a Subscription> {
         let deleted = self.state.deleted_in.iter().filter(|(_, regions)| regions.contains(region));
-        deleted.filter_map(|(id, _)| subs.by_id.get(id)).find(|sub| sub.is_replicated())
+        deleted.filter_map(|(id, _)| subs.by_id.get(id)).find(|sub| sub.merger.is_replicated())
     }
 
     /// Runs `act` on a subscription's replication state and a view of its cursor.
@@ -175,7 +175,7 @@ impl ReplicatedSubs {
         let durable = subs.by_id.get(&id).is_some_and(|sub| sub.durability() == Durability::Durable);
         let wanted = wanted && durable && log.name.is_persistent();
         let Some(sub) = subs.by_id.get_mut(&id) else { return };
-        sub.set_replicated(wanted, &log.ledger);
+        sub.merger.set_replicated(wanted, sub.cursor(), &log.ledger);
         subs.index.changed.push(id);
         let was = self.state.by_sub.contains_key(&id);
         if was && !wanted {
@@ -208,10 +208,10 @@ impl ReplicatedSubs {
         log: &TopicLog,
         subs: &mut Subscriptions,
     ) {
-        let Some(sub) = subs.by_id.get_mut(&id).filter(|sub| !sub.is_resetting()) else { return };
+        let Some(sub) = subs.by_id.get_mut(&id).filter(|sub| !sub.reset.is_running()) else { return };
         let mut properties = log.ledger.cursor(sub.cursor()).map(Cursor::properties).cloned().unwrap_or_default();
         properties.insert(EPOCH_START.to_owned(), standing.to_text());
-        sub.set_reset_properties(properties);
+        sub.reset.set_properties(properties);
         self.state.resetting.insert(id);
     }
 
@@ -259,7 +259,7 @@ impl ReplicatedSubs {
         self.state.deferred.retain(|(_, from), (link, _)| links.is_receiving(from, *link));
         let ready = |name: &SubscriptionName| {
             let id = subs.by_name.get(name)?;
-            Some(!subs.by_id.get(id)?.is_resetting())
+            Some(!subs.by_id.get(id)?.reset.is_running())
         };
         self.state.deferred.keys().filter(|(name, _)| ready(name) == Some(true)).cloned().collect()
     }
@@ -340,7 +340,7 @@ impl ReplicatedSubs {
         for id in subs.active.iter().copied().collect::<Vec<_>>() {
             let is_caught_up = self.settle_one(id, log, subs, env);
             let SyncState { by_sub, suspended, .. } = &mut *self.state;
-            let shared = by_sub.get(&id).filter(|_| subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting()));
+            let shared = by_sub.get(&id).filter(|_| subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running()));
             let has_pending = shared.is_some_and(ReplicatedCursor::has_pending_acks);
             suspended.set(id, shared.and_then(ReplicatedCursor::next_deadline), has_pending);
             if is_caught_up || !has_pending {
@@ -356,7 +356,7 @@ impl ReplicatedSubs {
             self.state.pending_replies.remove(&id);
             return true;
         };
-        if sub.is_resetting() {
+        if sub.reset.is_running() {
             return false;
         }
         let now = env.now.mono;
@@ -375,7 +375,9 @@ impl ReplicatedSubs {
         let retry = subs.by_id.get(&id).and_then(|sub| sub.merger.next_deadline()).is_some_and(|at| at <= now);
         let mut is_behind = !can_merge;
         if let Some(ready) = ready.filter(|ready| !ready.is_empty() || retry) {
-            let later = subs.with_sub(id, log, env, |sub, sub_env| sub.merge(ready, sub_env)).unwrap_or_default(); // I1
+            let later = subs
+                .with_sub(id, log, env, |sub, sub_env| sub.merger.merge(ready, &mut sub.acks, sub_env))
+                .unwrap_or_default(); // I1
             is_behind = !later.is_empty();
             if is_behind {
                 self.with_shared(id, log, subs, |shared, view| shared.put_back(&later, view.names));

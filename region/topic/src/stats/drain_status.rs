@@ -21,7 +21,7 @@ pub(crate) fn drain_status(
     publishing: &Publishing,
     env: &TopicEnv<'_>,
 ) -> TopicDrain {
-    let replicated = subs.by_id.values().filter(|sub| sub.is_replicated());
+    let replicated = subs.by_id.values().filter(|sub| sub.merger.is_replicated());
     let behind = lags(env.now, log, &replication.links, &publishing.queue)
         .into_iter()
         .map(|link| (link.region, (link.lag.messages, link.lag.bytes)));

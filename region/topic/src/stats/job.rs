@@ -59,7 +59,7 @@ impl StatsJob {
                     all.insert(cursor.name().to_owned(), one);
                 }
             }
-            work.add(ITEM_UNITS * (1 + sub.map_or(0, |sub| sub.consumer_count())) as u64);
+            work.add(ITEM_UNITS * (1 + sub.map_or(0, |sub| sub.consumers.len())) as u64);
             if work.is_spent() {
                 break;
             }

@@ -103,7 +103,7 @@ impl Subscriptions {
     /// Whether this consumer has joined the subscription.
     pub fn has_consumer(&self, name: &SubscriptionName, key: ConsumerKey) -> bool {
         let sub = self.by_name.get(name).and_then(|id| self.by_id.get(id));
-        sub.is_some_and(|sub| sub.has_consumer(key))
+        sub.is_some_and(|sub| sub.consumers.contains(key))
     }
 
     pub fn consumer_stats(
@@ -122,7 +122,7 @@ impl Subscriptions {
         if let (StartAt::Position(start_id), Some(position)) = (start, log.named_start(start, mark_delete))
             && let Some(sub) = self.by_id.get_mut(&id)
         {
-            sub.ids_mut().start_at(position, start_id);
+            sub.ids.start_at(position, start_id);
         }
     }
 
@@ -162,7 +162,7 @@ impl Subscriptions {
         if !spec.consumer.is_backup && self.is_at_limit(limits.consumers_per_topic, self.index.consumers()) {
             return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", log.name)));
         }
-        if limits.consumers_per_subscription.is_some_and(|max| sub.consumer_count() >= max as usize) {
+        if limits.consumers_per_subscription.is_some_and(|max| sub.consumers.len() >= max as usize) {
             return Err((
                 ErrorCode::ConsumerBusy,
                 format!("subscription {} has reached its limit of consumers", spec.name),

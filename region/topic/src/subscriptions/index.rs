@@ -55,14 +55,14 @@ impl SubscriptionIndex {
     pub(crate) fn remove(&mut self, sub: &Subscription) {
         self.volatile -= usize::from(sub.durability() == Durability::NonDurable);
         self.connected.remove(&sub.id());
-        self.consumers -= sub.consumer_count();
+        self.consumers -= sub.consumers.len();
         self.timers.set(sub.id(), None);
         self.changed.push(sub.id());
     }
 
     /// Records the state of a subscription that had `consumers_before`.
     pub(crate) fn update(&mut self, sub: &Subscription, consumers_before: usize) {
-        self.consumers = self.consumers + sub.consumer_count() - consumers_before;
+        self.consumers = self.consumers + sub.consumers.len() - consumers_before;
         if sub.is_active() != (consumers_before > 0) {
             self.changed.push(sub.id());
             let is_new =

@@ -68,10 +68,10 @@ impl ReplicatedSubs {
         let region = log.state.origin_index.own();
         if sub.durability() == Durability::NonDurable {
             // A reader names its last id whenever it reconnects, so nothing needs to be stored.
-            sub.ids_mut().generation = range.continued_in(region).generation;
+            sub.ids.generation = range.continued_in(region).generation;
             return true;
         }
-        range <= IdRange { generation: sub.ids().generation, region } || self.claim_ids_above(id, range, log, subs, env)
+        range <= IdRange { generation: sub.ids.generation, region } || self.claim_ids_above(id, range, log, subs, env)
     }
 
     fn store_id_claim(&mut self, claim: IdClaim, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
@@ -108,7 +108,7 @@ impl ReplicatedSubs {
         let claim = id_claim(log).taken_by(env.core.options.region, term);
         self.store_id_claim(claim, log, env);
         let (generation, is_stored) = (claim.range.generation, self.state.id_claims.unstored.is_none());
-        if subs.by_id.get(&id).is_none_or(|sub| sub.ids().generation == generation) {
+        if subs.by_id.get(&id).is_none_or(|sub| sub.ids.generation == generation) {
             return;
         }
         if !is_stored {
@@ -116,7 +116,7 @@ impl ReplicatedSubs {
         }
         subs.with_sub(id, log, env, |sub, sub_env| {
             sub.disconnect_all(sub_env); // I2
-            sub.ids_mut().generation = generation;
+            sub.ids.generation = generation;
             sub.wait_for_ids(!is_stored, sub_env); // I1
         });
     }
@@ -206,7 +206,7 @@ impl ReplicatedSubs {
             return;
         }
         let is_affected = |sub: &Subscription| {
-            sub.is_replicated()
+            sub.merger.is_replicated()
                 && !sub.is_paused()
                 && matches!(sub.kind(), Some(SubType::Exclusive | SubType::Failover))
         };
@@ -231,6 +231,6 @@ fn id_claim(log: &TopicLog) -> IdClaim {
 /// Only Exclusive and Failover consumers acknowledge cumulatively; the others keep plain ids unless a seek needs more.
 fn follows_claim(sub: &Subscription, kind: SubType, log: &TopicLog) -> bool {
     let is_marked = |cursor: &Cursor| cursor.properties().contains_key(FOLLOWS_CLAIM);
-    sub.is_replicated() && matches!(kind, SubType::Exclusive | SubType::Failover)
+    sub.merger.is_replicated() && matches!(kind, SubType::Exclusive | SubType::Failover)
         || sub.durability() == Durability::Durable && log.ledger.cursor(sub.cursor()).is_some_and(is_marked)
 }

@@ -28,8 +28,8 @@ use base::{Position, RegionName, SubscriptionName};
 use context::primary::Routing;
 use cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAction, first_after};
 use std::collections::BTreeMap;
+use subscription::MoveReply;
 use subscription::env::SubId;
-use subscription::{MoveReply, Subscription};
 
 impl ReplicatedSubs {
     /// Records a tombstone for a subscription that is about to be deleted, if other regions may have it. Returns true if it did:
@@ -43,7 +43,7 @@ impl ReplicatedSubs {
         env: &mut TopicEnv<'_>,
     ) -> bool {
         let Some(sub) = subs.by_id.get(&id) else { return false };
-        let was_replicated = sub.is_replicated() || subs.cursor_property(id, REPLICATED, log).is_some();
+        let was_replicated = sub.merger.is_replicated() || subs.cursor_property(id, REPLICATED, log).is_some();
         let has_peers = subs.cursor_property(id, EPOCH_START, log).is_some() || !log.settings.remote_regions.is_empty();
         if was_replicated && has_peers {
             let generation = epoch_start_of(id, log, subs).epoch.generation();
@@ -103,7 +103,7 @@ impl ReplicatedSubs {
         (log, subs): (&mut TopicLog, &mut Subscriptions),
         env: &mut TopicEnv<'_>,
     ) {
-        if subs.by_id.get(&id).is_some_and(Subscription::is_resetting) {
+        if subs.by_id.get(&id).is_some_and(|sub| sub.reset.is_running()) {
             return self.wait_for_cursor(name, from, link, sync);
         }
         // I2: the epochs of two generations differ.
@@ -171,7 +171,7 @@ impl ReplicatedSubs {
         env: &mut TopicEnv<'_>,
     ) {
         let standing = epoch_start_of(id, log, subs);
-        let is_settled = self.is_shared(id) && subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting());
+        let is_settled = self.is_shared(id) && subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running());
         if !is_settled || standing.epoch.generation() > deleted {
             return;
         }
