@@ -106,7 +106,7 @@ def check_messages(page, world):
     expect(page.locator("tbody tr").first).to_contain_text(f'{{"number":{ORDERS - 1},"customer":"Zoë {ORDERS - 1}"')
     shoot(page, "messages")
     page.get_by_label("Property").fill("shop=lyon")
-    press(page, "Show")
+    press(page, "Search")
     expect(page.locator("tbody td.name")).to_have_text(["order-87", "order-47", "order-7"])
     page.get_by_label("Key", exact=True).fill("order-47")
     page.keyboard.press("Enter")
@@ -175,9 +175,9 @@ def check_topic(page, world):
 def check_redrive(page, world):
     go(page, "topic", name=f"{NAMESPACE}/shipped-DLQ")
     press(page, "Redrive…")
-    expect(page.get_by_label("Back to")).to_have_value(f"{NAMESPACE}/shipped")
+    expect(page.get_by_label("Target topic")).to_have_value(f"{NAMESPACE}/shipped")
     shoot(page, "redrive")
-    said = f"5 messages went back to {NAMESPACE}/shipped. Left here: 1 from another topic."
+    said = f"Redrove 5 messages to {NAMESPACE}/shipped. Skipped: 1 from another topic."
     confirm(page, "acme/orders/shipped", "Redrive", said)
     assert world.backlog(f"{NAMESPACE}/shipped-DLQ", "keep") == 1
     shared = {"consumer_type": pulsar.ConsumerType.Shared, "schema": schema.AvroSchema(Order)}

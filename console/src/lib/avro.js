@@ -41,7 +41,7 @@ function logical({ logicalType, scale = 0 }, value) {
 /** @typedef {Map<string, { type: any, space: string }>} Named */
 
 /** Finds the types that have names, also in branches that a message does not take. @param {any} type @param {string} space @param {Named} named */
-function collect(type, space, named) {
+export function collect(type, space, named) {
   if (Array.isArray(type)) return type.forEach((branch) => collect(branch, space, named));
   if (typeof type !== "object" || !type) return;
   if (type.name) {

@@ -1,4 +1,4 @@
-// A payload as text, by its schema.
+// Decodes a payload to text with its schema.
 /** @import { Message, Schema } from "./types.js" */
 import { float32, hex, parseAvro, readAvro } from "./avro.js";
 import { iso, size } from "./format.js";
@@ -11,7 +11,7 @@ const long = (view, at = 0) => Number(view.getBigInt64(at));
 /** @param {DataView} view */
 const time = (view) => iso(long(view));
 
-/** Their sizes, and how they are read. @type {Record<string, [number, (view: DataView) => unknown]>} */
+/** The size and decoder of each primitive type. @type {Record<string, [number, (view: DataView) => unknown]>} */
 const PRIMITIVES = {
   BOOLEAN: [1, (view) => view.getInt8(0) !== 0],
   INT8: [1, (view) => view.getInt8(0)],
@@ -29,16 +29,18 @@ const PRIMITIVES = {
   LOCAL_DATE_TIME: [16, (view) => iso(long(view) * DAY_MS + long(view, 8) / 1e6).slice(0, -1)],
 };
 
-/** @param {string} base64 */
-const bytesOf = (base64) => Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
+export const PRIMITIVE_TYPES = Object.keys(PRIMITIVES);
 
-/** Text where it is text, else its bytes. @param {Uint8Array} bytes @param {boolean} [isCut] */
-function plain(bytes, isCut) {
+/** @param {string} base64 */
+export const bytesOf = (base64) => Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
+
+/** Printable UTF-8 as text, anything else in hexadecimal. @param {Uint8Array} bytes @param {boolean} [isTruncated] */
+function plain(bytes, isTruncated) {
   try {
-    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes, { stream: isCut });
+    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes, { stream: isTruncated });
     if (!/[^\P{Cc}\t\r\n]/u.test(text)) return text;
   } catch {
-    // It is no UTF-8.
+    // Not valid UTF-8.
   }
   return `0x${hex(bytes)}`;
 }
@@ -64,30 +66,33 @@ function bySchema(schema, bytes) {
   if (schema.type === "STRING") return new TextDecoder(schema.properties?.__charset, { fatal: true }).decode(bytes);
   if (schema.type === "AVRO") return JSON.stringify(readAvro(parseAvro(schema.data), bytes));
   if (schema.type === "KEY_VALUE") return keyValue(schema, bytes);
-  if (!Object.hasOwn(PRIMITIVES, schema.type)) throw new Error("the console does not read this type");
+  if (!Object.hasOwn(PRIMITIVES, schema.type)) throw new Error("the console does not support this type");
   const [length, read] = PRIMITIVES[schema.type];
   if (bytes.length !== length) throw new Error(`it has ${bytes.length} bytes instead of ${length}`);
   return String(read(new DataView(bytes.buffer)));
 }
 
 /**
- * What does not fit its schema is shown as it is, and `note` says why.
+ * A payload that does not match its schema is shown undecoded, and `note` says why.
  * @param {Pick<Message, "payload" | "size">} message @param {Schema} [schema] @returns {{ text: string, note?: string }}
  */
 export function decode(message, schema) {
   if (message.payload === null) return { text: "", note: "The value is null." };
   const bytes = bytesOf(message.payload);
   if (bytes.length < message.size) {
-    return { text: plain(bytes, true), note: `The first ${size(bytes.length)} of ${size(message.size)}, as they are.` };
+    return {
+      text: plain(bytes, true),
+      note: `Showing the first ${size(bytes.length)} of ${size(message.size)}, undecoded.`,
+    };
   }
   try {
     return { text: schema ? bySchema(schema, bytes) : plain(bytes) };
   } catch (error) {
-    return { text: plain(bytes), note: `Not read as ${schema?.type}: ${/** @type {Error} */ (error).message}.` };
+    return { text: plain(bytes), note: `Cannot decode as ${schema?.type}: ${/** @type {Error} */ (error).message}.` };
   }
 }
 
-/** JSON on several lines, unless it has numbers that would lose digits on the way. @param {string} text */
+/** Pretty-prints JSON, unless that would round its numbers. @param {string} text */
 export function indented(text) {
   try {
     return /^\s*[[{]/.test(text) && !/[\d.]{16}/.test(text) ? JSON.stringify(JSON.parse(text), null, 2) : text;
@@ -95,3 +100,7 @@ export function indented(text) {
     return text;
   }
 }
+
+/** A text file in UTF-8, or in UTF-16 with a byte order mark. The mark is dropped. @param {Uint8Array} bytes */
+export const textOfFile = (bytes) =>
+  new TextDecoder({ fffe: "utf-16le", feff: "utf-16be" }[hex(bytes.slice(0, 2))]).decode(bytes);

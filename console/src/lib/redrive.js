@@ -3,7 +3,7 @@
 import { ask } from "./api.js";
 import { iso } from "./format.js";
 import { splitTopic, topicPath, wholeTopic } from "./names.js";
-import { schemasOf, stretch } from "./scan.js";
+import { readEntries, schemasOf } from "./scan.js";
 
 /** What clients add on the way to a dead-letter topic. */
 const MARKS = [
@@ -20,7 +20,7 @@ const BYTES_MAX = 512 << 10;
 
 /** @typedef {{ moved: number, left: Map<string, number> }} Tally */
 
-/** Where a message says that it came from. @param {Message | undefined} message */
+/** Where a message says that it came from. @param {Pick<Message, "properties"> | undefined} message */
 export function originOf(message) {
   const name = message?.properties.REAL_TOPIC;
   return name === undefined
@@ -86,7 +86,11 @@ export async function redrive({ topic, subscription, backlog, target }, tally, g
   const [own, theirs] = await Promise.all([schemasOf(topic), schemasOf(target)]);
   const ack = `topics/${topicPath(topic)}/subscription/${encodeURIComponent(subscription)}/ack`;
   for (let [seen, skip] = [0, 0]; seen < backlog && goesOn();) {
-    const { entries } = await stretch(topic, subscription, `whole&skip=${skip}&limit=${Math.min(100, backlog - seen)}`);
+    const { entries } = await readEntries(
+      topic,
+      subscription,
+      `whole&skip=${skip}&limit=${Math.min(100, backlog - seen)}`,
+    );
     if (!entries.length) break;
     seen += entries.length;
     /** Entries that follow each other and have one schema. @type {{ version?: number, entries: Entry[] }[]} */

@@ -227,6 +227,7 @@ export interface Ledger {
 
 export interface Schema {
   version?: number;
+  timestamp?: number;
   type: string;
   data: string;
   properties?: Record<string, string>;

@@ -1,26 +1,27 @@
 // The messages of a topic, decoded and filtered.
 /** @import { TabProps } from "../lib/types.js" */
-/** @import { Found } from "../lib/scan.js" */
+/** @import { MessageRow } from "../lib/scan.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useEffect, useState } from "preact/hooks";
 import { reasonOf } from "../lib/api.js";
 import { indented } from "../lib/decode.js";
-import { counted, iso, moment, size } from "../lib/format.js";
+import { count, counted, iso, moment, size } from "../lib/format.js";
 import { html, withFields } from "../lib/html.js";
 import { originOf } from "../lib/redrive.js";
 import { amend } from "../lib/route.js";
 import { Scan } from "../lib/scan.js";
 import { Notice } from "../parts/bits.js";
-import { Dialog, close } from "../parts/dialog.js";
+import { Dialog, close, useDialog } from "../parts/dialog.js";
 import { Export, Table } from "../parts/table.js";
+import { publishes } from "./publish.js";
 import { RedriveButton } from "./redrive.js";
 import { Seek } from "./subscriptions.js";
 
 const FIELDS = ["source", "key", "property", "text", "from", "until"];
 const PREVIEW_MAX = 300;
 
-/** @param {string} topic @param {URLSearchParams} query */
-function useScan(topic, query) {
+/** @param {string[]} parts @param {URLSearchParams} query */
+function useScan(parts, query) {
   const [source, key, property, text, from, until] = FIELDS.map((field) => query.get(field) ?? "");
   const [state, setState] = useState(/** @type {{ scan?: Scan, isBusy?: boolean, error?: string }} */ ({}));
   const [round, setRound] = useState(0);
@@ -31,25 +32,36 @@ function useScan(topic, query) {
     setState((old) => (old.scan === scan ? { scan, error } : old));
   };
   useEffect(() => {
-    // The last second counts as a whole.
+    // The range includes all of its last second.
     const times = { from: Date.parse(from) || undefined, until: Date.parse(until) + 999 || undefined };
-    more(
-      new Scan(topic, { source: /^(oldest$|of:.)/.test(source) ? source : "newest", key, property, text, ...times }),
-    );
-  }, [topic, source, key, property, text, from, until, round]);
-  return { ...state, more, again: () => setRound(round + 1) };
+    const scan = new Scan(parts, {
+      source: /^(oldest$|of:.)/.test(source) ? source : "newest",
+      key,
+      property,
+      text,
+      ...times,
+    });
+    more(scan);
+    return () => void (scan.isCancelled = true);
+  }, [parts[0], parts.length, source, key, property, text, from, until, round]);
+  const restart = () => setRound((old) => old + 1);
+  useEffect(() => {
+    publishes.addEventListener("published", restart);
+    return () => publishes.removeEventListener("published", restart);
+  }, []);
+  return { ...state, more, restart };
 }
 
-/** @param {{ query: URLSearchParams, subscriptions: string[], again: () => void }} props */
-function Filters({ query, subscriptions, again }) {
+/** @param {{ query: URLSearchParams, subscriptions: string[], restart: () => void }} props */
+function Filters({ query, subscriptions, restart }) {
   const submit = withFields((fields) => {
     const values = FIELDS.map((field) => [field, String(fields.get(field)).trim()]);
-    if (values.every(([field, value]) => value === (query.get(field) ?? ""))) again();
+    if (values.every(([field, value]) => value === (query.get(field) ?? ""))) restart();
     else amend(Object.fromEntries(values));
   });
-  /** @param {string} name @param {string} label @param {object} [more] */
-  const field = (name, label, more) =>
-    html`<label>${label}<input name=${name} defaultValue=${query.get(name) ?? ""} ...${more} /></label>`;
+  /** @param {string} name @param {string} label @param {object} [attributes] */
+  const field = (name, label, attributes) =>
+    html`<label>${label}<input name=${name} defaultValue=${query.get(name) ?? ""} ...${attributes} /></label>`;
   const sources = [
     ["", "Newest first"],
     ["oldest", "Oldest first"],
@@ -57,21 +69,28 @@ function Filters({ query, subscriptions, again }) {
   ];
   return html`
     <form class="filters" onSubmit=${submit}>
-      <label>Read
+      <label>Source
         <select name="source">
-          ${sources.map(([value, words]) => html`<option value=${value} defaultSelected=${value === query.get("source")}>${words}</option>`)}
+          ${sources.map(([value, label]) => html`<option value=${value} defaultSelected=${value === query.get("source")}>${label}</option>`)}
         </select>
       </label>
       ${field("key", "Key")}${field("property", "Property", { placeholder: "name=value" })}${field("text", "Value contains")}
       ${field("from", "From", { type: "datetime-local", step: 1 })}${field("until", "Until", { type: "datetime-local", step: 1 })}
-      <button class="primary">Show</button>
+      <button class="primary">Search</button>
     </form>`;
 }
 
-/** @param {{ found: Found, subscriptions: string[], onSeek: (name: string) => void, onClose: () => void }} props */
-function Details({ found: { id, entry, message, schema, text, note }, subscriptions, onSeek, onClose }) {
-  const facts = [
-    ["Published", `${moment(entry.publishTime)} by ${entry.producer}`],
+/** @param {{ row: MessageRow, subscriptions: string[], onSeek: (name: string) => void, onClose: () => void }} props */
+function Details({
+  row: { id, partition, publishTime, producer, message, schema, text, note },
+  subscriptions,
+  onSeek,
+  onClose,
+}) {
+  const details = [
+    ["Partition", partition?.toString()],
+    ["Published", moment(publishTime)],
+    ["Producer", producer],
     ["Event time", message?.eventTime && moment(message.eventTime)],
     ["Key", message?.key],
     ["Size", message && size(message.size)],
@@ -82,7 +101,7 @@ function Details({ found: { id, entry, message, schema, text, note }, subscripti
   const properties = Object.entries(message?.properties ?? {});
   return html`
     <${Dialog} title="Message ${id}" onClose=${onClose}>
-      ${list(facts)}
+      ${list(details)}
       ${properties.length > 0 && html`<h3>Properties</h3>${list(properties)}`}
       ${note && html`<${Notice} tone="idle">${note}<//>`}
       ${text && html`<pre tabindex="0" aria-label="Value">${indented(text)}</pre>`}
@@ -100,38 +119,42 @@ function Details({ found: { id, entry, message, schema, text, note }, subscripti
     <//>`;
 }
 
-/** @param {Found[]} found */
-const exported = (found) => [
-  ["id", "published", "producer", "key", "properties", "value"],
-  ...found.map(({ id, entry, message, text }) => [
+/** @param {{ rows: MessageRow[] }} props */
+export function ExportMessages({ rows }) {
+  /** @param {MessageRow} row */
+  const line = ({ id, partition, publishTime, producer, message, text }) => [
     id,
-    iso(entry.publishTime),
-    entry.producer,
+    iso(publishTime),
+    producer,
     message?.key,
     JSON.stringify(message?.properties),
     text,
-  ]),
-];
+    partition,
+  ];
+  const header = ["id", "published", "producer", "key", "properties", "value", "partition"];
+  return html`<${Export} name="messages" rows=${() => [header, ...rows.map(line)]} />`;
+}
 
-/** @param {TabProps} props */
-export function Messages(props) {
-  const {
-    parts: [topic],
-    stats,
-    query,
-  } = props;
-  const { scan, isBusy, error, more, again } = useScan(topic, query);
-  const [open, setOpen] = useState(/** @type {{ found: Found, seek?: string } | null} */ (null));
-  const subscriptions = Object.keys(stats.subscriptions).filter((name) => stats.subscriptions[name].isDurable);
-  const found = scan?.found ?? [];
-  /** @type {Column<Found>[]} */
+/** `subscriptions` are those that can seek to a message. @param {{ rows: MessageRow[], parts: string[], subscriptions: string[], empty: string }} props */
+export function MessageTable({ rows, parts, subscriptions, empty }) {
+  const { dialog, open } = useDialog();
+  /** @param {MessageRow} row */
+  const showDetails = (row) => {
+    const onSeek = (/** @type {string} */ name) =>
+      open(Seek, { topic: parts[row.partition ?? 0], isWhole: true, name, id: row.id });
+    open(Details, { row, subscriptions, onSeek });
+  };
+  /** @type {Column<MessageRow>[]} */
   const columns = [
     {
-      title: "Message",
+      title: "Message ID",
       cell: (row) =>
-        html`<button class="link" aria-label="Message ${row.id}" onClick=${() => setOpen({ found: row })}>${row.id}</button>`,
+        html`<button class="link" aria-label="Message ${row.id}" onClick=${() => showDetails(row)}>${row.id}</button>`,
     },
-    { title: "Published", kind: "extra", cell: (row) => moment(row.entry.publishTime) },
+    ...(parts.length > 1
+      ? [{ title: "Partition", kind: "number extra", cell: (/** @type {MessageRow} */ row) => row.partition }]
+      : []),
+    { title: "Published", kind: "extra", cell: (row) => moment(row.publishTime) },
     { title: "Key", kind: "name extra", cell: (row) => row.message?.key },
     {
       title: "Value",
@@ -140,23 +163,29 @@ export function Messages(props) {
     },
     { title: "Size", kind: "number extra", cell: (row) => row.message && size(row.message.size) },
   ];
-  const onClose = () => setOpen(null);
-  const reach = `${counted(found.length, "message")} in ${counted(scan?.looked ?? 0, "entry", "entries")}`;
+  return html`<${Table} columns=${columns} rows=${rows} empty=${empty} />${dialog}`;
+}
+
+/** @param {TabProps} props */
+export function Messages(props) {
+  const { parts, stats, query } = props;
+  const { scan, isBusy, error, more, restart } = useScan(parts, query);
+  const subscriptions = Object.keys(stats.subscriptions).filter((name) => stats.subscriptions[name].isDurable);
+  const rows = scan?.rows ?? [];
+  const scanned = counted(scan?.scanned ?? 0, "entry", "entries");
+  const summary = `${counted(rows.length, "message")} in ${scanned}${parts.length > 1 ? ` of ${count(parts.length)} partitions` : ""}`;
+  const noMatch = scan?.hasMore
+    ? `No match in the first ${scanned}. Load more to continue the search.`
+    : "No messages found.";
   return html`
-    <${Filters} key=${String(query)} query=${query} subscriptions=${subscriptions} again=${again} />
+    <${Filters} key=${String(query)} query=${query} subscriptions=${subscriptions} restart=${restart} />
     ${error && html`<${Notice} tone="bad">${error}<//>`}
-    <${Table} key="table ${query}" columns=${columns} rows=${found} empty=${isBusy ? "Reading…" : error ? "" : "No message was found."} />
+    <${MessageTable} key="table ${query}" rows=${rows} parts=${parts} subscriptions=${subscriptions}
+      empty=${isBusy || !scan ? "Loading…" : error ? "" : noMatch} />
     <footer>
-      <span class="dim" role="status">${isBusy ? "Reading…" : `${reach}${scan?.hasMore ? "; there are more" : ""}.`}</span>
-      ${found.some((one) => originOf(one.message)) && html`<${RedriveButton} ...${props} />`}
-      <${Export} name="messages" rows=${() => exported(found)} />
-      <button disabled=${isBusy || !scan?.hasMore} onClick=${() => scan && more(scan)}>Read further</button>
-    </footer>
-    ${
-      open &&
-      (open.seek
-        ? html`<${Seek} topic=${topic} isWhole=${true} name=${open.seek} id=${open.found.id} onClose=${onClose} />`
-        : html`<${Details} found=${open.found} subscriptions=${subscriptions} onClose=${onClose}
-          onSeek=${(/** @type {string} */ seek) => setOpen({ ...open, seek })} />`)
-    }`;
+      <span class="dim" role="status">${isBusy ? "Loading…" : `${summary}${scan?.hasMore ? "; there are more" : ""}.`}</span>
+      ${rows.some((row) => originOf(row.message)) && html`<${RedriveButton} ...${props} />`}
+      <${ExportMessages} rows=${rows} />
+      <button disabled=${isBusy || !scan?.hasMore} onClick=${() => scan && more(scan)}>Load more</button>
+    </footer>`;
 }

@@ -1,4 +1,4 @@
-// Sending dead letters back.
+// The dialog that redrives a dead-letter topic.
 /** @import { TabProps } from "../lib/types.js" */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Refusal, ask, reasonOf } from "../lib/api.js";
@@ -7,17 +7,17 @@ import { html, withValue } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
 import { splitTopic, subscriptionPath, topicPath, wholeTopic } from "../lib/names.js";
 import { originOf, redrive } from "../lib/redrive.js";
-import { stretch } from "../lib/scan.js";
+import { readEntries } from "../lib/scan.js";
 import { Notice } from "../parts/bits.js";
 import { Confirm } from "../parts/dialog.js";
 
-/** Remembers what was sent back, where the topic has no subscription for that. */
-const OWN = "redrive";
+/** Tracks redriven messages if the user picks no existing subscription. */
+const DEFAULT_SUBSCRIPTION = "redrive";
 
-/** Where the newest dead letter came from. @param {string[]} parts */
+/** The original topic of the newest dead letter. @param {string[]} parts */
 async function guessTarget(parts) {
   for (const part of parts) {
-    const origin = originOf((await stretch(part, null, "limit=1")).entries[0]?.messages[0]);
+    const origin = originOf((await readEntries(part, null, "limit=1")).entries[0]?.messages[0]);
     if (origin) return wholeTopic(origin);
   }
   return "";
@@ -26,7 +26,9 @@ async function guessTarget(parts) {
 /** @param {TabProps & { onClose: () => void }} props */
 function Redrive({ topic, parts, stats, onClose }) {
   const names = Object.keys(stats.subscriptions).filter((name) => stats.subscriptions[name].isDurable);
-  const [subscription, setSubscription] = useState(names.includes(OWN) ? OWN : (names[0] ?? OWN));
+  const [subscription, setSubscription] = useState(
+    names.includes(DEFAULT_SUBSCRIPTION) ? DEFAULT_SUBSCRIPTION : (names[0] ?? DEFAULT_SUBSCRIPTION),
+  );
   const guess = useLoad(() => guessTarget(parts), [topic]);
   const [typed, setTyped] = useState(/** @type {string | undefined} */ (undefined));
   const [moved, setMoved] = useState(0);
@@ -34,10 +36,11 @@ function Redrive({ topic, parts, stats, onClose }) {
   useEffect(() => () => void (isOpen.current = false), []);
   const target = splitTopic((typed ?? guess.data ?? "").trim());
   const run = async () => {
-    if (!target || wholeTopic(target.full) === wholeTopic(topic)) throw new Error("Name another topic than this one.");
-    if (!target.full.startsWith("persistent://")) throw new Error("That topic stores nothing: name a persistent one.");
+    if (!target || wholeTopic(target.full) === wholeTopic(topic))
+      throw new Error("The target must be a different topic.");
+    if (!target.full.startsWith("persistent://")) throw new Error("The target must be a persistent topic.");
     const tally = { moved: 0, left: new Map() };
-    const goesOn = () => (setMoved(tally.moved), isOpen.current);
+    const shouldContinue = () => (setMoved(tally.moved), isOpen.current);
     try {
       // Publishing would create a topic whose name was mistyped.
       const { partitions } = await ask(`admin/v2/${topicPath(target.full)}/partitions`);
@@ -49,33 +52,33 @@ function Redrive({ topic, parts, stats, onClose }) {
         const { msgBacklog: backlog, consumers } = (await ask(`admin/v2/${topicPath(part)}/stats`)).subscriptions[
           subscription
         ];
-        // They would work on the same messages, or keep these from being acknowledged.
+        // Consumers would process the same messages, or block their acknowledgement.
         if (consumers.length)
           throw new Error(`Subscription ${subscription} has consumers: stop them, or choose another.`);
-        await redrive({ topic: part, subscription, backlog, target: target.full }, tally, goesOn);
+        await redrive({ topic: part, subscription, backlog, target: target.full }, tally, shouldContinue);
       }
     } catch (error) {
-      throw new Error(`${reasonOf(error)} (${count(tally.moved)} were sent back; the others are still here.)`, {
+      throw new Error(`${reasonOf(error)} (${count(tally.moved)} redriven; the rest remain in the backlog.)`, {
         cause: error,
       });
     }
-    const left = [...tally.left].map(([why, number]) => ` Left here: ${count(number)} ${why}.`);
-    return `${counted(tally.moved, "message")} went back to ${target.full}.${left.join("")}`;
+    const left = [...tally.left].map(([why, number]) => ` Skipped: ${count(number)} ${why}.`);
+    return `Redrove ${counted(tally.moved, "message")} to ${target.full}.${left.join("")}`;
   };
   /** @param {string} name */
   const option = (name) => html`<option value=${name}>
-    ${name} (${names.includes(name) ? `${count(stats.subscriptions[name].msgBacklog)} waiting` : "new: all that is stored"})</option>`;
+    ${name} (${names.includes(name) ? `${count(stats.subscriptions[name].msgBacklog)} in backlog` : "new, starts at the oldest message"})</option>`;
   return html`
     <${Confirm} title="Redrive dead letters" verb="Redrive" name=${target?.full.replace(/^persistent:\/\//, "") ?? "…"}
       isReady=${Boolean(target)} run=${run} onClose=${onClose}>
-      <p>Each message is published again and then acknowledged here. <strong>Every subscription</strong> of its topic gets it again.
-        Messages that came from another topic stay. Closing this stops it.</p>
-      <label>The backlog of
-        <select value=${subscription} onChange=${withValue(setSubscription)}>${[...new Set([...names, OWN])].map(option)}</select>
+      <p>Each message is published again and then acknowledged here. <strong>Every subscription</strong> of the target receives it again.
+        Messages from another topic are skipped. Closing this dialog stops the redrive.</p>
+      <label>Subscription
+        <select value=${subscription} onChange=${withValue(setSubscription)}>${[...new Set([...names, DEFAULT_SUBSCRIPTION])].map(option)}</select>
       </label>
-      <label>Back to<input value=${typed ?? guess.data ?? ""} placeholder="tenant/namespace/topic" onInput=${withValue(setTyped)} /></label>
+      <label>Target topic<input value=${typed ?? guess.data ?? ""} placeholder="tenant/namespace/topic" onInput=${withValue(setTyped)} /></label>
       ${guess.error && html`<${Notice} tone="bad">${guess.error}<//>`}
-      ${moved > 0 && html`<p role="status">${count(moved)} sent back so far.</p>`}
+      ${moved > 0 && html`<p role="status">${count(moved)} redriven so far.</p>`}
     <//>`;
 }
 

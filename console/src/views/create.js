@@ -1,0 +1,118 @@
+// Dialogs that create a topic or a namespace.
+/** @import { Caller } from "../lib/types.js" */
+import { useState } from "preact/hooks";
+import { ask } from "../lib/api.js";
+import { html, withValue } from "../lib/html.js";
+import { useLoad } from "../lib/load.js";
+import { scopePath, topicPath } from "../lib/names.js";
+import { link } from "../lib/route.js";
+import { Notice } from "../parts/bits.js";
+import { Field, FormDialog, VERBATIM, useDialog } from "../parts/dialog.js";
+
+/** `scope` preselects a tenant or `tenant/namespace`. @typedef {{ caller: Caller, scope?: string }} CreateProps */
+
+/** A select whose options are loaded. @param {string} label @param {() => Promise<string[]>} load @param {unknown[]} dependencies @param {string} preferred */
+function useChoice(label, load, dependencies, preferred) {
+  const { data: options, error } = useLoad(load, dependencies);
+  const [chosen, choose] = useState(preferred);
+  const value = options?.includes(chosen) ? chosen : options?.at(0);
+  const field = html`
+    <${Field} label=${label}>
+      <select value=${value} onChange=${withValue(choose)}>${options?.map((one) => html`<option value=${one}>${one}</option>`)}</select>
+    <//>`;
+  return { value, field, error, isEmpty: options?.length === 0 };
+}
+
+/** @param {CreateProps} props */
+const useTenant = ({ caller, scope }) =>
+  useChoice(
+    "Tenant",
+    async () => (caller.isOperator ? ask("admin/v2/tenants") : caller.tenants),
+    [],
+    scope?.split("/")[0] || "public",
+  );
+
+/** @param {FormData} fields */
+function nameIn(fields) {
+  const name = String(fields.get("name")).trim();
+  if (/^\.{0,2}$|\//.test(name)) throw new Error("A name cannot be empty, “.” or “..”, or contain a slash.");
+  return name;
+}
+
+/** @param {string | undefined} error */
+const failure = (error) => error && html`<${Notice} tone="bad">${error}<//>`;
+
+/** @param {CreateProps & { onClose: () => void }} props */
+function CreateTopic(props) {
+  const tenant = useTenant(props);
+  const list = async () => {
+    /** @type {string[]} */
+    const names = tenant.value ? await ask(`admin/v2/namespaces${scopePath(tenant.value)}`) : [];
+    return names.map((name) => name.split("/")[1]);
+  };
+  const namespace = useChoice("Namespace", list, [tenant.value], props.scope?.split("/")[1] ?? "default");
+  /** @param {FormData} fields */
+  const run = async (fields) => {
+    const name = `${fields.has("persistent") ? "" : "non-"}persistent://${tenant.value}/${namespace.value}/${nameIn(fields)}`;
+    const partitions = Number(fields.get("partitions"));
+    await ask(`admin/v2/${topicPath(name)}${partitions ? "/partitions" : ""}`, {
+      method: "PUT",
+      body: partitions || undefined,
+    });
+    location.hash = link("topic", { name });
+  };
+  return html`
+    <${FormDialog} title="Create topic" verb="Create" isReady=${Boolean(namespace.value)} run=${run} onClose=${props.onClose}>
+      <div class="pair">${tenant.field}${namespace.field}</div>
+      ${failure(tenant.error ?? namespace.error)}
+      ${tenant.value && namespace.isEmpty && html`<${Notice} tone="warn">This tenant has no namespace. Create one first.<//>`}
+      <${Field} label="Topic name"><input name="name" required autofocus ...${VERBATIM} /><//>
+      <${Field} label="Partitions" hint="0 creates a non-partitioned topic. A partitioned topic can grow later, but not shrink.">
+        <input name="partitions" type="number" min="0" max="1000000" defaultValue="0" required />
+      <//>
+      <label class="check"><input type="checkbox" name="persistent" defaultChecked />Persistent: messages are stored on disk</label>
+    <//>`;
+}
+
+/** @param {CreateProps & { onClose: () => void }} props */
+function CreateNamespace(props) {
+  const tenant = useTenant(props);
+  /** @returns {Promise<string[]>} */
+  const list = async () =>
+    tenant.value ? (await ask(`admin/v2/tenants${scopePath(tenant.value)}`)).allowedClusters : [];
+  const regions = useLoad(list, [tenant.value]);
+  /** @param {FormData} fields */
+  const run = async (fields) => {
+    const [name, chosen] = [`${tenant.value}/${nameIn(fields)}`, fields.getAll("region")];
+    if (regions.data?.length && !chosen.length) throw new Error("Select at least one region.");
+    await ask(`admin/v2/namespaces${scopePath(name)}`, { method: "PUT", body: { replication_clusters: chosen } });
+    location.hash = link("namespace", { name });
+  };
+  const checkbox = (/** @type {string} */ region) => html`
+    <label class="check" key=${region}><input type="checkbox" name="region" value=${region} defaultChecked=${region === props.caller.region} />${region}</label>`;
+  return html`
+    <${FormDialog} title="Create namespace" verb="Create" isReady=${Boolean(tenant.value && regions.data)} run=${run} onClose=${props.onClose}>
+      ${tenant.field}
+      ${failure(tenant.error ?? regions.error)}
+      <${Field} label="Namespace name" hint="Letters, digits and - = : . _"><input name="name" required autofocus ...${VERBATIM} /><//>
+      <div role="group" aria-label="Regions">
+        Regions
+        <div class="checks">${regions.data?.map(checkbox)}</div>
+        <small class="dim">Messages are replicated between the selected regions.</small>
+      </div>
+    <//>`;
+}
+
+/** The button is shown only to roles that may create. @param {string} label @param {Function} Create @param {string} [style] */
+const createButton = (label, Create, style) =>
+  function CreateButton(/** @type {CreateProps} */ { caller, scope }) {
+    const { dialog, open } = useDialog();
+    const isAdmin = caller.isOperator || caller.tenants.includes(scope?.split("/")[0] ?? "");
+    return (
+      isAdmin &&
+      html`<button class=${style} onClick=${() => open(Create, { caller, scope })}>${label}</button>${dialog}`
+    );
+  };
+
+export const CreateTopicButton = createButton("Create topic…", CreateTopic, "primary");
+export const CreateNamespaceButton = createButton("Create namespace…", CreateNamespace);
