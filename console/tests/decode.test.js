@@ -60,7 +60,7 @@ test("what does not fit its schema ends soon, and is shown as it is", () => {
     assert.equal(text, `0x${hex}`);
   }
   assert.match(shown("INT32", "01").note, /1 bytes instead of 4/);
-  assert.match(shown("PROTOBUF", "0801").note, /does not read this type/);
+  assert.match(shown("PROTOBUF", "0801").note, /does not support this type/);
 });
 
 test("primitives are big-endian, and pairs have two schemas", () => {
@@ -84,7 +84,7 @@ test("primitives are big-endian, and pairs have two schemas", () => {
 test("a value that was cut says so, and long numbers keep their digits", () => {
   assert.deepEqual(decode({ payload: "Wm/D", size: 2048 }), {
     text: "Zo",
-    note: "The first 3 B of 2 KiB, as they are.",
+    note: "Showing the first 3 B of 2 KiB, undecoded.",
   });
   assert.equal(indented('{"id":9223372036854775807}'), '{"id":9223372036854775807}');
 });

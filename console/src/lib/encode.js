@@ -3,6 +3,9 @@
 import { parseAvro } from "./avro.js";
 import { exampleOf, writeAvro } from "./avro-writer.js";
 
+/** @param {Uint8Array} bytes */
+export const base64Of = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+
 /** @param {number} size @returns {(text: string) => Uint8Array} */
 const integer = (size) => (text) => {
   const bits = size * 8;
@@ -68,9 +71,7 @@ export function encode(text, format, schema) {
   try {
     const bytes =
       PRIMITIVES[type]?.(text.trim()) ?? writeAvro(parseAvro(schema.data), value, { checkOnly: type === "JSON" });
-    return type === "JSON"
-      ? { payload: text }
-      : { payloadBase64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")) };
+    return type === "JSON" ? { payload: text } : { payloadBase64: base64Of(bytes) };
   } catch (error) {
     throw new Error(`The value does not match the schema: ${/** @type {Error} */ (error).message}.`, { cause: error });
   }

@@ -70,7 +70,10 @@ function CreateTopic(props) {
       <${Field} label="Partitions" hint="0 creates a non-partitioned topic. A partitioned topic can grow later, but not shrink.">
         <input name="partitions" type="number" min="0" max="1000000" defaultValue="0" required />
       <//>
-      <label class="check"><input type="checkbox" name="persistent" defaultChecked />Persistent: messages are stored on disk</label>
+      <div>
+        <label class="check"><input type="checkbox" name="persistent" defaultChecked />Persistent</label>
+        <small class="dim">A non-persistent topic stores no messages, and is deleted after a minute without clients.</small>
+      </div>
     <//>`;
 }
 

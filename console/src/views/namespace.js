@@ -3,6 +3,9 @@
 import { html } from "../lib/html.js";
 import { link } from "../lib/route.js";
 import { Heading, Notice, Tabs } from "../parts/bits.js";
+import { CreateTopicButton } from "./create.js";
+import { NamespacePermissions } from "./permissions.js";
+import { NamespacePolicies } from "./policies.js";
 import { TopicList } from "./topics.js";
 
 /** @param {NamespaceTabProps} props */
@@ -10,7 +13,11 @@ const TopicsTab = ({ caller, namespace, query }) =>
   html`<${TopicList} caller=${caller} scope=${namespace} query=${query} isTab />`;
 
 /** Each tab receives `NamespaceTabProps`. @type {{ tab: string, title: string, Tab: Function, adminOnly?: boolean }[]} */
-const TABS = [{ tab: "", title: "Topics", Tab: TopicsTab }];
+const TABS = [
+  { tab: "", title: "Topics", Tab: TopicsTab },
+  { tab: "policies", title: "Policies", Tab: NamespacePolicies, adminOnly: true },
+  { tab: "permissions", title: "Permissions", Tab: NamespacePermissions, adminOnly: true },
+];
 
 /** @param {ViewProps} props */
 export function Namespace({ caller, query }) {
@@ -25,6 +32,7 @@ export function Namespace({ caller, query }) {
   const owner = isAdmin ? html`<a href=${link("tenant", { name: tenant })}>${tenant}</a>` : tenant;
   return html`
     <${Heading} title=${namespace} about=${html`Namespace of tenant ${owner}`}>
+      <${CreateTopicButton} caller=${caller} scope=${namespace} />
     <//>
     <section class="panel">
       <${Tabs} label="Namespace sections" view="namespace" name=${namespace} tabs=${tabs} shown=${shown.tab} />

@@ -2,7 +2,7 @@
 /** @import { Schema, TabProps } from "../lib/types.js" */
 import { useState } from "preact/hooks";
 import { Refusal, ask } from "../lib/api.js";
-import { canEncode, encode, template } from "../lib/encode.js";
+import { base64Of, canEncode, encode, template } from "../lib/encode.js";
 import { html, withValue } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
 import { splitTopic, topicPath } from "../lib/names.js";
@@ -45,7 +45,9 @@ function parseProperties(text) {
 /** Returns the message id. @param {string} topic @param {Schema | undefined} schema @param {object} message @returns {Promise<string>} */
 async function publish(topic, schema, message) {
   const declares = schema && DECLARABLE.includes(schema.type);
-  const valueSchema = declares ? { type: schema.type, schema: schema.data, properties: schema.properties } : undefined;
+  // Base64 is the only form in which every definition arrives unchanged; a changed one would become a new version.
+  const definition = base64Of(new TextEncoder().encode(schema?.data));
+  const valueSchema = declares ? { type: schema.type, schema: definition, properties: schema.properties } : undefined;
   const body = { valueSchema, schemaVersion: schema?.version, messages: [message] };
   const response = await ask(`topics/${topicPath(topic)}`, { method: "POST", body }).catch((error) => {
     if (!(error instanceof Refusal && schema && !declares && /SchemaValidationEnforced/.test(error.message)))

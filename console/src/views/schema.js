@@ -33,7 +33,7 @@ function Upload({ topic, versions, onClose }) {
     const schema = latest && definition === indented(latest.data) ? latest.data : definition;
     const body = {
       type,
-      schema: hasDefinition ? schema : "",
+      schema: hasDefinition ? schema : type === latest?.type ? latest.data : "",
       properties: type === latest?.type ? latest.properties : {},
     };
     const { version } = (await ask(`${schemaPath(topic)}/schema`, { method: "POST", body })).version;
@@ -94,7 +94,7 @@ export function SchemaTab({ topic }) {
         </div>
       </header>
       ${details ? html`<dl>${details.map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>` : html`<p class="empty">This topic has no schema.</p>`}
-      ${shown?.data && html`<pre tabindex="0" aria-label="Schema definition">${indented(shown.data)}</pre>`}`
+      ${shown && STRUCTURED.includes(shown.type) && html`<pre tabindex="0" aria-label="Schema definition">${indented(shown.data)}</pre>`}`
     }
     ${dialog}`;
 }

@@ -47,7 +47,7 @@ export function LiveTail({ topic, parts }) {
     <header>
       <span role="status">${status}</span>
       <div class="tools">
-        <input aria-label="Filter" placeholder="Key or value contains" ...${VERBATIM} value=${search} onInput=${withValue(setSearch)} />
+        <input class="filter" aria-label="Filter" placeholder="Key or value contains" ...${VERBATIM} value=${search} onInput=${withValue(setSearch)} />
         <button onClick=${togglePause}>${paused ? "Resume" : "Pause"}</button>
         <button onClick=${clear}>Clear</button>
       </div>

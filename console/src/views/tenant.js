@@ -8,6 +8,7 @@ import { CALM_MS, useLoad } from "../lib/load.js";
 import { link } from "../lib/route.js";
 import { Heading, Panel, Tile, Trouble, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
+import { CreateNamespaceButton } from "./create.js";
 import { loadTenants, quotaGauge, tenantState } from "./tenants.js";
 
 /** @type {Column<Quota>[]} */
@@ -93,13 +94,14 @@ function shown(value) {
 }
 
 /** @param {ViewProps} props */
-export function Tenant({ query }) {
+export function Tenant({ caller, query }) {
   const name = query.get("name") ?? "";
   const tenant = useLoad(() => load(name), [name], CALM_MS);
   const { record, throttles, row } = tenant.data ?? {};
   return html`
     <${Heading} title=${name} about=${row && tenantState(row)}>
       <a class="button" href=${link("topics", { search: `${name}/` })}>Its topics</a>
+      <${CreateNamespaceButton} caller=${caller} scope=${name} />
     <//>
     <${Trouble} of=${tenant} />
     ${

@@ -11,8 +11,13 @@ import { link } from "../lib/route.js";
 import { Heading, Notice, Tabs, Tile, Trouble, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
 import { Messages } from "./messages.js";
+import { TopicPermissions } from "./permissions.js";
+import { TopicPolicies } from "./policies.js";
+import { PublishButton } from "./publish.js";
 import { RedriveButton } from "./redrive.js";
+import { SchemaTab } from "./schema.js";
 import { Subscriptions } from "./subscriptions.js";
+import { LiveTail } from "./tail.js";
 import { useFavourites } from "./topics.js";
 
 /** Each partition is asked for its stats, so a topic with many is asked less often. */
@@ -103,13 +108,17 @@ function Ledgers({ parts: [topic] }) {
     ${log.data && html`<${Table} columns=${LEDGERS} rows=${log.data.ledgers.toReversed().map(filled)} empty="Nothing was stored yet." />`}`;
 }
 
-/** Those without `count` read the log, of one partition. @type {{ tab: string, title: string, Tab: Function, count?: (stats: Stats) => number }[]} */
+/** @type {{ tab: string, title: string, Tab: Function, count?: (stats: Stats) => number, persistentOnly?: boolean, adminOnly?: boolean }[]} */
 const TABS = [
   { tab: "", title: "Subscriptions", Tab: Subscriptions, count: (stats) => Object.keys(stats.subscriptions).length },
   { tab: "producers", title: "Producers", Tab: Producers, count: (stats) => stats.publishers.length },
   { tab: "consumers", title: "Consumers", Tab: Consumers, count: (stats) => consumersOf(stats).length },
-  { tab: "messages", title: "Messages", Tab: Messages },
-  { tab: "ledgers", title: "Ledgers", Tab: Ledgers },
+  { tab: "messages", title: "Messages", Tab: Messages, persistentOnly: true },
+  { tab: "tail", title: "Live tail", Tab: LiveTail },
+  { tab: "schema", title: "Schema", Tab: SchemaTab },
+  { tab: "policies", title: "Policies", Tab: TopicPolicies, adminOnly: true },
+  { tab: "permissions", title: "Permissions", Tab: TopicPermissions, adminOnly: true },
+  { tab: "ledgers", title: "Ledgers", Tab: Ledgers, persistentOnly: true },
 ];
 
 /** @param {string} topic */
@@ -150,7 +159,10 @@ export function Topic({ caller, query }) {
   const loaded = useLoad(() => load(topic), [topic], everyMs);
   const partCount = loaded.data?.parts.length ?? 0;
   useEffect(() => setEveryMs(Math.max(LIVE_MS, partCount * EACH_PARTITION_MS)), [partCount]);
-  const tabs = TABS.filter((one) => one.count || name?.domain === "persistent");
+  const isAdmin = caller.isOperator || caller.tenants.includes(name?.tenant ?? "");
+  const tabs = TABS.filter(
+    (one) => (isAdmin || !one.adminOnly) && (name?.domain === "persistent" || !one.persistentOnly),
+  );
   const shown = tabs.find((one) => one.tab === query.get("tab")) ?? tabs[0];
   const { stats, all = [], parts = [] } = loaded.data ?? {};
   const props = { topic, parts, stats, query, reload: loaded.reload };
@@ -169,6 +181,7 @@ export function Topic({ caller, query }) {
         </select>`
       }
       ${stats && /-DLQ$|dead/i.test(wholeTopic(name?.local ?? "")) && html`<${RedriveButton} ...${props} />`}
+      ${stats && html`<${PublishButton} ...${props} />`}
     <//>
     <${Trouble} of=${loaded} />
     ${
@@ -179,7 +192,7 @@ export function Topic({ caller, query }) {
       <section class="panel">
         <${Tabs} label="Topic sections" view="topic" name=${topic} shown=${shown.tab}
           tabs=${tabs.map((one) => ({ ...one, badge: one.count && count(one.count(stats)) }))} />
-        ${!shown.count && parts.length > 1 && html`<${Notice} tone="idle">This is partition 0; choose another above.<//>`}
+        ${shown.Tab === Ledgers && parts.length > 1 && html`<${Notice} tone="idle">This is partition 0; choose another above.<//>`}
         <${shown.Tab} ...${props} />
       </section>`
     }`;

@@ -13,6 +13,7 @@ import * as region from "../lib/region.js";
 import { amend, link } from "../lib/route.js";
 import { Heading, Notice, Search, Trouble, state, topicLink } from "../parts/bits.js";
 import { Export, Table } from "../parts/table.js";
+import { CreateNamespaceButton, CreateTopicButton } from "./create.js";
 
 const PAGE = 50;
 const ORDERS = new Map([
@@ -165,7 +166,11 @@ export function TopicList({ caller, scope, query, isTab }) {
     </footer>`;
   if (isTab) return html`<header><div class="tools">${tools}</div></header>${trouble}${table}`;
   return html`
-    <${Heading} title="Topics" about=${list.data ? counted(list.data.topicCount, "topic") : "\u00a0"}>${tools}<//>
+    <${Heading} title="Topics" about=${list.data ? counted(list.data.topicCount, "topic") : "\u00a0"}>
+      ${tools}
+      <${CreateNamespaceButton} caller=${caller} scope=${scope} />
+      <${CreateTopicButton} caller=${caller} scope=${scope} />
+    <//>
     ${trouble}
     <section class="panel" hidden=${!rows && !after}>${table}</section>`;
 }
