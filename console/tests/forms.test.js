@@ -84,7 +84,7 @@ test("quantities are read as people write them and formatted exactly", () => {
     for (const text of ["", "-5", "1,5", "1 2", "7 weeks", "1e3", "9".repeat(20)])
       assert.throws(() => parseQuantity(text, scale), text);
   }
-  assert.throws(() => parseQuantity("7", DURATION), /such as 30 s/);
+  assert.throws(() => parseQuantity("7", DURATION), /such as 15 min/);
   assert.throws(() => parseQuantity("90 s", DURATION, 60_000), /multiple of 1 min/);
 });
 

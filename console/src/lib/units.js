@@ -4,7 +4,7 @@
 
 /** In milliseconds. @type {Scale} */
 export const DURATION = {
-  example: "a duration such as 30 s, 15 min, 12 h or 7 d",
+  example: "a duration such as 15 min, 12 h or 7 d",
   units: [
     ["d", 86_400_000, /^d(ays?)?$/],
     ["h", 3_600_000, /^h(ours?)?$/],
@@ -29,9 +29,12 @@ export const SIZE = {
 /** @type {Scale} */
 export const COUNT = { example: "a whole number", units: [["", 1, /^$/]] };
 
-/** Uses the largest unit that divides the value. @param {number} value @param {Scale} scale */
+/** Uses the largest unit that divides the value, or leaves a half. @param {number} value @param {Scale} scale */
 export function formatQuantity(value, { units }) {
-  const [unit, factor] = (value && units.find(([, factor]) => value % factor === 0)) || ["", 1];
+  const [unit, factor] = (value && units.find(([, factor]) => value >= factor && (value * 2) % factor === 0)) || [
+    "",
+    1,
+  ];
   return `${String(value / factor).replace(/\B(?=(\d{3})+$)/g, ",")} ${unit}`.trim();
 }
 

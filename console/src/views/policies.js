@@ -2,6 +2,7 @@
 /** @import { NamespaceTabProps, TabProps } from "../lib/types.js" */
 /** @import { Policy, PolicyField } from "../lib/policies.js" */
 /** @import { Column } from "../parts/table.js" */
+import { useRef } from "preact/hooks";
 import { ask } from "../lib/api.js";
 import { html } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
@@ -21,8 +22,11 @@ const SOURCES = { TOPIC: "topic", NAMESPACE: "namespace", BROKER: "region" };
 /** @param {string} base @param {string} segment @param {Policy} policy */
 const pathOf = (base, segment, { quota }) => `${base}/${segment}${quota ? `?backlogQuotaType=${quota}` : ""}`;
 
-/** @param {string} namespace @param {string} region @returns {Promise<Row[]>} */
-async function loadNamespace(namespace, region) {
+/**
+ * Each inherited value takes a request, so `defaults` keeps them between reloads.
+ * @param {string} namespace @param {string} region @param {Map<Policy, any>} defaults @returns {Promise<Row[]>}
+ */
+async function loadNamespace(namespace, region, defaults) {
   const base = `admin/v2/namespaces${scopePath(namespace)}`;
   const record = await ask(base);
   const rows = ALL.map(async (policy) => {
@@ -35,10 +39,13 @@ async function loadNamespace(namespace, region) {
     } = policy;
     const own = quota || isPerRegion ? record[key]?.[quota ?? region] : record[key];
     const isOwn = own !== undefined && own !== null && own !== unset;
-    const inherited = isOwn ? null : await ask(`${base}/${quota ? "backlogQuotaMap" : segment}?applied=true`);
+    if (!isOwn && !defaults.has(policy)) {
+      const applied = await ask(`${base}/${quota ? "backlogQuotaMap" : segment}?applied=true`);
+      defaults.set(policy, quota ? applied[quota] : applied);
+    }
     // Unlike a topic, a namespace takes the compaction threshold with PUT.
     const method = policy.method ?? (segment === "compactionThreshold" ? "PUT" : "POST");
-    const value = isOwn ? own : quota ? inherited[quota] : inherited;
+    const value = isOwn ? own : defaults.get(policy);
     return [{ policy, path: pathOf(base, segment, policy), method, value, source: isOwn ? "namespace" : "region" }];
   });
   return (await Promise.all(rows)).flat();
@@ -160,8 +167,10 @@ function Policies({ level, name, load }) {
 }
 
 /** @param {NamespaceTabProps} props */
-export const NamespacePolicies = ({ caller, namespace }) =>
-  html`<${Policies} level="namespace" name=${namespace} load=${() => loadNamespace(namespace, caller.region)} />`;
+export function NamespacePolicies({ caller, namespace }) {
+  const defaults = useRef(new Map()).current;
+  return html`<${Policies} level="namespace" name=${namespace} load=${() => loadNamespace(namespace, caller.region, defaults)} />`;
+}
 
 /** Partitions share the policies of their topic. @param {TabProps} props */
 export const TopicPolicies = ({ topic }) =>

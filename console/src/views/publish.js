@@ -94,7 +94,7 @@ function Publish({ topic, onClose }) {
       <//>
       ${schema && !canEncode(schema) && html`<${Notice} tone="idle">The console cannot encode values of this ${schema.type} schema. Paste an encoded value, or use a Pulsar client.<//>`}
       <${Field} label="Value" hint=${format === "schema" && schema?.type === "AVRO" && "Enter JSON. It is checked against the schema and encoded as Avro."}>
-        <textarea rows="8" autofocus ...${VERBATIM} value=${value} onInput=${withValue(setTyped)} />
+        <textarea rows="6" autofocus ...${VERBATIM} value=${value} onInput=${withValue(setTyped)} />
       <//>
       <div class="pair">
         <${Field} label="Key" hint="Optional. It selects the partition."><input name="key" ...${VERBATIM} /><//>

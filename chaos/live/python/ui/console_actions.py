@@ -283,7 +283,7 @@ def check_schemas(page, setup):
 def check_policies(page, setup):
     go(page, "namespace", name="acme/shop", tab="policies")
     press(page, "Edit Retention")
-    submit(page, "Save", {"Time": "7", "Size": "1.5 GB"}, error="such as 30 s")
+    submit(page, "Save", {"Time": "7", "Size": "1.5 GB"}, error="is not a duration")
     screenshot(page, "policy-edit")
     submit(page, "Save", {"Time": "7d"})
     assert setup.get(f"{NAMESPACE}/retention") == {"retentionTimeInMinutes": 10080, "retentionSizeInMB": 1536}
@@ -296,9 +296,9 @@ def check_policies(page, setup):
     submit(page, "Save", {re.compile("^Age"): "1h 30min"})
     assert setup.get(f"{admin_path(ODD_NAME)}/backlogQuotaMap")["message_age"]["limitTime"] == 5400
     for title, text in (
-        ("Retention", "Time: 7 dSize: 1,536 MiBnamespace"),
+        ("Retention", "Time: 7 dSize: 1.5 GiBnamespace"),
         ("Backlog size quota", "1 GiBWhen exceeded: block producersnamespace"),
-        ("Backlog age quota", "90 minWhen exceeded: block producersthis topic"),
+        ("Backlog age quota", "1.5 hWhen exceeded: block producersthis topic"),
         ("Message TTL", "neverregion default"),
     ):
         expect(row(page, title).first).to_contain_text(text)
