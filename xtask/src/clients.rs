@@ -2,6 +2,7 @@
 //!
 //! Java from Maven and Go from its module proxy, into `target/live-clients`. A language whose tools or packages are unavailable
 //! is skipped and reported; Python always runs (`test_suite`). A compile error in our own sources fails the run.
+//! The Java and Go programs in `examples` use the same packages, and are linted here.
 
 use crate::steps::{self, Outcome};
 use std::io::ErrorKind;
@@ -28,11 +29,11 @@ enum NotBuilt {
 
 /// Builds the clients in `dir`, and adds to `skipped` the languages that this machine cannot build.
 pub(crate) fn prepare(root: &Path, dir: &Path, skipped: &mut Vec<String>) -> Outcome {
-    let sources = root.join(SOURCES);
+    let (sources, examples) = (root.join(SOURCES), root.join("examples"));
     if let Err(error) = std::fs::create_dir_all(dir) {
         return Outcome::Missing(format!("cannot create {}: {error}", dir.display()));
     }
-    summarize([("Java", java(&sources, dir)), ("Go", go(&sources, dir))], skipped)
+    summarize([("Java", java(&sources, &examples, dir)), ("Go", go(&sources, &examples, dir))], skipped)
 }
 
 fn summarize(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String>) -> Outcome {
@@ -50,7 +51,7 @@ fn summarize(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String
     outcome
 }
 
-fn java(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
+fn java(sources: &Path, examples: &Path, dir: &Path) -> Result<(), NotBuilt> {
     let (sources, classes) = (sources.join("java"), dir.join("java"));
     needs(&["mvn", "javac"])?;
     // Remove jars of a previously fetched version.
@@ -63,15 +64,17 @@ fn java(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
     fetch.args(["-q", "-B", "dependency:copy-dependencies"]).current_dir(&sources);
     fetch.arg(format!("-DoutputDirectory={}", classes.display()));
     fetched(&mut fetch)?;
-    let mut compile = Command::new("javac");
-    // `classfile` would warn about unused annotations that the client's own jars refer to.
-    compile.args(["-proc:none", "-Xlint:all,-classfile", "-Werror"]);
-    compile.arg("-cp").arg(classes.join("*")).arg("-d").arg(&classes);
-    compile
-        .args(java_sources(&sources)?)
-        .args(java_sources(&sources.join(CASES))?)
-        .args(java_sources(&sources.join(TOUR))?);
-    compiled(&mut compile)
+    let javac = |output: &Path| {
+        let mut command = Command::new("javac");
+        // `classfile` would warn about unused annotations that the client's own jars refer to.
+        command.args(["-proc:none", "-Xlint:all,-classfile", "-Werror"]);
+        command.arg("-cp").arg(classes.join("*")).arg("-d").arg(output);
+        command
+    };
+    let tests = [java_sources(&sources)?, java_sources(&sources.join(CASES))?, java_sources(&sources.join(TOUR))?];
+    compiled(javac(&classes).args(tests.concat()))?;
+    // The examples run from source, which `java` refuses if their classes are on the class path.
+    compiled(javac(&dir.join("java-examples")).args(java_sources(&examples.join("java"))?))
 }
 
 /// The Java sources in one directory.
@@ -82,7 +85,7 @@ fn java_sources(dir: &Path) -> Result<Vec<PathBuf>, NotBuilt> {
     Ok(files.filter(|path| path.extension().is_some_and(|ending| ending == "java")).collect())
 }
 
-fn go(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
+fn go(sources: &Path, examples: &Path, dir: &Path) -> Result<(), NotBuilt> {
     needs(&["go"])?;
     let go = |arguments: &[&str]| {
         let mut command = Command::new("go");
@@ -92,7 +95,16 @@ fn go(sources: &Path, dir: &Path) -> Result<(), NotBuilt> {
     fetched(&mut go(&["mod", "download"]))?;
     compiled(go(&["build", "-o"]).arg(dir.join("go")).arg("."))?;
     compiled(go(&["build", "-o"]).arg(dir.join("go-gaps")).arg("./gaps"))?;
-    compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(dir.join("go-admin")).arg("./admin"))
+    compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(dir.join("go-admin")).arg("./admin"))?;
+    let examples = examples.join("go");
+    fetched(go(&["mod", "download"]).current_dir(&examples))?;
+    compiled(go(&["vet", "./..."]).current_dir(&examples))?;
+    let unformatted = Command::new("gofmt").arg("-l").arg(&examples).output();
+    match unformatted {
+        Ok(output) if output.status.success() && output.stdout.is_empty() => Ok(()),
+        Ok(_) => Err(NotBuilt::Failed(format!("run `gofmt -w {}`", examples.display()))),
+        Err(_) => Err(NotBuilt::Unavailable("needs the command gofmt".to_owned())),
+    }
 }
 
 fn needs(tools: &[&str]) -> Result<(), NotBuilt> {
@@ -114,7 +126,7 @@ fn fetched(command: &mut Command) -> Result<(), NotBuilt> {
 
 fn compiled(command: &mut Command) -> Result<(), NotBuilt> {
     let passed = steps::execute(command) == Outcome::Passed;
-    passed.then_some(()).ok_or_else(|| NotBuilt::Failed("our tests for it do not compile".to_owned()))
+    passed.then_some(()).ok_or_else(|| NotBuilt::Failed("our tests or examples for it do not compile".to_owned()))
 }
 
 #[cfg(test)]

@@ -43,8 +43,8 @@ fn python_linters(root: &Path) -> Outcome {
     let run = |tool, arguments: &[&str]| {
         steps::execute(Command::new(python::tool(root, tool)).args(arguments).current_dir(root))
     };
-    run("ruff", &["check", "chaos/live"])
-        .and_then(|| run("ruff", &["format", "--check", "chaos/live"]))
+    run("ruff", &["check", "chaos/live", "examples"])
+        .and_then(|| run("ruff", &["format", "--check", "chaos/live", "examples"]))
         .and_then(|| run("mypy", &["--config-file", "chaos/live/mypy.ini"]))
 }
 

@@ -79,7 +79,9 @@ const SCENARIOS: &[Scenario] = &[
     // A newcomer loses a region and gets it back with the commands that the playground prints.
     waiting("playground_lesson.py", 5),
     // The commands of the README, the tutorial and the guides work as printed.
-    busy("manual/guides.py", 50),
+    busy("manual/guides.py", 45),
+    // Each example prints what its README shows.
+    busy("manual/examples.py", 25),
     // Two regions hold the same messages after kills and a freeze.
     waiting("two_regions.py", 26),
     // Each reason for which nothing arrives is explained.

@@ -13,12 +13,12 @@ from steps import ROOT, Step, read
 
 # When the shell exits, the kernel kills everything that the page started.
 UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-PAGE_TIMEOUT_SECONDS = 90
+PAGE_TIMEOUT_SECONDS = 150
 PAGES_AT_ONCE = 2
 
 
-def run_pages(pages: list[Path], out: Path, variables: dict[str, str]) -> None:
-    """Runs all pages, even after a failure, and exits with code 1 if any failed."""
+def run_pages(pages: list[Path], out: Path, variables: dict[str, str], with_files: bool = False) -> None:
+    """Runs all pages, and exits with code 1 if any failed. With `with_files`, each starts in a copy of its directory."""
     if reason := unavailable():
         print(f"NOT RUN: {reason}")
         return
@@ -26,6 +26,8 @@ def run_pages(pages: list[Path], out: Path, variables: dict[str, str]) -> None:
     def run(page: Path) -> bool:
         name, started = str(page.relative_to(ROOT)), time.monotonic()
         steps, directory = read(page), out / name.replace("/", "-")
+        if with_files:
+            shutil.copytree(page.parent, directory / "home", ignore=shutil.ignore_patterns("target", "playground", "*.key"))
         failure = run_steps(steps, directory, variables)
         print(f"FAILED {name}\n{failure}" if failure else f"ok {name}: {len(steps)} steps, {time.monotonic() - started:.1f} s")
         if not failure:
@@ -50,11 +52,11 @@ def unavailable() -> str | None:
 def run_steps(steps: list[Step], directory: Path, variables: dict[str, str]) -> str | None:
     """Describes the first step that fails, hangs or lacks a line of its sample output."""
     home, programs = directory / "home", directory / "bin"
-    home.mkdir(parents=True)
+    home.mkdir(parents=True, exist_ok=True)
     programs.mkdir()
     (programs / "meridian").symlink_to(Path(os.environ["MERIDIAN_BIN"]).resolve())
     path = f"{programs}:{Path(sys.executable).parent}:{os.environ['PATH']}"
-    environment = {"HOME": str(home), "PATH": path, "LANG": "C.UTF-8", "REPOSITORY": str(ROOT), **variables}
+    environment = {"HOME": str(home), "PATH": path, "TMPDIR": str(directory), "LANG": "C.UTF-8", **variables}
 
     outputs = [directory / f"step-{index}.out" for index in range(len(steps))]
     script = [f"source {shlex.quote(str(Path(__file__).with_name('shell.sh')))}"]
