@@ -210,6 +210,13 @@ export interface TabProps {
   reload: () => void;
 }
 
+/** Props of a namespace's tabs. `namespace` is `tenant/namespace`. */
+export interface NamespaceTabProps {
+  caller: Caller;
+  namespace: string;
+  query: URLSearchParams;
+}
+
 export interface Ledger {
   ledgerId: number;
   entries: number;
@@ -220,6 +227,7 @@ export interface Ledger {
 
 export interface Schema {
   version?: number;
+  timestamp?: number;
   type: string;
   data: string;
   properties?: Record<string, string>;
