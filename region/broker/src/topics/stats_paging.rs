@@ -71,7 +71,7 @@ impl Topics {
             (*slot, topic.publishing.producers.len() + topic.subs.by_id.len() + topic.subs.index.consumers())
         });
         let non_persistent = self.non_persistent.range((from, Bound::Unbounded)).map(|(slot, topic)| {
-            let consumers: usize = topic.subs.values().map(|sub| 1 + sub.consumers.len()).sum();
+            let consumers: usize = topic.subs.values().map(|sub| 1 + sub.consumer_count()).sum();
             (*slot, topic.producers.len() + consumers)
         });
         let mut rest = merged(stored, non_persistent);
