@@ -8,7 +8,7 @@ pub mod flags;
 pub mod format;
 pub mod progress;
 
-pub use parity::humanize::{format_bytes, pluralize};
+pub use parity::{format_bytes, pluralize};
 
 use client::notice::Notice;
 use exit::Failure;
