@@ -291,8 +291,8 @@ impl BackupJob<'_> {
             segments.clear();
         }
         let wanted = snapshot.spans_after(segments.last().map(Segment::end));
-        let to_copy: i64 = wanted.iter().map(|span| span.last.entry - span.next.entry + 1).sum();
-        self.meter.advance(snapshot.entries().saturating_sub(to_copy.cast_unsigned()));
+        let to_copy: u64 = wanted.iter().map(|span| span.last.entry.count() - span.next.entry.previous().count()).sum();
+        self.meter.advance(snapshot.entries().saturating_sub(to_copy));
         let mut reader = Reader::new(&self.region, name, snapshot.created_ms, wanted);
         let record = |earlier: &[Segment], segment: &Segment| {
             self.progress.borrow_mut().record(name, snapshot.created_ms, earlier, segment);
