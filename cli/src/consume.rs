@@ -138,7 +138,8 @@ async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
     let printed = print_messages(args, &mut subscriber, &printer).await;
     // Also after a timeout or an unreadable message, so that what was printed is not delivered again.
     let closed = subscriber.consumer.close().await;
-    printed.and(closed.map_err(|error| Failure::from(error).hint("Messages that were printed may be delivered again.")))
+    printed?;
+    closed.map_err(|error| Failure::from(error).hint("Messages that were printed may be delivered again."))
 }
 
 async fn print_messages(args: &ConsumeArgs, subscriber: &mut Subscriber, printer: &Printer) -> Result<(), Failure> {

@@ -129,7 +129,10 @@ impl<'a> Job<'a> {
                 self.lines += 1;
                 let payload = match payload {
                     Ok(payload) => payload,
-                    Err(error) => return self.finish().await.and(Err(self.input_failure(error))),
+                    Err(error) => {
+                        self.finish().await?;
+                        return Err(self.input_failure(error));
+                    }
                 };
                 bytes += payload.len() as u64 + 1;
                 if !payload.is_empty() || self.args.keep_empty || self.args.whole {
