@@ -1,4 +1,4 @@
-// The frame around the views: who is logged in, where they are, and whether the server answers.
+// The application shell: login, navigation and connection status.
 /** @import { Caller } from "./lib/types.js" */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { render } from "preact";
@@ -9,6 +9,7 @@ import { useLoad } from "./lib/load.js";
 import { figures } from "./lib/region.js";
 import { link, useRoute } from "./lib/route.js";
 import { Notice, Trouble } from "./parts/bits.js";
+import { Backlogs } from "./views/backlogs.js";
 import { Login } from "./views/login.js";
 import { Namespace } from "./views/namespace.js";
 import { Nodes } from "./views/nodes.js";
@@ -22,12 +23,13 @@ import { Topics } from "./views/topics.js";
 const BUILD_EVERY_MS = 30_000;
 const THEMES = ["auto", "light", "dark"];
 
-/** `depth`: the narrowest scope that has it; 0 is the region, 1 a tenant, 2 a namespace. */
+/** `depth`: the narrowest scope that shows the view; 0 is the region, 1 a tenant, 2 a namespace. */
 const VIEWS = [
   { view: "overview", title: "Overview", depth: 2, Page: Overview },
   { view: "topics", title: "Topics", depth: 2, Page: Topics },
   { view: "topic", under: "topics", title: "Topic", depth: 2, Page: Topic },
   { view: "namespace", under: "topics", title: "Namespace", depth: 2, Page: Namespace },
+  { view: "subscriptions", title: "Subscriptions", depth: 2, Page: Backlogs },
   { view: "regions", title: "Regions", depth: 1, Page: Regions },
   { view: "tenants", title: "Tenants", depth: 1, Page: Tenants },
   { view: "tenant", under: "tenants", title: "Tenant", depth: 1, Page: Tenant },
@@ -42,24 +44,24 @@ function useListener(type, listener, target = server) {
   }, []);
 }
 
-/** What a page that is left open has to say: the server is away, or has come back as another version. */
+/** Reports that the server is unreachable, or has restarted with another version. */
 function ServerState() {
-  const [isSilent, setSilent] = useState(false);
-  useListener("silent", () => setSilent(true));
-  useListener("answers", () => setSilent(false));
-  const build = useLoad(() => ask("ui/api/build"), [isSilent], isSilent ? 1_000 : BUILD_EVERY_MS).data;
+  const [isOffline, setOffline] = useState(false);
+  useListener("offline", () => setOffline(true));
+  useListener("online", () => setOffline(false));
+  const build = useLoad(() => ask("ui/api/build"), [isOffline], isOffline ? 1_000 : BUILD_EVERY_MS).data;
   const first = useRef(build);
   first.current ??= build;
-  if (isSilent) {
+  if (isOffline) {
     return html`<${Notice} tone="bad">
-      The server does not answer. This page goes on by itself when it is back; if it stays away, open the console of another node.
+      The server is not responding. This page reconnects automatically; if the node stays down, open another node's console.
     <//>`;
   }
   const isOld = build && build !== first.current;
   return (
     isOld &&
     html`<${Notice} tone="warn">
-    The server has another version now. <button onClick=${() => location.reload()}>Reload the page</button>
+    The server version has changed. <button onClick=${() => location.reload()}>Reload the page</button>
   <//>`
   );
 }
@@ -75,7 +77,7 @@ function Theme() {
 }
 
 /** @param {KeyboardEvent} event */
-function toSearch(event) {
+function focusSearch(event) {
   const isTyping = /** @type {HTMLElement} */ (event.target).closest("input, select, textarea, dialog");
   if (event.key !== "/" || isTyping || event.ctrlKey || event.metaKey) return;
   event.preventDefault();
@@ -84,7 +86,7 @@ function toSearch(event) {
   else location.hash = link("topics");
 }
 
-/** What the caller may look at, and which of that is shown. @param {Caller} caller @param {string} chosen */
+/** The scopes that the caller may view, and the selected one. @param {Caller} caller @param {string} chosen */
 function scopesOf(caller, chosen) {
   const scopes = caller.isOperator ? [""] : [...caller.tenants, ...caller.namespaces];
   return { scopes, scope: scopes.includes(chosen) ? chosen : scopes.at(0) };
@@ -100,7 +102,7 @@ function Frame({ caller, logOut }) {
   const shown = open.find((one) => one.view === view) ?? open[0];
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   const name = query.get("name");
-  useListener("keydown", toSearch, document);
+  useListener("keydown", focusSearch, document);
   useEffect(() => {
     document.title = `${name ?? shown.title} · ${caller.region} · Meridian`;
     main.current?.focus({ preventScroll: true });
@@ -132,36 +134,36 @@ function Frame({ caller, logOut }) {
 }
 
 /** @returns {Promise<Caller>} */
-async function enter() {
+async function loadCaller() {
   const [caller] = await Promise.all([ask(`${CONSOLE}/caller`), listNodes()]);
   const { scope } = scopesOf(caller, forTab.get("scope"));
-  // The nodes take their snapshots while the frame is drawn. A view that needs them asks again, and tells of a failure.
+  // Prefetch, so that the nodes take their snapshots while the shell renders. Views report failures themselves.
   if (scope !== undefined) figures(scope, "").catch(() => {});
   return caller;
 }
 
 /** @param {{ logOut: () => void }} props */
 function Session({ logOut }) {
-  const caller = useLoad(enter, []);
+  const caller = useLoad(loadCaller, []);
   return caller.data
     ? html`<${Frame} caller=${caller.data} logOut=${logOut} />`
     : html`<main><${Trouble} of=${caller} /></main>`;
 }
 
 function App() {
-  /** Why a token is asked for; null while none is. */
-  const [why, setWhy] = useState(/** @type {string | null} */ (null));
+  /** The message on the login form; null while the form is hidden. */
+  const [prompt, setPrompt] = useState(/** @type {string | null} */ (null));
   useListener("expired", (/** @type {CustomEvent<string>} */ { detail }) => {
-    const said = forTab.get("token") && `Your login has ended: ${detail}. Enter a new token to go on where you were.`;
-    setWhy((old) => old ?? said);
+    const message = forTab.get("token") && `Your session has ended: ${detail}. Enter a new token to continue.`;
+    setPrompt((old) => old ?? message);
   });
   const logOut = () => {
     forTab.set("token", "");
-    setWhy("");
+    setPrompt("");
   };
   return html`
     <div class="banner"><${ServerState} /></div>
-    ${why === null ? html`<${Session} logOut=${logOut} />` : html`<${Login} why=${why} onDone=${() => setWhy(null)} />`}`;
+    ${prompt === null ? html`<${Session} logOut=${logOut} />` : html`<${Login} prompt=${prompt} onDone=${() => setPrompt(null)} />`}`;
 }
 
 document.documentElement.dataset.theme = forGood.get("theme");

@@ -73,8 +73,8 @@ def check_login_and_overview(page, world):
     shoot(page, "login")
     log_in(page, f' "Bearer {world.token}" ')
     expect(page.locator(".tile", has_text="Nodes up")).to_contain_text("3 of 3")
-    expect(page.get_by_label("Messages a second").locator("strong").first).to_have_text(re.compile(r"^[1-9]\d"))
-    expect(page.locator("main")).to_contain_text("A limit bites 1 tenant: globex")
+    expect(page.get_by_label("Messages per second").locator("strong").first).to_have_text(re.compile(r"^[1-9]\d"))
+    expect(page.locator("main")).to_contain_text("1 tenant is throttled: globex")
     expect(page.locator("tbody tr").first).to_contain_text(re.compile(r"spread.*240$"))  # Its partitions are on all nodes.
     shoot(page, "overview")
 
@@ -166,7 +166,7 @@ def check_topic(page, world):
     go(page, "topic", name=f"{NAMESPACE}/{SCRIPT}")
     press(page, f"Delete {FORMULA}")
     confirm(page, FORMULA, "Delete", "was deleted")
-    expect(page.locator("main")).to_contain_text("Nobody has subscribed")
+    expect(page.locator("main")).to_contain_text("No subscriptions")
     for name, said in (("acme/orders/absent", "not found"), ("acme/orders/..", "meridian admin"), ("x", "tenant/namespace")):
         go(page, "topic", name=name)
         expect(page.get_by_role("alert")).to_contain_text(said)
@@ -190,15 +190,15 @@ def check_redrive(page, world):
 
 def check_tenants_and_nodes(page, world):
     go(page, "tenants")
-    expect(page.locator("tbody tr").first).to_contain_text(re.compile("globex.*publishRate bites.*of 20 messages/s"))
+    expect(page.locator("tbody tr").first).to_contain_text(re.compile("globex.*Throttled: publishRate.*of 20 messages/s"))
     shoot(page, "tenants")
     page.get_by_role("link", name="globex").click()
-    expect(page.get_by_label("Who bites")).to_contain_text("meridian admin tenants update globex")
+    expect(page.get_by_label("Throttling")).to_contain_text("meridian admin tenants update globex")
     expect(page.get_by_label("Quotas")).to_contain_text("1 of 10 topics")
-    expect(page.get_by_label("Messages and bytes so far")).to_contain_text(re.compile(r"globex/events [1-9]"))
+    expect(page.get_by_label("Total usage")).to_contain_text(re.compile(r"globex/events [1-9]"))
     shoot(page, "tenant")
     go(page, "nodes")
-    expect(page.get_by_label("Nodes and disks").locator("tbody tr")).to_have_text([re.compile(r"up.*iB of .*iB")] * 3)
+    expect(page.get_by_label("Nodes and disks").locator("tbody tr")).to_have_text([re.compile(r"Up.*iB of .*iB")] * 3)
     shoot(page, "nodes")
 
 
@@ -206,7 +206,9 @@ def check_regions(page, world):
     world.west.kill()
     go(page, "regions")
     expect(page.get_by_label("Map of regions")).to_contain_text(re.compile(r"\d+ messages.*west"))
-    expect(page.locator("main")).to_contain_text("replicated messages would be lost")
+    expect(page.locator("main")).to_contain_text("messages would be lost")
+    expect(page.get_by_label("Map of regions")).to_contain_text(re.compile("No connection.*Disconnected"))
+    expect(page.get_by_label("Map of regions")).not_to_contain_text("/s")
     shoot(page, "regions")
     world.quieten()
     world.west.start()
@@ -216,15 +218,16 @@ def check_regions(page, world):
     expect(page.get_by_label("Dry run").get_by_role("listitem").first).to_be_visible()
     shoot(page, "switchover")
     assert world.node.http("GET", home)["home"] is None
-    confirm(page, "acme/shared", "Switch over", "is at home in west now")
+    confirm(page, "acme/shared", "Switch over", "west is now the primary region")
     assert world.west.http("GET", home)["home"] == "west"
+    expect(row(page, "acme/shared").first).to_contain_text(re.compile("west.*(ago|now) by admin"))
 
 
 def check_restart(page, world):
     go(page, "overview")
     expect(page.locator(".tile", has_text="Nodes up")).to_contain_text("3 of 3")
     world.node.kill()
-    expect(page.locator(".banner")).to_contain_text("The server does not answer")
+    expect(page.locator(".banner")).to_contain_text("The server is not responding")
     shoot(page, "silent")
     page.route("**/ui/api/build", lambda route: route.fulfill(json="of an upgrade"))
     world.node.start()
@@ -245,7 +248,8 @@ def check_admin_of_a_tenant(page, world):
 
     page.on("response", record)
     log_in(page, token)
-    expect(page.get_by_label("Views").get_by_role("link")).to_have_text(["Overview", "Topics", "Regions", "Tenants"])
+    views = ["Overview", "Topics", "Subscriptions", "Regions", "Tenants"]
+    expect(page.get_by_label("Views").get_by_role("link")).to_have_text(views)
     for view, text in (("overview", "spread"), ("topics", "placed"), ("regions", "acme/shared"), ("tenants", "acme")):
         go(page, view)
         expect(page.locator("tbody").filter(has_text=text)).to_have_count(1)
@@ -258,7 +262,7 @@ def check_admin_of_a_tenant(page, world):
     expect(row(page, "billing")).to_have_count(1)
     # As if time had passed under the open page.
     page.evaluate("token => sessionStorage.setItem('meridian.token', token)", world.keys.token("acme-admin", "--expiry", "1s"))
-    expect(page.locator("main")).to_contain_text(re.compile("Your login has ended.*expired.*Enter a new token"))
+    expect(page.locator("main")).to_contain_text(re.compile("Your session has ended.*expired.*Enter a new token"))
     shoot(page, "expired")
     log_in(page, token)
     expect(page.get_by_role("heading", level=1)).to_have_text("refunds")

@@ -158,6 +158,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("admin_topics.py", 8),
     // The console shows and does everything in a real browser.
     busy("console.py", 78),
+    // The console counts partitioned topics once and lists namespaces and subscriptions on three nodes.
+    busy("ui/views.py", 25),
     // The console asks other nodes only with the permissions of its visitor.
     waiting("console_doors.py", 4),
     // Metrics are Prometheus text with the names of dashboards.

@@ -1,18 +1,18 @@
-// Requests, all to the address that the page came from; what is for other nodes is passed on there.
+// HTTP requests. All go to the page's origin, which forwards those for other nodes.
 /** @import { Gap, Nodes } from "./types.js" */
 import { forTab } from "./kept.js";
 
 export const CONSOLE = "admin/v2/meridian/console";
 const READ_MS_MAX = 20_000;
 const CHANGE_MS_MAX = 60_000;
-/** One node that hangs does not hold up the numbers of the others for longer. */
+/** Limits how long one unresponsive node delays the stats of the others. */
 const OTHER_NODE_MS_MAX = 5_000;
-const NODES_KEPT_MS = 1_500;
+const NODES_TTL_MS = 1_500;
 
-/** Tells of the server: "silent", "answers", and "expired" with the reason as its detail. */
+/** Emits "offline", "online", and "expired" with the reason as its detail. */
 export const server = new EventTarget();
 
-/** `status` is 0 when no answer came. */
+/** `status` is 0 if there was no response. */
 export class Refusal extends Error {
   /** @param {number} status @param {string} reason */
   constructor(status, reason) {
@@ -41,9 +41,9 @@ async function send(path, { method = "GET", body, timeMs }) {
     });
     return { status: response.status, isRedirect: response.type === "opaqueredirect", text: await response.text() };
   } catch {
-    const outcome = method === "GET" ? "" : " Whether it was done is not known: look before you try again.";
-    if (!path.startsWith("ui/api/nodes/")) server.dispatchEvent(new Event("silent"));
-    throw new Refusal(0, `No answer came.${outcome}`);
+    const outcome = method === "GET" ? "" : " The outcome is unknown: check before you retry.";
+    if (!path.startsWith("ui/api/nodes/")) server.dispatchEvent(new Event("offline"));
+    throw new Refusal(0, `No response from the server.${outcome}`);
   }
 }
 
@@ -57,7 +57,7 @@ function parse(text) {
 }
 
 /**
- * Asks this node, or through it the one that serves the topic.
+ * Sends a request to this node, or through it to the topic's owner.
  * @param {string} path @param {Options} [options] @returns {Promise<any>}
  */
 export async function ask(path, options = {}) {
@@ -66,21 +66,21 @@ export async function ask(path, options = {}) {
     const { here, nodes } = await listNodes();
     const other = nodes.find((node) => node.isUp && node.id !== here);
     if (other && !path.startsWith("ui/")) return ask(`ui/api/nodes/${other.id}/${path}`, options);
-    throw new Refusal(503, "The request was sent elsewhere: try again, or reload the page.");
+    throw new Refusal(503, "The request was redirected: try again, or reload the page.");
   }
   const body = parse(text);
-  // Without a reason it is a proxy that speaks for a server which does not.
-  const isSilent = status >= 502 && !body?.reason;
-  server.dispatchEvent(new Event(isSilent ? "silent" : "answers"));
+  // A gateway error without a reason comes from a proxy that cannot reach the server.
+  const isOffline = status >= 502 && !body?.reason;
+  server.dispatchEvent(new Event(isOffline ? "offline" : "online"));
   if (status < 300) return body;
   if (status === 401) await checkLogin();
   if (path.startsWith("ui/api/nodes/") && body?.reason?.startsWith("no such path")) {
-    throw new Refusal(status, "The node that has to answer runs an older version: upgrade it.");
+    throw new Refusal(status, "The node runs an older version: upgrade it.");
   }
-  throw new Refusal(isSilent ? 0 : status, body?.reason ?? `The answer is HTTP ${status}.`);
+  throw new Refusal(isOffline ? 0 : status, body?.reason ?? `The server responded with HTTP ${status}.`);
 }
 
-/** 401 also means "super users only", so something is asked that every role may. */
+/** 401 also means "super users only", so this checks a route that every role may read. */
 async function checkLogin() {
   const { status, text } = await send(`${CONSOLE}/nodes`, {});
   if (status === 401) server.dispatchEvent(new CustomEvent("expired", { detail: parse(text)?.reason ?? "" }));
@@ -91,14 +91,14 @@ let known;
 
 export function listNodes() {
   const [at, token] = [performance.now(), forTab.get("token")];
-  if (!known || at - known.at > NODES_KEPT_MS || known.token !== token) {
+  if (!known || at - known.at > NODES_TTL_MS || known.token !== token) {
     known = { at, token, nodes: ask(`${CONSOLE}/nodes`) };
   }
   return known.nodes;
 }
 
 /**
- * Asks every node that is up. One that fails leaves a gap; only this node's failure is thrown.
+ * Queries every node that is up. Other nodes' failures are returned as gaps; this node's is thrown.
  * @template T @param {string} path @returns {Promise<{ answers: Map<number, T>, gaps: Gap[] }>}
  */
 export async function askAll(path) {
@@ -106,13 +106,13 @@ export async function askAll(path) {
   /** @type {Gap[]} */
   const gaps = [];
   /** @param {number} node */
-  const askOther = (node) =>
+  const queryOther = (node) =>
     ask(`ui/api/nodes/${node}/${path}`, { timeMs: OTHER_NODE_MS_MAX }).catch((error) => {
       gaps.push({ node, reason: reasonOf(error) });
     });
   const others = nodes.filter((node) => node.isUp && node.id !== here).map((node) => node.id);
-  const told = await Promise.all([ask(path), ...others.map(askOther)]);
-  const answers = new Map([here, ...others].map((node, at) => [node, told[at]]));
+  const responses = await Promise.all([ask(path), ...others.map(queryOther)]);
+  const answers = new Map([here, ...others].map((node, at) => [node, responses[at]]));
   gaps.forEach((gap) => answers.delete(gap.node));
   return { answers, gaps };
 }

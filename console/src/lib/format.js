@@ -1,30 +1,30 @@
-// Numbers and times as people read them.
+// Formatting of numbers and times.
 
-// Not `Intl`: a browser takes some 20 ms to make that ready, before the first view.
+// Not `Intl`: initializing it delays the first view by about 20 ms.
 /** @param {number} value @param {number} places */
-function written(value, places) {
+function decimal(value, places) {
   const [whole, part] = String(Number(Number(value).toFixed(places))).split(".");
   return whole.replace(/\B(?=(\d{3})+$)/g, ",") + (part ? `.${part}` : "");
 }
 
 /** @param {number} value */
-export const count = (value) => written(value, 0);
+export const count = (value) => decimal(value, 0);
 
 /** @param {number} value @param {string} one @param {string} [many] */
 export const counted = (value, one, many = `${one}s`) => `${count(value)} ${value === 1 ? one : many}`;
 
 /** @param {number} value */
 export function rate(value) {
-  if (!(value >= 100_000)) return written(value, value < 100 ? 1 : 0);
+  if (!(value >= 100_000)) return decimal(value, value < 100 ? 1 : 0);
   const short = Number(value.toPrecision(3));
   const unit = Math.min(4, Math.floor(Math.log10(short) / 3));
-  return written(short / 1000 ** unit, 2) + " KMBT"[unit];
+  return decimal(short / 1000 ** unit, 2) + " KMBT"[unit];
 }
 
 /** @param {number} bytes */
 export function size(bytes) {
   const unit = Math.min(5, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${written(bytes / 1024 ** unit, unit ? 1 : 0)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][unit]}`;
+  return `${decimal(bytes / 1024 ** unit, unit ? 1 : 0)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][unit]}`;
 }
 
 /** @param {number} ms */

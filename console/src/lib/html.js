@@ -1,15 +1,15 @@
-// Templates. Whatever is put into one becomes text or the value of an attribute, never markup.
+// Templates. Interpolated values become text or attribute values, never markup.
 import htm from "htm";
 import { h } from "preact";
 
 export const html = htm.bind(h);
 
-/** A listener that hands on what a field holds. @param {(value: string) => void} take */
-export const withValue = (take) => (/** @type {Event} */ event) =>
-  take(/** @type {HTMLInputElement} */ (event.currentTarget).value);
+/** A listener that passes on a field's value. @param {(value: string) => void} handle */
+export const withValue = (handle) => (/** @type {Event} */ event) =>
+  handle(/** @type {HTMLInputElement} */ (event.currentTarget).value);
 
-/** A listener for a form, which never leaves the page. @param {(fields: FormData) => void} take */
-export const withFields = (take) => (/** @type {Event} */ event) => {
+/** A submit listener that passes on the form's fields without navigating. @param {(fields: FormData) => void} handle */
+export const withFields = (handle) => (/** @type {Event} */ event) => {
   event.preventDefault();
-  take(new FormData(/** @type {HTMLFormElement} */ (event.currentTarget)));
+  handle(new FormData(/** @type {HTMLFormElement} */ (event.currentTarget)));
 };

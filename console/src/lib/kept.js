@@ -1,14 +1,14 @@
-// What the browser keeps. Where it is told to keep nothing, values last as long as the page.
+// Browser storage. If it is disabled, values last as long as the page.
 
-/** @param {"localStorage" | "sessionStorage"} place */
-function keeper(place) {
+/** @param {"localStorage" | "sessionStorage"} area */
+function storage(area) {
   /** @type {Map<string, string>} */
-  const unkept = new Map();
+  const fallback = new Map();
   return {
     /** @param {string} key */
     get(key) {
       try {
-        return unkept.get(key) ?? window[place].getItem(`meridian.${key}`) ?? "";
+        return fallback.get(key) ?? window[area].getItem(`meridian.${key}`) ?? "";
       } catch {
         return "";
       }
@@ -16,13 +16,13 @@ function keeper(place) {
     /** @param {string} key @param {string} value */
     set(key, value) {
       try {
-        window[place].setItem(`meridian.${key}`, value);
+        window[area].setItem(`meridian.${key}`, value);
       } catch {
-        unkept.set(key, value);
+        fallback.set(key, value);
       }
     },
   };
 }
 
-export const forTab = keeper("sessionStorage");
-export const forGood = keeper("localStorage");
+export const forTab = storage("sessionStorage");
+export const forGood = storage("localStorage");

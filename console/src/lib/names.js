@@ -1,6 +1,9 @@
-// Names of topics and subscriptions, and the paths that they become.
+// Topic and subscription names, and their URL paths.
 
-/** A name may come without its domain. @param {string} name */
+/** Servers and proxies limit the size of a request's head. */
+const QUERY_BYTES_MAX = 6_000;
+
+/** The domain is optional. @param {string} name */
 export function splitTopic(name) {
   const [, domain = "persistent", tenant, namespace, local] =
     /^(?:(persistent|non-persistent):\/\/)?([^/]+)\/([^/]+)\/([^/]+)$/.exec(name) ?? [];
@@ -10,11 +13,11 @@ export function splitTopic(name) {
 /** `domain/tenant/namespace/topic`, encoded. @param {string} name */
 export function topicPath(name) {
   const topic = splitTopic(name);
-  if (!topic) throw new Error(`“${name}” is no name of a topic: write tenant/namespace/topic.`);
+  if (!topic) throw new Error(`“${name}” is not a topic name: use tenant/namespace/topic.`);
   const words = [topic.domain, topic.tenant, topic.namespace, topic.local];
-  // Browsers resolve these however they are encoded, and would ask about something else.
+  // Browsers resolve these segments even if encoded, and would request another path.
   if (words.some((word) => word === "." || word === "..")) {
-    throw new Error(`A browser cannot ask about “${name}”: use meridian admin topics.`);
+    throw new Error(`A browser cannot address “${name}”: use meridian admin topics.`);
   }
   return words.map(encodeURIComponent).join("/");
 }
@@ -25,11 +28,21 @@ export const subscriptionWord = (name) => encodeURIComponent(encodeURIComponent(
 /** @param {string} topic @param {string} name */
 export const subscriptionPath = (topic, name) => `admin/v2/${topicPath(topic)}/subscription/${subscriptionWord(name)}`;
 
-/** The topic of a partition; any other as it is. @param {string} name */
+/** The partitioned topic of a partition; other names are unchanged. @param {string} name */
 export const wholeTopic = (name) => name.replace(/(?<=[^/])-partition-(0|[1-9]\d*)$/, "");
 
-/** What follows a path of the console for a scope. @param {string} scope */
+/** The path suffix that selects a scope in the console API. @param {string} scope */
 export const scopePath = (scope) => scope && `/${scope.split("/").map(encodeURIComponent).join("/")}`;
+
+/** Spreads parameters over query strings of limited size, each ending in "&". @param {Record<string, string>[]} items */
+export function batchQueries(items) {
+  const queries = [""];
+  for (const item of items) {
+    if (queries[0].length > QUERY_BYTES_MAX) queries.unshift("");
+    queries[0] += `${new URLSearchParams(item)}&`;
+  }
+  return queries;
+}
 
 /** In the order of the server's lists. @param {{ name: string }} a @param {{ name: string }} b */
 export const nameOrder = (a, b) => Number(a.name > b.name) - Number(a.name < b.name);

@@ -1,11 +1,11 @@
-// The numbers of the whole region: every node is asked for its snapshot.
+// Region-wide stats, merged from the snapshots of all nodes.
 /** @import { Figures, Gap, Health, Lags, Member, Sum } from "./types.js" */
 import { CONSOLE, ask, askAll } from "./api.js";
-import { nameOrder, scopePath } from "./names.js";
-import { addLinks, addSums, byName } from "./sums.js";
+import { batchQueries, nameOrder, scopePath } from "./names.js";
+import { addLinks, byName, topicSum } from "./sums.js";
 
-/** Of the names in one request: servers and proxies bound its head. */
-const QUERY_BYTES_MAX = 6_000;
+/** Counting scans all topic names, so the result is cached in proportion to their number. */
+const COUNT_TTL_MS_PER_TOPIC = 3;
 
 /** @typedef {{ name: string, partitions?: number, sum?: Sum }} TopicRow */
 /** @typedef {"backlog" | "rateIn" | "rateOut" | "stored"} Rank */
@@ -14,23 +14,33 @@ const QUERY_BYTES_MAX = 6_000;
 export const figures = (scope, query) => askAll(`${CONSOLE}/figures${scopePath(scope)}?${query}`);
 
 /** @param {Iterable<Figures>} answers */
-export const topicsOf = (answers) =>
-  new Map([...byName([...answers].map((one) => one.topics))].map(([name, sums]) => [name, sums.reduce(addSums)]));
+const topicsOf = (answers) =>
+  new Map([...byName([...answers].map((one) => one.topics))].map(([name, sums]) => [name, topicSum(sums)]));
 
-/** The numbers of these topics; one that no node has loaded has none. @param {string} scope @param {string[]} names */
+/** The stats of the named topics that are loaded. @param {string} scope @param {string[]} names */
 export async function figuresOf(scope, names) {
-  const queries = [""];
-  for (const name of names) {
-    if (queries[0].length > QUERY_BYTES_MAX) queries.unshift("");
-    queries[0] += `topic=${encodeURIComponent(name)}&`;
-  }
-  const told = await Promise.all(queries.map((query) => figures(scope, query)));
-  const topicCount = [...told[0].answers.values()][0].topicCount;
-  return { sums: topicsOf(told.flatMap((one) => [...one.answers.values()])), gaps: told[0].gaps, topicCount };
+  const queries = batchQueries(names.map((topic) => ({ topic })));
+  const responses = await Promise.all(queries.map((query) => figures(scope, query)));
+  return { sums: topicsOf(responses.flatMap((one) => [...one.answers.values()])), gaps: responses[0].gaps };
+}
+
+/** By scope. @type {Map<string, { until: number, total: number, byNamespace: Record<string, number> }>} */
+const cachedCounts = new Map();
+
+/** The number of topics, loaded or not, with a partitioned topic counted once. @param {string} scope */
+export async function topicCounts(scope) {
+  const cached = cachedCounts.get(scope);
+  if (cached && performance.now() < cached.until) return cached;
+  /** @type {Record<string, number>} */
+  const byNamespace = (await ask(`${CONSOLE}/topics${scopePath(scope)}?count`)).counts ?? {};
+  const total = Object.values(byNamespace).reduce((sum, one) => sum + one, 0);
+  const counts = { until: performance.now() + total * COUNT_TTL_MS_PER_TOPIC, total, byNamespace };
+  cachedCounts.set(scope, counts);
+  return counts;
 }
 
 /**
- * The largest of those that the nodes name. Several are asked again for all of these, since partitions are spread.
+ * The top topics among those that the nodes ranked. With several nodes they are requested again, because partitions are spread.
  * @param {string} scope @param {Map<number, Figures>} answers @param {Rank} rank @param {number} limit
  * @returns {Promise<TopicRow[]>}
  */
@@ -43,10 +53,16 @@ export async function largest(scope, answers, rank, limit) {
 
 /** @param {string} scope @param {string} [search] */
 export async function lags(scope, search = "") {
-  const told = await askAll(`${CONSOLE}/lags${scopePath(scope)}?${new URLSearchParams({ search })}`);
-  const all = /** @type {Lags[]} */ ([...told.answers.values()]);
+  const response = await askAll(`${CONSOLE}/lags${scopePath(scope)}?${new URLSearchParams({ search })}`);
+  const all = /** @type {Lags[]} */ ([...response.answers.values()]);
   const { namespaces, hasMore, survey } = all[0];
-  return { ...addLinks(all), namespaces, hasMore, alone: survey.onlyHere.unreplicatedNamespaces, gaps: told.gaps };
+  return {
+    ...addLinks(all),
+    namespaces,
+    hasMore,
+    localNamespaces: survey.onlyHere.unreplicatedNamespaces,
+    gaps: response.gaps,
+  };
 }
 
 /** @typedef {Member & { health?: Health }} NodeRow */

@@ -1,4 +1,4 @@
-// Where the user is, behind the # of the address: it can be kept, shared and gone back to.
+// Routing by URL fragment, so that views can be bookmarked and shared.
 import { useEffect, useState } from "preact/hooks";
 
 /** @param {string} view @param {Record<string, string | undefined>} [values] */
@@ -14,7 +14,7 @@ function current() {
   return { view: view || "overview", query: new URLSearchParams(query.join("?")) };
 }
 
-/** Changes values of the present address, without a new step in the history. @param {Record<string, string>} values */
+/** Changes parameters of the current URL without adding a history entry. @param {Record<string, string>} values */
 export function amend(values) {
   const { view, query } = current();
   location.replace(link(view, { ...Object.fromEntries(query), ...values }));

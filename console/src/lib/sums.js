@@ -1,12 +1,39 @@
-// What several nodes say, put together.
+// Aggregation of the responses of several nodes.
 /** @import { Counts, Lag, Lags, Quota, Remote, Sum, Throttling } from "./types.js" */
 
+const CLIENT_COUNTS = /** @type {const} */ (["producers", "consumers", "subscriptions"]);
+/** Rounding error of added fractions. */
+const EPSILON = 1e-6;
+
+/** Replaces the per-partition counts; `loaded` then counts topics. @param {Sum} sum @returns {Sum} */
+function deduplicated({ distinct, ...sum }) {
+  if (!distinct) return sum;
+  const { topics, ...clients } = distinct;
+  return { ...sum, ...clients, loaded: topics };
+}
+
 /** @param {Sum} a @param {Sum} b @returns {Sum} */
-export function addSums(a, b) {
+function addSums(a, b) {
   const sum = { ...a, slowest: (b.slowest?.[0] ?? 0) > (a.slowest?.[0] ?? 0) ? b.slowest : a.slowest };
   for (const key of /** @type {(keyof Counts)[]} */ (Object.keys(a).filter((key) => key !== "slowest"))) {
     sum[key] += b[key];
   }
+  return sum;
+}
+
+/** One topic, from the nodes that own its partitions. A client of several partitions counts once. @param {Sum[]} sums */
+export function topicSum(sums) {
+  const parts = sums.map(deduplicated);
+  const sum = parts.reduce(addSums);
+  for (const key of CLIENT_COUNTS) sum[key] = Math.max(...parts.map((part) => part[key]));
+  return sum;
+}
+
+/** The total of a scope. Each node counts a partitioned topic by its share of the partitions. @param {Sum[]} sums */
+export function totalSum(sums) {
+  const sum = sums.map(deduplicated).reduce(addSums);
+  for (const key of /** @type {const} */ ([...CLIENT_COUNTS, "loaded"]))
+    sum[key] = Math.max(0, Math.ceil(sum[key] - EPSILON));
   return sum;
 }
 
@@ -17,15 +44,15 @@ export function byName(records) {
   return all;
 }
 
-/** A quota holds for the region, of which every node knows the use, or for each node: the fullest counts. @param {Throttling[]} all */
-export function fullestQuotas(all) {
+/** A quota applies to the region or to each node; in both cases the highest reported usage counts. @param {Throttling[]} all */
+export function mergeQuotas(all) {
   /** @type {Map<string, Quota>} */
-  const fullest = new Map();
+  const highest = new Map();
   for (const quota of all.flatMap((one) => one.quotas)) {
     const key = `${quota.limit} ${quota.unit}`;
-    if (quota.used >= (fullest.get(key)?.used ?? 0)) fullest.set(key, quota);
+    if (quota.used >= (highest.get(key)?.used ?? 0)) highest.set(key, quota);
   }
-  return [...fullest.values()];
+  return [...highest.values()];
 }
 
 /** @param {Lag} a @param {Lag} b @returns {Lag} */
@@ -37,7 +64,7 @@ const addLags = (a, b) => ({
 
 /** @typedef {Remote & { name: string, rateFrom: number, rateTo: number }} Link */
 
-/** The words about a link are those of the node to which it looks worst. @param {Lags[]} all */
+/** A link's status is that of the node with the worst view of it. @param {Lags[]} all */
 export function addLinks(all) {
   const flows = byName(all.map((one) => one.flows));
   /** @type {Link[]} */
@@ -49,5 +76,5 @@ export function addLinks(all) {
     rateFrom: (flows.get(name) ?? []).reduce((sum, flow) => sum + flow[0], 0),
     rateTo: (flows.get(name) ?? []).reduce((sum, flow) => sum + flow[1], 0),
   }));
-  return { links, onlyHere: all.map((one) => one.survey.onlyHere.lag).reduce(addLags) };
+  return { links, unreplicated: all.map((one) => one.survey.onlyHere.lag).reduce(addLags) };
 }

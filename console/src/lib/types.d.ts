@@ -1,16 +1,16 @@
-// What the server answers, as far as the pages read it.
+// The server's responses, as far as the pages read them.
 
 export interface Caller {
   region: string;
   version: string;
-  /** Null where nobody is asked who they are. */
+  /** Null if authentication is disabled. */
   role: string | null;
   isOperator: boolean;
   tenants: string[];
   namespaces: string[];
 }
 
-/** What every view is given. `scope` is empty for the whole region, else `tenant` or `tenant/namespace`. */
+/** Props of every view. `scope` is empty for the whole region, else `tenant` or `tenant/namespace`. */
 export interface ViewProps {
   caller: Caller;
   scope: string;
@@ -47,6 +47,26 @@ export interface Counts {
 
 export interface Sum extends Counts {
   slowest: [number, string] | null;
+  /** Counts in which partitions count once; fractional in a node's totals. Older nodes omit it. */
+  distinct?: Record<"topics" | "producers" | "consumers" | "subscriptions", number>;
+}
+
+/** A subscription on the `loaded` partitions of a topic. `partitions` is 0 for a non-partitioned topic. */
+export interface SubscriptionRow {
+  topic: string;
+  name: string;
+  partitions: number;
+  loaded: number;
+  backlog: number;
+  unacked: number;
+  rateOut: number;
+  consumers: number;
+  isBlocked: boolean;
+}
+
+export interface SubscriptionPage {
+  subscriptions: SubscriptionRow[];
+  hasMore: boolean;
 }
 
 export interface Quota {
@@ -77,11 +97,10 @@ export interface Throttling {
 
 export interface Figures {
   takenAt: number;
-  topicCount: number;
   total: Sum;
   topics: Record<string, Sum>;
   throttled: string[];
-  tenants: Record<string, { topicCount: number; total: Sum; throttling: Throttling }>;
+  tenants: Record<string, { total: Sum; throttling: Throttling }>;
 }
 
 export interface Lag {
@@ -99,15 +118,24 @@ export interface Remote {
   laggingTopics: (Lag & { name: string; trouble: string | null })[];
 }
 
+/** A namespace's primary region is `home`; null if all regions serve clients. */
+export interface Primary {
+  home: string | null;
+  phase: string;
+  to?: string;
+  by?: string;
+  changed_ms?: number;
+}
+
 export interface Replicated {
   name: string;
   regions: string[];
-  home: { home: string | null; phase: string; to?: string; by?: string; changedMs?: number } | null;
+  home: Primary | null;
 }
 
 export interface Lags {
   survey: { regions: Record<string, Remote>; onlyHere: { lag: Lag; unreplicatedNamespaces: number } };
-  /** Messages a second from a region, and to it. */
+  /** Messages per second from and to each region. */
   flows: Record<string, [number, number]>;
   namespaces: Replicated[];
   hasMore: boolean;
@@ -179,6 +207,8 @@ export interface Subscription {
   isDurable: boolean;
   isReplicated: boolean;
   msgBacklog: number;
+  earliestMsgPublishTimeInBacklog?: number;
+  subscriptionProperties?: Record<string, string>;
   msgDelayed: number;
   unackedMessages: number;
   msgRateOut: number;
@@ -192,6 +222,10 @@ export interface Stats {
   msgRateOut: number;
   msgThroughputIn: number;
   msgThroughputOut: number;
+  msgInCounter: number;
+  msgOutCounter: number;
+  bytesInCounter: number;
+  bytesOutCounter: number;
   storageSize: number;
   backlogSize: number;
   oldestBacklogMessageAgeSeconds: number;
@@ -201,7 +235,7 @@ export interface Stats {
   replication: Record<string, { connected: boolean; replicationBacklog: number }>;
 }
 
-/** What the tabs of a topic are given. `parts` are its partitions, or itself alone. */
+/** Props of a topic's tabs. `parts` lists its partitions, or only the topic if it has none. */
 export interface TabProps {
   topic: string;
   parts: string[];

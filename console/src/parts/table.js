@@ -8,7 +8,7 @@ import { html } from "../lib/html.js";
 const PAGE = 50;
 
 /**
- * `kind` is classes: "number" stands right, "extra" is left out on a phone, "wide" takes the room that is left.
+ * `kind` lists CSS classes: "number" aligns right, "extra" is hidden on a phone, "wide" takes the remaining width, "half" shares it.
  * @template Row @typedef {{ title: string, kind?: string, cell: (row: Row) => ComponentChildren }} Column
  */
 

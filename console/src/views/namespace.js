@@ -1,16 +1,64 @@
 // One namespace: its totals, its replication, and its topics.
-/** @import { NamespaceTabProps, ViewProps } from "../lib/types.js" */
+/** @import { NamespaceTabProps, Primary, ViewProps } from "../lib/types.js" */
+import { ask } from "../lib/api.js";
+import { ago } from "../lib/format.js";
 import { html } from "../lib/html.js";
+import { CALM_MS, LIVE_MS, useLoad } from "../lib/load.js";
+import { scopePath } from "../lib/names.js";
+import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
-import { Heading, Notice, Tabs } from "../parts/bits.js";
+import { totalSum } from "../lib/sums.js";
+import { Heading, Notice, Tabs, Totals, Trouble, primaryRegion } from "../parts/bits.js";
+import { Backlogs } from "./backlogs.js";
 import { TopicList } from "./topics.js";
 
 /** @param {NamespaceTabProps} props */
 const TopicsTab = ({ caller, namespace, query }) =>
   html`<${TopicList} caller=${caller} scope=${namespace} query=${query} isTab />`;
 
+/** @param {NamespaceTabProps} props */
+const SubscriptionsTab = ({ namespace, query }) => html`<${Backlogs} scope=${namespace} query=${query} isTab />`;
+
+/** @param {string} namespace */
+async function loadTotals(namespace) {
+  const [{ answers, gaps }, counts] = await Promise.all([region.figures(namespace, ""), region.topicCounts(namespace)]);
+  return { gaps, topicCount: counts.total, total: totalSum([...answers.values()].map((one) => one.total)) };
+}
+
+/** @param {string} namespace @returns {Promise<[string[], Primary]>} */
+const loadReplication = (namespace) =>
+  Promise.all([
+    ask(`admin/v2/namespaces${scopePath(namespace)}/replication`),
+    ask(`admin/v2/meridian/geo/homes${scopePath(namespace)}`),
+  ]);
+
+/** @param {{ regions: string[], primary: Primary }} props */
+const Replication = ({ regions, primary }) => html`
+  <section class="panel facts" aria-label="Replication">
+    <p><span class="dim">Regions</span> ${regions.join(", ")}${regions.length < 2 && " (not replicated)"}</p>
+    ${(regions.length > 1 || primary.home) && html`<p><span class="dim">Primary region</span> ${primaryRegion(primary)}</p>`}
+    ${primary.changed_ms && html`<p><span class="dim">Last changed</span> ${ago(primary.changed_ms)}${primary.by && ` by ${primary.by}`}</p>`}
+    ${regions.length > 1 && html`<a href=${link("regions")}>Replication status</a>`}
+  </section>`;
+
+/** Only tenant admins may read the replication settings. @param {{ namespace: string, isAdmin: boolean }} props */
+function Summary({ namespace, isAdmin }) {
+  const totals = useLoad(() => loadTotals(namespace), [namespace], LIVE_MS);
+  const replication = useLoad(async () => (isAdmin ? loadReplication(namespace) : null), [namespace], CALM_MS);
+  const [regions, primary] = replication.data ?? [];
+  // The tab below reports a missing namespace and nodes that do not respond.
+  if (!totals.data) return null;
+  return html`
+    <${Trouble} of=${{ data: {}, error: totals.error ?? replication.error }} />
+    <${Totals} ...${totals.data} />
+    ${regions && html`<${Replication} regions=${regions} primary=${primary} />`}`;
+}
+
 /** Each tab receives `NamespaceTabProps`. @type {{ tab: string, title: string, Tab: Function, adminOnly?: boolean }[]} */
-const TABS = [{ tab: "", title: "Topics", Tab: TopicsTab }];
+const TABS = [
+  { tab: "", title: "Topics", Tab: TopicsTab },
+  { tab: "subscriptions", title: "Subscriptions", Tab: SubscriptionsTab },
+];
 
 /** @param {ViewProps} props */
 export function Namespace({ caller, query }) {
@@ -26,6 +74,7 @@ export function Namespace({ caller, query }) {
   return html`
     <${Heading} title=${namespace} about=${html`Namespace of tenant ${owner}`}>
     <//>
+    <${Summary} namespace=${namespace} isAdmin=${isAdmin} />
     <section class="panel">
       <${Tabs} label="Namespace sections" view="namespace" name=${namespace} tabs=${tabs} shown=${shown.tab} />
       <${shown.Tab} caller=${caller} namespace=${namespace} query=${query} />

@@ -1,4 +1,4 @@
-// The nodes of the region, their disks, and whether ledgers have their copies.
+// The nodes of the region, their disks, and ledger replication.
 /** @import { Use } from "../lib/types.js" */
 /** @import { NodeRow } from "../lib/region.js" */
 /** @import { Column } from "../parts/table.js" */
@@ -22,25 +22,25 @@ const NODES = [
   },
   {
     title: "State",
-    cell: (row) => (!row.up ? state("bad", "down") : row.draining ? state("warn", "draining") : state("good", "up")),
+    cell: (row) => (!row.up ? state("bad", "Down") : row.draining ? state("warn", "Draining") : state("good", "Up")),
   },
-  { title: "Metadata", kind: "extra", cell: (row) => (row.metadata === "none" ? "" : row.metadata) },
+  { title: "Raft role", kind: "extra", cell: (row) => (row.metadata === "none" ? "" : row.metadata) },
   { title: "Disk", cell: (row) => used(row.health?.disk, size) },
   { title: "Memory", kind: "extra", cell: (row) => used(row.health?.memory, size) },
-  { title: "Cores", kind: "extra", cell: (row) => used(row.health?.cpu, rate) },
+  { title: "CPU cores", kind: "extra", cell: (row) => used(row.health?.cpu, rate) },
   { title: "Bundles", kind: "number extra", cell: (row) => count(row.bundles) },
   { title: "Topics", kind: "number extra", cell: (row) => row.health && count(row.health.topics) },
   { title: "Connections", kind: "number extra", cell: (row) => row.health && count(row.health.connections) },
   { title: "Version", kind: "extra", cell: (row) => row.health?.version },
 ];
 
-/** What is counted, how bad any of it is, and in words. @type {[string, import("../parts/bits.js").Tone, string][]} */
+/** Counter, its tone when above zero, and its label. @type {[string, import("../parts/bits.js").Tone, string][]} */
 const LEDGERS = [
-  ["underReplicated", "warn", "Ledgers with too few copies"],
-  ["entriesBelowAckQuorum", "bad", "Entries with fewer copies than the ack quorum"],
-  ["withoutCopies", "bad", "Ledgers with entries that no node has"],
-  ["inLimbo", "warn", "Ledgers of which a node may lack entries"],
-  ["failedRepairs", "warn", "Repairs that failed since the nodes started"],
+  ["underReplicated", "warn", "Under-replicated ledgers"],
+  ["entriesBelowAckQuorum", "bad", "Entries with fewer replicas than the ack quorum"],
+  ["withoutCopies", "bad", "Ledgers with entries that have no replica"],
+  ["inLimbo", "warn", "Ledgers in limbo (a node may be missing entries)"],
+  ["failedRepairs", "warn", "Failed repairs since the nodes started"],
   ["repaired", "good", "Ledgers repaired since the nodes started"],
 ];
 
@@ -49,7 +49,7 @@ export function Nodes() {
   const { rows, ledgers } = nodes.data ?? {};
   /** @type {Column<(typeof LEDGERS)[number]>[]} */
   const columns = [
-    { title: "In the region", kind: "wide", cell: ([, , words]) => words },
+    { title: "Metric", kind: "wide", cell: ([, , label]) => label },
     {
       title: "Count",
       kind: "number",
@@ -65,7 +65,7 @@ export function Nodes() {
       <${Panel} title="Nodes and disks"><${Table} columns=${NODES} rows=${rows} /><//>
       <${Panel} title="Ledgers">
         <${Table} columns=${columns} rows=${LEDGERS} />
-        <footer><span class="dim">Each topic lists its own ledgers, and the nodes that hold them.</span></footer>
+        <footer><span class="dim">A topic's Ledgers tab lists its ledgers and the nodes that store them.</span></footer>
       <//>`
     }`;
 }

@@ -1,4 +1,4 @@
-// The other regions as this one sees them, and the namespaces that live in several.
+// Replication links to the other regions, and the replicated namespaces.
 /** @import { Remote, Replicated, ViewProps } from "../lib/types.js" */
 /** @import { Link } from "../lib/sums.js" */
 /** @import { Column } from "../parts/table.js" */
@@ -7,8 +7,18 @@ import { ago, count, counted, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { LIVE_MS, useLoad } from "../lib/load.js";
 import * as region from "../lib/region.js";
-import { Heading, Notice, Panel, Search, Trouble, state, topicLink } from "../parts/bits.js";
-import { RegionMap, lagWords, toneOf } from "../parts/map.js";
+import {
+  Heading,
+  Notice,
+  Panel,
+  Search,
+  Trouble,
+  namespaceLink,
+  primaryRegion,
+  state,
+  topicLink,
+} from "../parts/bits.js";
+import { RegionMap, lagLabel, toneOf } from "../parts/map.js";
 import { Table } from "../parts/table.js";
 import { Switchover } from "./switchover.js";
 
@@ -20,7 +30,7 @@ const LINKS = [
     kind: "wide",
     cell: (row) => html`${state(toneOf(row), row.state)}${row.advice && html`<p class="dim">${row.advice}</p>`}`,
   },
-  { title: "Lacks", kind: "number extra", cell: lagWords },
+  { title: "Replication backlog", kind: "number extra", cell: lagLabel },
   { title: "Bytes", kind: "number extra", cell: (row) => size(row.lag.bytes) },
 ];
 
@@ -33,14 +43,8 @@ const LAGGING = [
   },
   { title: "To region", cell: (row) => row.region },
   { title: "Messages", kind: "number", cell: (row) => count(row.messages) },
-  { title: "Oldest", kind: "number extra", cell: (row) => span(row.ageMs) },
+  { title: "Age", kind: "number extra", cell: (row) => span(row.ageMs) },
 ];
-
-/** @param {Replicated} row */
-function homeOf({ home }) {
-  if (home?.phase === "leaving") return state("warn", `moving from ${home.home} to ${home.to}`);
-  return home?.home ?? html`<span class="dim">every region</span>`;
-}
 
 /** @param {ViewProps} props */
 export function Regions({ caller, scope, query }) {
@@ -48,46 +52,46 @@ export function Regions({ caller, scope, query }) {
   const lags = useLoad(() => region.lags(scope), [scope], LIVE_MS);
   const found = useLoad(async () => (search ? region.lags(scope, search) : null), [scope, search], LIVE_MS);
   const [moving, setMoving] = useState(/** @type {Replicated | null} */ (null));
-  const heading = html`<${Heading} title="Regions" about="How far others are behind ${caller.region}. What ${caller.region} lacks of them, their own consoles show." />`;
+  const heading = html`<${Heading} title="Regions" about="Replication from ${caller.region} to other regions. For the opposite direction, open that region's console." />`;
   if (!lags.data) return html`${heading}<${Trouble} of=${lags} />`;
-  const { links, onlyHere, alone } = lags.data;
+  const { links, unreplicated, localNamespaces } = lags.data;
   const { namespaces, hasMore } = found.data ?? lags.data;
   const lagging = links.flatMap((link) => link.laggingTopics.map((topic) => ({ ...topic, region: link.name })));
   /** @type {Column<Replicated>[]} */
   const columns = [
-    { title: "Namespace", kind: "wide", cell: (row) => row.name },
+    { title: "Namespace", kind: "wide", cell: (row) => namespaceLink(row.name) },
     { title: "Regions", kind: "extra", cell: (row) => row.regions.join(", ") },
-    { title: "Served by", cell: homeOf },
+    { title: "Primary region", cell: (row) => primaryRegion(row.home) },
     {
-      title: "Moved",
+      title: "Last changed",
       kind: "extra",
-      cell: ({ home }) => home?.changedMs && `${ago(home.changedMs)}${home.by ? ` by ${home.by}` : ""}`,
+      cell: ({ home }) => home?.changed_ms && `${ago(home.changed_ms)}${home.by ? ` by ${home.by}` : ""}`,
     },
   ];
   const move = (/** @type {Replicated} */ row) =>
     html`<button aria-label="Switch over ${row.name}" onClick=${() => setMoving(row)}>Switch over…</button>`;
   if (caller.isOperator) columns.push({ title: "Actions", kind: "actions", cell: move });
-  const loss = onlyHere.messages
-    ? `${counted(onlyHere.messages, "replicated message")} would be lost`
-    : "nothing that is replicated would be lost";
+  const loss = unreplicated.messages
+    ? `${counted(unreplicated.messages, "message")} would be lost`
+    : "no messages would be lost";
   return html`
     ${heading}<${Trouble} of=${lags} />
     ${
       links.length > 0 &&
-      html`<${Notice} tone=${onlyHere.messages && links.some((link) => !link.isWell) ? "warn" : "idle"}>
-      If ${caller.region} were gone now, ${loss}.${alone > 0 && ` Not counted: ${counted(alone, "namespace")} without replication.`}<//>`
+      html`<${Notice} tone=${unreplicated.messages && links.some((link) => !link.isWell) ? "warn" : "idle"}>
+      <strong>RPO ${span(unreplicated.ageMs)}.</strong> If ${caller.region} failed now, ${loss}.${localNamespaces > 0 && ` This excludes ${counted(localNamespaces, "namespace")} without replication.`}<//>`
     }
     <${Panel} title="Links">
       <${RegionMap} own=${caller.region} links=${links} />
-      <${Table} columns=${LINKS} rows=${links} empty=${html`No other region is known: see <code>meridian admin clusters create</code>.`} />
+      <${Table} columns=${LINKS} rows=${links} empty=${html`No other region is registered: see <code>meridian admin clusters create</code>.`} />
     <//>
     <${Panel} title="Replicated namespaces" tools=${html`<${Search} label="Search namespaces" value=${search} />`}>
-      <${Table} columns=${columns} rows=${namespaces} id=${(/** @type {Replicated} */ row) => row.name} empty="None." />
-      ${hasMore && html`<footer><span class="dim">These are the first ${namespaces.length}: search for others.</span></footer>`}
+      <${Table} columns=${columns} rows=${namespaces} id=${(/** @type {Replicated} */ row) => row.name} empty=${search ? "No namespace matches." : "No namespace is replicated."} />
+      ${hasMore && html`<footer><span class="dim">Showing the first ${namespaces.length}. Search to see the others.</span></footer>`}
     <//>
     ${
       lagging.length > 0 &&
-      html`<${Panel} title="Topics that are furthest behind">
+      html`<${Panel} title="Largest replication backlogs">
       <${Table} columns=${LAGGING} rows=${lagging.sort((a, b) => b.messages - a.messages)} />
     <//>`
     }

@@ -1,4 +1,4 @@
-// The subscriptions of a topic, and moving them.
+// The subscriptions of a topic, and actions on their cursors.
 /** @import { Subscription, TabProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useState } from "preact/hooks";
@@ -7,7 +7,7 @@ import { ago, count, counted, rate } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";
 import { subscriptionPath } from "../lib/names.js";
 import { link } from "../lib/route.js";
-import { state } from "../parts/bits.js";
+import { subscriptionState } from "../parts/bits.js";
 import { Confirm } from "../parts/dialog.js";
 import { Table } from "../parts/table.js";
 
@@ -17,7 +17,7 @@ import { Table } from "../parts/table.js";
 /** @param {string} topic @param {string} name @param {string} path @param {unknown} [body] */
 const post = (topic, name, path, body) => ask(`${subscriptionPath(topic, name)}/${path}`, { method: "POST", body });
 
-/** `isWhole`: the topic is no sum of partitions. @param {ActionProps} props */
+/** `isWhole`: the topic is non-partitioned or a single partition. @param {ActionProps} props */
 function Skip({ topic, isWhole, name, onClose }) {
   const [how, setHow] = useState(isWhole ? "some" : "all");
   /** @param {FormData} fields */
@@ -28,8 +28,8 @@ function Skip({ topic, isWhole, name, onClose }) {
   };
   return html`
     <${Confirm} title="Skip messages" verb="Skip" name=${name} run=${run} onClose=${onClose}>
-      <p>They count as acknowledged, and consumers of this subscription never get them. An entry is one message, or one batch.</p>
-      <label>What
+      <p>Skipped messages count as acknowledged and are never delivered to this subscription. An entry is one message, or one batch.</p>
+      <label>Messages to skip
         <select value=${how} onChange=${withValue(setHow)}>
           <option value="some" disabled=${!isWhole}>The oldest entries${!isWhole && " (choose a partition first)"}</option>
           <option value="all">The whole backlog</option>
@@ -50,11 +50,11 @@ export function Seek({ topic, isWhole, name, id, onClose }) {
     } else {
       await post(topic, name, `resetcursor/${how === "time" ? Date.parse(String(fields.get("time"))) : 0}`);
     }
-    return "The subscription was moved. Its consumers connect again and go on from there.";
+    return "The subscription was moved. Its consumers reconnect and continue from the new position.";
   };
   return html`
     <${Confirm} title="Seek" verb="Seek" name=${name} run=${run} onClose=${onClose}>
-      <p>What lies before the new place is skipped. What lies behind it is delivered, also if it was acknowledged.</p>
+      <p>Messages before the new position are skipped. Messages after it are delivered, even if they were acknowledged.</p>
       <label>To
         <select value=${how} onChange=${withValue(setHow)}>
           <option value="time">A time</option>
@@ -77,15 +77,19 @@ function Delete({ topic, name, onClose }) {
     ask(subscriptionPath(topic, name), { method: "DELETE" }).then(() => "The subscription was deleted.");
   return html`
     <${Confirm} title="Delete the subscription" verb="Delete" name=${name} run=${run} onClose=${onClose}>
-      <p>Its place and its backlog are lost. This is refused while consumers are connected.</p>
+      <p>Its cursor and backlog are lost. Deletion fails while consumers are connected.</p>
     <//>`;
 }
 
 /** @param {Row} row */
-function stateOf(row) {
-  if (row.blockedSubscriptionOnUnackedMsgs) return state("warn", "too many unacked");
-  if (row.consumers.length) return state("good", counted(row.consumers.length, "consumer"));
-  return state(row.msgBacklog ? "warn" : "idle", "no consumer");
+const stateOf = (row) => subscriptionState(row.consumers.length, row.msgBacklog, row.blockedSubscriptionOnUnackedMsgs);
+
+/** @param {Row} row */
+function nameOf(row) {
+  const { "jms.selector": selector, "jms.filtering": filtering } = row.subscriptionProperties ?? {};
+  return html`<bdi>${row.name}</bdi> ${row.isReplicated && html`<span class="tag">replicated</span>`}
+    ${selector && filtering !== "false" && html`<p class="dim">Filter: <code>${selector}</code></p>`}
+    <div class="phone">${stateOf(row)}</div>`;
 }
 
 /** @param {TabProps} props */
@@ -110,7 +114,7 @@ export function Subscriptions({ topic, parts, stats, reload }) {
     {
       title: "Subscription",
       kind: "wide",
-      cell: (row) => html`<bdi>${row.name}</bdi> ${row.isReplicated && html`<span class="tag">replicated</span>`}`,
+      cell: nameOf,
     },
     { title: "Type", kind: "extra", cell: (row) => (row.type === "None" ? "" : row.type) },
     { title: "State", kind: "extra", cell: stateOf },
@@ -123,6 +127,6 @@ export function Subscriptions({ topic, parts, stats, reload }) {
   ];
   const rows = Object.entries(stats.subscriptions).map(([name, one]) => ({ ...one, name }));
   return html`
-    <${Table} columns=${columns} rows=${rows} id=${(/** @type {Row} */ row) => row.name} empty="Nobody has subscribed." />
+    <${Table} columns=${columns} rows=${rows} id=${(/** @type {Row} */ row) => row.name} empty="No subscriptions." />
     ${action && html`<${action.Action} topic=${topic} isWhole=${parts[0] === topic} name=${action.name} onClose=${onClose} />`}`;
 }

@@ -1,19 +1,25 @@
-// One tenant: its quotas, what it uses, and which limits make it wait.
+// One tenant: its namespaces, throttling, usage and quotas.
 /** @import { Quota, Throttle, Throttling, ViewProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
 import { Refusal, ask, askAll } from "../lib/api.js";
-import { ago, count, rate, size, span } from "../lib/format.js";
+import { ago, count, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { CALM_MS, useLoad } from "../lib/load.js";
 import { link } from "../lib/route.js";
-import { Heading, Panel, Tile, Trouble, state } from "../parts/bits.js";
+import { Heading, Panel, Totals, Trouble, namespaceLink, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
 import { loadTenants, quotaGauge, tenantState } from "./tenants.js";
+
+/** @type {Column<{ name: string, topics: number }>[]} */
+const NAMESPACES = [
+  { title: "Namespace", kind: "wide", cell: (row) => namespaceLink(row.name) },
+  { title: "Topics", kind: "number", cell: (row) => count(row.topics) },
+];
 
 /** @type {Column<Quota>[]} */
 const QUOTAS = [
   { title: "Quota", cell: (row) => row.limit },
-  { title: "Use", kind: "wide", cell: quotaGauge },
+  { title: "Usage", kind: "wide", cell: quotaGauge },
 ];
 
 /** @type {Column<Throttle & { node: number }>[]} */
@@ -23,10 +29,10 @@ const THROTTLES = [
     kind: "wide",
     cell: (row) => html`<strong>${row.limit}</strong> of ${row.owner}: ${row.value}<p class="dim">${row.remedy}</p>`,
   },
-  { title: "State", cell: (row) => (row.active ? state("warn", "bites") : state("idle", "over")) },
+  { title: "State", cell: (row) => (row.active ? state("warn", "Throttled") : state("idle", "Ended")) },
   { title: "Node", kind: "number extra", cell: (row) => row.node },
-  { title: "Began", kind: "extra", cell: (row) => ago(row.since) },
-  { title: "Times", kind: "number extra", cell: (row) => count(row.times) },
+  { title: "Since", kind: "extra", cell: (row) => ago(row.since) },
+  { title: "Events", kind: "number extra", cell: (row) => count(row.times) },
   { title: "Longest wait", kind: "number extra", cell: (row) => span(row.longestWaitMs) },
 ];
 
@@ -50,11 +56,11 @@ const USAGE = [
   metered("Delivered", "Out", "extra"),
   metered("From other regions", "ReplicatedIn", "extra"),
   metered("To other regions", "ReplicatedOut", "extra"),
-  { title: "Stored", kind: "number", cell: (row) => size(row.storedBytes) },
+  { title: "Storage", kind: "number", cell: (row) => size(row.storedBytes) },
 ];
 
-/** Nothing where the server keeps no such account. @param {{ name: string }} props */
-function Account({ name }) {
+/** Empty if the server does not record usage. @param {{ name: string }} props */
+function UsagePanel({ name }) {
   const load = () =>
     ask(`admin/v2/tenants/${encodeURIComponent(name)}/usage`).catch((error) => {
       if (error instanceof Refusal && error.status === 404) return null;
@@ -62,24 +68,26 @@ function Account({ name }) {
     });
   const usage = useLoad(load, [name], CALM_MS);
   if (!usage.data) return usage.error && html`<${Trouble} of=${usage} />`;
-  return html`<${Panel} title="Messages and bytes so far">
-    <${Table} columns=${USAGE} rows=${usage.data.namespaces} empty="Nothing is counted yet." />
+  return html`<${Panel} title="Total usage">
+    <${Table} columns=${USAGE} rows=${usage.data.namespaces} empty="No usage recorded yet." />
   <//>`;
 }
 
 /** @param {string} name */
 async function load(name) {
-  if (!/^[^/]*[^/.][^/]*$/.test(name)) throw new Error(`“${name}” is no name of a tenant.`);
+  if (!/^[^/]*[^/.][^/]*$/.test(name)) throw new Error(`“${name}” is not a tenant name.`);
   const path = `admin/v2/tenants/${encodeURIComponent(name)}`;
-  const [record, { answers }, { rows, gaps }] = await Promise.all([
+  const [record, names, { answers }, { rows, gaps, byNamespace }] = await Promise.all([
     ask(path),
+    ask(`admin/v2/namespaces/${encodeURIComponent(name)}`),
     askAll(`${path}/throttling`),
     loadTenants(name),
   ]);
   const throttles = [...answers].flatMap(([node, one]) =>
     /** @type {Throttling} */ (one).throttles.map((throttle) => ({ ...throttle, node })),
   );
-  return { record, throttles, gaps, row: rows.at(0) };
+  const namespaces = names.map((/** @type {string} */ name) => ({ name, topics: byNamespace[name] ?? 0 }));
+  return { record, namespaces, throttles, gaps, row: rows.at(0) };
 }
 
 /** @param {unknown} value @returns {string} */
@@ -96,28 +104,22 @@ function shown(value) {
 export function Tenant({ query }) {
   const name = query.get("name") ?? "";
   const tenant = useLoad(() => load(name), [name], CALM_MS);
-  const { record, throttles, row } = tenant.data ?? {};
+  const { record, namespaces, throttles, row } = tenant.data ?? {};
   return html`
     <${Heading} title=${name} about=${row && tenantState(row)}>
-      <a class="button" href=${link("topics", { search: `${name}/` })}>Its topics</a>
+      <a class="button" href=${link("topics", { search: `${name}/` })}>View topics</a>
     <//>
     <${Trouble} of=${tenant} />
     ${
       row &&
       html`
-      <div class="tiles">
-        <${Tile} label="In" value="${rate(row.total.rateIn)}/s" about="${size(row.total.throughputIn)}/s" />
-        <${Tile} label="Out" value="${rate(row.total.rateOut)}/s" about="${size(row.total.throughputOut)}/s" />
-        <${Tile} label="Topics" value=${count(row.topicCount)} about="${count(row.total.loaded)} loaded" />
-        <${Tile} label="Producers" value=${count(row.total.producers)} />
-        <${Tile} label="Consumers" value=${count(row.total.consumers)} about="backlog ${count(row.total.backlog)}" />
-        <${Tile} label="Stored" value=${size(row.total.stored)} about="in loaded topics" />
-      </div>
-      <${Panel} title="Who bites"><${Table} columns=${THROTTLES} rows=${throttles} empty="No limit has made anybody wait in the last five minutes." /><//>
-      <${Account} name=${name} />
+      <${Totals} total=${row.total} topicCount=${row.topicCount} />
+      <${Panel} title="Namespaces"><${Table} columns=${NAMESPACES} rows=${namespaces} empty="No namespaces yet." /><//>
+      <${Panel} title="Throttling"><${Table} columns=${THROTTLES} rows=${throttles} empty="Not throttled in the last five minutes." /><//>
+      <${UsagePanel} name=${name} />
       <div class="columns">
-        <${Panel} title="Quotas"><${Table} columns=${QUOTAS} rows=${row.quotas} empty="None is set." /><//>
-        <${Panel} title="Record"><dl>${Object.entries(record).map(([key, value]) => html`<dt>${key}</dt><dd>${shown(value)}</dd>`)}</dl><//>
+        <${Panel} title="Quotas"><${Table} columns=${QUOTAS} rows=${row.quotas} empty="No tenant quotas are set." /><//>
+        <${Panel} title="Configuration"><dl>${Object.entries(record).map(([key, value]) => html`<dt>${key}</dt><dd>${shown(value)}</dd>`)}</dl><//>
       </div>`
     }`;
 }

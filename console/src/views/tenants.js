@@ -1,4 +1,4 @@
-// All tenants that the caller may see; those that a limit bites come first.
+// All tenants that the caller may see; throttled tenants first.
 /** @import { Quota, Throttling, ViewProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
 import { count, counted, rate, size } from "../lib/format.js";
@@ -7,7 +7,7 @@ import { CALM_MS, useLoad } from "../lib/load.js";
 import { nameOrder } from "../lib/names.js";
 import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
-import { addSums, byName, fullestQuotas } from "../lib/sums.js";
+import { byName, mergeQuotas, totalSum } from "../lib/sums.js";
 import { Heading, Search, Trouble, gauge, state } from "../parts/bits.js";
 import { Export, Table } from "../parts/table.js";
 
@@ -28,30 +28,53 @@ export const quotaGauge = ({ used, value, unit }) =>
 
 /** @param {string} scope */
 export async function loadTenants(scope) {
-  const { answers, gaps } = await region.figures(scope, "tenants");
+  const [{ answers, gaps }, { byNamespace }] = await Promise.all([
+    region.figures(scope, "tenants"),
+    region.topicCounts(scope),
+  ]);
+  /** @type {Map<string, number>} */
+  const topicCounts = new Map();
+  for (const [namespace, topics] of Object.entries(byNamespace)) {
+    const [tenant] = namespace.split("/");
+    topicCounts.set(tenant, (topicCounts.get(tenant) ?? 0) + topics);
+  }
   const rows = [...byName([...answers.values()].map((one) => one.tenants))].map(([name, all]) => {
     /** @type {Throttling[]} */
     const throttling = all.map((one) => one.throttling);
-    const throttles = throttling.flatMap((one) => one.throttles);
+    const throttles = throttling.flatMap((one) => one.throttles).filter((one) => one.active);
     return {
       name,
-      topicCount: all[0].topicCount,
-      total: all.map((one) => one.total).reduce(addSums),
+      topicCount: topicCounts.get(name) ?? 0,
+      total: totalSum(all.map((one) => one.total)),
       isSuspended: throttling[0].suspended,
-      quotas: fullestQuotas(throttling).sort((a, b) => shareOf(b) - shareOf(a)),
-      biting: [...new Set(throttles.filter((one) => one.active).map((one) => one.limit))],
+      quotas: mergeQuotas(throttling).sort((a, b) => shareOf(b) - shareOf(a)),
+      throttles,
+      throttledBy: [...new Set(throttles.map((one) => one.limit))],
     };
   });
-  return { gaps, rows: rows.sort((a, b) => b.biting.length - a.biting.length || nameOrder(a, b)) };
+  return {
+    gaps,
+    byNamespace,
+    rows: rows.sort((a, b) => b.throttledBy.length - a.throttledBy.length || nameOrder(a, b)),
+  };
 }
 
 /** @typedef {Awaited<ReturnType<typeof loadTenants>>["rows"][number]} Row */
 
 /** @param {Row} row */
-export function tenantState({ isSuspended, biting, quotas }) {
-  if (isSuspended) return state("bad", "suspended");
-  if (biting.length) return state("warn", `${biting.join(", ")} bites`);
-  return quotas.some((quota) => quota.near) ? state("warn", "near a quota") : state("good", "not limited");
+export function tenantState({ isSuspended, throttledBy, quotas }) {
+  if (isSuspended) return state("bad", "Suspended");
+  if (throttledBy.length) return state("warn", `Throttled: ${throttledBy.join(", ")}`);
+  return quotas.some((quota) => quota.near) ? state("warn", "Near quota") : state("good", "OK");
+}
+
+/** A policy of a namespace or topic can throttle a tenant that is far from its own quotas, or has none. @param {Row} row */
+function closestLimit({ quotas, throttles }) {
+  const quota = quotas.find(
+    (one) => !throttles.length || throttles.some(({ limit }) => limit === one.limit && one.near),
+  );
+  if (quota) return quotaGauge(quota);
+  return throttles.length ? `${throttles[0].value} (${throttles[0].owner})` : html`<span class="dim">No quota</span>`;
 }
 
 /** @type {Column<Row>[]} */
@@ -63,15 +86,15 @@ const COLUMNS = [
   },
   { title: "State", cell: tenantState },
   {
-    title: "Fullest quota",
+    title: "Closest limit",
     kind: "extra",
-    cell: ({ quotas }) => (quotas.length ? quotaGauge(quotas[0]) : html`<span class="dim">none is set</span>`),
+    cell: closestLimit,
   },
   { title: "Topics", kind: "number extra", cell: (row) => count(row.topicCount) },
   { title: "In/s", kind: "number", cell: (row) => rate(row.total.rateIn) },
   { title: "Out/s", kind: "number extra", cell: (row) => rate(row.total.rateOut) },
   { title: "Backlog", kind: "number extra", cell: (row) => count(row.total.backlog) },
-  { title: "Stored", kind: "number extra", cell: (row) => size(row.total.stored) },
+  { title: "Storage", kind: "number extra", cell: (row) => size(row.total.stored) },
 ];
 
 /** @param {ViewProps} props */
@@ -84,12 +107,12 @@ export function Tenants({ scope, query }) {
     ...(rows ?? []).map((row) => [
       row.name,
       row.topicCount,
-      row.biting.join(" "),
+      row.throttledBy.join(" "),
       ...EXPORTED.map((key) => row.total[key]),
     ]),
   ];
   return html`
-    <${Heading} title="Tenants" about=${tenants.data && `${counted(tenants.data.rows.length, "tenant")}; rates, backlogs and sizes are those of loaded topics`}>
+    <${Heading} title="Tenants" about=${tenants.data && `${counted(tenants.data.rows.length, "tenant")}. Rates, backlogs and storage cover loaded topics.`}>
       <${Search} label="Search tenants" value=${search} /><${Export} name="tenants" rows=${exported} />
     <//>
     <${Trouble} of=${tenants} />

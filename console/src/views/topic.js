@@ -1,5 +1,6 @@
-// One topic. Unlike the lists this asks the topic itself, which is loaded for it.
+// One topic. Unlike the lists, this page requests the topic's own stats, which loads the topic.
 /** @import { Consumer, Ledger, Producer, Stats, TabProps, ViewProps } from "../lib/types.js" */
+/** @import { Sample } from "../lib/rates.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useEffect, useState } from "preact/hooks";
 import { ask } from "../lib/api.js";
@@ -7,15 +8,17 @@ import { ago, count, counted, rate, size, span } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";
 import { LIVE_MS, useLoad } from "../lib/load.js";
 import { splitTopic, topicPath, wholeTopic } from "../lib/names.js";
+import { historyOf } from "../lib/rates.js";
 import { link } from "../lib/route.js";
 import { Heading, Notice, Tabs, Tile, Trouble, state } from "../parts/bits.js";
+import { TrafficCharts } from "../parts/chart.js";
 import { Table } from "../parts/table.js";
 import { Messages } from "./messages.js";
 import { RedriveButton } from "./redrive.js";
 import { Subscriptions } from "./subscriptions.js";
 import { useFavourites } from "./topics.js";
 
-/** Each partition is asked for its stats, so a topic with many is asked less often. */
+/** Stats are collected from every partition, so a topic with many is polled less often. */
 const EACH_PARTITION_MS = 20;
 
 /** @type {Column<Producer | Consumer>[]} */
@@ -39,7 +42,8 @@ const CONSUMERS = [
   {
     title: "Consumer",
     kind: "wide",
-    cell: (row) => html`${row.consumerName} ${row.blockedConsumerOnUnackedMsgs && state("warn", "too many unacked")}`,
+    cell: (row) =>
+      html`${row.consumerName} ${row.blockedConsumerOnUnackedMsgs && state("warn", "Blocked: too many unacked")}`,
   },
   { title: "Subscription", kind: "name", cell: (row) => row.subscription },
   { title: "Out/s", kind: "number", cell: (row) => rate(row.msgRateOut) },
@@ -50,17 +54,17 @@ const CONSUMERS = [
 ];
 
 /** @param {Ledger} ledger @param {RegExp} pattern */
-const told = (ledger, pattern) => pattern.exec(ledger.metadata ?? "")?.[1] ?? "";
+const metadataField = (ledger, pattern) => pattern.exec(ledger.metadata ?? "")?.[1] ?? "";
 
 /** @type {Column<Ledger>[]} */
 const LEDGERS = [
   { title: "Ledger", cell: (row) => row.ledgerId },
-  { title: "State", cell: (row) => told(row, /state=(\w+)/).toLowerCase() },
+  { title: "State", cell: (row) => metadataField(row, /state=(\w+)/).toLowerCase() },
   {
-    title: "Copies",
+    title: "Replicas",
     kind: "wide",
     cell: (row) =>
-      row.underReplicated ? state("warn", "a node with a copy is down") : told(row, /writeQuorumSize=(\d+)/),
+      row.underReplicated ? state("warn", "Under-replicated") : metadataField(row, /writeQuorumSize=(\d+)/),
   },
   {
     title: "Nodes",
@@ -74,7 +78,7 @@ const LEDGERS = [
         ),
       ].join(", "),
   },
-  { title: "Begun", kind: "extra", cell: (row) => row.metadata && ago(Number(told(row, /ctime=(\d+)/))) },
+  { title: "Created", kind: "extra", cell: (row) => row.metadata && ago(Number(metadataField(row, /ctime=(\d+)/))) },
   { title: "Entries", kind: "number", cell: (row) => count(row.entries) },
   { title: "Size", kind: "number", cell: (row) => size(row.size) },
 ];
@@ -87,20 +91,20 @@ const consumersOf = (stats) =>
 
 /** @param {TabProps} props */
 const Producers = ({ stats }) =>
-  html`<${Table} columns=${PRODUCERS} rows=${stats.publishers} empty="No producer is connected." />`;
+  html`<${Table} columns=${PRODUCERS} rows=${stats.publishers} empty="No producers are connected." />`;
 
 /** @param {TabProps} props */
 const Consumers = ({ stats }) =>
-  html`<${Table} columns=${CONSUMERS} rows=${consumersOf(stats)} empty="No consumer is connected." />`;
+  html`<${Table} columns=${CONSUMERS} rows=${consumersOf(stats)} empty="No consumers are connected." />`;
 
 /** @param {TabProps} props */
 function Ledgers({ parts: [topic] }) {
   const log = useLoad(() => ask(`admin/v2/${topicPath(topic)}/internalStats?metadata=true`), [topic]);
-  /** The one that is written says nothing of itself. @param {Ledger} one @param {number} at */
+  /** The open ledger's size is reported in separate fields. @param {Ledger} one @param {number} at */
   const filled = (one, at) =>
     at || one.entries > 0 ? one : { ...one, entries: log.data.currentLedgerEntries, size: log.data.currentLedgerSize };
   return html`<${Trouble} of=${log} />
-    ${log.data && html`<${Table} columns=${LEDGERS} rows=${log.data.ledgers.toReversed().map(filled)} empty="Nothing was stored yet." />`}`;
+    ${log.data && html`<${Table} columns=${LEDGERS} rows=${log.data.ledgers.toReversed().map(filled)} empty="No ledgers yet." />`}`;
 }
 
 /** Those without `count` read the log, of one partition. @type {{ tab: string, title: string, Tab: Function, count?: (stats: Stats) => number }[]} */
@@ -112,6 +116,22 @@ const TABS = [
   { tab: "ledgers", title: "Ledgers", Tab: Ledgers },
 ];
 
+/** @param {Stats} stats */
+const readingOf = (stats) => ({
+  takenAt: performance.now(),
+  total: {
+    rateIn: stats.msgRateIn,
+    rateOut: stats.msgRateOut,
+    throughputIn: stats.msgThroughputIn,
+    throughputOut: stats.msgThroughputOut,
+    messagesIn: stats.msgInCounter,
+    messagesOut: stats.msgOutCounter,
+    bytesIn: stats.bytesInCounter,
+    bytesOut: stats.bytesOutCounter,
+    backlog: Object.values(stats.subscriptions).reduce((sum, one) => sum + one.msgBacklog, 0),
+  },
+});
+
 /** @param {string} topic */
 async function load(topic) {
   const whole = wholeTopic(topic);
@@ -121,22 +141,23 @@ async function load(topic) {
   const isSum = partitions > 0 && whole === topic;
   /** @type {Stats} */
   const stats = await ask(`admin/v2/${topicPath(topic)}/${isSum ? "partitioned-stats?perPartition=false" : "stats"}`);
-  return { stats, all, parts: isSum ? all : [topic] };
+  const history = historyOf(topic);
+  history.add(Date.now(), new Map([[0, readingOf(stats)]]));
+  return { stats, samples: history.samples, all, parts: isSum ? all : [topic] };
 }
 
-/** @param {{ stats: Stats }} props */
-function Tiles({ stats }) {
-  const backlog = Object.values(stats.subscriptions).reduce((sum, one) => sum + one.msgBacklog, 0);
+/** @param {{ stats: Stats, sample: Sample }} props */
+function Tiles({ stats, sample }) {
   const age = stats.oldestBacklogMessageAgeSeconds;
   return html`
     <div class="tiles">
-      <${Tile} label="In" value="${rate(stats.msgRateIn)}/s" about="${size(stats.msgThroughputIn)}/s" />
-      <${Tile} label="Out" value="${rate(stats.msgRateOut)}/s" about="${size(stats.msgThroughputOut)}/s" />
-      <${Tile} label="Backlog" value=${count(backlog)} about=${age > 0 && `the oldest for ${span(age * 1_000)}`} />
-      <${Tile} label="Stored" value=${size(stats.storageSize ?? 0)} />
+      <${Tile} label="Rate in" value="${rate(sample.rateIn)}/s" about="${size(sample.throughputIn)}/s" />
+      <${Tile} label="Rate out" value="${rate(sample.rateOut)}/s" about="${size(sample.throughputOut)}/s" />
+      <${Tile} label="Backlog" value=${count(sample.backlog)} about=${age > 0 && `oldest ${span(age * 1_000)} ago`} />
+      <${Tile} label="Storage" value=${size(stats.storageSize ?? 0)} />
       ${Object.entries(stats.replication).map(
         ([name, one]) => html`
-        <${Tile} label="Waits for ${name}" value=${count(one.replicationBacklog ?? 0)} about=${one.connected ? "connected" : state("bad", "not connected")} />`,
+        <${Tile} label="Replication backlog to ${name}" value=${count(one.replicationBacklog ?? 0)} about=${one.connected ? "Connected" : state("bad", "Disconnected")} />`,
       )}
     </div>`;
 }
@@ -152,7 +173,7 @@ export function Topic({ caller, query }) {
   useEffect(() => setEveryMs(Math.max(LIVE_MS, partCount * EACH_PARTITION_MS)), [partCount]);
   const tabs = TABS.filter((one) => one.count || name?.domain === "persistent");
   const shown = tabs.find((one) => one.tab === query.get("tab")) ?? tabs[0];
-  const { stats, all = [], parts = [] } = loaded.data ?? {};
+  const { stats, samples = [], all = [], parts = [] } = loaded.data ?? {};
   const props = { topic, parts, stats, query, reload: loaded.reload };
   const toPart = withValue((name) => (location.hash = link("topic", { name, tab: shown.tab })));
   const namespace = name && `${name.tenant}/${name.namespace}`;
@@ -175,12 +196,13 @@ export function Topic({ caller, query }) {
       stats &&
       html`
       ${stats.publishingHeld && html`<${Notice} tone="warn">${stats.publishingHeld}<//>`}
-      <${Tiles} stats=${stats} />
+      <${Tiles} stats=${stats} sample=${samples.at(-1)} />
       <section class="panel">
         <${Tabs} label="Topic sections" view="topic" name=${topic} shown=${shown.tab}
           tabs=${tabs.map((one) => ({ ...one, badge: one.count && count(one.count(stats)) }))} />
         ${!shown.count && parts.length > 1 && html`<${Notice} tone="idle">This is partition 0; choose another above.<//>`}
         <${shown.Tab} ...${props} />
-      </section>`
+      </section>
+      ${shown.count && html`<${TrafficCharts} samples=${samples} />`}`
     }`;
 }

@@ -1,4 +1,4 @@
-// The list of topics. Names are asked for once a page, numbers again and again; no topic is loaded for it.
+// The topic list. Names are fetched once per page and stats are polled; listing loads no topic.
 /** @import { Caller, Sum, ViewProps } from "../lib/types.js" */
 /** @import { Rank, TopicRow } from "../lib/region.js" */
 /** @import { Column } from "../parts/table.js" */
@@ -7,7 +7,7 @@ import { CONSOLE, ask } from "../lib/api.js";
 import { count, counted, rate, size } from "../lib/format.js";
 import { html, withFields, withValue } from "../lib/html.js";
 import { forGood } from "../lib/kept.js";
-import { LIVE_MS, useLoad } from "../lib/load.js";
+import { CALM_MS, LIVE_MS, useLoad } from "../lib/load.js";
 import { scopePath, splitTopic } from "../lib/names.js";
 import * as region from "../lib/region.js";
 import { amend, link } from "../lib/route.js";
@@ -19,9 +19,9 @@ const ORDERS = new Map([
   ["", "All, by name"],
   ["favourites", "Favourites"],
   ["backlog", "Largest backlog"],
-  ["rateIn", "Most published"],
-  ["rateOut", "Most delivered"],
-  ["stored", "Most stored"],
+  ["rateIn", "Highest rate in"],
+  ["rateOut", "Highest rate out"],
+  ["stored", "Largest storage"],
 ]);
 const EXPORTED = /** @type {const} */ ([
   "backlog",
@@ -33,7 +33,7 @@ const EXPORTED = /** @type {const} */ ([
   "stored",
 ]);
 
-/** Each role has its own, in this browser. @param {Caller} caller */
+/** Favourites are stored in this browser, per role. @param {Caller} caller */
 export function useFavourites(caller) {
   const key = `favourites.${caller.role ?? ""}`;
   const read = () => forGood.get(key).split("\n").filter(splitTopic);
@@ -53,14 +53,14 @@ export function useFavourites(caller) {
 /** @param {(sum: Sum) => unknown} show @returns {(row: TopicRow) => any} */
 const loaded = (show) => (row) => (row.sum ? show(row.sum) : html`<span class="dim" title="Not loaded">–</span>`);
 
-/** @param {(name: string) => unknown} star @returns {Column<TopicRow>[]} */
-const columns = (star) => [
+/** @param {(name: string) => unknown} star @param {boolean} [isTab] @returns {Column<TopicRow>[]} */
+const columns = (star, isTab) => [
   {
     title: "Topic",
     kind: "wide",
-    cell: (row) => html`${star(row.name)}${topicLink(row.name)}
+    cell: (row) => html`${star(row.name)}${topicLink(row.name, isTab)}
       ${row.partitions ? html` <span class="tag">${counted(row.partitions, "partition")}</span>` : null}
-      ${row.sum?.held ? html` ${state("warn", "producers wait")}` : null}`,
+      ${row.sum?.held ? html` ${state("warn", "Publishing blocked")}` : null}`,
   },
   {
     title: "Backlog",
@@ -72,7 +72,7 @@ const columns = (star) => [
   { title: "Out/s", kind: "number extra", cell: loaded((sum) => rate(sum.rateOut)) },
   { title: "Producers", kind: "number extra", cell: loaded((sum) => count(sum.producers)) },
   { title: "Consumers", kind: "number extra", cell: loaded((sum) => count(sum.consumers)) },
-  { title: "Stored", kind: "number extra", cell: loaded((sum) => size(sum.stored)) },
+  { title: "Storage", kind: "number extra", cell: loaded((sum) => size(sum.stored)) },
 ];
 
 /** @param {string} scope @param {TopicRow[]} topics */
@@ -92,17 +92,16 @@ async function ranked(scope, rank, search) {
   );
   return {
     gaps,
-    topicCount: [...answers.values()][0].topicCount,
     rows: await region.largest(scope, answers, rank, PAGE),
   };
 }
 
-/** For a role with rights on single topics only. */
+/** For a role that has permissions on individual topics only. */
 function ByName() {
   const open = withFields((fields) => (location.hash = link("topic", { name: String(fields.get("name")).trim() })));
   return html`
     <${Heading} title="Topics" />
-    <${Notice} tone="idle">Your role administers no tenant and has no right on a whole namespace. Open a topic that it was granted by its name.<//>
+    <${Notice} tone="idle">Your role has no permissions on a tenant or namespace. Enter the name of a topic that it may access.<//>
     <form class="tools" onSubmit=${open}>
       <input name="name" aria-label="Topic" placeholder="tenant/namespace/topic" required /><button class="primary">Open</button>
     </form>`;
@@ -113,19 +112,24 @@ export function TopicList({ caller, scope, query, isTab }) {
   const [search, after] = [query.get("search") ?? "", query.get("after") ?? ""];
   const order = ORDERS.has(query.get("order") ?? "") ? (query.get("order") ?? "") : "";
   const favourites = useFavourites(caller);
-  /** Where the page before each page begins. */
+  /** For each page's cursor, the cursor of the previous page. */
   const earlier = useRef(new Map()).current;
   const path = `${CONSOLE}/topics${scopePath(scope)}?${new URLSearchParams({ search, after })}`;
   const page = useLoad(async () => (order ? null : ask(path)), [path, order]);
-  const liked = favourites.names.filter(
+  const starred = favourites.names.filter(
     (name) => name.includes(scope && `//${scope}/`) && name.toLowerCase().includes(search.trim().toLowerCase()),
   );
   /** @type {TopicRow[] | undefined} */
-  const named = order === "favourites" ? liked.map((name) => ({ name })) : page.data?.topics;
+  const named = order === "favourites" ? starred.map((name) => ({ name })) : page.data?.topics;
   const load = async () =>
     named ? withFigures(scope, named) : order ? ranked(scope, /** @type {Rank} */ (order), search) : undefined;
   const list = useLoad(load, [scope, order, search, named], LIVE_MS);
   const rows = list.data?.rows;
+  const counts = useLoad(
+    async () => (isTab ? null : region.topicCounts(scope)),
+    [scope, page.data?.topics.length],
+    CALM_MS,
+  );
   const next = () => {
     const last = page.data.topics.at(-1).name;
     earlier.set(last, after);
@@ -137,10 +141,10 @@ export function TopicList({ caller, scope, query, isTab }) {
   ];
   const nothing =
     order === "favourites"
-      ? "No favourites: press the star beside a topic."
+      ? "No favourites: click the star beside a topic."
       : order
-        ? "No loaded topic has any."
-        : "There is no topic yet.";
+        ? "This value is zero for all loaded topics."
+        : "No topics yet.";
   const tools = html`
     <${Search} label="Search topics" value=${search} />
     <select aria-label="Show" value=${order} onChange=${withValue((order) => amend({ order, after: "" }))}>
@@ -151,7 +155,7 @@ export function TopicList({ caller, scope, query, isTab }) {
   const table = html`
     ${
       rows &&
-      html`<${Table} columns=${columns(favourites.star)} rows=${rows} id=${(/** @type {TopicRow} */ row) => row.name}
+      html`<${Table} columns=${columns(favourites.star, isTab)} rows=${rows} id=${(/** @type {TopicRow} */ row) => row.name}
       empty=${search ? html`No topic matches “<bdi>${search}</bdi>”.` : nothing} />`
     }
     <footer>
@@ -165,7 +169,7 @@ export function TopicList({ caller, scope, query, isTab }) {
     </footer>`;
   if (isTab) return html`<header><div class="tools">${tools}</div></header>${trouble}${table}`;
   return html`
-    <${Heading} title="Topics" about=${list.data ? counted(list.data.topicCount, "topic") : "\u00a0"}>${tools}<//>
+    <${Heading} title="Topics" about=${counts.data ? counted(counts.data.total, "topic") : "\u00a0"}>${tools}<//>
     ${trouble}
     <section class="panel" hidden=${!rows && !after}>${table}</section>`;
 }

@@ -1,7 +1,7 @@
 //! Endpoints for the web console. A Meridian extension.
 //!
-//! Topic names come from the directory (`names`), metrics from one shared, cached `snapshot` (`stats`, `lags`). Each node reports
-//! only its loaded topics; the browser queries all nodes and sums the results.
+//! Topic names come from the directory (`names`), metrics from one shared, cached `snapshot` (`stats`, `subscriptions`,
+//! `lags`). Each node reports only its loaded topics; the browser queries all nodes and sums the results.
 //!
 //! **Invariants**
 //! - I1  only `messages` loads a topic.
@@ -19,5 +19,6 @@ mod scope;
 pub(crate) mod session;
 pub(crate) mod snapshot;
 pub(crate) mod stats;
+pub(crate) mod subscriptions;
 
 use scope::Scope;

@@ -1,7 +1,7 @@
 //! Paged listing of topic names, loaded or not: by namespace, persistent first, a partitioned topic once.
 //!
 //! A page starts after a given name, so every page costs the same. A search scans until the page is full and yields between
-//! batches.
+//! batches. With `count`, the same scan returns the number of listed topics per namespace instead of their names.
 
 use super::Scope;
 use super::scope::{Search, limit};
@@ -10,6 +10,7 @@ use crate::handler::step::{Context, Next, Step};
 use crate::http::response::json;
 use base::{Domain, NamespaceName, TopicName};
 use serde_json::json as object;
+use std::collections::BTreeMap;
 use tenancy::Directory;
 
 const PAGE: usize = 50;
@@ -33,6 +34,8 @@ struct Walk {
     cursor: Option<ListCursor>,
     /// Topics with their partition count; 0 if non-partitioned.
     found: Vec<(TopicName, u32)>,
+    /// Filled instead of `found` if the request has `count`.
+    counts: Option<BTreeMap<NamespaceName, usize>>,
 }
 
 pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
@@ -49,7 +52,8 @@ pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
         (None, Scope::Namespace(namespace)) => Some(ListCursor::first_of(namespace)),
     };
     let (search, limit) = (Search::of(&call), limit(&call, PAGE, PAGE_MAX)?);
-    Walk { scope, search, limit, cursor, found: Vec::new() }.advance(context)
+    let counts = call.flag("count").then(BTreeMap::new);
+    Walk { scope, search, limit, cursor, found: Vec::new(), counts }.advance(context)
 }
 
 impl ListCursor {
@@ -93,7 +97,10 @@ impl Walk {
         names.retain(|(name, _)| {
             self.search.matches(name.namespace(), name.local()) && !name.is_system() && !is_part(name)
         });
-        self.found.extend(names);
+        match &mut self.counts {
+            Some(counts) if !names.is_empty() => *counts.entry(cursor.namespace.clone()).or_default() += names.len(),
+            Some(_) | None => self.found.extend(names),
+        }
         self.cursor = match (last, cursor.domain) {
             (Some(last), _) => Some(ListCursor { after: Some(last), ..cursor }),
             (None, Domain::Persistent) => Some(ListCursor { domain: Domain::NonPersistent, after: None, ..cursor }),
@@ -106,6 +113,9 @@ impl Walk {
     }
 
     fn respond(self) -> Next {
+        if let Some(counts) = self.counts {
+            return Step::report(move |_| serde_json::to_vec(&object!({ "counts": counts })));
+        }
         let page = self.found.iter().take(self.limit);
         let topics: Vec<_> =
             page.map(|(name, partitions)| object!({ "name": name, "partitions": partitions })).collect();

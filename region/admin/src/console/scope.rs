@@ -63,7 +63,11 @@ impl Search {
 
     pub(super) fn matches(&self, namespace: &NamespaceName, local: &str) -> bool {
         let parts = [namespace.tenant().as_str(), namespace.local(), local];
-        self.0.is_empty() || parts.join("/").to_lowercase().contains(&self.0)
+        self.0.is_empty() || self.matches_text(&parts.join("/"))
+    }
+
+    pub(super) fn matches_text(&self, text: &str) -> bool {
+        text.to_lowercase().contains(&self.0)
     }
 }
 

@@ -84,7 +84,8 @@ impl Collector {
                 let AdminReply::TopicMetrics { list, last } = reply else { return Err(unexpected()) };
                 let mut rows = Vec::with_capacity(list.len());
                 let shown = list.into_iter().filter(|topic| !topic.name.is_system());
-                rows.extend(shown.map(|topic| Row::of(topic, context.directory())));
+                let is_only_node = context.core.cluster.view().is_none_or(|view| view.nodes().nth(1).is_none());
+                rows.extend(shown.map(|topic| Row::of(topic, context.directory(), is_only_node)));
                 self.rows.push(rows);
                 match last {
                     Some(_) => self.yield_then(Stage::Topics(last)),

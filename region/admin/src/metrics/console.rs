@@ -1,6 +1,6 @@
 //! The console's snapshot of all loaded topics. Sorting and summing are deferred until a response is written.
 
-use api::stats::TopicMetrics;
+use api::stats::{SubscriptionMetrics, TopicMetrics};
 use base::{Mono, NamespaceName, SubscriptionName, TenantName, TopicName};
 use parity::TopicLink;
 use serde::Serialize;
@@ -27,7 +27,12 @@ pub(crate) struct Snapshot {
 pub(crate) struct Row {
     /// For a partition, the name of its partitioned topic.
     name: TopicName,
+    /// Of its partitioned topic; 0 if it is not a partition.
+    partitions: u32,
+    /// The fraction of the topic that this row accounts for in the region's [`Distinct`] totals.
+    share: f64,
     sum: Sum,
+    subscriptions: Vec<SubscriptionMetrics>,
     /// As in a [`Group`].
     flows: Vec<(String, f64, f64)>,
 }
@@ -38,6 +43,7 @@ pub(crate) struct Group {
     pub sum: Sum,
     /// Partitions are added up under their topic.
     pub topics: BTreeMap<TopicName, Sum>,
+    pub subscriptions: BTreeMap<(TopicName, SubscriptionName), SubscriptionSum>,
     /// By remote region: inbound and outbound messages per second.
     pub flows: BTreeMap<String, (f64, f64)>,
 }
@@ -64,13 +70,65 @@ pub(crate) struct Sum {
     pub bytes_out: u64,
     pub stored: u64,
     pub backlog: u64,
+    /// These three count each partition separately; consoles of older nodes read them.
     pub producers: u64,
     pub consumers: u64,
     pub subscriptions: u64,
+    pub distinct: Distinct,
     /// Topics that are holding back publish receipts.
     pub held: u64,
     /// The largest subscription backlog on one topic or partition, and that subscription.
     pub slowest: Option<(u64, SubscriptionName)>,
+}
+
+/// Counts in which a partitioned topic, and a client or subscription of all its partitions, counts once.
+///
+/// For one topic, these are the maxima over its partitions. In a total, a topic is weighted by the fraction of its partitions that
+/// this node has loaded, so that the totals of all nodes can be added without listing the topics.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(crate) struct Distinct {
+    topics: f64,
+    producers: f64,
+    consumers: f64,
+    subscriptions: f64,
+}
+
+/// One subscription, over this node's partitions of its topic.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SubscriptionSum {
+    /// Of the topic; 0 if it is not partitioned.
+    partitions: u32,
+    /// How many partitions are summed here.
+    loaded: u32,
+    pub backlog: u64,
+    unacked: u64,
+    rate_out: f64,
+    /// The maximum over the partitions.
+    consumers: usize,
+    is_blocked: bool,
+}
+
+impl Distinct {
+    fn combine(self, other: Self, combine: impl Fn(f64, f64) -> f64) -> Self {
+        Self {
+            topics: combine(self.topics, other.topics),
+            producers: combine(self.producers, other.producers),
+            consumers: combine(self.consumers, other.consumers),
+            subscriptions: combine(self.subscriptions, other.subscriptions),
+        }
+    }
+}
+
+impl SubscriptionSum {
+    fn add(&mut self, partition: &SubscriptionMetrics) {
+        self.loaded += 1;
+        self.backlog += partition.backlog.msg_backlog;
+        self.unacked += partition.backlog.unacked_messages;
+        self.rate_out += partition.traffic.msg_rate_out;
+        self.consumers = self.consumers.max(partition.consumers.len());
+        self.is_blocked |= partition.backlog.blocked_subscription_on_unacked_msgs;
+    }
 }
 
 impl Sum {
@@ -92,9 +150,22 @@ impl Sum {
             producers: topic.producers,
             consumers: topic.consumers(),
             subscriptions: topic.subscriptions.len() as u64,
+            distinct: Distinct {
+                topics: 1.0,
+                producers: topic.producers as f64,
+                consumers: topic.consumers() as f64,
+                subscriptions: topic.subscriptions.len() as f64,
+            },
             held: topic.is_publishing_held.into(),
             slowest: backlogs.max().filter(|(count, _)| *count > 0).map(|(count, name)| (count, name.clone())),
         }
+    }
+
+    /// Adds another partition of the same topic.
+    fn add_partition(&mut self, other: &Self) {
+        let distinct = self.distinct.combine(other.distinct, f64::max);
+        self.add(other);
+        self.distinct = distinct;
     }
 
     pub(crate) fn add(&mut self, other: &Self) {
@@ -112,6 +183,7 @@ impl Sum {
         self.producers += other.producers;
         self.consumers += other.consumers;
         self.subscriptions += other.subscriptions;
+        self.distinct = self.distinct.combine(other.distinct, |own, other| own + other);
         self.held += other.held;
         if other.slowest > self.slowest {
             self.slowest.clone_from(&other.slowest);
@@ -120,24 +192,40 @@ impl Sum {
 }
 
 impl Row {
-    pub(crate) fn of(topic: TopicMetrics, directory: &Directory) -> Self {
+    pub(crate) fn of(topic: TopicMetrics, directory: &Directory, is_only_node: bool) -> Self {
         let whole = topic.name.partition().map(|_| topic.name.partitioned());
+        let whole = whole.and_then(|whole| directory.partitions(&whole).map(|partitions| (whole, partitions)));
         let sum = Sum::of(&topic);
         let flows = topic.replication.into_iter().map(|(region, link)| (region, link.msg_rate_in, link.msg_rate_out));
-        let name = whole.filter(|whole| directory.partitions(whole).is_some()).unwrap_or(topic.name);
-        Self { name, sum, flows: flows.collect() }
+        let (name, partitions) = whole.unwrap_or((topic.name, 0));
+        let share = if is_only_node { 1.0 } else { 1.0 / f64::from(partitions.max(1)) };
+        Self { name, partitions, share, sum, subscriptions: topic.subscriptions, flows: flows.collect() }
     }
 }
 
 pub(crate) fn grouped(rows: Batches<Row>) -> Groups {
     let mut groups = Groups::new();
-    for Row { name, sum, flows } in rows.into_iter().flatten() {
+    let mut shares: BTreeMap<TopicName, f64> = BTreeMap::new();
+    for Row { name, partitions, share, sum, subscriptions, flows } in rows.into_iter().flatten() {
         let group = groups.entry(name.namespace().clone()).or_default();
-        group.sum.add(&sum);
-        group.topics.entry(name).or_default().add(&sum);
+        for subscription in &subscriptions {
+            let total = group.subscriptions.entry((name.clone(), subscription.name.clone())).or_default();
+            total.partitions = partitions;
+            total.add(subscription);
+        }
+        *shares.entry(name.clone()).or_default() += share;
+        group.topics.entry(name).or_default().add_partition(&sum);
         for (region, from, to) in flows {
             let flow = group.flows.entry(region).or_default();
             *flow = (flow.0 + from, flow.1 + to);
+        }
+    }
+    for group in groups.values_mut() {
+        for (name, sum) in &group.topics {
+            let share = shares.get(name).map_or(1.0, |share| share.min(1.0));
+            let distinct = group.sum.distinct.combine(sum.distinct, |total, count| total + count * share);
+            group.sum.add(sum);
+            group.sum.distinct = distinct;
         }
     }
     groups

@@ -1,6 +1,6 @@
 //! Routes for the web console.
 
-use crate::console::{lags, messages, names, session, stats};
+use crate::console::{lags, messages, names, session, stats, subscriptions};
 use crate::table::Route;
 
 pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
@@ -13,6 +13,9 @@ pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
     Get "/figures" (Broker ReadBroker) stats::get;
     Get "/figures/:tenant" (Tenant ListNamespaces) stats::get;
     Get "/figures/:tenant/:namespace" (Namespace ListTopics) stats::get;
+    Get "/subscriptions" (Broker ReadBroker) subscriptions::get;
+    Get "/subscriptions/:tenant" (Tenant ListNamespaces) subscriptions::get;
+    Get "/subscriptions/:tenant/:namespace" (Namespace ListTopics) subscriptions::get;
     Get "/lags" (Broker ReadBroker) lags::get;
     Get "/lags/:tenant" (Tenant ListNamespaces) lags::get;
     Get "/messages/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) messages::of_topic;

@@ -59,6 +59,41 @@ fn pages_list_every_topic_once_and_a_search_covers_all() {
 }
 
 #[test]
+fn a_partitioned_topic_and_its_subscriptions_count_once() {
+    let mut fixture = with_topics((0..600).map(|index| format!("persistent/acme/orders/t{index:03}")));
+    fixture.ok(Put, "/admin/v2/persistent/globex/events/split/partitions", "3");
+    fixture.ok(Put, "/admin/v2/persistent/globex/events/unused/partitions", "5");
+    fixture.ok(Put, "/admin/v2/persistent/globex/events/split/subscription/audit", "");
+    assert_eq!(get(&mut fixture, "topics?count")["counts"], json!({ "acme/orders": 600, "globex/events": 2 }));
+    let stats = get(&mut fixture, "figures/globex?topic=globex/events/split");
+    let once = json!({ "topics": 1.0, "producers": 0.0, "consumers": 0.0, "subscriptions": 1.0 });
+    assert_eq!(stats["topics"]["persistent://globex/events/split"]["distinct"], once);
+    assert_eq!(stats["total"]["distinct"]["subscriptions"], 1.0);
+    let rows = get(&mut fixture, "subscriptions")["subscriptions"].clone();
+    assert_eq!((rows.as_array().unwrap().len(), &rows[0]["partitions"], &rows[0]["loaded"]), (1, &json!(3), &json!(3)));
+}
+
+#[test]
+fn subscriptions_are_limited_searched_and_selected_by_name() {
+    let paths = ["a", "a/subscription/one", "a/subscription/Two", "b", "b/subscription/one"];
+    let mut fixture = with_topics(paths.map(|path| format!("persistent/acme/orders/{path}")));
+    let mut list = |query: &str| {
+        let page = get(&mut fixture, &format!("subscriptions?{query}"));
+        let rows = page["subscriptions"].as_array().unwrap().iter();
+        let rows = rows.map(|row| format!("{} {}", row["topic"].as_str().unwrap(), row["name"].as_str().unwrap()));
+        (rows.collect::<Vec<_>>().join(", ").replace("persistent://acme/orders/", ""), page["hasMore"] == true)
+    };
+    assert_eq!(list(""), ("a Two, a one, b one".to_owned(), false));
+    assert_eq!(list("limit=2"), ("a Two, a one".to_owned(), true));
+    assert_eq!(list("search=tWO").0, "a Two");
+    assert_eq!(list("search=orders/b").0, "b one");
+    assert_eq!(list("topic=acme/orders/a&subscription=one&topic=acme/orders/b&subscription=Two").0, "a one");
+    for query in ["limit=1001", "topic=acme/orders/a"] {
+        assert_eq!(fixture.rejected(Get, &format!("{CONSOLE}/subscriptions?{query}"), "").0, 412, "{query}");
+    }
+}
+
+#[test]
 fn a_snapshot_is_reused_until_stale_and_reads_load_no_topics() {
     let mut fixture = with_topics(["persistent/acme/orders/a".to_owned()]);
     assert_eq!(get(&mut fixture, "figures")["total"]["loaded"], 1);
@@ -75,11 +110,14 @@ fn a_snapshot_is_reused_until_stale_and_reads_load_no_topics() {
 #[test]
 fn no_query_reveals_another_tenant() {
     let mut fixture = with_topics(["persistent/acme/orders/a", "persistent/globex/events/b"].map(str::to_owned));
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/a/subscription/s", "");
+    fixture.ok(Put, "/admin/v2/persistent/globex/events/b/subscription/s", "");
     assert!(get(&mut fixture, "figures?tenants&topic=globex/events/b").to_string().contains("globex/events/b"));
-    let query = "?tenants&rank=stored&topic=globex/events/b&topic=acme/orders/a&after=globex/events/a";
+    let query = "?tenants&rank=stored&topic=globex/events/b&topic=acme/orders/a&after=globex/events/a\
+                 &subscription=s&subscription=s";
     for (role, paths) in [
-        ("boss", &["caller", "topics/acme", "figures/acme", "lags/acme"][..]),
-        ("consumer", &["caller", "topics/acme/orders", "figures/acme/orders"]),
+        ("boss", &["caller", "topics/acme", "figures/acme", "subscriptions/acme", "lags/acme"][..]),
+        ("consumer", &["caller", "topics/acme/orders", "figures/acme/orders", "subscriptions/acme/orders"]),
     ] {
         fixture.set_role(Some(role));
         for path in paths {
@@ -87,6 +125,11 @@ fn no_query_reveals_another_tenant() {
             assert!(!body.contains("globex"), "console I2: {role} {path}: {body}");
             assert!(body.contains("acme") || path.starts_with("lags"), "{role} {path}: {body}");
         }
+    }
+    assert_eq!(get(&mut fixture, "topics/acme/orders?count")["counts"], json!({ "acme/orders": 1 }));
+    for path in ["subscriptions", "subscriptions/acme", "subscriptions/globex/events"] {
+        let status = fixture.rejected(Get, &format!("{CONSOLE}/{path}"), "").0;
+        assert!(matches!(status, 401 | 403), "{path}: {status}");
     }
     assert_eq!(get(&mut fixture, "figures/acme/orders?tenants")["tenants"], json!({}), "quotas are for admins");
 }
