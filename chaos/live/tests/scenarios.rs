@@ -78,6 +78,10 @@ const SCENARIOS: &[Scenario] = &[
     waiting("lost_region.py", 12),
     // A newcomer loses a region and gets it back with the commands that the playground prints.
     waiting("playground_lesson.py", 5),
+    // The commands of the README, the tutorial and the guides work as printed.
+    busy("manual/guides.py", 45),
+    // Each example prints what its README shows.
+    busy("manual/examples.py", 25),
     // Two regions hold the same messages after kills and a freeze.
     waiting("two_regions.py", 26),
     // Each reason for which nothing arrives is explained.
@@ -160,6 +164,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("console.py", 78),
     // The console counts partitioned topics once and lists namespaces and subscriptions on three nodes.
     busy("ui/views.py", 25),
+    // The console creates, publishes, tails, and edits schemas, policies and permissions.
+    busy("ui/console_actions.py", 40),
     // The console asks other nodes only with the permissions of its visitor.
     waiting("console_doors.py", 4),
     // Metrics are Prometheus text with the names of dashboards.

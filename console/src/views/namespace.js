@@ -10,6 +10,9 @@ import { link } from "../lib/route.js";
 import { totalSum } from "../lib/sums.js";
 import { Heading, Notice, Tabs, Totals, Trouble, primaryRegion } from "../parts/bits.js";
 import { Backlogs } from "./backlogs.js";
+import { CreateTopicButton } from "./create.js";
+import { NamespacePermissions } from "./permissions.js";
+import { NamespacePolicies } from "./policies.js";
 import { TopicList } from "./topics.js";
 
 /** @param {NamespaceTabProps} props */
@@ -58,6 +61,8 @@ function Summary({ namespace, isAdmin }) {
 const TABS = [
   { tab: "", title: "Topics", Tab: TopicsTab },
   { tab: "subscriptions", title: "Subscriptions", Tab: SubscriptionsTab },
+  { tab: "policies", title: "Policies", Tab: NamespacePolicies, adminOnly: true },
+  { tab: "permissions", title: "Permissions", Tab: NamespacePermissions, adminOnly: true },
 ];
 
 /** @param {ViewProps} props */
@@ -73,6 +78,7 @@ export function Namespace({ caller, query }) {
   const owner = isAdmin ? html`<a href=${link("tenant", { name: tenant })}>${tenant}</a>` : tenant;
   return html`
     <${Heading} title=${namespace} about=${html`Namespace of tenant ${owner}`}>
+      <${CreateTopicButton} caller=${caller} scope=${namespace} />
     <//>
     <${Summary} namespace=${namespace} isAdmin=${isAdmin} />
     <section class="panel">
