@@ -2,13 +2,13 @@
 /** @import { Caller } from "./lib/types.js" */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { render } from "preact";
-import { CONSOLE, ask, listNodes, server } from "./lib/api.js";
+import { CONSOLE, request, listNodes, server } from "./lib/api.js";
 import { html, withValue } from "./lib/html.js";
-import { forGood, forTab } from "./lib/kept.js";
+import { localStore, sessionStore } from "./lib/kept.js";
 import { useLoad } from "./lib/load.js";
 import { figures } from "./lib/region.js";
 import { link, useRoute } from "./lib/route.js";
-import { Notice, Trouble } from "./parts/bits.js";
+import { Notice, LoadStatus } from "./parts/bits.js";
 import { Backlogs } from "./views/backlogs.js";
 import { Login } from "./views/login.js";
 import { Namespace } from "./views/namespace.js";
@@ -49,7 +49,7 @@ function ServerState() {
   const [isOffline, setOffline] = useState(false);
   useListener("offline", () => setOffline(true));
   useListener("online", () => setOffline(false));
-  const build = useLoad(() => ask("ui/api/build"), [isOffline], isOffline ? 1_000 : BUILD_EVERY_MS).data;
+  const build = useLoad(() => request("ui/api/build"), [isOffline], isOffline ? 1_000 : BUILD_EVERY_MS).data;
   const first = useRef(build);
   first.current ??= build;
   if (isOffline) {
@@ -70,7 +70,7 @@ function Theme() {
   const [theme, setTheme] = useState(document.documentElement.dataset.theme || "auto");
   const next = () => {
     const other = THEMES[(THEMES.indexOf(theme) + 1) % THEMES.length];
-    forGood.set("theme", (document.documentElement.dataset.theme = other));
+    localStore.set("theme", (document.documentElement.dataset.theme = other));
     setTheme(other);
   };
   return html`<button class="quiet" onClick=${next}>Theme: ${theme}</button>`;
@@ -95,7 +95,7 @@ function scopesOf(caller, chosen) {
 /** @param {{ caller: Caller, logOut: () => void }} props */
 function Frame({ caller, logOut }) {
   const { view, query } = useRoute();
-  const [chosen, choose] = useState(forTab.get("scope"));
+  const [chosen, choose] = useState(sessionStore.get("scope"));
   const { scopes, scope } = scopesOf(caller, chosen);
   const depth = scope === "" ? 0 : (scope?.split("/").length ?? 2);
   const open = VIEWS.filter((one) => one.depth >= depth && (scope !== undefined || one.view.startsWith("topic")));
@@ -109,7 +109,7 @@ function Frame({ caller, logOut }) {
     scrollTo(0, 0);
   }, [shown, name]);
   const setScope = withValue((value) => {
-    forTab.set("scope", value);
+    sessionStore.set("scope", value);
     choose(value);
   });
   const tab = (/** @type {(typeof VIEWS)[number]} */ one) =>
@@ -135,8 +135,8 @@ function Frame({ caller, logOut }) {
 
 /** @returns {Promise<Caller>} */
 async function loadCaller() {
-  const [caller] = await Promise.all([ask(`${CONSOLE}/caller`), listNodes()]);
-  const { scope } = scopesOf(caller, forTab.get("scope"));
+  const [caller] = await Promise.all([request(`${CONSOLE}/caller`), listNodes()]);
+  const { scope } = scopesOf(caller, sessionStore.get("scope"));
   // Prefetch, so that the nodes take their snapshots while the shell renders. Views report failures themselves.
   if (scope !== undefined) figures(scope, "").catch(() => {});
   return caller;
@@ -147,18 +147,18 @@ function Session({ logOut }) {
   const caller = useLoad(loadCaller, []);
   return caller.data
     ? html`<${Frame} caller=${caller.data} logOut=${logOut} />`
-    : html`<main><${Trouble} of=${caller} /></main>`;
+    : html`<main><${LoadStatus} of=${caller} /></main>`;
 }
 
 function App() {
   /** The message on the login form; null while the form is hidden. */
   const [prompt, setPrompt] = useState(/** @type {string | null} */ (null));
   useListener("expired", (/** @type {CustomEvent<string>} */ { detail }) => {
-    const message = forTab.get("token") && `Your session has ended: ${detail}. Enter a new token to continue.`;
+    const message = sessionStore.get("token") && `Your session has ended: ${detail}. Enter a new token to continue.`;
     setPrompt((old) => old ?? message);
   });
   const logOut = () => {
-    forTab.set("token", "");
+    sessionStore.set("token", "");
     setPrompt("");
   };
   return html`
@@ -166,5 +166,5 @@ function App() {
     ${prompt === null ? html`<${Session} logOut=${logOut} />` : html`<${Login} prompt=${prompt} onDone=${() => setPrompt(null)} />`}`;
 }
 
-document.documentElement.dataset.theme = forGood.get("theme");
+document.documentElement.dataset.theme = localStore.get("theme");
 render(html`<${App} />`, document.body);

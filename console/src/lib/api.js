@@ -1,6 +1,6 @@
 // HTTP requests. All go to the page's origin, which forwards those for other nodes.
 /** @import { Gap, Nodes } from "./types.js" */
-import { forTab } from "./kept.js";
+import { sessionStore } from "./kept.js";
 
 export const CONSOLE = "admin/v2/meridian/console";
 const READ_MS_MAX = 20_000;
@@ -13,7 +13,7 @@ const NODES_TTL_MS = 1_500;
 export const server = new EventTarget();
 
 /** `status` is 0 if there was no response. */
-export class Refusal extends Error {
+export class ApiError extends Error {
   /** @param {number} status @param {string} reason */
   constructor(status, reason) {
     super(reason);
@@ -28,7 +28,7 @@ export const reasonOf = (error) => (error instanceof Error ? error.message : Str
 
 /** @param {string} path @param {Options} options */
 async function send(path, { method = "GET", body, timeMs }) {
-  const token = forTab.get("token");
+  const token = sessionStore.get("token");
   try {
     // Relative, so that the console works behind a proxy that adds a prefix.
     const response = await fetch(`../${path}`, {
@@ -43,7 +43,7 @@ async function send(path, { method = "GET", body, timeMs }) {
   } catch {
     const outcome = method === "GET" ? "" : " The outcome is unknown: check before you retry.";
     if (!path.startsWith("ui/api/nodes/")) server.dispatchEvent(new Event("offline"));
-    throw new Refusal(0, `No response from the server.${outcome}`);
+    throw new ApiError(0, `No response from the server.${outcome}`);
   }
 }
 
@@ -60,13 +60,13 @@ function parse(text) {
  * Sends a request to this node, or through it to the topic's owner.
  * @param {string} path @param {Options} [options] @returns {Promise<any>}
  */
-export async function ask(path, options = {}) {
+export async function request(path, options = {}) {
   const { status, isRedirect, text } = await send(path, options);
   if (isRedirect) {
     const { here, nodes } = await listNodes();
     const other = nodes.find((node) => node.isUp && node.id !== here);
-    if (other && !path.startsWith("ui/")) return ask(`ui/api/nodes/${other.id}/${path}`, options);
-    throw new Refusal(503, "The request was redirected: try again, or reload the page.");
+    if (other && !path.startsWith("ui/")) return request(`ui/api/nodes/${other.id}/${path}`, options);
+    throw new ApiError(503, "The request was redirected: try again, or reload the page.");
   }
   const body = parse(text);
   // A gateway error without a reason comes from a proxy that cannot reach the server.
@@ -75,9 +75,9 @@ export async function ask(path, options = {}) {
   if (status < 300) return body;
   if (status === 401) await checkLogin();
   if (path.startsWith("ui/api/nodes/") && body?.reason?.startsWith("no such path")) {
-    throw new Refusal(status, "The node runs an older version: upgrade it.");
+    throw new ApiError(status, "The node runs an older version: upgrade it.");
   }
-  throw new Refusal(isOffline ? 0 : status, body?.reason ?? `The server responded with HTTP ${status}.`);
+  throw new ApiError(isOffline ? 0 : status, body?.reason ?? `The server responded with HTTP ${status}.`);
 }
 
 /** 401 also means "super users only", so this checks a route that every role may read. */
@@ -90,29 +90,29 @@ async function checkLogin() {
 let known;
 
 export function listNodes() {
-  const [at, token] = [performance.now(), forTab.get("token")];
+  const [at, token] = [performance.now(), sessionStore.get("token")];
   if (!known || at - known.at > NODES_TTL_MS || known.token !== token) {
-    known = { at, token, nodes: ask(`${CONSOLE}/nodes`) };
+    known = { at, token, nodes: request(`${CONSOLE}/nodes`) };
   }
   return known.nodes;
 }
 
 /**
  * Queries every node that is up. Other nodes' failures are returned as gaps; this node's is thrown.
- * @template T @param {string} path @returns {Promise<{ answers: Map<number, T>, gaps: Gap[] }>}
+ * @template T @param {string} path @returns {Promise<{ byNode: Map<number, T>, gaps: Gap[] }>}
  */
-export async function askAll(path) {
+export async function requestAll(path) {
   const { here, nodes } = await listNodes();
   /** @type {Gap[]} */
   const gaps = [];
   /** @param {number} node */
   const queryOther = (node) =>
-    ask(`ui/api/nodes/${node}/${path}`, { timeMs: OTHER_NODE_MS_MAX }).catch((error) => {
+    request(`ui/api/nodes/${node}/${path}`, { timeMs: OTHER_NODE_MS_MAX }).catch((error) => {
       gaps.push({ node, reason: reasonOf(error) });
     });
   const others = nodes.filter((node) => node.isUp && node.id !== here).map((node) => node.id);
-  const responses = await Promise.all([ask(path), ...others.map(queryOther)]);
-  const answers = new Map([here, ...others].map((node, at) => [node, responses[at]]));
-  gaps.forEach((gap) => answers.delete(gap.node));
-  return { answers, gaps };
+  const responses = await Promise.all([request(path), ...others.map(queryOther)]);
+  const byNode = new Map([here, ...others].map((node, at) => [node, responses[at]]));
+  gaps.forEach((gap) => byNode.delete(gap.node));
+  return { byNode, gaps };
 }

@@ -24,5 +24,5 @@ function storage(area) {
   };
 }
 
-export const forTab = storage("sessionStorage");
-export const forGood = storage("localStorage");
+export const sessionStore = storage("sessionStorage");
+export const localStore = storage("localStorage");

@@ -2,8 +2,8 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { reasonOf } from "./api.js";
 
-export const LIVE_MS = 2_000;
-export const CALM_MS = 5_000;
+export const FAST_POLL_MS = 2_000;
+export const SLOW_POLL_MS = 5_000;
 
 /**
  * The last data is kept when a later attempt fails. Without `everyMs`, only failures are retried.
@@ -31,7 +31,7 @@ export function useLoad(load, deps, everyMs) {
       } catch (error) {
         if (!isCancelled)
           setState((old) => ({ key, data: old.key === key ? old.data : undefined, error: reasonOf(error) }));
-        waitMs ??= CALM_MS;
+        waitMs ??= SLOW_POLL_MS;
       }
       if (waitMs && !isCancelled) timer = setTimeout(poll, waitMs);
     };

@@ -1,6 +1,6 @@
 // Dead letters go back to their topic. Each is acknowledged only after it is stored there: a failure can double one, never lose it.
 /** @import { Entry, Message, Schema } from "./types.js" */
-import { ask } from "./api.js";
+import { request } from "./api.js";
 import { iso } from "./format.js";
 import { splitTopic, topicPath, wholeTopic } from "./names.js";
 import { readEntries, schemasOf } from "./scan.js";
@@ -59,7 +59,7 @@ async function publish(topic, schemaVersion, messages) {
       if (bytes > BYTES_MAX && drafts.length) break;
       drafts.push(draft(messages[at]));
     }
-    const answer = await ask(`topics/${topicPath(topic)}`, {
+    const answer = await request(`topics/${topicPath(topic)}`, {
       method: "POST",
       body: { schemaVersion, messages: drafts },
     });
@@ -107,7 +107,7 @@ export async function redrive({ topic, subscription, backlog, target }, tally, g
     for (const run of runs) {
       const messages = run.entries.flatMap((entry) => entry.messages);
       await publish(target, run.version, messages);
-      await ask(ack, { method: "POST", body: { messageIds: run.entries.map((entry) => entry.id) } });
+      await request(ack, { method: "POST", body: { messageIds: run.entries.map((entry) => entry.id) } });
       tally.moved += messages.length;
     }
   }

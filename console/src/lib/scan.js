@@ -1,6 +1,6 @@
 // Browsing and searching the stored messages of a topic, across its partitions. Nothing is consumed.
 /** @import { Entry, Message, Schema, Stretch } from "./types.js" */
-import { CONSOLE, Refusal, ask } from "./api.js";
+import { CONSOLE, ApiError, request } from "./api.js";
 import { decode } from "./decode.js";
 import { subscriptionWord, topicPath } from "./names.js";
 
@@ -28,11 +28,13 @@ const CONCURRENT_REQUESTS = 6;
 export const schemaPath = (topic) => `admin/v2/schemas/${topicPath(topic).replace(/^[^/]*\//, "")}`;
 
 /** All versions, oldest first. @param {string} topic @returns {Promise<Schema[]>} */
-export const schemasOf = async (topic) => (await ask(`${schemaPath(topic)}/schemas`)).getSchemaResponses;
+export const schemasOf = async (topic) => (await request(`${schemaPath(topic)}/schemas`)).getSchemaResponses;
 
 /** A page of a topic's log, or of a subscription's backlog. @param {string} topic @param {string | null} subscription @param {string} query @returns {Promise<Stretch>} */
 export const readEntries = (topic, subscription, query) =>
-  ask(`${CONSOLE}/messages/${topicPath(topic)}${subscription ? `/${subscriptionWord(subscription)}` : ""}?${query}`);
+  request(
+    `${CONSOLE}/messages/${topicPath(topic)}${subscription ? `/${subscriptionWord(subscription)}` : ""}?${query}`,
+  );
 
 /** @param {Filter} filter @param {MessageRow} row */
 function matches({ key, property, text, from = -Infinity, until = Infinity }, { publishTime, message, text: shown }) {
@@ -88,7 +90,7 @@ class Cursor {
     /** @param {number | undefined} time @param {number} offset */
     const position = async (time, offset) => {
       if (time === undefined) return "";
-      const { ledgerId, entryId } = await ask(`admin/v2/${topicPath(this.topic)}/messageid/${Math.max(0, time)}`);
+      const { ledgerId, entryId } = await request(`admin/v2/${topicPath(this.topic)}/messageid/${Math.max(0, time)}`);
       return `${Math.max(0, ledgerId)}:${entryId + offset}`;
     };
     const { from, until } = this.filter;
@@ -145,7 +147,7 @@ export class Scan {
           await cursor.fetch(Math.min(PAGE_MAX, Math.max(PAGE_MIN, share)));
         } catch (error) {
           // A partition that was never used does not exist yet.
-          if (length === 1 || !(error instanceof Refusal && error.status === 404)) throw error;
+          if (length === 1 || !(error instanceof ApiError && error.status === 404)) throw error;
           cursor.hasMore = false;
         }
       }

@@ -1,6 +1,6 @@
 // Subscriptions across topics: the merged top rows of all nodes, and the age of their backlogs.
 /** @import { Gap, Stats, SubscriptionPage, SubscriptionRow } from "./types.js" */
-import { CONSOLE, ask, askAll } from "./api.js";
+import { CONSOLE, request, requestAll } from "./api.js";
 import { batchQueries, scopePath, splitTopic, topicPath } from "./names.js";
 
 /** The server's limit on rows per request. */
@@ -42,21 +42,21 @@ export function mergeRows(rows) {
     .map(([, row]) => row);
 }
 
-/** @param {string} scope @param {string} query @returns {Promise<{ answers: Map<number, SubscriptionPage>, gaps: Gap[] }>} */
-const request = (scope, query) => askAll(`${CONSOLE}/subscriptions${scopePath(scope)}?${query}`);
+/** @param {string} scope @param {string} query @returns {Promise<{ byNode: Map<number, SubscriptionPage>, gaps: Gap[] }>} */
+const fetchPage = (scope, query) => requestAll(`${CONSOLE}/subscriptions${scopePath(scope)}?${query}`);
 
 /** The `limit` subscriptions with the largest backlogs. @param {string} scope @param {number} limit @param {string} [search] */
 export async function topSubscriptions(scope, limit, search = "") {
-  const { answers, gaps } = await request(scope, String(new URLSearchParams({ search, limit: `${limit}` })));
-  const pages = [...answers.values()];
+  const { byNode, gaps } = await fetchPage(scope, String(new URLSearchParams({ search, limit: `${limit}` })));
+  const pages = [...byNode.values()];
   const isTruncated = pages.some((page) => page.hasMore);
   let rows = mergeRows(pages.flatMap((page) => page.subscriptions));
   // A node that truncated its list may own more partitions of a listed subscription.
   const partial = isTruncated && pages.length > 1 ? rows.filter((row) => row.loaded < row.partitions) : [];
   if (partial.length) {
     const queries = batchQueries(partial.map(({ topic, name }) => ({ topic, subscription: name })));
-    const responses = await Promise.all(queries.map((query) => request(scope, `${query}limit=${ROWS_MAX}`)));
-    const exact = responses.flatMap((one) => [...one.answers.values()].flatMap((page) => page.subscriptions));
+    const responses = await Promise.all(queries.map((query) => fetchPage(scope, `${query}limit=${ROWS_MAX}`)));
+    const exact = responses.flatMap((one) => [...one.byNode.values()].flatMap((page) => page.subscriptions));
     const replaced = new Set(exact.map(keyOf));
     rows = mergeRows([...rows.filter((row) => !replaced.has(keyOf(row))), ...exact]);
     gaps.push(...responses.flatMap((one) => one.gaps));
@@ -78,7 +78,7 @@ export class BacklogAges {
     for (const topic of stale.sort((a, b) => fetchedAt(a) - fetchedAt(b)).slice(0, AGES_PER_ROUND)) {
       const query = "getEarliestTimeInBacklog=true&perPartition=false&excludePublishers=true&excludeConsumers=true";
       const load = async () =>
-        ask(`admin/v2/${topicPath(topic)}/${topics.get(topic) ? "partitioned-" : ""}stats?${query}`);
+        request(`admin/v2/${topicPath(topic)}/${topics.get(topic) ? "partitioned-" : ""}stats?${query}`);
       // The row shows the age as unknown; the topic's page reports the error.
       const { subscriptions } = await load().catch(() => ({ subscriptions: {} }));
       this.#byTopic.set(topic, { at: Date.now(), subscriptions });

@@ -1,9 +1,9 @@
 // Live tail over a WebSocket reader. The reader's cursor is non-durable, and the server follows partitions between nodes.
 /** @import { Schema } from "./types.js" */
 /** @import { MessageRow } from "./scan.js" */
-import { ask, reasonOf } from "./api.js";
+import { request, reasonOf } from "./api.js";
 import { bytesOf, decode } from "./decode.js";
-import { forTab } from "./kept.js";
+import { sessionStore } from "./kept.js";
 import { topicPath } from "./names.js";
 import { schemasOf } from "./scan.js";
 
@@ -98,7 +98,7 @@ export class Tail {
     );
     url.protocol = url.protocol.replace("http", "ws");
     // Browsers cannot set headers on a WebSocket.
-    if (forTab.get("token")) url.searchParams.set("token", forTab.get("token"));
+    if (sessionStore.get("token")) url.searchParams.set("token", sessionStore.get("token"));
     const socket = (this.#socket = new WebSocket(url));
     socket.onopen = () => ([this.isConnected, this.error] = [true, ""]);
     socket.onmessage = ({ data }) => this.#receive(data);
@@ -153,7 +153,7 @@ export class Tail {
       // Browsers hide why a handshake failed. The same read over HTTP returns the server's reason.
       const blocked = () =>
         "The WebSocket connection failed. If there is a proxy, it must forward WebSocket requests for /ws/.";
-      this.error = await ask(`topics/${topicPath(this.topic)}?from=latest&max=1&wait=1`).then(blocked, reasonOf);
+      this.error = await request(`topics/${topicPath(this.topic)}?from=latest&max=1&wait=1`).then(blocked, reasonOf);
     }
     this.#reconnect();
   }

@@ -50,7 +50,7 @@ export const Notice = ({ tone, children }) =>
   html`<div class="notice ${tone}" role=${tone === "bad" ? "alert" : "status"}>${children}</div>`;
 
 /** A view's loading state, its error, and the nodes that did not respond. @param {{ of: { data?: object & { gaps?: Gap[] }, error?: string } }} props */
-export const Trouble = ({ of: { data, error } }) => html`
+export const LoadStatus = ({ of: { data, error } }) => html`
   ${error && html`<${Notice} tone="bad">${error}${data && " The data shown may be out of date."}<//>`}
   ${!data && !error && html`<p class="empty" role="status">Loading…</p>`}
   ${data?.gaps?.map((gap) => html`<${Notice} tone="warn">Node ${gap.node} is missing from these numbers. ${gap.reason}<//>`)}`;

@@ -4,10 +4,10 @@
 import { useState } from "preact/hooks";
 import { count, rate, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { CALM_MS, useLoad } from "../lib/load.js";
+import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { amend } from "../lib/route.js";
 import { BacklogAges, ROWS_MAX, keyOf, topSubscriptions } from "../lib/subscriptions.js";
-import { Heading, Search, Trouble, subscriptionState, topicLink } from "../parts/bits.js";
+import { Heading, Search, LoadStatus, subscriptionState, topicLink } from "../parts/bits.js";
 import { Export, Table } from "../parts/table.js";
 
 const PAGE = 50;
@@ -49,7 +49,7 @@ const columns = (ages, isTab) => [
 export function Backlogs({ scope, query, isTab = false }) {
   const search = query.get("search") ?? "";
   const page = Math.min(LAST_PAGE, Math.max(1, Math.trunc(Number(query.get("page"))) || 1));
-  const list = useLoad(() => topSubscriptions(scope, page * PAGE, search), [scope, search, page], CALM_MS);
+  const list = useLoad(() => topSubscriptions(scope, page * PAGE, search), [scope, search, page], SLOW_POLL_MS);
   const first = (page - 1) * PAGE;
   const rows = list.data?.rows.slice(first);
   const [ages] = useState(() => new BacklogAges());
@@ -71,9 +71,9 @@ export function Backlogs({ scope, query, isTab = false }) {
       <button disabled=${page === 1} onClick=${() => amend({ page: page > 2 ? `${page - 1}` : "" })}>Previous</button>
       <button disabled=${!hasMore || page === LAST_PAGE} onClick=${() => amend({ page: `${page + 1}` })}>Next</button>
     </footer>`;
-  if (isTab) return html`<header><div class="tools">${tools}</div></header><${Trouble} of=${list} />${table}`;
+  if (isTab) return html`<header><div class="tools">${tools}</div></header><${LoadStatus} of=${list} />${table}`;
   return html`
     <${Heading} title="Subscriptions" about="Of all loaded topics, largest backlog first">${tools}<//>
-    <${Trouble} of=${list} />
+    <${LoadStatus} of=${list} />
     <section class="panel" hidden=${!rows && page === 1}>${table}</section>`;
 }

@@ -1,7 +1,7 @@
 // Dialogs that create a topic or a namespace.
 /** @import { Caller } from "../lib/types.js" */
 import { useState } from "preact/hooks";
-import { ask } from "../lib/api.js";
+import { request } from "../lib/api.js";
 import { html, withValue } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
 import { scopePath, topicPath } from "../lib/names.js";
@@ -27,7 +27,7 @@ function useChoice(label, load, dependencies, preferred) {
 const useTenant = ({ caller, scope }) =>
   useChoice(
     "Tenant",
-    async () => (caller.isOperator ? ask("admin/v2/tenants") : caller.tenants),
+    async () => (caller.isOperator ? request("admin/v2/tenants") : caller.tenants),
     [],
     scope?.split("/")[0] || "public",
   );
@@ -47,7 +47,7 @@ function CreateTopic(props) {
   const tenant = useTenant(props);
   const list = async () => {
     /** @type {string[]} */
-    const names = tenant.value ? await ask(`admin/v2/namespaces${scopePath(tenant.value)}`) : [];
+    const names = tenant.value ? await request(`admin/v2/namespaces${scopePath(tenant.value)}`) : [];
     return names.map((name) => name.split("/")[1]);
   };
   const namespace = useChoice("Namespace", list, [tenant.value], props.scope?.split("/")[1] ?? "default");
@@ -55,7 +55,7 @@ function CreateTopic(props) {
   const run = async (fields) => {
     const name = `${fields.has("persistent") ? "" : "non-"}persistent://${tenant.value}/${namespace.value}/${nameIn(fields)}`;
     const partitions = Number(fields.get("partitions"));
-    await ask(`admin/v2/${topicPath(name)}${partitions ? "/partitions" : ""}`, {
+    await request(`admin/v2/${topicPath(name)}${partitions ? "/partitions" : ""}`, {
       method: "PUT",
       body: partitions || undefined,
     });
@@ -82,13 +82,13 @@ function CreateNamespace(props) {
   const tenant = useTenant(props);
   /** @returns {Promise<string[]>} */
   const list = async () =>
-    tenant.value ? (await ask(`admin/v2/tenants${scopePath(tenant.value)}`)).allowedClusters : [];
+    tenant.value ? (await request(`admin/v2/tenants${scopePath(tenant.value)}`)).allowedClusters : [];
   const regions = useLoad(list, [tenant.value]);
   /** @param {FormData} fields */
   const run = async (fields) => {
     const [name, chosen] = [`${tenant.value}/${nameIn(fields)}`, fields.getAll("region")];
     if (regions.data?.length && !chosen.length) throw new Error("Select at least one region.");
-    await ask(`admin/v2/namespaces${scopePath(name)}`, { method: "PUT", body: { replication_clusters: chosen } });
+    await request(`admin/v2/namespaces${scopePath(name)}`, { method: "PUT", body: { replication_clusters: chosen } });
     location.hash = link("namespace", { name });
   };
   const checkbox = (/** @type {string} */ region) => html`

@@ -1,8 +1,8 @@
 // The login form. The token is stored for this tab only.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { CONSOLE, ask, reasonOf } from "../lib/api.js";
+import { CONSOLE, request, reasonOf } from "../lib/api.js";
 import { html, withFields } from "../lib/html.js";
-import { forTab } from "../lib/kept.js";
+import { sessionStore } from "../lib/kept.js";
 import { Notice } from "../parts/bits.js";
 
 /** Strips quotes, line breaks and a "Bearer" or "token:" prefix from a pasted token. @param {string} text */
@@ -17,9 +17,9 @@ export function Login({ prompt, onDone }) {
     const token = bare(String(fields.get("token")));
     if (!/^[!-~]{1,32768}$/.test(token))
       return setError("This is not a token: paste the whole token and nothing else.");
-    forTab.set("token", token);
-    await ask(`${CONSOLE}/nodes`).then(onDone, (error) => {
-      forTab.set("token", "");
+    sessionStore.set("token", token);
+    await request(`${CONSOLE}/nodes`).then(onDone, (error) => {
+      sessionStore.set("token", "");
       setError(`The token was not accepted: ${reasonOf(error)}`);
     });
   });

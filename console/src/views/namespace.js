@@ -1,14 +1,14 @@
 // One namespace: its totals, its replication, and its topics.
 /** @import { NamespaceTabProps, Primary, ViewProps } from "../lib/types.js" */
-import { ask } from "../lib/api.js";
+import { request } from "../lib/api.js";
 import { ago } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { CALM_MS, LIVE_MS, useLoad } from "../lib/load.js";
+import { SLOW_POLL_MS, FAST_POLL_MS, useLoad } from "../lib/load.js";
 import { scopePath } from "../lib/names.js";
 import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { totalSum } from "../lib/sums.js";
-import { Heading, Notice, Tabs, Totals, Trouble, primaryRegion } from "../parts/bits.js";
+import { Heading, Notice, Tabs, Totals, LoadStatus, primaryRegion } from "../parts/bits.js";
 import { Backlogs } from "./backlogs.js";
 import { CreateTopicButton } from "./create.js";
 import { NamespacePermissions } from "./permissions.js";
@@ -24,15 +24,15 @@ const SubscriptionsTab = ({ namespace, query }) => html`<${Backlogs} scope=${nam
 
 /** @param {string} namespace */
 async function loadTotals(namespace) {
-  const [{ answers, gaps }, counts] = await Promise.all([region.figures(namespace, ""), region.topicCounts(namespace)]);
-  return { gaps, topicCount: counts.total, total: totalSum([...answers.values()].map((one) => one.total)) };
+  const [{ byNode, gaps }, counts] = await Promise.all([region.figures(namespace, ""), region.topicCounts(namespace)]);
+  return { gaps, topicCount: counts.total, total: totalSum([...byNode.values()].map((one) => one.total)) };
 }
 
 /** @param {string} namespace @returns {Promise<[string[], Primary]>} */
 const loadReplication = (namespace) =>
   Promise.all([
-    ask(`admin/v2/namespaces${scopePath(namespace)}/replication`),
-    ask(`admin/v2/meridian/geo/homes${scopePath(namespace)}`),
+    request(`admin/v2/namespaces${scopePath(namespace)}/replication`),
+    request(`admin/v2/meridian/geo/homes${scopePath(namespace)}`),
   ]);
 
 /** @param {{ regions: string[], primary: Primary }} props */
@@ -46,13 +46,13 @@ const Replication = ({ regions, primary }) => html`
 
 /** Only tenant admins may read the replication settings. @param {{ namespace: string, isAdmin: boolean }} props */
 function Summary({ namespace, isAdmin }) {
-  const totals = useLoad(() => loadTotals(namespace), [namespace], LIVE_MS);
-  const replication = useLoad(async () => (isAdmin ? loadReplication(namespace) : null), [namespace], CALM_MS);
+  const totals = useLoad(() => loadTotals(namespace), [namespace], FAST_POLL_MS);
+  const replication = useLoad(async () => (isAdmin ? loadReplication(namespace) : null), [namespace], SLOW_POLL_MS);
   const [regions, primary] = replication.data ?? [];
   // The tab below reports a missing namespace and nodes that do not respond.
   if (!totals.data) return null;
   return html`
-    <${Trouble} of=${{ data: {}, error: totals.error ?? replication.error }} />
+    <${LoadStatus} of=${{ data: {}, error: totals.error ?? replication.error }} />
     <${Totals} ...${totals.data} />
     ${regions && html`<${Replication} regions=${regions} primary=${primary} />`}`;
 }

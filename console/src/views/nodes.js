@@ -4,9 +4,9 @@
 /** @import { Column } from "../parts/table.js" */
 import { count, counted, rate, size } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { CALM_MS, useLoad } from "../lib/load.js";
+import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import * as region from "../lib/region.js";
-import { Heading, Panel, Trouble, gauge, state } from "../parts/bits.js";
+import { Heading, Panel, LoadStatus, gauge, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
 
 /** @param {Use | undefined} use @param {(value: number) => string} format */
@@ -45,7 +45,7 @@ const LEDGERS = [
 ];
 
 export function Nodes() {
-  const nodes = useLoad(region.nodes, [], CALM_MS);
+  const nodes = useLoad(region.nodes, [], SLOW_POLL_MS);
   const { rows, ledgers } = nodes.data ?? {};
   /** @type {Column<(typeof LEDGERS)[number]>[]} */
   const columns = [
@@ -58,7 +58,7 @@ export function Nodes() {
   ];
   return html`
     <${Heading} title="Nodes" about=${rows && `${rows.filter((row) => row.up).length} of ${counted(rows.length, "node")} up`} />
-    <${Trouble} of=${nodes} />
+    <${LoadStatus} of=${nodes} />
     ${
       rows &&
       html`

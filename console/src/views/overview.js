@@ -3,13 +3,13 @@
 /** @import { Column } from "../parts/table.js" */
 import { count, counted, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { CALM_MS, LIVE_MS, useLoad } from "../lib/load.js";
+import { SLOW_POLL_MS, FAST_POLL_MS, useLoad } from "../lib/load.js";
 import { historyOf } from "../lib/rates.js";
 import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { keyOf, topSubscriptions } from "../lib/subscriptions.js";
 import { totalSum } from "../lib/sums.js";
-import { Heading, Notice, Panel, Tile, Trouble, state, topicLink } from "../parts/bits.js";
+import { Heading, Notice, Panel, Tile, LoadStatus, state, topicLink } from "../parts/bits.js";
 import { TrafficCharts } from "../parts/chart.js";
 import { RegionMap } from "../parts/map.js";
 import { Table } from "../parts/table.js";
@@ -27,13 +27,13 @@ const COLUMNS = [
 
 /** @param {string} scope */
 async function load(scope) {
-  const [{ answers, gaps }, top, counts] = await Promise.all([
+  const [{ byNode, gaps }, top, counts] = await Promise.all([
     region.figures(scope, ""),
     topSubscriptions(scope, SLOWEST),
     region.topicCounts(scope),
   ]);
-  const [all, history] = [[...answers.values()], historyOf(scope)];
-  history.add(Date.now(), answers);
+  const [all, history] = [[...byNode.values()], historyOf(scope)];
+  history.add(Date.now(), byNode);
   return {
     gaps: gaps.length ? gaps : top.gaps,
     samples: history.samples,
@@ -76,10 +76,10 @@ function findings({ total, throttled }, lags, nodes) {
 
 /** @param {ViewProps} props */
 export function Overview({ caller, scope }) {
-  const figures = useLoad(() => load(scope), [scope], LIVE_MS);
-  const lags = useLoad(async () => (scope.includes("/") ? null : region.lags(scope)), [scope], CALM_MS);
-  const nodes = useLoad(async () => (scope ? null : region.nodes()), [scope], CALM_MS);
-  if (!figures.data) return html`<${Heading} title="Overview" /><${Trouble} of=${figures} />`;
+  const figures = useLoad(() => load(scope), [scope], FAST_POLL_MS);
+  const lags = useLoad(async () => (scope.includes("/") ? null : region.lags(scope)), [scope], SLOW_POLL_MS);
+  const nodes = useLoad(async () => (scope ? null : region.nodes()), [scope], SLOW_POLL_MS);
+  if (!figures.data) return html`<${Heading} title="Overview" /><${LoadStatus} of=${figures} />`;
   const { samples, total, topicCount, slowest, gaps } = figures.data;
   const found = findings(figures.data, lags.data, nodes.data);
   const isComplete = [figures, lags, nodes].every((one) => one.data !== undefined && !one.error) && !gaps.length;
@@ -88,7 +88,7 @@ export function Overview({ caller, scope }) {
     <${Heading} title="Overview" about="${scope && `${scope} in `}${scope ? "region" : "Region"} ${caller.region}, Meridian ${caller.version}">
       ${isComplete && !found.length && state("good", "Healthy")}
     <//>
-    <${Trouble} of=${{ ...figures, error: figures.error ?? lags.error ?? nodes.error }} />
+    <${LoadStatus} of=${{ ...figures, error: figures.error ?? lags.error ?? nodes.error }} />
     ${found.map(([tone, message, view]) => html`<${Notice} tone=${tone}>${message} <a href=${link(view)}>See ${view}</a><//>`)}
     <div class="tiles">
       <${Tile} label="Topics" value=${count(topicCount)} about="${count(total.loaded)} loaded" />

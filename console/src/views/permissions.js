@@ -1,12 +1,12 @@
 // The permissions granted on a namespace or topic.
 /** @import { NamespaceTabProps, TabProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
-import { ask } from "../lib/api.js";
+import { request } from "../lib/api.js";
 import { html } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
 import { scopePath, splitTopic, topicPath, wholeTopic } from "../lib/names.js";
 import { link } from "../lib/route.js";
-import { Trouble } from "../parts/bits.js";
+import { LoadStatus } from "../parts/bits.js";
 import { Confirm, Field, FormDialog, VERBATIM, useDialog } from "../parts/dialog.js";
 import { Table } from "../parts/table.js";
 
@@ -22,7 +22,7 @@ function rolePath(base, role) {
 
 /** The namespace's record is the only response that tells a topic's own grants from inherited ones. @param {string} path @returns {Promise<Grant[]>} */
 async function loadGrants(path) {
-  const { namespace_auth: own, destination_auth: byTopic } = (await ask(path)).auth_policies;
+  const { namespace_auth: own, destination_auth: byTopic } = (await request(path)).auth_policies;
   /** @param {Record<string, string[]>} roles @param {string} [topic] */
   const grants = (roles, topic) => Object.entries(roles).map(([role, actions]) => ({ role, actions, topic }));
   return [...grants(own), ...Object.keys(byTopic).flatMap((topic) => grants(byTopic[topic], topic))];
@@ -37,7 +37,7 @@ function EditGrant({ base, name, grant, existing, onClose }) {
     if (!chosen.length) throw new Error("Select at least one permission.");
     // The API replaces a role's permissions, but granting must not take any away.
     const kept = grant ? [] : (existing.find((one) => one.role === role)?.actions ?? []);
-    await ask(rolePath(base, role), { method: "POST", body: [...new Set([...kept, ...chosen])] });
+    await request(rolePath(base, role), { method: "POST", body: [...new Set([...kept, ...chosen])] });
   };
   const checkbox = (/** @type {string} */ action) => html`
     <label class="check"><input type="checkbox" name="action" value=${action} defaultChecked=${grant?.actions.includes(action)} />${action}</label>`;
@@ -52,7 +52,7 @@ function EditGrant({ base, name, grant, existing, onClose }) {
 
 /** @param {ActionProps & { grant: Grant }} props */
 function Revoke({ base, name, grant: { role, actions }, onClose }) {
-  const run = async () => void (await ask(rolePath(base, role), { method: "DELETE" }));
+  const run = async () => void (await request(rolePath(base, role), { method: "DELETE" }));
   return html`
     <${Confirm} title="Revoke permissions" verb="Revoke" name=${role} run=${run} onClose=${onClose}>
       <p>The role loses ${actions.join(", ")} on <bdi>${name}</bdi>. Its producers and consumers are disconnected unless another grant covers them.</p>
@@ -92,7 +92,7 @@ function Permissions({ namespace, topic }) {
     },
   ];
   return html`
-    <${Trouble} of=${loaded} />
+    <${LoadStatus} of=${loaded} />
     ${
       rows &&
       html`

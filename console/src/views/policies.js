@@ -3,12 +3,12 @@
 /** @import { Policy, PolicyField } from "../lib/policies.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useRef } from "preact/hooks";
-import { ask } from "../lib/api.js";
+import { request } from "../lib/api.js";
 import { html } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
 import { scopePath, splitTopic, topicPath, wholeTopic } from "../lib/names.js";
 import { POLICIES, formatField, policyBody } from "../lib/policies.js";
-import { Notice, Trouble } from "../parts/bits.js";
+import { Notice, LoadStatus } from "../parts/bits.js";
 import { Field, FormDialog, VERBATIM, useDialog } from "../parts/dialog.js";
 import { Table } from "../parts/table.js";
 
@@ -28,7 +28,7 @@ const pathOf = (base, segment, { quota }) => `${base}/${segment}${quota ? `?back
  */
 async function loadNamespace(namespace, region, defaults) {
   const base = `admin/v2/namespaces${scopePath(namespace)}`;
-  const record = await ask(base);
+  const record = await request(base);
   const rows = ALL.map(async (policy) => {
     if (!policy.namespace) return [];
     const {
@@ -40,7 +40,7 @@ async function loadNamespace(namespace, region, defaults) {
     const own = quota || isPerRegion ? record[key]?.[quota ?? region] : record[key];
     const isOwn = own !== undefined && own !== null && own !== unset;
     if (!isOwn && !defaults.has(policy)) {
-      const applied = await ask(`${base}/${quota ? "backlogQuotaMap" : segment}?applied=true`);
+      const applied = await request(`${base}/${quota ? "backlogQuotaMap" : segment}?applied=true`);
       defaults.set(policy, quota ? applied[quota] : applied);
     }
     // Unlike a topic, a namespace takes the compaction threshold with PUT.
@@ -56,9 +56,9 @@ async function loadTopic(topic) {
   const [base, name] = [`admin/v2/${topicPath(topic)}`, splitTopic(topic)];
   // The effective policies report one source for both backlog quotas, so each level's own quotas are read too.
   const [applied, topicQuotas, namespaceQuotas] = await Promise.all([
-    ask(`${base}/policies?applied=true`),
-    ask(`${base}/backlogQuotaMap`),
-    ask(`admin/v2/namespaces${scopePath(`${name?.tenant}/${name?.namespace}`)}/backlogQuotaMap`),
+    request(`${base}/policies?applied=true`),
+    request(`${base}/backlogQuotaMap`),
+    request(`admin/v2/namespaces${scopePath(`${name?.tenant}/${name?.namespace}`)}/backlogQuotaMap`),
   ]);
   return ALL.flatMap((policy) => {
     if (!policy.topic) return [];
@@ -103,7 +103,7 @@ const dataWarning = ({ deletesData }) =>
 function Edit({ row: { policy, path, method, value }, name, onClose }) {
   /** @param {FormData} fields */
   const run = async (fields) =>
-    void (await ask(path, { method, body: policyBody(policy, fields.getAll("field").map(String), value) }));
+    void (await request(path, { method, body: policyBody(policy, fields.getAll("field").map(String), value) }));
   return html`
     <${FormDialog} title="${policy.title} of ${name}" verb="Save" run=${run} onClose=${onClose}>
       <p>${policy.about}</p>
@@ -114,7 +114,7 @@ function Edit({ row: { policy, path, method, value }, name, onClose }) {
 
 /** @param {ActionProps} props */
 function Reset({ row: { policy, path, source }, name, onClose }) {
-  const run = async () => void (await ask(path, { method: "DELETE" }));
+  const run = async () => void (await request(path, { method: "DELETE" }));
   return html`
     <${FormDialog} title="Reset policy" verb="Reset" isDangerous run=${run} onClose=${onClose}>
       <p>This removes <strong>${policy.title}</strong> from <bdi>${name}</bdi>, which then inherits the value of
@@ -161,7 +161,7 @@ function Policies({ level, name, load }) {
   const table = ([section, policies]) =>
     html`<${Table} columns=${columns(section)} rows=${loaded.data?.filter((row) => policies.includes(row.policy))} />`;
   return html`
-    <${Trouble} of=${loaded} />
+    <${LoadStatus} of=${loaded} />
     ${loaded.data && html`<div class="policies">${Object.entries(POLICIES).map(table)}</div>`}
     ${dialog}`;
 }

@@ -1,14 +1,14 @@
 // The dialog that publishes a message.
 /** @import { Schema, TabProps } from "../lib/types.js" */
 import { useState } from "preact/hooks";
-import { Refusal, ask } from "../lib/api.js";
+import { ApiError, request } from "../lib/api.js";
 import { base64Of, canEncode, encode, template } from "../lib/encode.js";
 import { html, withValue } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
 import { splitTopic, topicPath } from "../lib/names.js";
 import { schemasOf } from "../lib/scan.js";
 import { DURATION, parseQuantity } from "../lib/units.js";
-import { Notice, Trouble } from "../parts/bits.js";
+import { Notice, LoadStatus } from "../parts/bits.js";
 import { Field, FormDialog, VERBATIM, useDialog } from "../parts/dialog.js";
 
 /** Dispatches "published" after each message, so that the message list can refresh. */
@@ -49,8 +49,8 @@ async function publish(topic, schema, message) {
   const definition = base64Of(new TextEncoder().encode(schema?.data));
   const valueSchema = declares ? { type: schema.type, schema: definition, properties: schema.properties } : undefined;
   const body = { valueSchema, schemaVersion: schema?.version, messages: [message] };
-  const response = await ask(`topics/${topicPath(topic)}`, { method: "POST", body }).catch((error) => {
-    if (!(error instanceof Refusal && schema && !declares && /SchemaValidationEnforced/.test(error.message)))
+  const response = await request(`topics/${topicPath(topic)}`, { method: "POST", body }).catch((error) => {
+    if (!(error instanceof ApiError && schema && !declares && /SchemaValidationEnforced/.test(error.message)))
       throw error;
     throw new Error(
       `This topic enforces its schema, and the HTTP API cannot declare one of type ${schema.type}. Use a Pulsar client. The server said: ${error.message}`,
@@ -88,7 +88,7 @@ function Publish({ topic, onClose }) {
   };
   return html`
     <${FormDialog} title="Publish to ${splitTopic(topic)?.local}" verb="Publish" repeats isReady=${Boolean(schemas.data)} run=${run} onClose=${onClose}>
-      ${schemas.error && html`<${Trouble} of=${schemas} />`}
+      ${schemas.error && html`<${LoadStatus} of=${schemas} />`}
       <${Field} label="Format">
         <select value=${format} onChange=${withValue(choose)}>${formats.map(([one, label]) => html`<option value=${one}>${label}</option>`)}</select>
       <//>

@@ -1,7 +1,7 @@
 // The dialog that redrives a dead-letter topic.
 /** @import { TabProps } from "../lib/types.js" */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Refusal, ask, reasonOf } from "../lib/api.js";
+import { ApiError, request, reasonOf } from "../lib/api.js";
 import { count, counted } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
@@ -43,13 +43,13 @@ function Redrive({ topic, parts, stats, onClose }) {
     const shouldContinue = () => (setMoved(tally.moved), isOpen.current);
     try {
       // Publishing would create a topic whose name was mistyped.
-      const { partitions } = await ask(`admin/v2/${topicPath(target.full)}/partitions`);
-      if (!partitions) await ask(`admin/v2/${topicPath(target.full)}/stats`);
-      await ask(subscriptionPath(topic, subscription), { method: "PUT", body: "earliest" }).catch((error) => {
-        if (!(error instanceof Refusal && error.status === 409)) throw error;
+      const { partitions } = await request(`admin/v2/${topicPath(target.full)}/partitions`);
+      if (!partitions) await request(`admin/v2/${topicPath(target.full)}/stats`);
+      await request(subscriptionPath(topic, subscription), { method: "PUT", body: "earliest" }).catch((error) => {
+        if (!(error instanceof ApiError && error.status === 409)) throw error;
       });
       for (const part of parts) {
-        const { msgBacklog: backlog, consumers } = (await ask(`admin/v2/${topicPath(part)}/stats`)).subscriptions[
+        const { msgBacklog: backlog, consumers } = (await request(`admin/v2/${topicPath(part)}/stats`)).subscriptions[
           subscription
         ];
         // Consumers would process the same messages, or block their acknowledgement.

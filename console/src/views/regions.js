@@ -5,14 +5,14 @@
 import { useState } from "preact/hooks";
 import { ago, count, counted, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { LIVE_MS, useLoad } from "../lib/load.js";
+import { FAST_POLL_MS, useLoad } from "../lib/load.js";
 import * as region from "../lib/region.js";
 import {
   Heading,
   Notice,
   Panel,
   Search,
-  Trouble,
+  LoadStatus,
   namespaceLink,
   primaryRegion,
   state,
@@ -49,11 +49,11 @@ const LAGGING = [
 /** @param {ViewProps} props */
 export function Regions({ caller, scope, query }) {
   const search = query.get("search") ?? "";
-  const lags = useLoad(() => region.lags(scope), [scope], LIVE_MS);
-  const found = useLoad(async () => (search ? region.lags(scope, search) : null), [scope, search], LIVE_MS);
+  const lags = useLoad(() => region.lags(scope), [scope], FAST_POLL_MS);
+  const found = useLoad(async () => (search ? region.lags(scope, search) : null), [scope, search], FAST_POLL_MS);
   const [moving, setMoving] = useState(/** @type {Replicated | null} */ (null));
   const heading = html`<${Heading} title="Regions" about="Replication from ${caller.region} to other regions. For the opposite direction, open that region's console." />`;
-  if (!lags.data) return html`${heading}<${Trouble} of=${lags} />`;
+  if (!lags.data) return html`${heading}<${LoadStatus} of=${lags} />`;
   const { links, unreplicated, localNamespaces } = lags.data;
   const { namespaces, hasMore } = found.data ?? lags.data;
   const lagging = links.flatMap((link) => link.laggingTopics.map((topic) => ({ ...topic, region: link.name })));
@@ -75,7 +75,7 @@ export function Regions({ caller, scope, query }) {
     ? `${counted(unreplicated.messages, "message")} would be lost`
     : "no messages would be lost";
   return html`
-    ${heading}<${Trouble} of=${lags} />
+    ${heading}<${LoadStatus} of=${lags} />
     ${
       links.length > 0 &&
       html`<${Notice} tone=${unreplicated.messages && links.some((link) => !link.isWell) ? "warn" : "idle"}>

@@ -1,14 +1,14 @@
 // The schema of a topic: its versions, uploading a new one, and deletion.
 /** @import { Schema, TabProps } from "../lib/types.js" */
 import { useState } from "preact/hooks";
-import { ask } from "../lib/api.js";
+import { request } from "../lib/api.js";
 import { PRIMITIVE_TYPES, indented, textOfFile } from "../lib/decode.js";
 import { counted, moment } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";
-import { CALM_MS, useLoad } from "../lib/load.js";
+import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { splitTopic, wholeTopic } from "../lib/names.js";
 import { schemaPath, schemasOf } from "../lib/scan.js";
-import { Trouble } from "../parts/bits.js";
+import { LoadStatus } from "../parts/bits.js";
 import { Confirm, Field, FormDialog, VERBATIM, useDialog } from "../parts/dialog.js";
 
 /** The types that have a definition. */
@@ -36,7 +36,7 @@ function Upload({ topic, versions, onClose }) {
       schema: hasDefinition ? schema : type === latest?.type ? latest.data : "",
       properties: type === latest?.type ? latest.properties : {},
     };
-    const { version } = (await ask(`${schemaPath(topic)}/schema`, { method: "POST", body })).version;
+    const { version } = (await request(`${schemaPath(topic)}/schema`, { method: "POST", body })).version;
     return versions.some((one) => one.version === version)
       ? `This schema is already registered as version ${version}.`
       : `Registered version ${version}.`;
@@ -60,7 +60,7 @@ function Upload({ topic, versions, onClose }) {
 
 /** @param {ActionProps} props */
 function Delete({ topic, versions, onClose }) {
-  const run = async () => void (await ask(`${schemaPath(topic)}/schema`, { method: "DELETE" }));
+  const run = async () => void (await request(`${schemaPath(topic)}/schema`, { method: "DELETE" }));
   return html`
     <${Confirm} title="Delete schema" verb="Delete" name=${splitTopic(wholeTopic(topic))?.local} run=${run} onClose=${onClose}>
       <p>This deletes ${counted(versions.length, "version")}. The topic then accepts any schema, including one that its consumers cannot read.</p>
@@ -69,7 +69,7 @@ function Delete({ topic, versions, onClose }) {
 
 /** @param {TabProps} props */
 export function SchemaTab({ topic }) {
-  const loaded = useLoad(() => schemasOf(topic), [topic], CALM_MS);
+  const loaded = useLoad(() => schemasOf(topic), [topic], SLOW_POLL_MS);
   const [chosen, choose] = useState("");
   const { dialog, open } = useDialog(() => (choose(""), loaded.reload()));
   const versions = loaded.data ?? [];
@@ -82,7 +82,7 @@ export function SchemaTab({ topic }) {
   const option = (/** @type {Schema} */ one) =>
     html`<option value=${one.version}>Version ${one.version}${one === versions.at(-1) ? " (latest)" : ""}</option>`;
   return html`
-    <${Trouble} of=${loaded} />
+    <${LoadStatus} of=${loaded} />
     ${
       loaded.data &&
       html`

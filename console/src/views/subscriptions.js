@@ -2,7 +2,7 @@
 /** @import { Subscription, TabProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useState } from "preact/hooks";
-import { ask } from "../lib/api.js";
+import { request } from "../lib/api.js";
 import { ago, count, counted, rate } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";
 import { subscriptionPath } from "../lib/names.js";
@@ -15,7 +15,7 @@ import { Table } from "../parts/table.js";
 /** @typedef {{ topic: string, isWhole: boolean, name: string, id?: string, onClose: () => void }} ActionProps */
 
 /** @param {string} topic @param {string} name @param {string} path @param {unknown} [body] */
-const post = (topic, name, path, body) => ask(`${subscriptionPath(topic, name)}/${path}`, { method: "POST", body });
+const post = (topic, name, path, body) => request(`${subscriptionPath(topic, name)}/${path}`, { method: "POST", body });
 
 /** `isWhole`: the topic is non-partitioned or a single partition. @param {ActionProps} props */
 function Skip({ topic, isWhole, name, onClose }) {
@@ -74,7 +74,7 @@ export function Seek({ topic, isWhole, name, id, onClose }) {
 /** @param {ActionProps} props */
 function Delete({ topic, name, onClose }) {
   const run = () =>
-    ask(subscriptionPath(topic, name), { method: "DELETE" }).then(() => "The subscription was deleted.");
+    request(subscriptionPath(topic, name), { method: "DELETE" }).then(() => "The subscription was deleted.");
   return html`
     <${Confirm} title="Delete the subscription" verb="Delete" name=${name} run=${run} onClose=${onClose}>
       <p>Its cursor and backlog are lost. Deletion fails while consumers are connected.</p>

@@ -1,11 +1,11 @@
 // Switchover of a namespace's primary region. The server runs it; confirmation requires a successful dry run.
 /** @import { Obstacle, Outcome, Replicated } from "../lib/types.js" */
 import { useState } from "preact/hooks";
-import { ask } from "../lib/api.js";
+import { request } from "../lib/api.js";
 import { counted, span } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
-import { Notice, Trouble } from "../parts/bits.js";
+import { Notice, LoadStatus } from "../parts/bits.js";
 import { Confirm } from "../parts/dialog.js";
 
 /** @param {Obstacle} obstacle */
@@ -16,7 +16,8 @@ export function Switchover({ namespace: { name, regions, home }, own, onClose })
   const [to, setTo] = useState(regions.find((one) => one !== (home?.home ?? own)) ?? own);
   const [redeliver, setRedeliver] = useState(false);
   /** @param {{ dryRun: boolean }} how @returns {Promise<Outcome>} */
-  const move = (how) => ask("ui/api/switchover", { method: "POST", body: { namespace: name, to, redeliver, ...how } });
+  const move = (how) =>
+    request("ui/api/switchover", { method: "POST", body: { namespace: name, to, redeliver, ...how } });
   const dry = useLoad(() => move({ dryRun: true }), [to, redeliver]);
   const run = async () => {
     const { outcome, obstacle, pauseMs = 0, redelivered = 0 } = await move({ dryRun: false });
@@ -35,7 +36,7 @@ export function Switchover({ namespace: { name, regions, home }, own, onClose })
         Do not wait for unacknowledged messages; they are redelivered (--redeliver)</label>
       <section class="plan" aria-label="Dry run">
         <header><h3>Dry run: nothing is changed yet</h3><button type="button" onClick=${dry.reload}>Refresh</button></header>
-        <${Trouble} of=${dry} />
+        <${LoadStatus} of=${dry} />
         ${outcome === "there" && html`<p>${to} is already the primary region.</p>`}
         <ol>${steps.map((step) => html`<li>${step}</li>`)}</ol>
         ${obstacles.map((one) => html`<${Notice} tone="warn">${describe(one)}<//>`)}

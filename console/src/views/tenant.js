@@ -1,12 +1,12 @@
 // One tenant: its namespaces, throttling, usage and quotas.
 /** @import { Quota, Throttle, Throttling, ViewProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
-import { Refusal, ask, askAll } from "../lib/api.js";
+import { ApiError, request, requestAll } from "../lib/api.js";
 import { ago, count, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { CALM_MS, useLoad } from "../lib/load.js";
+import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { link } from "../lib/route.js";
-import { Heading, Panel, Totals, Trouble, namespaceLink, state } from "../parts/bits.js";
+import { Heading, Panel, Totals, LoadStatus, namespaceLink, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
 import { CreateNamespaceButton } from "./create.js";
 import { loadTenants, quotaGauge, tenantState } from "./tenants.js";
@@ -63,12 +63,12 @@ const USAGE = [
 /** Empty if the server does not record usage. @param {{ name: string }} props */
 function UsagePanel({ name }) {
   const load = () =>
-    ask(`admin/v2/tenants/${encodeURIComponent(name)}/usage`).catch((error) => {
-      if (error instanceof Refusal && error.status === 404) return null;
+    request(`admin/v2/tenants/${encodeURIComponent(name)}/usage`).catch((error) => {
+      if (error instanceof ApiError && error.status === 404) return null;
       throw error;
     });
-  const usage = useLoad(load, [name], CALM_MS);
-  if (!usage.data) return usage.error && html`<${Trouble} of=${usage} />`;
+  const usage = useLoad(load, [name], SLOW_POLL_MS);
+  if (!usage.data) return usage.error && html`<${LoadStatus} of=${usage} />`;
   return html`<${Panel} title="Total usage">
     <${Table} columns=${USAGE} rows=${usage.data.namespaces} empty="No usage recorded yet." />
   <//>`;
@@ -78,13 +78,13 @@ function UsagePanel({ name }) {
 async function load(name) {
   if (!/^[^/]*[^/.][^/]*$/.test(name)) throw new Error(`“${name}” is not a tenant name.`);
   const path = `admin/v2/tenants/${encodeURIComponent(name)}`;
-  const [record, names, { answers }, { rows, gaps, byNamespace }] = await Promise.all([
-    ask(path),
-    ask(`admin/v2/namespaces/${encodeURIComponent(name)}`),
-    askAll(`${path}/throttling`),
+  const [record, names, { byNode }, { rows, gaps, byNamespace }] = await Promise.all([
+    request(path),
+    request(`admin/v2/namespaces/${encodeURIComponent(name)}`),
+    requestAll(`${path}/throttling`),
     loadTenants(name),
   ]);
-  const throttles = [...answers].flatMap(([node, one]) =>
+  const throttles = [...byNode].flatMap(([node, one]) =>
     /** @type {Throttling} */ (one).throttles.map((throttle) => ({ ...throttle, node })),
   );
   const namespaces = names.map((/** @type {string} */ name) => ({ name, topics: byNamespace[name] ?? 0 }));
@@ -104,14 +104,14 @@ function shown(value) {
 /** @param {ViewProps} props */
 export function Tenant({ caller, query }) {
   const name = query.get("name") ?? "";
-  const tenant = useLoad(() => load(name), [name], CALM_MS);
+  const tenant = useLoad(() => load(name), [name], SLOW_POLL_MS);
   const { record, namespaces, throttles, row } = tenant.data ?? {};
   return html`
     <${Heading} title=${name} about=${row && tenantState(row)}>
       <a class="button" href=${link("topics", { search: `${name}/` })}>View topics</a>
       <${CreateNamespaceButton} caller=${caller} scope=${name} />
     <//>
-    <${Trouble} of=${tenant} />
+    <${LoadStatus} of=${tenant} />
     ${
       row &&
       html`

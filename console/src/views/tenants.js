@@ -3,12 +3,12 @@
 /** @import { Column } from "../parts/table.js" */
 import { count, counted, rate, size } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { CALM_MS, useLoad } from "../lib/load.js";
+import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { nameOrder } from "../lib/names.js";
 import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { byName, mergeQuotas, totalSum } from "../lib/sums.js";
-import { Heading, Search, Trouble, gauge, state } from "../parts/bits.js";
+import { Heading, Search, LoadStatus, gauge, state } from "../parts/bits.js";
 import { Export, Table } from "../parts/table.js";
 
 const EXPORTED = /** @type {const} */ (["rateIn", "rateOut", "backlog", "stored", "producers", "consumers"]);
@@ -28,7 +28,7 @@ export const quotaGauge = ({ used, value, unit }) =>
 
 /** @param {string} scope */
 export async function loadTenants(scope) {
-  const [{ answers, gaps }, { byNamespace }] = await Promise.all([
+  const [{ byNode, gaps }, { byNamespace }] = await Promise.all([
     region.figures(scope, "tenants"),
     region.topicCounts(scope),
   ]);
@@ -38,7 +38,7 @@ export async function loadTenants(scope) {
     const [tenant] = namespace.split("/");
     topicCounts.set(tenant, (topicCounts.get(tenant) ?? 0) + topics);
   }
-  const rows = [...byName([...answers.values()].map((one) => one.tenants))].map(([name, all]) => {
+  const rows = [...byName([...byNode.values()].map((one) => one.tenants))].map(([name, all]) => {
     /** @type {Throttling[]} */
     const throttling = all.map((one) => one.throttling);
     const throttles = throttling.flatMap((one) => one.throttles).filter((one) => one.active);
@@ -100,7 +100,7 @@ const COLUMNS = [
 /** @param {ViewProps} props */
 export function Tenants({ scope, query }) {
   const search = query.get("search") ?? "";
-  const tenants = useLoad(() => loadTenants(scope), [scope], CALM_MS);
+  const tenants = useLoad(() => loadTenants(scope), [scope], SLOW_POLL_MS);
   const rows = tenants.data?.rows.filter((row) => row.name.toLowerCase().includes(search.trim().toLowerCase()));
   const exported = () => [
     ["tenant", "topics", "bites", ...EXPORTED],
@@ -115,7 +115,7 @@ export function Tenants({ scope, query }) {
     <${Heading} title="Tenants" about=${tenants.data && `${counted(tenants.data.rows.length, "tenant")}. Rates, backlogs and storage cover loaded topics.`}>
       <${Search} label="Search tenants" value=${search} /><${Export} name="tenants" rows=${exported} />
     <//>
-    <${Trouble} of=${tenants} />
+    <${LoadStatus} of=${tenants} />
     ${
       rows &&
       html`<section class="panel">

@@ -3,14 +3,14 @@
 /** @import { Sample } from "../lib/rates.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useEffect, useState } from "preact/hooks";
-import { ask } from "../lib/api.js";
+import { request } from "../lib/api.js";
 import { ago, count, counted, rate, size, span } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";
-import { LIVE_MS, useLoad } from "../lib/load.js";
+import { FAST_POLL_MS, useLoad } from "../lib/load.js";
 import { splitTopic, topicPath, wholeTopic } from "../lib/names.js";
 import { historyOf } from "../lib/rates.js";
 import { link } from "../lib/route.js";
-import { Heading, Notice, Tabs, Tile, Trouble, state } from "../parts/bits.js";
+import { Heading, Notice, Tabs, Tile, LoadStatus, state } from "../parts/bits.js";
 import { TrafficCharts } from "../parts/chart.js";
 import { Table } from "../parts/table.js";
 import { Messages } from "./messages.js";
@@ -104,11 +104,11 @@ const Consumers = ({ stats }) =>
 
 /** @param {TabProps} props */
 function Ledgers({ parts: [topic] }) {
-  const log = useLoad(() => ask(`admin/v2/${topicPath(topic)}/internalStats?metadata=true`), [topic]);
+  const log = useLoad(() => request(`admin/v2/${topicPath(topic)}/internalStats?metadata=true`), [topic]);
   /** The open ledger's size is reported in separate fields. @param {Ledger} one @param {number} at */
   const filled = (one, at) =>
     at || one.entries > 0 ? one : { ...one, entries: log.data.currentLedgerEntries, size: log.data.currentLedgerSize };
-  return html`<${Trouble} of=${log} />
+  return html`<${LoadStatus} of=${log} />
     ${log.data && html`<${Table} columns=${LEDGERS} rows=${log.data.ledgers.toReversed().map(filled)} empty="No ledgers yet." />`}`;
 }
 
@@ -144,12 +144,14 @@ const readingOf = (stats) => ({
 /** @param {string} topic */
 async function load(topic) {
   const whole = wholeTopic(topic);
-  const asked = ask(`admin/v2/${topicPath(whole)}/partitions`);
+  const asked = request(`admin/v2/${topicPath(whole)}/partitions`);
   const { partitions } = await (whole === topic ? asked : asked.catch(() => ({ partitions: 0 })));
   const all = Array.from({ length: partitions }, (_, index) => `${whole}-partition-${index}`);
   const isSum = partitions > 0 && whole === topic;
   /** @type {Stats} */
-  const stats = await ask(`admin/v2/${topicPath(topic)}/${isSum ? "partitioned-stats?perPartition=false" : "stats"}`);
+  const stats = await request(
+    `admin/v2/${topicPath(topic)}/${isSum ? "partitioned-stats?perPartition=false" : "stats"}`,
+  );
   const history = historyOf(topic);
   history.add(Date.now(), new Map([[0, readingOf(stats)]]));
   return { stats, samples: history.samples, all, parts: isSum ? all : [topic] };
@@ -176,10 +178,10 @@ export function Topic({ caller, query }) {
   const name = splitTopic(query.get("name") ?? "");
   const topic = name?.full ?? query.get("name") ?? "";
   const { star } = useFavourites(caller);
-  const [everyMs, setEveryMs] = useState(LIVE_MS);
+  const [everyMs, setEveryMs] = useState(FAST_POLL_MS);
   const loaded = useLoad(() => load(topic), [topic], everyMs);
   const partCount = loaded.data?.parts.length ?? 0;
-  useEffect(() => setEveryMs(Math.max(LIVE_MS, partCount * EACH_PARTITION_MS)), [partCount]);
+  useEffect(() => setEveryMs(Math.max(FAST_POLL_MS, partCount * EACH_PARTITION_MS)), [partCount]);
   const isAdmin = caller.isOperator || caller.tenants.includes(name?.tenant ?? "");
   const tabs = TABS.filter(
     (one) => (isAdmin || !one.adminOnly) && (name?.domain === "persistent" || !one.persistentOnly),
@@ -204,7 +206,7 @@ export function Topic({ caller, query }) {
       ${stats && /-DLQ$|dead/i.test(wholeTopic(name?.local ?? "")) && html`<${RedriveButton} ...${props} />`}
       ${stats && html`<${PublishButton} ...${props} />`}
     <//>
-    <${Trouble} of=${loaded} />
+    <${LoadStatus} of=${loaded} />
     ${
       stats &&
       html`

@@ -3,15 +3,15 @@
 /** @import { Rank, TopicRow } from "../lib/region.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useRef, useState } from "preact/hooks";
-import { CONSOLE, ask } from "../lib/api.js";
+import { CONSOLE, request } from "../lib/api.js";
 import { count, counted, rate, size } from "../lib/format.js";
 import { html, withFields, withValue } from "../lib/html.js";
-import { forGood } from "../lib/kept.js";
-import { CALM_MS, LIVE_MS, useLoad } from "../lib/load.js";
+import { localStore } from "../lib/kept.js";
+import { SLOW_POLL_MS, FAST_POLL_MS, useLoad } from "../lib/load.js";
 import { scopePath, splitTopic } from "../lib/names.js";
 import * as region from "../lib/region.js";
 import { amend, link } from "../lib/route.js";
-import { Heading, Notice, Search, Trouble, state, topicLink } from "../parts/bits.js";
+import { Heading, Notice, Search, LoadStatus, state, topicLink } from "../parts/bits.js";
 import { Export, Table } from "../parts/table.js";
 import { CreateNamespaceButton, CreateTopicButton } from "./create.js";
 
@@ -37,12 +37,12 @@ const EXPORTED = /** @type {const} */ ([
 /** Favourites are stored in this browser, per role. @param {Caller} caller */
 export function useFavourites(caller) {
   const key = `favourites.${caller.role ?? ""}`;
-  const read = () => forGood.get(key).split("\n").filter(splitTopic);
+  const read = () => localStore.get(key).split("\n").filter(splitTopic);
   const [names, setNames] = useState(read);
   /** @param {string} name */
   const toggle = (name) => {
     const others = read().filter((one) => one !== name);
-    forGood.set(key, (names.includes(name) ? others : [...others, name].sort()).join("\n"));
+    localStore.set(key, (names.includes(name) ? others : [...others, name].sort()).join("\n"));
     setNames(read());
   };
   /** @param {string} name */
@@ -87,13 +87,10 @@ async function withFigures(scope, topics) {
 
 /** @param {string} scope @param {Rank} rank @param {string} search */
 async function ranked(scope, rank, search) {
-  const { answers, gaps } = await region.figures(
-    scope,
-    String(new URLSearchParams({ rank, search, limit: `${PAGE}` })),
-  );
+  const { byNode, gaps } = await region.figures(scope, String(new URLSearchParams({ rank, search, limit: `${PAGE}` })));
   return {
     gaps,
-    rows: await region.largest(scope, answers, rank, PAGE),
+    rows: await region.largest(scope, byNode, rank, PAGE),
   };
 }
 
@@ -116,7 +113,7 @@ export function TopicList({ caller, scope, query, isTab }) {
   /** For each page's cursor, the cursor of the previous page. */
   const earlier = useRef(new Map()).current;
   const path = `${CONSOLE}/topics${scopePath(scope)}?${new URLSearchParams({ search, after })}`;
-  const page = useLoad(async () => (order ? null : ask(path)), [path, order]);
+  const page = useLoad(async () => (order ? null : request(path)), [path, order]);
   const starred = favourites.names.filter(
     (name) => name.includes(scope && `//${scope}/`) && name.toLowerCase().includes(search.trim().toLowerCase()),
   );
@@ -124,12 +121,12 @@ export function TopicList({ caller, scope, query, isTab }) {
   const named = order === "favourites" ? starred.map((name) => ({ name })) : page.data?.topics;
   const load = async () =>
     named ? withFigures(scope, named) : order ? ranked(scope, /** @type {Rank} */ (order), search) : undefined;
-  const list = useLoad(load, [scope, order, search, named], LIVE_MS);
+  const list = useLoad(load, [scope, order, search, named], FAST_POLL_MS);
   const rows = list.data?.rows;
   const counts = useLoad(
     async () => (isTab ? null : region.topicCounts(scope)),
     [scope, page.data?.topics.length],
-    CALM_MS,
+    SLOW_POLL_MS,
   );
   const next = () => {
     const last = page.data.topics.at(-1).name;
@@ -152,7 +149,7 @@ export function TopicList({ caller, scope, query, isTab }) {
       ${[...ORDERS].map(([value, words]) => html`<option value=${value}>${words}</option>`)}
     </select>
     <${Export} name="topics" rows=${exported} />`;
-  const trouble = html`<${Trouble} of=${{ ...list, error: page.error ?? list.error }} />`;
+  const status = html`<${LoadStatus} of=${{ ...list, error: page.error ?? list.error }} />`;
   const table = html`
     ${
       rows &&
@@ -168,14 +165,14 @@ export function TopicList({ caller, scope, query, isTab }) {
         <button disabled=${!page.data?.hasMore} onClick=${next}>Next</button>`
       }
     </footer>`;
-  if (isTab) return html`<header><div class="tools">${tools}</div></header>${trouble}${table}`;
+  if (isTab) return html`<header><div class="tools">${tools}</div></header>${status}${table}`;
   return html`
     <${Heading} title="Topics" about=${counts.data ? counted(counts.data.total, "topic") : "\u00a0"}>
       ${tools}
       <${CreateNamespaceButton} caller=${caller} scope=${scope} />
       <${CreateTopicButton} caller=${caller} scope=${scope} />
     <//>
-    ${trouble}
+    ${status}
     <section class="panel" hidden=${!rows && !after}>${table}</section>`;
 }
 
