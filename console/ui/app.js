@@ -94,7 +94,7 @@ scope:e,query:t,isTab:n=!1}){let o=t.get("search")??"",s=Math.min(un,Math.max(1,
       <button disabled=${s===1} onClick=${()=>pe({page:s>2?`${s-1}`:""})}>Previous</button>
       <button disabled=${!f||s===un} onClick=${()=>pe({page:`${s+1}`})}>Next</button>
     </footer>`;return n?l`<header><div class="tools">${c}</div></header><${M} of=${r} />${h}`:l`
-    <${j} title="Subscriptions" about="Of all loaded topics, largest backlog first">${c}<//>
+    <${j} title="Subscriptions" about="All subscriptions of loaded topics, largest backlog first">${c}<//>
     <${M} of=${r} />
     <section class="panel" hidden=${!a&&s===1}>${h}</section>`}var Nr=e=>e.replace(/[\s"']/g,"").replace(/^(authorization:)?(bearer|token:)/i,"");function Vo({prompt:e,onDone:t}){let[n,o]=v(""),s=V(null);fe(()=>s.current?.focus(),[]);let r=he(async i=>{let a=Nr(String(i.get("token")));if(!/^[!-~]{1,32768}$/.test(a))return o("This is not a token: paste the whole token and nothing else.");K.set("token",a),await b(`${X}/nodes`).then(t,u=>{K.set("token",""),o(`The token was not accepted: ${te(u)}`)})});return l`
     <main class="login">

@@ -73,7 +73,7 @@ export function Backlogs({ scope, query, isTab = false }) {
     </footer>`;
   if (isTab) return html`<header><div class="tools">${tools}</div></header><${LoadStatus} of=${list} />${table}`;
   return html`
-    <${Heading} title="Subscriptions" about="Of all loaded topics, largest backlog first">${tools}<//>
+    <${Heading} title="Subscriptions" about="All subscriptions of loaded topics, largest backlog first">${tools}<//>
     <${LoadStatus} of=${list} />
     <section class="panel" hidden=${!rows && page === 1}>${table}</section>`;
 }

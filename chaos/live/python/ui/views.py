@@ -10,6 +10,7 @@ from pathlib import Path
 from browser import chromium, program
 from console_world import World
 from playwright.sync_api import Locator, Page, expect
+from region import until
 
 SHOTS = Path(sys.argv[1]) / "screenshots"
 SALES = "persistent://acme/sales/orders"
@@ -45,7 +46,10 @@ def cells(page: Page, text: str) -> Locator:
 def prepare(world: World) -> list[object]:
     """A partitioned topic with one producer, one consumer of `audit`, and a backlog in `invoices`. Returns its clients."""
     world.node.http("PUT", "/admin/v2/namespaces/acme/sales", {"replication_clusters": ["east"]})
-    world.node.http("PUT", "/admin/v2/persistent/acme/sales/orders/partitions", PARTITIONS)
+    path = "/admin/v2/persistent/acme/sales/orders/partitions"
+    world.node.http("PUT", path, PARTITIONS)
+    created = (200, world.node.http("GET", path))
+    until("all nodes know the topic", lambda: all(node.ask("GET", path) == created for node in world.east.nodes))
     producer = world.producer(SALES, "invoices")
     for _ in range(50 * PARTITIONS):
         producer.send_async(b"x", lambda *_: None)
@@ -77,7 +81,8 @@ def check_counts(page: Page, world: World) -> None:
 
 
 def check_namespace_and_topic(page: Page, world: World) -> None:
-    world.node.http("POST", "/admin/v2/meridian/geo/homes/acme/shared", {"do": "settle", "home": "east"})
+    primary = {"do": "settle", "home": "east", "term": 0, "step": 0}
+    world.node.http("POST", "/admin/v2/meridian/geo/homes/acme/shared", primary)
     page.goto(f"{world.url}#/tenant?name=acme")
     page.get_by_label("Namespaces").get_by_role("link", name="acme/shared").click()
     replication = re.compile("Regions east, west.*Primary region east.*Last changed .* by admin")
