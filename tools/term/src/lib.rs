@@ -7,7 +7,7 @@ pub mod duration;
 pub mod flags;
 pub mod format;
 
-pub use parity::humanize::{format_bytes, pluralize};
+pub use parity::{format_bytes, pluralize};
 
 use client::notice::Notice;
 use exit::Failure;
