@@ -4,6 +4,7 @@ mod args;
 
 pub(crate) use args::{BackupArgs, RestoreArgs};
 
+use crate::finding::print_json;
 use args::{BackupCommand, CreateArgs, ListArgs, PruneArgs, VerifyArgs};
 use backup::{
     BackupId, BackupList, BackupState, PruneReport, RestoreOutcome, RestoreReport, Summary, first_lines, format_ms,
@@ -12,7 +13,7 @@ use client::clock;
 use client::runtime::block_on;
 use exit::Failure;
 use serde_json::{Value, json};
-use term::escape_controls;
+use term::{escape_controls, format_bytes, pluralize};
 
 /// Runs `meridian backup`.
 pub(crate) fn run(args: &BackupArgs) -> Result<(), Failure> {
@@ -32,18 +33,32 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
         block_on(Box::pin(backup::restore(&args.source.repository(), &args.region.options(), &args.options())));
     let RestoreReport { flags, namespaces, topics, subscriptions, outcome } =
         report.map_err(|failure| failure.map_reason(escape_controls))?;
-    let what = format!("{from} {flags}: {namespaces} namespaces, {topics} topics, {subscriptions} subscriptions");
-    term::output(&escape_controls(&match outcome {
-        RestoreOutcome::Verified { messages } => format!("verified: matches {what}, {messages} messages"),
+    let seconds = (clock::now() - began).as_secs_f64();
+    let counts = [(namespaces, "namespace"), (topics, "topic"), (subscriptions, "subscription")];
+    let what = format!("{from} {flags}: {}", counts.map(|(count, noun)| pluralize(count, noun)).join(", "));
+    let (mut value, text) = match outcome {
+        RestoreOutcome::Verified { messages } => (
+            json!({ "state": "verified", "messages": messages }),
+            format!("verified: matches {what}, {}", pluralize(messages, "message")),
+        ),
         RestoreOutcome::Planned { steps, size } => {
-            let steps: String = steps.iter().map(|step| format!("{step}\n")).collect();
-            format!("{steps}would restore {what}, up to {size}")
+            let lines: String = steps.iter().map(|step| format!("{step}\n")).collect();
+            (
+                json!({ "state": "planned", "steps": steps, "size": size }),
+                format!("{lines}would restore {what}, up to {size}"),
+            )
         }
         RestoreOutcome::Restored { messages, is_resumed } => {
-            let (more, seconds) = (if is_resumed { " more" } else { "" }, (clock::now() - began).as_secs_f64());
-            format!("restored {what}, {messages} messages{more} in {seconds:.1} s")
+            let more = if is_resumed { " more" } else { "" };
+            (
+                json!({ "state": "restored", "messages": messages, "resumed": is_resumed }),
+                format!("restored {what}, {}{more} in {seconds:.1} s", pluralize(messages, "message")),
+            )
         }
-    }))
+    };
+    counts.into_iter().for_each(|(count, noun)| value[format!("{noun}s")] = json!(count));
+    (value["flags"], value["seconds"]) = (json!(flags), json!(seconds));
+    args.output.print(&value, &text)
 }
 
 fn create(args: &CreateArgs) -> Result<(), Failure> {
@@ -51,11 +66,11 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
     let Summary { id, scope, begun_ms, topics, size, added, .. } =
         block_on(Box::pin(backup::create(&repository, &args.region.options(), &args.options())))?;
     let seconds = (clock::now() - began).as_secs_f64();
-    term::output(&match args.json {
+    term::output(&match args.output.is_json() {
         true => json!({ "id": id, "topics": topics, "size": size, "added": added, "seconds": seconds }).to_string(),
         false => {
-            let moment = format_ms(begun_ms);
-            format!("backup {id} of {scope} as of {moment}: {topics} topics, {size}; copied {added} in {seconds:.1} s")
+            let (moment, topics) = (format_ms(begun_ms), pluralize(topics, "topic"));
+            format!("backup {id} of {scope} as of {moment}: {topics}, {size}; copied {added} in {seconds:.1} s")
         }
     })
 }
@@ -63,7 +78,7 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
 fn list(args: &ListArgs) -> Result<(), Failure> {
     let BackupList { location, backups } = block_on(backup::list(&args.source.repository()))?;
     let (value, lines): (Vec<Value>, Vec<String>) = backups.iter().map(|(id, state)| row(id, state)).unzip();
-    term::output(&escape_controls(&match args.json {
+    term::output(&escape_controls(&match args.output.is_json() {
         true => Value::from(value).to_string(),
         false if lines.is_empty() => format!("no backups in {location}"),
         false => lines.join("\n"),
@@ -80,8 +95,8 @@ fn row(id: &BackupId, state: &BackupState) -> (Value, String) {
                 "id": id, "state": "finished", "region": region, "tenant": tenant, "moment": moment, "topics": topics,
                 "size": size, "added": added, "notes": notes,
             });
-            let line =
-                format!("{id}  {moment}  {scope}  {topics} topics, {size}; added {added}\n{}", first_lines(notes));
+            let topics = pluralize(*topics, "topic");
+            let line = format!("{id}  {moment}  {scope}  {topics}, {size}; added {added}\n{}", first_lines(notes));
             (value, line.trim_end().to_owned())
         }
         BackupState::Damaged(problem) => {
@@ -98,19 +113,31 @@ fn row(id: &BackupId, state: &BackupState) -> (Value, String) {
     }
 }
 
+/// Text is printed as each backup is done, and JSON at the end, also if a backup is damaged.
 fn verify(args: &VerifyArgs) -> Result<(), Failure> {
-    block_on(backup::verify(&args.source.repository(), args.backup.as_ref(), |id, size, problems| {
+    let mut values = Vec::new();
+    let done = block_on(backup::verify(&args.source.repository(), args.backup.as_ref(), |id, size, problems| {
+        if args.output.is_json() {
+            let state = if problems.is_empty() { "intact" } else { "damaged" };
+            values.push(json!({ "id": id, "state": state, "size": size, "problems": problems }));
+            return Ok(());
+        }
         let result =
             if problems.is_empty() { format!("whole: {size}") } else { format!("DAMAGED\n{}", first_lines(problems)) };
         term::output(escape_controls(&format!("{id}  {result}")).trim_end())
-    }))
+    }));
+    if !values.is_empty() {
+        print_json(&Value::from(values))?;
+    }
+    done
 }
 
 fn prune(args: &PruneArgs) -> Result<(), Failure> {
     let PruneReport { backups, files, bytes, kept } =
         block_on(backup::prune(&args.source.repository(), &args.options()))?;
+    let value = json!({ "dryRun": args.dry_run, "deleted": backups, "files": files, "bytes": bytes, "kept": kept });
     let verb = if args.dry_run { "would delete" } else { "deleted" };
     let lines: String = backups.iter().map(|id| format!("{verb} {id}\n")).collect();
-    let megabytes = bytes as f64 / 1e6;
-    term::output(&format!("{lines}{verb} {files} files with {megabytes:.1} MB; {kept} backups stay"))
+    let (files, size, kept) = (pluralize(files, "file"), format_bytes(bytes), pluralize(kept, "backup"));
+    args.output.print(&value, &format!("{lines}{verb} {files} with {size}; {kept} kept"))
 }

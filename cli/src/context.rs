@@ -2,8 +2,10 @@
 
 use client::access::{AuthSettings, ClientConfig, ClientSettings, Contexts};
 use exit::Failure;
+use serde_json::{Value, json};
 use std::path::Path;
 use term::flags::AuthArgs;
+use term::format::OutputArgs;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ContextCommand {
@@ -11,14 +13,14 @@ pub(crate) enum ContextCommand {
     Add(AddArgs),
     /// Set the current context, which applies unless flags or the environment override it
     Use {
-        /// Its name
+        /// The context's name
         name: String,
     },
     /// List all contexts; the current one has a star
-    List,
+    List(OutputArgs),
     /// Remove a context
     Remove {
-        /// Its name
+        /// The context's name
         name: String,
     },
 }
@@ -30,7 +32,7 @@ pub(crate) enum ContextCommand {
 meridian context use prod"
 )]
 pub(crate) struct AddArgs {
-    /// Its name
+    /// The context's name
     name: String,
     /// Service URL, pulsar://host:port or pulsar+ssl://host:port
     #[arg(long, value_name = "URL")]
@@ -45,17 +47,8 @@ pub(crate) struct AddArgs {
 /// Runs one command.
 pub(crate) fn run(command: ContextCommand) -> Result<(), Failure> {
     let mut contexts = Contexts::open()?;
-    let stored = &mut contexts.stored;
     match command {
-        ContextCommand::List => {
-            for (name, settings) in &stored.contexts {
-                let star = if stored.current.as_ref() == Some(name) { '*' } else { ' ' };
-                let addresses: Vec<&str> =
-                    [&settings.service_url, &settings.admin_url].into_iter().flatten().map(String::as_str).collect();
-                term::print_lossy(&format!("{star} {name}  {}", addresses.join("  ")));
-            }
-            return Ok(());
-        }
+        ContextCommand::List(output) => return list(&contexts, output),
         ContextCommand::Add(args) => {
             let settings = ClientSettings {
                 service_url: args.service_url,
@@ -63,8 +56,8 @@ pub(crate) fn run(command: ContextCommand) -> Result<(), Failure> {
                 auth: absolute(args.auth.into())?,
             };
             ClientConfig::check(&settings)?;
-            stored.current.get_or_insert_with(|| args.name.clone());
-            stored.contexts.insert(args.name, settings);
+            contexts.stored.current.get_or_insert_with(|| args.name.clone());
+            contexts.stored.contexts.insert(args.name, settings);
         }
         ContextCommand::Use { name } => {
             contexts.get(&name)?;
@@ -77,6 +70,22 @@ pub(crate) fn run(command: ContextCommand) -> Result<(), Failure> {
         }
     }
     contexts.save()
+}
+
+/// Prints names and addresses, but no credentials.
+fn list(contexts: &Contexts, output: OutputArgs) -> Result<(), Failure> {
+    let row = |(name, ClientSettings { service_url, admin_url, .. }): (&String, &ClientSettings)| {
+        let is_current = contexts.stored.current.as_ref() == Some(name);
+        let addresses: Vec<&str> = [service_url, admin_url].into_iter().flatten().map(String::as_str).collect();
+        let line = format!("{} {name}  {}", if is_current { '*' } else { ' ' }, addresses.join("  "));
+        (json!({ "name": name, "current": is_current, "serviceUrl": service_url, "adminUrl": admin_url }), line)
+    };
+    let (values, lines): (Vec<Value>, Vec<String>) = contexts.stored.contexts.iter().map(row).unzip();
+    if lines.is_empty() && !output.is_json() {
+        term::error_line("there are no contexts: see `meridian context add --help`");
+        return Ok(());
+    }
+    output.print(&Value::from(values), &lines.join("\n"))
 }
 
 /// Makes file paths absolute, so that they work from any directory.

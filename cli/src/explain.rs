@@ -4,13 +4,15 @@ mod causes;
 mod subscription;
 
 use crate::template;
-use client::access::{ClientSettings, WebUrl};
+use client::access::WebUrl;
 use client::http::{HttpClient, encode};
 use client::runtime::block_on;
 use exit::Failure;
 use serde_json::{Value, json};
-use term::escape_controls;
-use term::flags::ConnectionArgs;
+use std::time::Duration;
+use term::flags::{AdminApiArgs, HEADING, request_timeout};
+use term::format::OutputArgs;
+use term::{escape_controls, format_bytes, pluralize};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ExplainCommand {
@@ -23,15 +25,16 @@ pub(crate) enum ExplainCommand {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "For the tenant's admins and for super users.\n\nExample:\n  meridian explain throttle acme")]
 pub(crate) struct ThrottleArgs {
+    /// The tenant's name
     tenant: String,
-    /// Address of the admin API, http://host:port or https://host:port [default: http://127.0.0.1:8080]
-    #[arg(long, value_name = "URL")]
-    admin_url: Option<String>,
     #[command(flatten)]
-    connection: ConnectionArgs,
-    /// Print JSON
-    #[arg(long)]
-    json: bool,
+    api: AdminApiArgs,
+    /// Timeout of each request
+    #[arg(long, alias = "request-timeout", help_heading = HEADING, value_name = "DURATION", default_value = "35s",
+          value_parser = request_timeout)]
+    timeout: Duration,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 /// Runs one command.
@@ -41,17 +44,16 @@ pub(crate) fn run(command: ExplainCommand) -> Result<(), Failure> {
         ExplainCommand::Subscription(args) => return subscription::run(&args),
     };
     let nodes = block_on(query_nodes(&args)).map_err(|failure| failure.map_reason(escape_controls))?;
-    let text = if args.json { format!("{:#}", json!(nodes)) } else { render(&args.tenant, &nodes).join("\n") };
-    term::output(&escape_controls(&text))
+    args.output.print(&json!(nodes), &render(&args.tenant, &nodes).join("\n"))
 }
 
 /// Each node's response, or its error.
 async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
-    let access =
-        args.connection.access(ClientSettings { admin_url: args.admin_url.clone(), ..ClientSettings::default() })?;
+    let access = args.api.access()?;
+    let caller = access.caller.with_timeout(args.timeout);
     let path = format!("/admin/v2/tenants/{}/throttling", encode(&args.tenant));
     let query = async |url: WebUrl| {
-        let response = Box::pin(HttpClient::new(url, access.caller.clone()).send("GET", &path, None)).await?;
+        let response = Box::pin(HttpClient::new(url, caller.clone()).send("GET", &path, None)).await?;
         if response.is_success() { Ok(response.json()) } else { Err(Failure::refused(response.reason())) }
     };
     let first = query(access.web.clone()).await?;
@@ -88,12 +90,12 @@ fn render(tenant: &str, nodes: &[Value]) -> Vec<String> {
     }];
     for node in nodes {
         let mut own: Vec<String> = list(&node["throttles"]).flat_map(throttle).collect();
-        if node["heldBytes"].as_u64().is_some_and(|bytes| bytes > 0) {
-            own.push(format!("  {} bytes from its producers are queued", node["heldBytes"]));
+        if let Some(bytes @ 1..) = node["heldBytes"].as_u64() {
+            own.push(format!("  {} from its producers is queued by a rate limit", format_bytes(bytes)));
         }
         own.extend(list(&node["quotas"]).map(quota));
         if let Some(error) = node["error"].as_str() {
-            lines.push(format!("\n{} is not known: {error}", text(&node["url"])));
+            lines.push(format!("\n{} could not be queried: {error}", text(&node["url"])));
         } else if !own.is_empty() {
             lines.push(format!("\nnode {}", node["node"]));
             lines.extend(own);
@@ -108,7 +110,11 @@ fn throttle(one: &Value) -> [String; 3] {
     let longest = one["longestWaitMs"].as_u64().filter(|ms| *ms > 0).map(|ms| format!(", waits of up to {ms} ms"));
     [
         format!("  {} of {} {verb}: {}", text(&one["limit"]), text(&one["owner"]), text(&one["value"])),
-        format!("    since {since}: {} times{}", one["times"], longest.unwrap_or_default()),
+        format!(
+            "    since {since}: {}{}",
+            pluralize(one["times"].as_u64().unwrap_or(0), "time"),
+            longest.unwrap_or_default()
+        ),
         format!("    {}", text(&one["remedy"])),
     ]
 }

@@ -2,7 +2,9 @@
 
 use base::RegionName;
 use exit::Failure;
+use serde_json::json;
 use std::path::PathBuf;
+use term::format::OutputArgs;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum IdentityCommand {
@@ -23,6 +25,8 @@ pub(crate) struct CreateArgs {
     /// Output directory, created if missing; existing files are kept
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 #[derive(Debug, clap::Args)]
@@ -37,6 +41,8 @@ pub(crate) struct RenewArgs {
     /// Directory of the region's identity, including the CA key
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 /// Runs one command.
@@ -50,16 +56,15 @@ pub(crate) fn run(command: IdentityCommand) -> Result<(), Failure> {
 fn renew(args: &RenewArgs) -> Result<(), Failure> {
     let region = RegionName::parse(&args.region).map_err(|error| Failure::usage(format!("--region: {error}")))?;
     server::renew_identity(&args.out, &region).map_err(Failure::config)?;
-    term::print_lossy(&format!(
-        "new certificate of region {region} in {}: copy it to its other nodes",
-        args.out.display()
-    ));
-    Ok(())
+    let dir = args.out.display().to_string();
+    let text = format!("new certificate of region {region} in {dir}: copy it to its other nodes");
+    args.output.print(&json!({ "region": region, "directory": dir }), &text)
 }
 
 fn create(args: &CreateArgs) -> Result<(), Failure> {
     let region = RegionName::parse(&args.region).map_err(|error| Failure::usage(format!("--region: {error}")))?;
-    let dir = args.out.display();
+    let dir = args.out.display().to_string();
     server::create_identity(&args.out, &region).map_err(|error| Failure::config(format!("{dir}: {error}")))?;
-    term::output(&format!("identity of region {region} in {dir}: copy it to every node of the region"))
+    let text = format!("identity of region {region} in {dir}: copy it to every node of the region");
+    args.output.print(&json!({ "region": region, "directory": dir }), &text)
 }

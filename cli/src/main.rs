@@ -11,6 +11,8 @@ mod backup_cmd;
 mod console;
 mod consume;
 mod context;
+#[cfg(test)]
+mod convention_tests;
 mod doctor;
 mod explain;
 mod finding;
@@ -27,6 +29,7 @@ mod token;
 mod top;
 mod trace;
 
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
 use exit::Failure;
 use std::process::ExitCode;
@@ -48,7 +51,7 @@ struct Cli {
 enum Command {
     /// Run one region on this machine: ready in under a second, data in ./data
     Server(server_cmd::ServerArgs),
-    /// Run two local regions with a breakable link and a workload whose invariants are shown live
+    /// Run two local regions under load, and break their link or kill their nodes
     Playground(crate::playground_cmd::PlaygroundArgs),
     /// Administer a region with pulsar-admin's commands
     Admin(admin::AdminArgs),
@@ -70,18 +73,18 @@ enum Command {
     Explain(explain::ExplainCommand),
     /// Trace one message: its producer, replicas, regions, consumers and acknowledgements
     Trace(trace::TraceArgs),
-    /// Check this machine before a start, or a running region
+    /// Check the health of a running region, or whether a server can start on this machine
     #[command(after_help = doctor::HELP)]
     Doctor(Box<doctor::DoctorArgs>),
     /// Watch the nodes of a region and its busiest topics
     Top(top::TopArgs),
-    /// Write a support bundle, with secrets redacted
+    /// Collect diagnostics into one archive for a bug report, with secrets redacted
     #[command(alias = "bundle")]
     SupportBundle(support_bundle::BundleArgs),
     /// Manage named connection settings: addresses, credentials, TLS trust
     #[command(subcommand)]
     Context(context::ContextCommand),
-    /// Create keys and tokens
+    /// Create and inspect authentication tokens and their signing keys
     #[command(subcommand)]
     Token(token::TokenCommand),
     /// Create the certificates that the nodes of a region share
@@ -106,7 +109,8 @@ enum Command {
 
 fn main() -> ExitCode {
     // On a usage error, clap exits here with code 2 and a hint.
-    let cli = Cli::parse();
+    let words = || std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
+    let cli = Cli::try_parse().unwrap_or_else(|error| suggest_admin(error, words()).exit());
     client::notice::set_handler(term::print_notice);
     let done = match cli.command {
         Command::Server(args) => server_cmd::run(&args),
@@ -138,6 +142,23 @@ fn main() -> ExitCode {
     code
 }
 
+/// Points from `meridian topics list` to `meridian admin topics list`. `words` are the arguments.
+fn suggest_admin(mut error: clap::Error, mut words: impl Iterator<Item = String>) -> clap::Error {
+    let first = words.next().unwrap_or_default();
+    if error.kind() != ErrorKind::InvalidSubcommand || Command::has_subcommand(&first) {
+        return error;
+    }
+    let Some(noun) = admin::find_command(&first) else { return error };
+    let verb = words.next().filter(|word| !word.starts_with('-')).map(|verb| format!(" {}", finding::quoted(&verb)));
+    // `meridian tokens` may also mean `meridian token`.
+    if noun != "tokens" {
+        error.remove(ContextKind::SuggestedSubcommand);
+    }
+    let tip = format!("did you mean `meridian admin {noun}{}`?", verb.unwrap_or_default());
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![finding::one_line(&tip).into()]));
+    error
+}
+
 /// Prints a failure to standard error and returns its exit code.
 fn report(failure: &Failure) -> ExitCode {
     term::error_line(&format!("meridian: {failure}"));
@@ -147,6 +168,22 @@ fn report(failure: &Failure) -> ExitCode {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn admin_commands_typed_without_admin_are_pointed_to_it() {
+        let error = |line: &str| {
+            let error = Cli::try_parse_from(format!("meridian {line}").split(' ')).unwrap_err();
+            suggest_admin(error, line.split(' ').map(str::to_owned)).to_string()
+        };
+        for (typed, meant) in
+            [("topics list a/b", "topics list"), ("tenant create", "tenants create"), ("export --tenant a", "export")]
+        {
+            let text = error(typed);
+            assert!(text.contains(&format!("`meridian admin {meant}`")) && !text.contains("similar"), "{text}");
+        }
+        assert!(error("tokens create").contains("'token'"));
+        assert!(!error("serve").contains("admin") && !error("token revoke").contains("admin"));
+    }
 
     #[test]
     fn support_bundle_keeps_its_earlier_name() {

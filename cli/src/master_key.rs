@@ -1,8 +1,10 @@
 //! `meridian master-key`: the key that wraps the keys of tenants whose messages are encrypted at rest.
 
 use exit::Failure;
+use serde_json::json;
 use std::io::ErrorKind;
 use std::path::PathBuf;
+use term::format::OutputArgs;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum MasterKeyCommand {
@@ -13,14 +15,16 @@ pub(crate) enum MasterKeyCommand {
              message can be read.\n\nExample:\n  meridian master-key create --out master.key"
     )]
     Create {
-        /// The file, which must not exist
+        /// The key file to write, which must not exist
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
+        #[command(flatten)]
+        output: OutputArgs,
     },
 }
 
 /// Runs one command.
-pub(crate) fn run(MasterKeyCommand::Create { out }: MasterKeyCommand) -> Result<(), Failure> {
+pub(crate) fn run(MasterKeyCommand::Create { out, output }: MasterKeyCommand) -> Result<(), Failure> {
     let file = out.display();
     let id = server::master_key::create(&out).map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => {
@@ -28,5 +32,6 @@ pub(crate) fn run(MasterKeyCommand::Create { out }: MasterKeyCommand) -> Result<
         }
         _ => Failure::io(format!("cannot write {file}"), error),
     })?;
-    term::output(&format!("master key {id} in {file}: copy it to every node of the region, and keep a copy elsewhere"))
+    let text = format!("master key {id} in {file}: copy it to every node of the region, and keep a copy elsewhere");
+    output.print(&json!({ "id": id.to_string(), "file": file.to_string() }), &text)
 }

@@ -17,19 +17,20 @@ pub(crate) struct PlaygroundArgs {
     /// Directory for tokens, logs and data
     #[arg(long, value_name = "DIR", default_value = "./playground")]
     data: PathBuf,
-    /// Regions: east, west, south, north
+    /// Number of regions, 1 to 4; they are named east, west, south and north
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..=4))]
     regions: u8,
-    /// Nodes per region: with 3, any one of them may be lost
+    /// Nodes per region, 1 to 3; with 3, a region survives the loss of any one
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=3))]
     nodes: u8,
     /// Port of the control API [default: 7070]
     #[arg(long, value_name = "PORT")]
     control_port: Option<u16>,
-    /// Base for all ports: for node n of region k pulsar N+100k+10n, http N+30+…, quic N+60+…; control N+90
+    /// Use ports from N to N+500 instead of the defaults. Node n of region k has its Pulsar port at N+100k+10n, HTTP 30
+    /// higher and QUIC 60 higher; the control API is at N+90
     #[arg(long, value_name = "N")]
     port_base: Option<u16>,
-    /// Do not run the steady load
+    /// Do not run the background load
     #[arg(long)]
     no_load: bool,
     /// Messages per second that the load publishes in every region
@@ -38,7 +39,7 @@ pub(crate) struct PlaygroundArgs {
     /// Add TLS ports to every node, and use them for the load
     #[arg(long)]
     tls: bool,
-    /// Keep the data at the end, and use what an earlier run kept
+    /// Keep the data on exit, and reuse the data of an earlier run
     #[arg(long)]
     keep: bool,
 }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// Flags of `meridian server`. Whatever is not given comes from the environment, then from --config,
 /// then from --broker-conf, then from the embedded defaults.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 #[command(after_help = "Every key of the TOML file is also an environment variable MERIDIAN_SECTION__KEY.\n\n\
 Examples:\n  meridian server\n  meridian server --data /var/lib/meridian --region east --config node.toml\n  \
 curl http://127.0.0.1:8080/admin/v2/brokers/health\n\nThe console is at http://127.0.0.1:8080/ui/")]
@@ -89,8 +89,8 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     if !ignored.is_empty() {
         tracing::warn!(
             keys = ignored.join(" "),
-            "{} keys of --broker-conf are not supported and are ignored",
-            ignored.len()
+            "ignoring {} of --broker-conf",
+            term::pluralize(ignored.len(), "unsupported key")
         );
     }
     let guarded = server::watchdog::start(&config);

@@ -16,6 +16,7 @@ use crate::doctor::region::{METRICS, STATUS};
 use crate::finding::{one_line, print_json};
 use crate::template::rfc3339;
 use base::TopicName;
+use clap::ValueEnum;
 use client::clock;
 use client::http::encode;
 use client::node::{NodeClient, parse_topic, topic_path};
@@ -29,6 +30,7 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use term::flags::RegionArgs;
+use term::format::Format;
 
 const REQUESTS_MAX: usize = 16;
 
@@ -53,13 +55,13 @@ const OF_NODE: [(&str, &str); 8] = [
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "For super users. It holds names of tenants, topics, roles and hosts; no messages, and no keys, tokens or \
+    after_help = "Requires a super user. The archive contains names of tenants, topics, roles and hosts; no messages, and no keys, tokens or \
          passwords.\nExit code 0: written; 1: written, but incomplete.\n\nExamples:\n  meridian support-bundle\n  journalctl \
          -u meridian > node.log; meridian support-bundle --config node.toml --log node.log --topic acme/orders/paid"
 )]
 pub(crate) struct BundleArgs {
-    /// The archive, which must not exist [default: meridian-bundle-TIME.tar.gz]
-    #[arg(long, short, value_name = "FILE")]
+    /// The archive to write, which must not exist [default: meridian-bundle-TIME.tar.gz]
+    #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Add the stats, ledgers and policies of this topic; may be repeated
     #[arg(long, value_name = "TOPIC")]
@@ -75,9 +77,21 @@ pub(crate) struct BundleArgs {
     log: Vec<PathBuf>,
     #[command(flatten)]
     region: RegionArgs,
-    /// Print JSON
+    /// Output format: text or json. Any other value names the archive, like --out
+    #[arg(short, long, value_name = "FORMAT")]
+    output: Vec<PathBuf>,
+    /// Same as -o json
     #[arg(long)]
     json: bool,
+}
+
+impl BundleArgs {
+    /// The archive, if one is named, and whether to print JSON. In earlier releases `-o` was short for `--out`.
+    fn destination(&self) -> (Option<&PathBuf>, bool) {
+        let format = |value: &PathBuf| Format::from_str(value.to_str()?, true).ok();
+        let file = self.out.as_ref().or_else(|| self.output.iter().rfind(|value| format(value).is_none()));
+        (file, self.json || self.output.iter().rev().find_map(format) == Some(Format::Json))
+    }
 }
 
 /// The content of one file of the archive.
@@ -104,11 +118,12 @@ pub(crate) fn run(args: &BundleArgs) -> Result<(), Failure> {
     let (entries, missing) = redact(found, &mut secrets, now_ms); // I1
     let stamp = rfc3339(now_ms).replace(['-', ':'], "");
     let dir = format!("meridian-bundle-{}Z", stamp.split('.').next().unwrap_or_default());
-    let path = args.out.clone().unwrap_or_else(|| format!("{dir}.tar.gz").into());
+    let (file, is_json) = args.destination();
+    let path = file.cloned().unwrap_or_else(|| format!("{dir}.tar.gz").into());
     let packed = archive::pack(&dir, &entries, now_ms / 1000);
     write(&path, &packed)?;
 
-    if args.json {
+    if is_json {
         print_json(
             &json!({ "file": path.display().to_string(), "bytes": packed.len(), "files": entries.keys().collect::<Vec<_>>(), "missing": missing }),
         )?;

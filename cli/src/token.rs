@@ -8,11 +8,13 @@ mod inspect;
 use auth::{PublicAlg, SigningKey, TokenClaims, create_token, key_to_data_url};
 use client::clock;
 use client::secret::{entropy, new_secret, write_secret};
-use client::units::duration;
 use exit::Failure;
 use p256::pkcs8::{EncodePrivateKey, EncodePublicKey};
+use serde_json::json;
 use server::config::read_key;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+use term::format::OutputArgs;
 
 /// Bits of a new RSA key.
 const RSA_BITS: usize = 2048;
@@ -20,7 +22,12 @@ const RSA_BITS: usize = 2048;
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum TokenCommand {
     /// Print a token for a role
-    Create(CreateArgs),
+    Create {
+        #[command(flatten)]
+        args: CreateArgs,
+        #[command(flatten)]
+        output: OutputArgs,
+    },
     /// Create a shared secret or a key pair
     Keygen(KeygenArgs),
     /// Print a token's header and claims
@@ -41,16 +48,16 @@ pub(crate) struct CreateArgs {
     /// Algorithm of the private key: RS256, RS384, RS512, ES256, ES384, …
     #[arg(long, value_name = "ALG", default_value = "RS256")]
     pub(crate) alg: String,
-    /// The role
+    /// The role that the token authenticates (claim `sub`)
     #[arg(long, value_name = "ROLE")]
     pub(crate) subject: String,
     /// Additional roles, in the claim `roles`; used if the server's authorization_provider is multi_roles
     #[arg(long, value_name = "ROLE,…", value_delimiter = ',')]
     pub(crate) roles: Vec<String>,
     /// Lifetime: 30s, 15m, 1h, 7d, 1y [default: never expires]
-    #[arg(long, value_name = "TIME")]
-    pub(crate) expiry: Option<String>,
-    /// Claim `aud`
+    #[arg(long, value_name = "DURATION", value_parser = term::duration::seconds)]
+    pub(crate) expiry: Option<Duration>,
+    /// The audience that the token is for (claim `aud`)
     #[arg(long, value_name = "NAME")]
     pub(crate) audience: Option<String>,
     /// Claim `jti`: a name by which this one token can be revoked
@@ -65,10 +72,10 @@ pub(crate) struct KeygenArgs {
     /// Output file for the shared secret, as raw bytes; without it a data: URL is printed
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// An RSA pair for RS256
+    /// Create an RSA key pair for RS256
     #[arg(long, conflicts_with = "ecdsa", requires = "private_key", requires = "public_key")]
     rsa: bool,
-    /// A P-256 pair for ES256
+    /// Create a P-256 key pair for ES256
     #[arg(long, requires = "private_key", requires = "public_key")]
     ecdsa: bool,
     /// Output file for the private key
@@ -77,12 +84,17 @@ pub(crate) struct KeygenArgs {
     /// Output file for the public key
     #[arg(long, value_name = "FILE")]
     public_key: Option<PathBuf>,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 /// Runs one of the commands.
 pub(crate) fn run(command: TokenCommand) -> Result<(), Failure> {
     match command {
-        TokenCommand::Create(args) => term::output(&create(&args)?),
+        TokenCommand::Create { args, output } => {
+            let token = create(&args)?;
+            output.print(&json!({ "role": args.subject, "token": token }), &token)
+        }
         TokenCommand::Keygen(args) => keygen(&args),
         TokenCommand::Show(args) => inspect::show(&args),
         TokenCommand::Validate(args) => inspect::validate(&args),
@@ -100,14 +112,8 @@ pub(crate) fn create(args: &CreateArgs) -> Result<String, Failure> {
         (None, None) => return Err(Failure::usage("give --secret-key or --private-key")),
     };
     let now_s = clock::wall_ms() / 1000;
-    let expires_at_s = match &args.expiry {
-        Some(text) => {
-            Some(now_s + duration(text).map_err(|rule| Failure::usage(format!("--expiry: {rule}")))?.as_secs())
-        }
-        None => None,
-    };
     let claims = TokenClaims {
-        expires_at_s,
+        expires_at_s: args.expiry.map(|lifetime| now_s.saturating_add(lifetime.as_secs())),
         issued_at_s: Some(now_s),
         audience: args.audience.clone(),
         token_id: args.id.clone(),
@@ -126,12 +132,10 @@ fn keygen(args: &KeygenArgs) -> Result<(), Failure> {
             .map_err(|error| Failure::io(format!("cannot write {}", public.display()), error))?;
         let alg = if args.rsa { "RS256" } else { "ES256" };
         let server = format!("tokenPublicKey=file://{}  tokenPublicAlg={alg}", absolute(public));
-        term::print_lossy(&format!(
-            "private key {}\npublic key  {}\nfor a server: {server}",
-            private.display(),
-            public.display()
-        ));
-        return Ok(());
+        let text =
+            format!("private key {}\npublic key  {}\nfor a server: {server}", private.display(), public.display());
+        let value = json!({ "alg": alg, "privateKeyFile": absolute(private), "publicKeyFile": absolute(public) });
+        return args.output.print(&value, &text);
     }
     if args.private_key.is_some() || args.public_key.is_some() {
         return Err(Failure::usage("--private-key and --public-key need --rsa or --ecdsa"));
@@ -140,14 +144,13 @@ fn keygen(args: &KeygenArgs) -> Result<(), Failure> {
     match &args.out {
         Some(path) => {
             write_secret(path, &secret)?;
-            term::print_lossy(&format!(
-                "secret key {}\nfor a server: tokenSecretKey=file://{}",
-                path.display(),
-                absolute(path)
-            ));
-            Ok(())
+            let text = format!("secret key {}\nfor a server: tokenSecretKey=file://{}", path.display(), absolute(path));
+            args.output.print(&json!({ "secretKeyFile": absolute(path) }), &text)
         }
-        None => term::output(&key_to_data_url(&secret)),
+        None => {
+            let url = key_to_data_url(&secret);
+            args.output.print(&json!({ "secretKey": url }), &url)
+        }
     }
 }
 

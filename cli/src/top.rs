@@ -14,7 +14,9 @@ use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use term::duration::{seconds, within};
 use term::flags::RegionArgs;
+use term::format::OutputArgs;
 
 /// ANSI: move the cursor to the top left and clear the screen.
 const CLEAR: &str = "\x1b[H\x1b[J";
@@ -23,8 +25,9 @@ const TITLES: [&str; 9] =
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Rates are those of about the last minute. On a terminal it refreshes until Ctrl-C; elsewhere it prints \
-         once.\nFor super users; with --tenant for that tenant's admins, too.\n\nExamples:\n  meridian top --sort \
+    after_help = "Rates cover about the last minute. On a terminal it refreshes until Ctrl-C; elsewhere it prints \
+         once. JSON output is one object per refresh.\nRequires a super user, or with --tenant an admin of that \
+         tenant.\n\nExamples:\n  meridian top --sort \
          backlog\n  meridian top --tenant acme --json"
 )]
 pub(crate) struct TopArgs {
@@ -37,9 +40,9 @@ pub(crate) struct TopArgs {
     /// Number of topics to show
     #[arg(long, value_name = "N", default_value_t = 15, value_parser = clap::value_parser!(u16).range(..=1000))]
     limit: u16,
-    /// Seconds between refreshes
-    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=3600))]
-    interval: u64,
+    /// Time between refreshes
+    #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = within(seconds, "100ms", "1h"))]
+    interval: Duration,
     /// Exit after this many refreshes
     #[arg(long, short = 'n', value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
@@ -48,9 +51,8 @@ pub(crate) struct TopArgs {
     once: bool,
     #[command(flatten)]
     region: RegionArgs,
-    /// Print JSON, one object per refresh
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 /// One snapshot of a region.
@@ -69,13 +71,13 @@ struct Snapshot {
 /// Runs the command.
 pub(crate) fn run(args: &TopArgs) -> Result<(), Failure> {
     let node = args.region.node()?;
-    let redraws = term::is_terminal() && !args.json && !args.once && args.count != Some(1);
+    let redraws = term::is_terminal() && !args.output.is_json() && !args.once && args.count != Some(1);
     let refreshes = args.count.unwrap_or(if redraws { u64::MAX } else { 1 });
     block_on(async {
         for number in 1..=refreshes {
             let clear = if redraws { CLEAR } else { "" };
             match take_snapshot(&node, args).await {
-                Ok(snapshot) if args.json => {
+                Ok(snapshot) if args.output.is_json() => {
                     print_json(&json!(snapshot)).and_then(|()| check_complete(&snapshot, number == refreshes))?
                 }
                 Ok(snapshot) => term::output(&format!("{clear}{}", lines(&snapshot).join("\n")))
@@ -87,7 +89,7 @@ pub(crate) fn run(args: &TopArgs) -> Result<(), Failure> {
                 Err(failure) => return Err(failure.map_reason(one_line)),
             }
             if number < refreshes {
-                tokio::time::sleep(Duration::from_secs(args.interval)).await;
+                tokio::time::sleep(args.interval).await;
             }
         }
         Ok(())

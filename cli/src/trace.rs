@@ -21,15 +21,17 @@ use render::RegionTrace;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use term::flags::RegionArgs;
+use term::format::OutputArgs;
 
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "An id is LEDGER:ENTRY[:PARTITION[:INDEX]] as Java and Go print it, (LEDGER,ENTRY,PARTITION,INDEX) as \
-         Python and C++ do, or Base64.\nFor roles that may consume the topic; super users may leave the topic \
+         Python and C++ do, or Base64.\nRequires permission to consume from the topic; super users may leave the topic \
          out.\nExit code 0: found; 1: no such message.\n\nExamples:\n  meridian trace 1099511627777:41 --topic \
          acme/orders/paid\n  meridian trace '(1099511627777,41,-1,3)' --json"
 )]
 pub(crate) struct TraceArgs {
+    /// The message id, in one of the forms below
     #[arg(value_name = "MESSAGE-ID")]
     id: String,
     /// The same as --topic
@@ -43,9 +45,8 @@ pub(crate) struct TraceArgs {
     local: bool,
     #[command(flatten)]
     region: RegionArgs,
-    /// Print JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 /// Each other region's response, or its error.
@@ -54,7 +55,7 @@ type RemoteTraces = BTreeMap<String, Result<RegionTrace, String>>;
 /// Runs the command.
 pub(crate) fn run(args: &TraceArgs) -> Result<(), Failure> {
     let (here, others) = block_on(follow(args)).map_err(|failure| failure.map_reason(one_line))?;
-    if !args.json {
+    if !args.output.is_json() {
         return term::output(
             &render::lines(&here, &others).iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n"),
         );

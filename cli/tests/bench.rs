@@ -253,8 +253,10 @@ fn absurd_arguments_are_refused() {
                    publish --message-size,latency --rate,unbatched --timeout,catch-up --backlog-mib,catch-up --permits,\
                    fan-out --subscriptions,fan-out --volume-mib,topics --count,connections --rate,all --topics";
     for flag in numbers.split(',') {
+        let is_duration = flag.ends_with("--seconds") || flag.ends_with("--timeout");
+        let rule = if is_duration { " a duration" } else { "give a number from" };
         for value in ["0", "-1", "NaN", "inf", "1e-300", "18446744073709551615"] {
-            server.bench(&format!("{flag}={value}")).fails(2, "give a number from");
+            server.bench(&format!("{flag}={value}")).fails(2, rule);
         }
     }
     for (args, reason) in [

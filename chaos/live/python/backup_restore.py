@@ -230,7 +230,7 @@ def encryption_comes_back(region, client, boss, plain):
     assert payloads(client, "safe/gold/t") == [b"nobody may read this on a disk"]
     assert not any(b"nobody may read" in Path(name).read_bytes() for name in files(region.folder))
     boss.refused("tenants encrypt rival", "restore", "--into", "rival", "--existing", "keep")
-    plain.refused("--in-clear", "restore")
+    plain.refused("--allow-unencrypted", "restore")
     plain.restore("--in-clear")
 
 

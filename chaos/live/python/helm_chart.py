@@ -184,7 +184,7 @@ def form(release):
     first = release.pods[0]
     for pod in release.pods:
         pod.check_probes()
-        assert "are not supported and are ignored" not in pod.logged() and not pod.watchdogs(), pod.logged()
+        assert "unsupported key" not in pod.logged() and not pod.watchdogs(), pod.logged()
     assert first.ask("GET", "/admin/v2/tenants", token="none")[0] == 401
     assert first.http("GET", "/admin/v2/clusters/east")["regionNumber"] == 7
     assert first.http("GET", "/admin/v2/brokers/configuration/runtime")["maxMessageSize"] == "2097152"

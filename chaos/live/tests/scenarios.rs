@@ -84,6 +84,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("explained.py", 17),
     // Doctor trace top and bundle tell of a machine three nodes and two regions.
     busy("diagnosing.py", 18),
+    // Commands share output flags, duration units and connection settings.
+    waiting("cli/conventions.py", 10),
     // Spans follow a message over two regions and a stalled collector holds nobody up.
     waiting("traced.py", 11),
     // Three regions in a row and with a cut hold the same.

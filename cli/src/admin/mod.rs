@@ -30,6 +30,13 @@ use client::runtime::block_on;
 use command_line::{CommandLine, Invocation};
 use exit::Failure;
 
+/// The noun or top-level verb of `meridian admin` that `word` names, also in the singular.
+pub(crate) fn find_command(word: &str) -> Option<String> {
+    let nouns = verbs::NOUNS.iter().map(|noun| noun.names.to_owned());
+    let all: Vec<String> = nouns.chain(verbs::files().into_iter().map(|verb| verb.names)).collect();
+    [word.to_owned(), format!("{word}s")].into_iter().find(|word| all.iter().any(|names| verbs::is_among(names, word)))
+}
+
 /// Runs one command.
 pub(crate) fn run(args: AdminArgs) -> Result<(), Failure> {
     CommandLine::of(args).and_then(execute).map_err(|failure| failure.map_reason(term::escape_controls))

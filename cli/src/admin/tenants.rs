@@ -89,7 +89,10 @@ fn onboarding(request: &Request, given: &mut Value) -> Result<Option<Value>, Fai
         alg,
         subject,
         roles: Vec::new(),
-        expiry: word("expiry"),
+        expiry: word("expiry")
+            .map(|text| term::duration::seconds(&text))
+            .transpose()
+            .map_err(|rule| Failure::usage(format!("--expiry: {rule}")))?,
         audience: None,
         id: None,
     };

@@ -4,14 +4,19 @@ use backup::{BackupId, CreateOptions, PruneOptions, RegionOptions, Repository, R
 use base::TenantName;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::access::ClientSettings;
-use client::units::duration;
 use object::{Addressing, Checksum};
 use std::path::PathBuf;
 use std::time::Duration;
-use term::flags::ConnectionArgs;
+use term::duration::seconds;
+use term::flags::{ConnectionArgs, HEADING};
+use term::format::OutputArgs;
 
 #[derive(Debug, clap::Args)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+#[command(
+    after_help = "Backups after the first are incremental.\n\nExamples:\n  meridian backup --to backups/east\n  \
+meridian backup --to s3://safe/east --tenant acme\n  meridian backup list --from backups/east"
+)]
 pub(crate) struct BackupArgs {
     #[command(subcommand)]
     pub(super) command: Option<BackupCommand>,
@@ -34,7 +39,7 @@ pub(super) struct CreateArgs {
     /// Backup repository: a directory, or s3://BUCKET/PREFIX
     #[arg(long, value_name = "REPOSITORY", required = true)]
     pub(super) to: Option<String>,
-    /// One tenant [default: the whole region]
+    /// Back up only this tenant [default: the whole region]
     #[arg(long, value_parser = TenantName::parse)]
     pub(super) tenant: Option<TenantName>,
     /// Back up only the settings of TENANT, TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC; may be repeated
@@ -43,9 +48,8 @@ pub(super) struct CreateArgs {
     /// Copy every message, including those already in the last backup
     #[arg(long)]
     pub(super) full: bool,
-    /// Print JSON
-    #[arg(long)]
-    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) output: OutputArgs,
     #[command(flatten)]
     pub(super) region: RegionArgs,
     #[command(flatten)]
@@ -54,18 +58,19 @@ pub(super) struct CreateArgs {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ListArgs {
-    /// Print JSON
-    #[arg(long)]
-    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) output: OutputArgs,
     #[command(flatten)]
     pub(super) source: SourceArgs,
 }
 
 #[derive(Debug, clap::Args)]
 pub(super) struct VerifyArgs {
-    /// One backup [default: all]
+    /// Verify only this backup [default: all]
     #[arg(long, value_name = "ID", value_parser = BackupId::parse)]
     pub(super) backup: Option<BackupId>,
+    #[command(flatten)]
+    pub(super) output: OutputArgs,
     #[command(flatten)]
     pub(super) source: SourceArgs,
 }
@@ -76,27 +81,33 @@ pub(super) struct PruneArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) keep: u32,
     /// Also keep backups younger than this: 12h, 30d
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "0s", hide_default_value = true)]
+    #[arg(long, value_name = "DURATION", value_parser = seconds, default_value = "0s", hide_default_value = true)]
     pub(super) keep_within: Duration,
     /// Treat a running backup as dead after this long without a heartbeat
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10m")]
+    #[arg(long, value_name = "DURATION", value_parser = seconds, default_value = "10m")]
     pub(super) dead_after: Duration,
     /// Show what would be deleted, and delete nothing
     #[arg(long)]
     pub(super) dry_run: bool,
     #[command(flatten)]
+    pub(super) output: OutputArgs,
+    #[command(flatten)]
     pub(super) source: SourceArgs,
 }
 
 #[derive(Debug, clap::Args)]
+#[command(
+    after_help = "To resume an interrupted restore, run it again.\n\nExamples:\n  meridian restore --from backups/east\n  \
+meridian restore --from backups/east --tenant acme --into acme-copy --at 2h"
+)]
 pub(crate) struct RestoreArgs {
-    /// This backup [default: the newest]
+    /// The backup to restore, from `backup list` [default: the newest]
     #[arg(long, value_name = "ID", value_parser = BackupId::parse, conflicts_with = "at")]
     pub(super) backup: Option<BackupId>,
     /// Restore to a point in time: 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for two hours ago
     #[arg(long, value_name = "TIME", value_parser = backup::parse_time)]
     pub(super) at: Option<u64>,
-    /// One tenant of the backup [default: all]
+    /// Restore only this tenant [default: all]
     #[arg(long, value_parser = TenantName::parse)]
     pub(super) tenant: Option<TenantName>,
     /// Only TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC, as named in the backup; may be repeated
@@ -112,14 +123,16 @@ pub(crate) struct RestoreArgs {
     #[arg(long)]
     pub(super) replicate: bool,
     /// Allow restoring a tenant that was encrypted at rest without encryption
-    #[arg(long)]
-    pub(super) in_clear: bool,
+    #[arg(long, alias = "in-clear")]
+    pub(super) allow_unencrypted: bool,
     /// Show what would be restored, and change nothing
     #[arg(long)]
     pub(super) dry_run: bool,
     /// Change nothing, and compare the region with what these flags restore
     #[arg(long, conflicts_with = "dry_run")]
     pub(super) verify: bool,
+    #[command(flatten)]
+    pub(super) output: OutputArgs,
     #[command(flatten)]
     pub(super) source: SourceArgs,
     #[command(flatten)]
@@ -145,13 +158,13 @@ pub(super) struct SourceArgs {
 }
 
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "Region")]
+#[command(next_help_heading = "Transfer")]
 pub(super) struct RegionArgs {
-    /// Address of the admin API, http://host:port[,host:port] [default: http://127.0.0.1:8080]
-    #[arg(long, value_name = "URL")]
+    /// Address of the admin API, http://host:port[,host:port] [env: MERIDIAN_ADMIN_URL] [default: http://127.0.0.1:8080]
+    #[arg(long, help_heading = HEADING, value_name = "URL")]
     pub(super) admin_url: Option<String>,
     /// Service URL of a proxy for message traffic [default: the owner of each topic, by lookup]
-    #[arg(long, value_name = "URL")]
+    #[arg(long, help_heading = HEADING, value_name = "URL")]
     pub(super) service_url: Option<String>,
     /// Number of topics processed concurrently
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
@@ -166,7 +179,7 @@ pub(super) struct RegionArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "S3")]
 pub(super) struct S3Args {
-    /// http(s)://host:port [default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, else Amazon's for the region]
+    /// Address of the S3 service, http(s)://host:port [default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, else Amazon's for the region]
     #[arg(long, value_name = "URL")]
     pub(super) s3_endpoint: Option<String>,
     /// The bucket's region [default: AWS_REGION, AWS_DEFAULT_REGION]
@@ -197,7 +210,7 @@ pub(super) struct S3Args {
     #[arg(long, value_name = "ID")]
     pub(super) s3_sse_kms_key_id: Option<String>,
     /// How long a request is retried after timeouts, throttling and server errors
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "5m")]
+    #[arg(long, value_name = "DURATION", value_parser = seconds, default_value = "5m")]
     pub(super) s3_retry_for: Duration,
 }
 
@@ -209,7 +222,7 @@ impl CreateArgs {
 
 impl PruneArgs {
     pub(super) fn options(&self) -> PruneOptions {
-        let Self { keep, keep_within, dead_after, dry_run, source: _ } = *self;
+        let Self { keep, keep_within, dead_after, dry_run, .. } = *self;
         PruneOptions { keep, keep_within, dead_after, dry_run }
     }
 }
@@ -227,7 +240,7 @@ impl RestoreArgs {
                 Existing::Replace => backup::Existing::Replace,
             }),
             replicate: self.replicate,
-            unencrypted: self.in_clear,
+            unencrypted: self.allow_unencrypted,
             dry_run: self.dry_run,
             verify: self.verify,
         }

@@ -70,7 +70,9 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
             Some(Ok(report)) => {
                 let errors = report.metrics.as_ref().err().into_iter().chain(report.survey.as_ref().err());
                 found.extend(errors.map(|reason| {
-                    Warning.of("nodes", format!("{node} is not checked in full: {reason}")).remedy("ask again")
+                    Warning
+                        .of("nodes", format!("{node} is not checked in full: {reason}"))
+                        .remedy("run the check again")
                 }));
                 found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is draining its topics"))));
             }
@@ -89,7 +91,7 @@ fn quorum(facts: &Facts) -> Finding {
     let (up, majority) =
         (voters.iter().filter(|voter| facts.unreachable_reason(voter).is_none()).count(), voters.len() / 2 + 1);
     let leader = voters.iter().find(|voter| voter.metadata == "leader" && facts.unreachable_reason(voter).is_none());
-    let votes = format!("{up} of {} voters of the metadata answer", voters.len());
+    let votes = format!("{up} of {} voters of the metadata respond", voters.len());
     match leader {
         _ if up < majority => Problem
             .of("quorum", format!("{votes}, which is not a majority: topics are unavailable"))
@@ -118,19 +120,21 @@ fn storage(facts: &Facts) -> Vec<Finding> {
         Problem.of("disk", format!("the disk of node {} is full: it takes no entries", member.id)).remedy(remedy)
     }));
     if found.is_empty() && reports(facts).next().is_some() {
-        found.push(Level::Ok.of("storage", "each node that answers has stored a message and read it back"));
+        found.push(Level::Ok.of("storage", "each node that responds has stored a message and read it back"));
     }
     found
 }
 
 /// The volumes that are low on space, or else the one with the least free space.
 fn volumes(facts: &Facts) -> Vec<Finding> {
-    let sizes: BTreeMap<u64, u64> =
-        samples(facts, "meridian_volume_size_bytes").map(|(id, _, bytes)| (id, bytes)).collect();
+    let by_node = |name| samples(facts, name).map(|(id, _, bytes)| (id, bytes)).collect::<BTreeMap<u64, u64>>();
+    let (used, sizes) = (by_node("meridian_volume_used_bytes"), by_node("meridian_volume_size_bytes"));
+    // Older nodes report only the size.
+    let used = |id, free| used.get(&id).copied().or_else(|| Some(sizes.get(&id)?.saturating_sub(free)));
     let mut free: Vec<(u64, u64)> =
         samples(facts, "meridian_volume_free_bytes").map(|(id, _, bytes)| (bytes, id)).collect();
     free.sort_unstable();
-    let all = free.into_iter().filter_map(|(free, id)| Some(space(&format!(" on node {id}"), free, *sizes.get(&id)?)));
+    let all = free.into_iter().filter_map(|(free, id)| Some(space(&format!(" on node {id}"), free, used(id, free)?)));
     all.enumerate().filter(|(index, found)| *index == 0 || found.level > Level::Ok).map(|(_, found)| found).collect()
 }
 

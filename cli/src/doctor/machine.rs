@@ -43,7 +43,7 @@ pub(super) struct Machine {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Volume {
     pub(super) free_bytes: u64,
-    pub(super) bytes: u64,
+    pub(super) used_bytes: u64,
     /// The file system type, as in statfs(2).
     pub(super) kind: u32,
 }
@@ -77,7 +77,11 @@ fn volume(dir: &Path) -> io::Result<Volume> {
     let (space, kind) = (rustix::fs::statvfs(dir)?, rustix::fs::statfs(dir)?.f_type);
     let bytes = |blocks: u64| blocks.saturating_mul(space.f_frsize);
     // `f_type` is word-sized, but its values have 32 bits.
-    Ok(Volume { free_bytes: bytes(space.f_bavail), bytes: bytes(space.f_blocks), kind: kind as u32 })
+    Ok(Volume {
+        free_bytes: bytes(space.f_bavail),
+        used_bytes: bytes(space.f_blocks.saturating_sub(space.f_bfree)),
+        kind: kind as u32,
+    })
 }
 
 /// Overwrites allocated space, as the log does.

@@ -23,7 +23,7 @@ const AHEAD_MAX_MS: u64 = 60_000;
 const CLOCK_REMEDY: &str =
     "set the clock, and synchronize it with NTP: tokens, certificates, expiry and retention depend on it";
 
-const MEMORY: &str = "it is memory: everything is lost with a restart of the machine";
+const MEMORY: &str = "it is in memory: all data is lost when the machine restarts";
 const REMOTE: &str = "its fsyncs and locks depend on another process, or on the network";
 const COPY_ON_WRITE: &str = "the file system is copy-on-write, so the server may not start on a full disk";
 /// By the type numbers of statfs(2).
@@ -47,7 +47,7 @@ pub(super) fn evaluate(machine: &Machine) -> Vec<Finding> {
     let mut found = config(machine);
     found.push(data_dir(machine));
     match &machine.volume {
-        Ok(volume) => found.extend([space("", volume.free_bytes, volume.bytes), file_system(volume.kind)]),
+        Ok(volume) => found.extend([space("", volume.free_bytes, volume.used_bytes), file_system(volume.kind)]),
         Err(error) => found
             .push(Problem.of("disk", format!("its volume cannot be inspected: {error}")).remedy("name another --data")),
     }
@@ -67,7 +67,7 @@ pub(super) fn evaluate(machine: &Machine) -> Vec<Finding> {
 /// The server's messages already include remedies.
 fn config(machine: &Machine) -> Vec<Finding> {
     let mut found = vec![match &machine.keys {
-        Ok(()) => Level::Ok.of("config", "the settings can be used"),
+        Ok(()) => Level::Ok.of("config", "the settings are valid"),
         Err(reason) => Problem.of("config", reason),
     }];
     found.extend(machine.warnings.iter().map(|warning| Warning.of("config", warning)));
@@ -93,12 +93,11 @@ fn data_dir(machine: &Machine) -> Finding {
     }
 }
 
-/// `location` says where the volume is.
-pub(super) fn space(location: &str, free_bytes: u64, bytes: u64) -> Finding {
-    let (cause, reserve) = (
-        format!("{} of {} are free{location}", format_bytes(free_bytes), format_bytes(bytes)),
-        preflight::reserve_bytes(),
-    );
+/// `location` says where the volume is. As in the console and in `df`'s percentage, the total excludes blocks reserved for root.
+pub(super) fn space(location: &str, free_bytes: u64, used_bytes: u64) -> Finding {
+    let (bytes, reserve) = (free_bytes.saturating_add(used_bytes), preflight::reserve_bytes());
+    let [used, total, free] = [used_bytes, bytes, free_bytes].map(format_bytes);
+    let cause = format!("{used} of {total} used, {free} free{location}");
     let level = match free_bytes {
         free if free < reserve + preflight::file_bytes() => Problem,
         free if free < SPACE_LOW || free < bytes / 100 * SPACE_LOW_PERCENT => Warning,
@@ -135,11 +134,11 @@ fn limits(machine: &Machine) -> Finding {
         (Some(max), _) => Problem
             .of(
                 "limits",
-                format!("files may have {}, and those of the log have {}", format_bytes(max), format_bytes(needed)),
+                format!("the file size limit is {}, but log files need {}", format_bytes(max), format_bytes(needed)),
             )
             .remedy("raise ulimit -f, or LimitFSIZE= of the systemd unit"),
         (None, Some(max)) if max < OPEN_FILES_LOW => {
-            Warning.of("limits", format!("{max} files may be open, and each connection is one")).remedy(
+            Warning.of("limits", format!("{max} files may be open, and each connection needs one")).remedy(
                 "raise ulimit -Hn, LimitNOFILE= of the systemd unit, or --ulimit nofile= of the container to 65536",
             )
         }
@@ -207,7 +206,7 @@ mod tests {
             keys: Ok(()),
             directories: Ok(()),
             is_running: false,
-            volume: Ok(Volume { free_bytes: 50 << 30, bytes: 100 << 30, kind: 0xef53 }),
+            volume: Ok(Volume { free_bytes: 50 << 30, used_bytes: 96 << 30, kind: 0xef53 }),
             fsync: Ok(Duration::from_millis(1)),
             open_files_max: Some(65_536),
             file_bytes_max: None,
@@ -226,12 +225,12 @@ mod tests {
         type Row = (fn(&mut Machine), Level, &'static str, &'static str);
         let rows: [Row; 21] = [
             (|m| m.keys = Err("no key".into()), Problem, "config", "no key"),
-            (|m| m.warnings.push("in clear".into()), Warning, "config", "in clear"),
+            (|m| m.warnings.push("plaintext".into()), Warning, "config", "plaintext"),
             (|m| m.is_running = true, Problem, "data-folder", "--admin-url"),
             (|m| m.fsync = Err(ErrorKind::PermissionDenied.into()), Problem, "data-folder", "/d cannot be written"),
             (|m| m.directories = Err("meta is empty".into()), Problem, "data-folder", "meta is empty"),
             (|m| m.volume.as_mut().unwrap().free_bytes = 150 << 20, Problem, "disk", "below 128.0 MiB"),
-            (|m| m.volume.as_mut().unwrap().free_bytes = 4 << 30, Warning, "disk", "4.0 GiB of 100.0 GiB"),
+            (|m| m.volume.as_mut().unwrap().free_bytes = 4 << 30, Warning, "disk", "96.0 GiB of 100.0 GiB used, 4.0 GiB free"),
             (|m| m.volume.as_mut().unwrap().kind = 0x0102_1994, Warning, "file-system", "tmpfs"),
             (|m| m.volume.as_mut().unwrap().kind = 7, Note, "file-system", "0x7"),
             (|m| m.fsync = Ok(SYNC_SLOW), Warning, "sync", "20.0 ms"),

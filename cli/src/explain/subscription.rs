@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use term::flags::RegionArgs;
+use term::format::OutputArgs;
 
 /// Partitions queried concurrently.
 const REQUESTS_MAX: usize = 16;
@@ -25,22 +26,24 @@ const REQUESTS_MAX: usize = 16;
 const SHOWN_MAX: usize = 8;
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = "For roles that may consume the subscription; --role for admins of its tenant.\n\
-Exit code 0: nothing holds messages back; 1: something does, and what to do is printed.\n\n\
+#[command(
+    after_help = "Requires permission to consume from the subscription; --role requires an admin of its tenant.\n\
+Exit code 0: nothing blocks delivery; 1: delivery is blocked, and the remedy is printed.\n\n\
 Examples:\n  meridian explain subscription acme/orders/paid billing\n  \
-meridian explain subscription acme/orders/paid billing --role billing-app --json")]
+meridian explain subscription acme/orders/paid billing --role billing-app --json"
+)]
 pub(crate) struct SubscriptionArgs {
     /// The topic, with or without partitions, or one partition
     topic: String,
+    /// The subscription's name
     subscription: String,
     /// Also check whether this role may consume it
     #[arg(long, value_name = "ROLE")]
     role: Option<String>,
     #[command(flatten)]
     region: RegionArgs,
-    /// Print JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 /// What was found on a topic, or on one partition.
@@ -65,7 +68,7 @@ pub(super) fn run(args: &SubscriptionArgs) -> Result<(), Failure> {
     let mut parts = block_on(diagnose(&node, &topic, name.as_str(), args.role.as_deref()))?;
     parts.sort_by_key(|part| (Reverse(Level::worst(&part.findings)), Reverse(part.backlog), part.topic.partition()));
     let first = parts.first().and_then(|part| part.findings.first());
-    if args.json {
+    if args.output.is_json() {
         let (level, verdict) = (first.map(|first| first.level), first.map(|first| first.code));
         print_json(
             &json!({ "topic": topic, "subscription": name.as_str(), "level": level, "verdict": verdict, "topics": parts }),
@@ -168,7 +171,7 @@ fn lines(name: &str, parts: &[TopicResult]) -> Vec<String> {
         lines.extend(findings.iter().flat_map(Finding::lines));
     }
     if let Some(more) = parts.len().checked_sub(SHOWN_MAX).filter(|more| *more > 0) {
-        lines.push(format!("… and {more} more partitions, none of them worse: see --json"));
+        lines.push(format!("… and {}, none of them worse: see -o json", term::pluralize(more, "more partition")));
     }
     lines
 }

@@ -14,14 +14,15 @@ use client::runtime::block_on;
 use exit::Failure;
 use parity::{MoveKind, MovePlan};
 use std::time::Duration;
+use term::duration::{seconds, within};
 
 const SWITCHOVER_HELP: &str = "It may be interrupted at any moment and run again: it resumes where it stopped. The replication backlog is \
-     sent before clients are paused; a namespace that is not ready in time stays where it is, and why is \
-     printed.\n\nExit code 0: all of them are there; 1: one is not.\n\nExamples:\n  meridian geo switchover --to \
+     sent before clients are paused; a namespace that is not ready in time stays where it is, and the reason is \
+     printed.\n\nExit code 0: every namespace has the new primary region; 1: at least one does not.\n\nExamples:\n  meridian geo switchover --to \
      west --dry-run\n  meridian geo switchover --to west --namespace acme/orders\n  meridian geo failback --to east \
      --all";
-const FAILOVER_HELP: &str = "Connect to a healthy region: --admin-url, --context or --region NAME=URL.\n\nExit code 0: all of them are \
-     there; 1: one is not.\n\nExamples:\n  meridian geo failover --to west --dry-run --admin-url http://west:8080\n  \
+const FAILOVER_HELP: &str = "Connect to a healthy region: --admin-url, --context or --region NAME=URL.\n\nExit code 0: every namespace \
+     has the new primary region; 1: at least one does not.\n\nExamples:\n  meridian geo failover --to west --dry-run --admin-url http://west:8080\n  \
      meridian geo failover --to west --tenant acme";
 
 /// Flags shared by the three commands.
@@ -38,13 +39,13 @@ pub(crate) struct MoveArgs {
     /// Only the namespaces of this tenant
     #[arg(long, value_name = "TENANT", conflicts_with = "all")]
     tenant: Option<String>,
-    /// Every namespace that is replicated there [default]
+    /// Every namespace that is replicated to the new primary region [default]
     #[arg(long)]
     all: bool,
     /// Only show what would be done and what blocks it
     #[arg(long)]
     dry_run: bool,
-    /// Address or context of a region; may be repeated
+    /// How to reach a region, instead of its registered address: NAME=URL or NAME=CONTEXT; may be repeated
     #[arg(long, value_name = "NAME=URL")]
     region: Vec<String>,
     /// Number of namespaces moved concurrently
@@ -58,9 +59,9 @@ pub(crate) struct MoveArgs {
 pub(crate) struct SwitchoverArgs {
     #[command(flatten)]
     moving: MoveArgs,
-    /// Maximum pause for producers and consumers; a namespace that needs longer is not moved
-    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=9))]
-    pause: u64,
+    /// Maximum pause for producers and consumers, 1s to 9s; a namespace that needs longer is not moved
+    #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = within(seconds, "1s", "9s"))]
+    pause: Duration,
     /// Move despite unacknowledged messages; they are redelivered in the new primary region
     #[arg(long)]
     redeliver: bool,
@@ -79,7 +80,7 @@ pub(crate) struct FailoverArgs {
 /// Runs `switchover` or `failback`.
 pub(super) fn switchover(args: &SwitchoverArgs, kind: MoveKind) -> Result<(), Failure> {
     let mut plan = plan(&args.moving, kind)?;
-    (plan.pause_max, plan.redelivers) = (Duration::from_secs(args.pause), args.redeliver);
+    (plan.pause_max, plan.redelivers) = (args.pause, args.redeliver);
     run(&args.moving, plan)
 }
 
@@ -104,9 +105,9 @@ fn plan(args: &MoveArgs, kind: MoveKind) -> Result<MovePlan, Failure> {
 fn run(args: &MoveArgs, plan: MovePlan) -> Result<(), Failure> {
     let scope = Scope::read(args.tenant.as_deref(), args.namespace.as_deref(), None)?;
     let regions = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
-    let first = args.common.access()?;
+    let first = args.common.api.access()?;
     let began = clock::now();
-    let mut tally = MoveTally::new(plan.clone(), args.common.json);
+    let mut tally = MoveTally::new(plan.clone(), args.common.output.is_json());
     block_on(migration::move_all(first, &regions, &scope, plan, usize::from(args.parallel), &mut tally))?;
     tally.finish(clock::now() - began)
 }

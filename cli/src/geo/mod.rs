@@ -14,14 +14,14 @@ mod verify_report;
 pub(crate) use migration::one as move_one;
 
 use clap::Subcommand;
-use client::access::{ClientConfig, ClientSettings};
 use exit::Failure;
 use parity::MoveKind;
-use term::flags::ConnectionArgs;
+use term::flags::AdminApiArgs;
+use term::format::OutputArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GeoCommand {
-    /// Show replication lag, link health, and what would be lost with this region (RPO)
+    /// Show replication lag, link health, and the messages that only this region has (RPO)
     Status(status::StatusArgs),
     /// Verify that regions have the same messages, or show the first difference
     Verify(verify::VerifyArgs),
@@ -40,20 +40,10 @@ pub(crate) enum GeoCommand {
 /// Connection to the first region contacted, and the output format.
 #[derive(Debug, clap::Args)]
 struct CommonArgs {
-    /// Address of the admin API, http://host:port or https://host:port [default: http://127.0.0.1:8080]
-    #[arg(long, value_name = "URL")]
-    admin_url: Option<String>,
     #[command(flatten)]
-    connection: ConnectionArgs,
-    /// Print JSON
-    #[arg(long)]
-    json: bool,
-}
-
-impl CommonArgs {
-    fn access(&self) -> Result<ClientConfig, Failure> {
-        self.connection.access(ClientSettings { admin_url: self.admin_url.clone(), ..ClientSettings::default() })
-    }
+    api: AdminApiArgs,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 /// Runs one command.

@@ -18,7 +18,7 @@ pub(crate) struct NamespaceArgs {
     /// The namespace
     #[arg(long, value_name = "TENANT/NAMESPACE")]
     namespace: String,
-    /// Address or context of a region; may be repeated
+    /// How to reach a region, instead of its registered address: NAME=URL or NAME=CONTEXT; may be repeated
     #[arg(long, value_name = "NAME=URL")]
     region: Vec<String>,
 }
@@ -49,10 +49,10 @@ pub(super) fn remove(args: &NamespaceArgs) -> Result<(), Failure> {
 fn change(args: &NamespaceArgs, wanted: Option<&RegionName>) -> Result<(), Failure> {
     let namespace = NamespaceName::parse(&args.namespace).map_err(Failure::usage)?;
     let named = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
-    let access = args.common.access()?;
+    let access = args.common.api.access()?;
     let (record, is_changed) = block_on(primary::set(access, &named, &namespace, wanted))?;
     term::output(&match (&record.home, record.publishers) {
-        _ if args.common.json => {
+        _ if args.common.output.is_json() => {
             json!({ "namespace": namespace, "primary": record.home, "changed": is_changed }).to_string()
         }
         (Some(primary), Publishers::Home) => format!("{namespace}: the primary region is {primary}"),

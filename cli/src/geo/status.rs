@@ -50,7 +50,7 @@ pub(crate) struct StatusArgs {
 /// Runs the command.
 pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let scope = Scope::read(args.tenant.as_deref(), args.namespace.as_deref(), args.topic.as_deref())?;
-    let access = args.common.access()?;
+    let access = args.common.api.access()?;
     let (limit, page) = (usize::from(args.limit), usize::from(args.page));
     let (mut survey, node_error, primaries) = block_on(async {
         let deadline = clock::now() + LOAD_TIMEOUT;
@@ -71,7 +71,7 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         remote.namespaces.rows.truncate(limit);
     }
     let is_complete = survey.is_complete() && node_error.is_none();
-    if args.common.json {
+    if args.common.output.is_json() {
         let mut value = json!(survey);
         value["isWell"] = json!(survey.is_healthy() && node_error.is_none());
         value["onlyHere"]["isComplete"] = json!(is_complete);
@@ -257,7 +257,7 @@ fn of_region(own: &str, name: &str, remote: &RemoteStatus, now_ms: u64, skipped:
     lines.extend(aligned(&table));
     let more = lagging.saturating_sub((remote.lagging_topics.len() + skipped) as u64);
     if more > 0 {
-        lines.push(format!("  … and {more} more topics: see --limit and --page"));
+        lines.push(format!("  … and {}: see --limit and --page", pluralize(more, "more topic")));
     }
     lines
 }

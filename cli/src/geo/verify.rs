@@ -20,7 +20,7 @@ use parity::pluralize;
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Regions are contacted at their registered addresses (`meridian admin clusters get NAME`). They read their \
-         logs slowly enough not to affect publishers.\n\nExit code 0: equal; 1: not, and the first difference is \
+         logs slowly enough not to affect publishers.\n\nExit code 0: the regions are equal; 1: they differ, and the first difference is \
          named.\n\nExamples:\n  meridian geo verify --namespace acme/orders\n  meridian geo verify --topic \
          acme/orders/new --region west=https://west:8443"
 )]
@@ -33,13 +33,13 @@ pub(crate) struct VerifyArgs {
     /// Only this topic, with its partitions
     #[arg(long, value_name = "TOPIC")]
     topic: Option<String>,
-    /// Address or context of a region; may be repeated
+    /// How to reach a region, instead of its registered address: NAME=URL or NAME=CONTEXT; may be repeated
     #[arg(long, value_name = "NAME=URL")]
     region: Vec<String>,
     /// Resume after this topic
     #[arg(long, value_name = "TOPIC")]
     after: Option<String>,
-    /// Topics that are compared at the same time
+    /// Number of topics compared concurrently
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
     parallel: u8,
 }
@@ -49,7 +49,7 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
     let scope = Scope::read(None, args.namespace.as_deref(), args.topic.as_deref())?;
     let after = args.after.as_deref().map(TopicName::parse).transpose().map_err(Failure::usage)?;
     let clients = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
-    let first = args.common.access()?;
+    let first = args.common.api.access()?;
     let tally = block_on(async {
         let mut regions = Regions::find(first, &scope.wider().path(), &clients).await?;
         let mut tally = VerifyTally::default();
@@ -62,7 +62,7 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
             }
             let mut tasks = inventory::tasks(&clients, &namespace, &policies, &scope).await?;
             tasks.retain(|(topic, _)| after.as_ref().is_none_or(|after| topic > after));
-            let (parallel, is_json) = (usize::from(args.parallel), args.common.json);
+            let (parallel, is_json) = (usize::from(args.parallel), args.common.output.is_json());
             let on_result = |topic: &TopicName, finding: TopicOutcome| {
                 verify_report::print_result(topic, &finding, is_json, &mut tally)
             };
@@ -81,7 +81,7 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
         None if tally.equal == 0 => Err(Failure::refused(
             "there is nothing to compare: no topic of a namespace that is replicated; see `meridian admin namespaces get NAME`",
         )),
-        None if args.common.json => Ok(()),
+        None if args.common.output.is_json() => Ok(()),
         None => term::output(&format!("{} compared, the same in all regions", pluralize(tally.equal, "topic"))),
     }
 }

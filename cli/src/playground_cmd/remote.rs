@@ -4,34 +4,32 @@ use client::http::{HttpClient, encode};
 use exit::Failure;
 use playground::{LinkChange, NodeAction};
 use serde::Serialize;
+use serde_json::json;
+use std::time::Duration;
+use term::format::OutputArgs;
 
 /// What to do to a running playground.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ControlCommand {
-    /// Show nodes, links and invariants
-    Status {
-        #[command(flatten)]
-        control: Control,
-        /// table or json
-        #[arg(short, long, default_value = "table")]
-        output: String,
-    },
-    /// Cut a link: nothing passes
+    /// Show nodes, links, and the counts of missing, duplicated and reordered messages
+    Status(Control),
+    /// Cut a link between two regions: all packets are dropped
     Cut(Link),
-    /// Heal a link: not cut, no delay, no loss, no limit
+    /// Restore a link: remove its cut, delay, loss and rate limit
     Heal(Link),
-    /// Delay a link by milliseconds
+    /// Add latency to a link
     Delay {
         #[command(flatten)]
         link: Link,
-        /// Milliseconds one way
-        ms: u64,
+        /// One-way delay, such as 50ms or 2s; a bare number is milliseconds
+        #[arg(value_name = "DURATION", value_parser = term::duration::millis)]
+        delay: Duration,
     },
-    /// Drop a fraction of the packets
+    /// Drop a fraction of a link's packets
     Loss {
         #[command(flatten)]
         link: Link,
-        /// 0.0 to 1.0
+        /// Fraction of packets to drop, 0.0 to 1.0
         share: f64,
     },
     /// Limit a link to megabits per second; 0 removes the limit
@@ -41,23 +39,25 @@ pub(crate) enum ControlCommand {
         /// Megabits per second
         mbit: f64,
     },
-    /// SIGKILL a node, or a whole region
+    /// Kill a node or a whole region (SIGKILL)
     Kill(Node),
-    /// Start a node again on its data
+    /// Restart a killed or stopped node with its data
     Start(Node),
-    /// SIGSTOP a node
+    /// Pause a node, as if its machine hung (SIGSTOP)
     Freeze(Node),
-    /// SIGCONT a node
+    /// Resume a frozen node (SIGCONT)
     Thaw(Node),
-    /// SIGTERM a node
+    /// Shut a node down gracefully (SIGTERM)
     Stop(Node),
 }
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Control {
-    /// Control port of the playground
+    /// Address of the playground's control API
     #[arg(long = "control", value_name = "URL", default_value = "http://127.0.0.1:7070")]
     url: String,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 #[derive(Debug, clap::Args)]
@@ -68,7 +68,7 @@ pub(crate) struct Link {
     from: String,
     /// The region that receives
     to: String,
-    /// Both directions
+    /// Apply to both directions
     #[arg(long)]
     both: bool,
 }
@@ -84,7 +84,7 @@ pub(crate) struct Node {
 /// Sends one command.
 pub(super) async fn run(command: ControlCommand) -> Result<(), Failure> {
     match command {
-        ControlCommand::Status { control, output } => status(&control, &output).await,
+        ControlCommand::Status(control) => status(&control).await,
         ControlCommand::Cut(link) => change(&link, "cut", |change| change.cut = Some(true)).await,
         ControlCommand::Heal(link) => {
             let heal = |change: &mut LinkChange| {
@@ -93,7 +93,8 @@ pub(super) async fn run(command: ControlCommand) -> Result<(), Failure> {
             };
             change(&link, "healed", heal).await
         }
-        ControlCommand::Delay { link, ms } => {
+        ControlCommand::Delay { link, delay } => {
+            let ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
             change(&link, &format!("delayed by {ms} ms"), |change| change.delay_ms = Some(ms)).await
         }
         ControlCommand::Loss { link, share } => {
@@ -110,12 +111,12 @@ pub(super) async fn run(command: ControlCommand) -> Result<(), Failure> {
     }
 }
 
-async fn status(control: &Control, output: &str) -> Result<(), Failure> {
+async fn status(control: &Control) -> Result<(), Failure> {
     let response = HttpClient::anonymous(&control.url)?.send("GET", "/status", None).await?;
     if !response.is_success() {
         return Err(Failure::refused(response.reason()));
     }
-    if output == "json" {
+    if control.output.is_json() {
         term::print_lossy(String::from_utf8_lossy(&response.body).trim());
     } else {
         table(&response.json()).iter().for_each(|line| term::print_lossy(line));
@@ -129,14 +130,12 @@ async fn change(link: &Link, done: &str, fill: impl FnOnce(&mut LinkChange)) -> 
     fill(&mut change);
     post(&link.control, "/link", &change).await?;
     let arrow = if link.both { "↔" } else { "→" };
-    term::print_lossy(&format!("{} {arrow} {}: {done}", link.from, link.to));
-    Ok(())
+    link.control.output.print(&json!(change), &format!("{} {arrow} {}: {done}", link.from, link.to))
 }
 
 async fn act(node: &Node, action: NodeAction, done: &str) -> Result<(), Failure> {
-    post(&node.control, &format!("/node/{}", encode(&node.id)), &serde_json::json!({ "action": action })).await?;
-    term::print_lossy(&format!("{}: {done}", node.id));
-    Ok(())
+    post(&node.control, &format!("/node/{}", encode(&node.id)), &json!({ "action": action })).await?;
+    node.control.output.print(&json!({ "id": node.id, "state": done }), &format!("{}: {done}", node.id))
 }
 
 async fn post(control: &Control, path: &str, body: &impl Serialize) -> Result<(), Failure> {

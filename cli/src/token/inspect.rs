@@ -4,8 +4,10 @@ use auth::{PublicAlg, TokenKey, TokenVerifier, TokenVerifierConfig, token_parts}
 use client::access::Credentials;
 use client::clock;
 use exit::Failure;
+use serde_json::{Value, json};
 use server::config::read_key;
 use std::io::Read;
+use term::format::OutputArgs;
 
 /// Maximum bytes read from standard input.
 const INPUT_BYTES_MAX: u64 = 1 << 20;
@@ -41,6 +43,8 @@ impl TokenSource {
 pub(crate) struct ShowArgs {
     #[command(flatten)]
     source: TokenSource,
+    #[command(flatten)]
+    output: OutputArgs,
 }
 
 #[derive(Debug, clap::Args)]
@@ -48,6 +52,8 @@ pub(crate) struct ShowArgs {
 pub(crate) struct ValidateArgs {
     #[command(flatten)]
     source: TokenSource,
+    #[command(flatten)]
+    output: OutputArgs,
     /// Shared secret: a file, file://…, data:;base64,… or base64
     #[arg(long, value_name = "KEY", conflicts_with = "public_key", required_unless_present = "public_key")]
     secret_key: Option<String>,
@@ -62,7 +68,7 @@ pub(crate) struct ValidateArgs {
 /// Prints header and claims without verifying the signature.
 pub(crate) fn show(args: &ShowArgs) -> Result<(), Failure> {
     let (header, claims) = token_parts(&args.source.read()?).map_err(Failure::config)?;
-    print(&format!("{header}\n---\n{claims}"))
+    args.output.print(&to_json(&header, &claims), &format!("{header}\n---\n{claims}"))
 }
 
 /// Prints the claims if a server with this key would accept the token now.
@@ -78,12 +84,14 @@ pub(crate) fn validate(args: &ValidateArgs) -> Result<(), Failure> {
     let verifier = TokenVerifier::new(TokenVerifierConfig::new(vec![key])).map_err(Failure::config)?;
     let token = args.source.read()?;
     verifier.verify(&token, clock::wall_ms()).map_err(Failure::refused)?;
-    let (_, claims) = token_parts(&token).map_err(Failure::config)?;
-    print(&claims)
+    let (header, claims) = token_parts(&token).map_err(Failure::config)?;
+    args.output.print(&to_json(&header, &claims), &claims)
 }
 
-fn print(text: &str) -> Result<(), Failure> {
-    term::line(text).map_err(|error| Failure::io("cannot write to standard output", error))
+/// A part that is not valid JSON is shown as a string.
+fn to_json(header: &str, claims: &str) -> Value {
+    let parse = |part: &str| serde_json::from_str(part).unwrap_or_else(|_| Value::from(part));
+    json!({ "header": parse(header), "claims": parse(claims) })
 }
 
 #[cfg(test)]

@@ -101,7 +101,12 @@ impl Catalog {
     }
 
     pub(super) fn describe_problem(&self, topic: &TopicName, segment: &Segment, problem: &str) -> String {
-        format!("{}/{} with {} messages of {topic} {problem}", self.store, segment.key(), segment.messages)
+        format!(
+            "{}/{} with {} of {topic} {problem}",
+            self.store,
+            segment.key(),
+            parity::pluralize(segment.messages, "message")
+        )
     }
 
     /// Records that a backup is still running.

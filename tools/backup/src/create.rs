@@ -215,7 +215,8 @@ impl BackupJob<'_> {
             before.values().flat_map(|log| &log.pieces).filter(|segment| tier(segment, &stored) == Tier::Archive);
         if let count @ 1.. = archived.count() {
             note(&format!(
-                "{count} segments of the last backup are in an archive storage class: their messages are copied again"
+                "the last backup has {} in an archive storage class: those messages are copied again",
+                parity::pluralize(count, "segment")
             ));
         }
         let begun_ms = clock::wall_ms();

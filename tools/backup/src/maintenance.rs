@@ -122,7 +122,7 @@ pub async fn verify(
         return Ok(());
     }
     let remedy = "make a new one with `meridian backup --full`; their intact parts can be restored with --only";
-    Err(Failure::refused(format!("{broken} of {} backups are damaged: {remedy}", ids.len())))
+    Err(Failure::refused(format!("damage found in {broken} of {}: {remedy}", parity::pluralize(ids.len(), "backup"))))
 }
 
 /// Also checks the producers' message checksums, which cover the whole path from producer to segment.

@@ -6,6 +6,7 @@
 use super::names::BackupId;
 use super::settings::Settings;
 use base::{LedgerId, Position, SubscriptionName, TenantName, TopicName};
+use parity::{format_bytes, pluralize};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -258,7 +259,7 @@ impl Size {
 
 impl std::fmt::Display for Size {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} messages in {:.1} MB", self.messages, self.bytes as f64 / 1e6)
+        write!(f, "{} in {}", pluralize(self.messages, "message"), format_bytes(self.bytes))
     }
 }
 

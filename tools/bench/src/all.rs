@@ -41,7 +41,7 @@ pub(super) fn run(args: &AllArgs) -> Result<(), Failure> {
     let rows: Map<_, _> = measured.iter().map(|measured| (measured.row.name.to_owned(), measured.json())).collect();
     let names: Vec<_> = sides.iter().map(|side| &side.name).collect();
     let raw = json!({ "scenario": "all", "sides": names, "machine": machine(), "rows": rows });
-    emit_report(&table::render(&measured), &args.servers.common.out, &raw)
+    emit_report(&table::render(&measured), &args.servers.common, &raw)
 }
 
 fn row(name: RowName, args: &AllArgs) -> Result<Row, Failure> {

@@ -5,7 +5,9 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
+use term::duration;
 use term::flags::ServiceArgs;
+use term::format::OutputArgs;
 
 /// The largest message, batch or raw write, in bytes.
 pub(super) const BLOCK_BYTES_MAX: usize = 64 << 20;
@@ -56,15 +58,17 @@ pub(super) struct Common {
     /// Server process ids, comma-separated, for measuring CPU time, memory and bytes written
     #[arg(long, value_name = "PID", value_delimiter = ',')]
     pub(super) server_pid: Vec<u32>,
-    /// Output file for the raw data
+    /// File for the raw data, which -o json also prints
     #[arg(long, value_name = "FILE", default_value = "bench.json")]
     pub(super) out: PathBuf,
     /// Parent of the scratch directory; should be on the server's disk
     #[arg(long, value_name = "DIR", default_value = ".")]
     pub(super) disk: PathBuf,
-    /// Fail if a server stalls for this many seconds
-    #[arg(long, value_name = "N", default_value_t = 30, value_parser = within(1..=3600_u64))]
-    pub(super) timeout: u64,
+    /// Fail if a server stalls for this long
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = duration::within(duration::seconds, "1s", "1h"))]
+    pub(super) timeout: Duration,
+    #[command(flatten)]
+    pub(super) output: OutputArgs,
 }
 
 /// The servers of a scenario that supports comparison.
@@ -111,10 +115,11 @@ pub(super) struct AllArgs {
     /// The meridian binary to measure; several are measured in turn [default: this one]
     #[arg(long, value_name = "[NAME=]FILE")]
     pub(super) program: Vec<String>,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = rounds)]
     pub(super) rounds: u32,
     /// Duration of each timed run
-    #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
+    #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "3s", value_parser = seconds)]
     pub(super) seconds: Duration,
     /// MiB that catch-up stores and reads
     #[arg(long, value_name = "N", default_value_t = 1024, value_parser = mebibytes)]
@@ -133,6 +138,7 @@ pub(super) struct AllArgs {
 pub(super) struct PublishArgs {
     #[command(flatten)]
     pub(super) servers: Compared,
+    /// Number of connections, each with one producer
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = connections)]
     pub(super) connections: u32,
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
@@ -143,7 +149,8 @@ pub(super) struct PublishArgs {
     /// Maximum batches awaiting a receipt, per connection
     #[arg(long, value_name = "N", default_value_t = 32, value_parser = window)]
     pub(super) window: usize,
-    #[arg(long, value_name = "N", default_value = "5", value_parser = seconds)]
+    /// Duration of each round
+    #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "5s", value_parser = seconds)]
     pub(super) seconds: Duration,
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
@@ -156,7 +163,8 @@ pub(super) struct PublishArgs {
 pub(super) struct UnbatchedArgs {
     #[command(flatten)]
     pub(super) servers: Compared,
-    #[arg(long, value_name = "N", default_value = "4", value_parser = seconds)]
+    /// Duration of each round
+    #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "4s", value_parser = seconds)]
     pub(super) seconds: Duration,
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
@@ -169,6 +177,7 @@ pub(super) struct LatencyArgs {
     /// Messages per second
     #[arg(long, value_name = "N", default_value_t = 500.0, value_parser = within(RATES))]
     pub(super) rate: f64,
+    /// Number of connections, each with one producer
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = connections)]
     pub(super) connections: u32,
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
@@ -176,7 +185,8 @@ pub(super) struct LatencyArgs {
     /// Messages per batch; 1 = no batch
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = messages)]
     pub(super) batch: u32,
-    #[arg(long, value_name = "N", default_value = "10", value_parser = seconds)]
+    /// Duration of each round
+    #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "10s", value_parser = seconds)]
     pub(super) seconds: Duration,
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
@@ -185,6 +195,7 @@ pub(super) struct LatencyArgs {
 /// Message size, batch size and flow control of consumer benchmarks.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(super) struct ConsumerLoad {
+    /// Payload size of each message
     #[arg(long, value_name = "BYTES", default_value_t = Self::DEFAULT.message_size, value_parser = bytes)]
     pub(super) message_size: usize,
     /// Messages per batch; 1 = no batch
@@ -209,8 +220,9 @@ pub(super) struct CatchUpArgs {
     #[arg(long, value_name = "N", default_value_t = 1024, value_parser = mebibytes)]
     pub(super) backlog_mib: u64,
     /// Duration of each of the two runs of the publisher alone
-    #[arg(long, value_name = "N", default_value = "2", value_parser = seconds)]
+    #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "2s", value_parser = seconds)]
     pub(super) seconds: Duration,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
 }
@@ -221,11 +233,13 @@ pub(super) struct FanOutArgs {
     pub(super) servers: Compared,
     #[command(flatten)]
     pub(super) reading: ConsumerLoad,
+    /// Number of subscriptions on the topic
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = within(1..=1000_u32))]
     pub(super) subscriptions: u32,
     /// MiB that each subscription gets
     #[arg(long, value_name = "N", default_value_t = 512, value_parser = mebibytes)]
     pub(super) volume_mib: u64,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
 }
@@ -260,8 +274,9 @@ pub(super) struct IsolationArgs {
     #[arg(long, value_name = "URL")]
     pub(super) admin_url: Option<String>,
     /// Duration of each of the four runs
-    #[arg(long, value_name = "N", default_value = "3", value_parser = seconds)]
+    #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "3s", value_parser = seconds)]
     pub(super) seconds: Duration,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = rounds)]
     pub(super) rounds: u32,
     /// MiB that the cold catch-up reads: several times the server's caches. The replication backlog is three times this
@@ -276,6 +291,7 @@ pub(super) struct IsolationArgs {
 pub(super) struct TopicsArgs {
     #[command(flatten)]
     pub(super) common: Common,
+    /// Number of topics to create
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = count)]
     pub(super) count: u64,
     #[arg(long, value_name = "N", default_value_t = 64, value_parser = window)]
@@ -289,29 +305,32 @@ pub(super) struct TopicsArgs {
 pub(super) struct ConnectionsArgs {
     #[command(flatten)]
     pub(super) common: Common,
+    /// Number of connections to open
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = count)]
     pub(super) count: u64,
     /// Connections per second
     #[arg(long, value_name = "N", default_value_t = 100.0, value_parser = within(RATES))]
     pub(super) rate: f64,
-    /// Seconds to keep all connections open before measuring the server's memory
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = within(0..=86_400_u64))]
-    pub(super) hold: u64,
+    /// How long to keep all connections open before measuring the server's memory
+    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = duration::within(duration::seconds, "0s", "1d"))]
+    pub(super) hold: Duration,
 }
 
 #[derive(Debug, clap::Args)]
 pub(super) struct GeoArgs {
     #[command(flatten)]
     pub(super) common: Common,
-    /// The region where messages are read
+    /// Service URL of the region where messages are read
     #[arg(long, value_name = "URL")]
     pub(super) to_url: String,
+    /// Payload size of each message
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
     pub(super) message_size: usize,
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = messages)]
     pub(super) rate: u32,
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = within(1..=86_400_u64))]
-    pub(super) seconds: u64,
+    /// How long to publish
+    #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "10s", value_parser = seconds)]
+    pub(super) seconds: Duration,
 }
 
 #[derive(Debug, clap::Args)]
@@ -322,6 +341,8 @@ pub(super) struct ProbeArgs {
     /// Bytes per write and fsync
     #[arg(long, value_name = "BYTES", default_value_t = 128 << 10, value_parser = bytes)]
     pub(super) size: usize,
+    #[command(flatten)]
+    pub(super) output: OutputArgs,
 }
 
 /// Parses a number within a range; rejects NaN.
@@ -335,7 +356,7 @@ fn within<T: FromStr + PartialOrd + Display + Clone>(
 }
 
 fn seconds(text: &str) -> Result<Duration, String> {
-    within(0.1..=86_400.0)(text).map(Duration::from_secs_f64)
+    duration::within(duration::seconds, "100ms", "1d")(text)
 }
 
 fn rate_or_none(text: &str) -> Result<f64, String> {

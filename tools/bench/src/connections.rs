@@ -29,7 +29,7 @@ pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
         let (latencies, held) =
             harness.block_on(open(&target, args)).map_err(|error| target.failed("while connecting", error))?;
         let took = start.elapsed();
-        clock::sleep(Duration::from_secs(args.hold));
+        clock::sleep(args.hold);
         Ok((latencies, held, took))
     })?;
     let count = held.len();
@@ -39,12 +39,12 @@ pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
     let memory = used.map_or_else(String::new, |used| format!("  server {:.0} MiB", mib(used.rss_bytes)));
     let rate = to_f64(args.count) / took.as_secs_f64();
     let line = format!("{count} connections, {rate:.0} per second: {}{memory}", latencies.line());
-    let settings = json!({ "count": args.count, "rate": args.rate, "hold_s": args.hold });
+    let settings = json!({ "count": args.count, "rate": args.rate, "hold_s": args.hold.as_secs_f64() });
     let report = json!({
         "scenario": "connections", "settings": settings, "seconds": took.as_secs_f64(), "latency": latencies.json(),
         "server": used.map(|used| json!({ "cpu_s": used.cpu_s, "rss_bytes": used.rss_bytes })), "machine": machine(),
     });
-    emit_report(&line, &common.out, &report)
+    emit_report(&line, common, &report)
 }
 
 async fn open(target: &Target, args: &ConnectionsArgs) -> Result<(Latencies, Vec<Connection>), ClientError> {

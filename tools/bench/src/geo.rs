@@ -36,7 +36,7 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
     let mut producer = producer.map_err(|error| from.failed("while creating a producer", error))?;
     let consumer = harness.block_on(Consumer::open(&to.url, &to.caller, &options));
     let consumer = consumer.map_err(|error| to.failed("while subscribing", error))?;
-    let wanted = u64::from(args.rate) * args.seconds;
+    let wanted = (args.seconds * args.rate).as_secs().max(1);
     // At a low rate, allow for the gap between two messages.
     let timeout = harness.timeout + Duration::from_secs(1) / args.rate;
     let publishing = async {
@@ -46,16 +46,13 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
         read(consumer, wanted, timeout).await.map_err(|error| to.failed("to deliver what the other region got", error))
     };
     let (published, (delivered, lag)) = harness.block_on(async { tokio::try_join!(publishing, reading) })?;
-    let settings = json!({ "rate": args.rate, "message_bytes": args.message_size, "seconds": args.seconds });
+    let settings =
+        json!({ "rate": args.rate, "message_bytes": args.message_size, "seconds": args.seconds.as_secs_f64() });
     let report = json!({
         "scenario": "geo", "settings": settings, "published": published, "delivered": delivered,
         "lag": lag.json(), "machine": machine(),
     });
-    emit_report(
-        &format!("{published} published, {delivered} read there: lag {}", lag.line()),
-        &args.common.out,
-        &report,
-    )
+    emit_report(&format!("{published} published, {delivered} read there: lag {}", lag.line()), &args.common, &report)
 }
 
 /// The first eight bytes of each payload hold the send time.

@@ -46,7 +46,7 @@ impl Harness {
         let scratch = common.disk.join(format!("meridian-bench-{}-{}", std::process::id(), clock::wall_ms()));
         let scratch = std::path::absolute(scratch).map_err(|error| Failure::io("cannot find --disk", error))?;
         let topic = format!("{}-{}", full_topic(&common.topic), clock::wall_ms());
-        let harness = Self { runtime, probe: None, scratch, topic, timeout: Duration::from_secs(common.timeout) };
+        let harness = Self { runtime, probe: None, scratch, topic, timeout: common.timeout };
         for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
             harness.exit_on(kind).map_err(|error| Failure::io("cannot catch signals", error))?;
         }

@@ -80,11 +80,13 @@ pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
     let raw: Map<String, Value> = measured.iter().map(|one| (one.row.name.to_owned(), one.json())).collect();
     let caveat = "An aggressor whose control is not met does no harm even without limits here: its row proves nothing.";
     let report = json!({ "scenario": "isolation", "machine": machine(), "rows": raw });
-    emit_report(&format!("{}\n{caveat}", table::render(&measured)), &args.common.out, &report)?;
+    emit_report(&format!("{}\n{caveat}", table::render(&measured)), &args.common, &report)?;
     let Some(path) = &args.chart else { return Ok(()) };
     let chart = chart::svg(&measured.iter().map(bars).collect::<Vec<_>>());
     std::fs::write(path, chart).map_err(|error| Failure::io(format!("cannot write {}", path.display()), error))?;
-    term::print_lossy(&format!("chart: {}", path.display()));
+    if !args.common.output.is_json() {
+        term::print_lossy(&format!("chart: {}", path.display()));
+    }
     Ok(())
 }
 

@@ -45,14 +45,9 @@ pub(super) fn run(args: &ProbeArgs) -> Result<(), Failure> {
     let mut file = ProbeFile::create(&args.disk).map_err(failed)?;
     let probe = disk_probe(&mut file, args.size, PROBE_TIME).map_err(failed)?;
     let sink = sink(&mut file, args.size, 2 * PROBE_TIME).map_err(failed)?;
-    term::print_lossy(&format!(
-        "disk, {} bytes per sync: {:.0} MB/s  {}",
-        probe.size,
-        probe.mb_per_s,
-        probe.syncs.line()
-    ));
-    term::print_lossy(&format!("sink: {sink:.0} MB/s\n{}", machine()));
-    Ok(())
+    let disk = format!("disk, {} bytes per sync: {:.0} MB/s  {}", probe.size, probe.mb_per_s, probe.syncs.line());
+    let report = json!({ "scenario": "probe", "disk": probe.json(), "sink_mb_per_s": sink, "machine": machine() });
+    args.output.print(&report, &format!("{disk}\nsink: {sink:.0} MB/s\n{}", report["machine"]))
 }
 
 /// How long the disk is probed before and after a run.

@@ -1,10 +1,10 @@
 //! Benchmark output: one JSON file with full latency histograms and all raw measurements.
 
+use super::args::Common;
 use client::clock;
 use exit::Failure;
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
-use std::path::Path;
 use std::time::Duration;
 
 /// Latencies in microseconds, from 1 µs to 10 minutes, three digits.
@@ -98,15 +98,18 @@ pub(super) fn machine() -> Value {
     json!({ "cores": cores, "loadavg": load.trim(), "at": api::stats::iso_time(clock::wall_ms()) })
 }
 
-/// Prints the summary of a complete run and writes its raw data. This is the only output of server results.
+/// Prints the summary of a complete run (with `-o json`, its raw data) and writes the raw data. This is the only output of server results.
 ///
 /// # Errors
 /// If the file cannot be written.
-pub(super) fn emit_report(summary: &str, out: &Path, report: &Value) -> Result<(), Failure> {
-    term::print_lossy(summary);
+pub(super) fn emit_report(summary: &str, common: &Common, report: &Value) -> Result<(), Failure> {
+    let (out, is_json) = (&common.out, common.output.is_json());
     let text = serde_json::to_string_pretty(report).unwrap_or_default();
+    term::print_lossy(if is_json { &text } else { summary });
     std::fs::write(out, text).map_err(|error| Failure::io(format!("cannot write {}", out.display()), error))?;
-    term::print_lossy(&format!("raw data: {}", out.display()));
+    if !is_json {
+        term::print_lossy(&format!("raw data: {}", out.display()));
+    }
     Ok(())
 }
 

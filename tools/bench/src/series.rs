@@ -20,7 +20,7 @@ pub(super) fn run_one(row: &Row, servers: &Compared, rounds: u32) -> Result<(), 
     let sides = sides::with_peers(vec![Side::from_args(servers)?], servers, &harness)?;
     let measured = measure(&mut harness, row, &sides, rounds)?;
     let raw = measured.json();
-    emit_report(&table::render(&[measured]), &servers.common.out, &raw)
+    emit_report(&table::render(&[measured]), &servers.common, &raw)
 }
 
 /// Why a side cannot be measured in a row, if so.

@@ -59,7 +59,7 @@ impl Side {
 impl Target {
     pub(super) fn from_args(common: &Common) -> Result<Self, Failure> {
         let ClientConfig { service, caller, .. } = common.service.access()?;
-        let caller = caller.with_timeout(Duration::from_secs(common.timeout));
+        let caller = caller.with_timeout(common.timeout);
         Ok(Self { url: service, caller, pids: common.server_pid.clone(), data: None })
     }
 

@@ -77,7 +77,7 @@ pub(super) fn run(args: &TopicsArgs) -> Result<(), Failure> {
             "server": used.map(|used| used.json(0, count)), "machine": machine(),
         }));
     }
-    emit_report(&lines.join("\n"), &args.common.out, &json!({ "scenario": "topics", "legs": runs }))
+    emit_report(&lines.join("\n"), &args.common, &json!({ "scenario": "topics", "legs": runs }))
 }
 
 /// Creates topics with one subscription each on a single-node region, and leaves them without clients.

@@ -84,6 +84,19 @@ impl Overrides {
     /// # Errors
     /// If a source cannot be read.
     pub fn resolve(&self) -> Result<ClientConfig, Failure> {
+        ClientConfig::of(self.sources()?)
+    }
+
+    /// Whether any source has an admin URL, so that the default does not apply.
+    ///
+    /// # Errors
+    /// If a source cannot be read.
+    pub fn has_admin_url(&self) -> Result<bool, Failure> {
+        Ok(self.sources()?.iter().any(|source| source.admin_url.is_some()))
+    }
+
+    /// The sources, highest precedence first.
+    fn sources(&self) -> Result<Vec<ClientSettings>, Failure> {
         let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
         let mut sources = vec![self.settings.clone()];
         let contexts = Contexts::open()?;
@@ -100,7 +113,7 @@ impl Overrides {
                 None => sources.extend(contexts.current()?),
             }
         }
-        ClientConfig::of(sources)
+        Ok(sources)
     }
 }
 

@@ -14,11 +14,12 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
     let bold = |text: &str| paint("1", text);
     let mut lines = vec![
         String::new(),
-        bold("A world of regions, each a real server process, joined by a link that you may break."),
+        bold("Each node is a real server process. The links between regions can be cut, delayed and throttled."),
     ];
     lines.push(String::new());
     for spec in world.specs() {
-        lines.push(format!("  {:<7} {}   {}", bold(&spec.id), spec.client_url(), spec.admin_url()));
+        let (id, service, admin) = (bold(&format!("{:<7}", spec.id)), spec.client_url(), spec.admin_url());
+        lines.push(format!("  {id} {service}   {admin}   console {}/ui/", spec.http_url()));
     }
     lines.push(String::new());
     lines.push("  namespaces  acme/orders     replicated everywhere".to_owned());
@@ -30,6 +31,7 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
     for role in ROLES {
         lines.push(format!("  token       {role:<7} {}", token_file(data, role).display()));
     }
+    lines.push("              to sign in to a console, paste the admin token".to_owned());
     if !no_load {
         lines.push(format!("  load        numbered messages from every region on {LOAD_TOPIC}"));
     }
@@ -150,12 +152,6 @@ pub(super) async fn live(world: Arc<World>) {
 
 /// One line of at most a terminal's width.
 pub(super) fn summary(status: &Status) -> String {
-    let node = |id: &str, state: NodeState| match state {
-        NodeState::Running => format!("{id} {}", paint("32", "up")),
-        NodeState::Frozen => format!("{id} {}", paint("36", "frozen")),
-        NodeState::Killed | NodeState::Stopped | NodeState::Crashed => format!("{id} {}", paint("31", state.label())),
-    };
-    let nodes: Vec<String> = status.nodes.iter().map(|shown| node(&shown.region, shown.state)).collect();
     let links = status.links.iter().map(|link| {
         let lag = if link.settings.cut { paint("31", "cut") } else { paint_lag(link.lag_ms) };
         format!("{}→{} {lag}", link.from, link.to)
@@ -165,12 +161,12 @@ pub(super) fn summary(status: &Status) -> String {
     let bad = |count: u64, word: &str| paint(if count == 0 { "32" } else { "1;31" }, &format!("{count} {word}"));
     format!(
         "{} │ {} │ {} out {} in │ {} · {} · {}",
-        nodes.join(" "),
+        node_states(status.nodes.iter().map(|node| (node.id.as_str(), node.state))),
         links.join(" "),
         totals.published,
         totals.delivered,
         bad(totals.missing, "missing"),
-        bad(totals.duplicated, "twice"),
+        bad(totals.duplicated, "duplicated"),
         bad(totals.reordered, "reordered"),
     )
 }
@@ -178,4 +174,39 @@ pub(super) fn summary(status: &Status) -> String {
 fn paint_lag(lag_ms: u64) -> String {
     let text = if lag_ms < 10_000 { format!("{lag_ms} ms") } else { format!("{} s", lag_ms / 1000) };
     paint(if lag_ms < 1_000 { "32" } else { "33" }, &text)
+}
+
+/// `east up west up`, or with several nodes per region `east-0,1 up east-2 killed`. Neighbors in the same state share a label,
+/// so that the line fits a terminal.
+fn node_states<'a>(nodes: impl Iterator<Item = (&'a str, NodeState)>) -> String {
+    let nodes: Vec<_> = nodes.filter_map(|(id, state)| Some((id.rsplit_once('-')?, state))).collect();
+    let is_numbered = nodes.iter().any(|((_, number), _)| *number != "0");
+    let groups = nodes.chunk_by(|((a, _), a_state), ((b, _), b_state)| (a, a_state) == (b, b_state));
+    let labels = groups.filter_map(|group| {
+        let ((region, _), state) = *group.first()?;
+        let numbers: Vec<&str> = group.iter().map(|((_, number), _)| *number).collect();
+        let name = if is_numbered { format!("{region}-{}", numbers.join(",")) } else { region.to_owned() };
+        let state = match state {
+            NodeState::Running => paint("32", "up"),
+            NodeState::Frozen => paint("36", "frozen"),
+            NodeState::Killed | NodeState::Stopped | NodeState::Crashed => paint("31", state.label()),
+        };
+        Some(format!("{name} {state}"))
+    });
+    labels.collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::NodeState::{Killed, Running};
+    use super::*;
+
+    #[test]
+    fn nodes_are_numbered_if_a_region_has_several() {
+        let (up, killed) = (paint("32", "up"), paint("31", "killed"));
+        let single = [("east-0", Running), ("west-0", Killed)];
+        assert_eq!(node_states(single.into_iter()), format!("east {up} west {killed}"));
+        let several = [("east-0", Running), ("east-1", Running), ("west-0", Running), ("west-1", Killed)];
+        assert_eq!(node_states(several.into_iter()), format!("east-0,1 {up} west-0 {up} west-1 {killed}"));
+    }
 }

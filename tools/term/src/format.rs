@@ -1,6 +1,8 @@
 //! The output flag of every command that prints a result: `-o FORMAT`, with `--json` as a synonym of `-o json`.
 
 use clap::ValueEnum;
+use exit::Failure;
+use std::fmt::Display;
 
 /// The output formats of most commands.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -33,6 +35,15 @@ impl<F: ValueEnum + Default + Send + Sync + 'static> OutputArgs<F> {
 impl OutputArgs {
     pub fn is_json(&self) -> bool {
         self.format() == Format::Json
+    }
+
+    /// Prints a command's result in the selected format, with control characters escaped.
+    ///
+    /// # Errors
+    /// If the write fails.
+    pub fn print(&self, json: &impl Display, text: &str) -> Result<(), Failure> {
+        let shown = if self.is_json() { &format!("{json:#}") } else { text };
+        crate::output(&crate::escape_controls(shown))
     }
 }
 

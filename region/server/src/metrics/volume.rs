@@ -15,6 +15,8 @@ pub(crate) async fn watch(data: PathBuf, metrics: ServerMetrics) {
             let bytes = |blocks: u64| blocks.saturating_mul(volume.f_frsize) as f64;
             let help = "Bytes available to the server on the volume of its data directory.";
             metrics.gauge("meridian_volume_free_bytes", help, &[], bytes(volume.f_bavail));
+            let used = bytes(volume.f_blocks.saturating_sub(volume.f_bfree));
+            metrics.gauge("meridian_volume_used_bytes", "Bytes in use on the volume of the data directory.", &[], used);
             metrics.gauge(
                 "meridian_volume_size_bytes",
                 "Size of the volume of the data directory.",

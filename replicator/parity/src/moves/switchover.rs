@@ -31,7 +31,8 @@ impl PrimaryMove {
     }
 
     pub(super) fn leave_seconds(&self) -> u64 {
-        (self.plan.pause_max.as_secs() + GRACE_SECONDS).min(LEAVE_SECONDS_MAX)
+        let rounded_up = self.plan.pause_max.as_secs() + u64::from(self.plan.pause_max.subsec_nanos() > 0);
+        (rounded_up + GRACE_SECONDS).min(LEAVE_SECONDS_MAX)
     }
 
     pub(super) fn begin_switchover(&mut self, now: Now) {

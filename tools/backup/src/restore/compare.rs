@@ -67,8 +67,8 @@ pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option
         differences.extend(comparison.differences.iter().map(|how| format!("{topic}: {how}")));
         if comparison.trimmed > 0 {
             note(&format!(
-                "{topic} no longer has its first {} entries: they were trimmed, and are not compared",
-                comparison.trimmed
+                "{topic} no longer has its first {}: trimmed entries are not compared",
+                parity::pluralize(comparison.trimmed, "entry")
             ));
         }
     }
@@ -118,9 +118,10 @@ async fn compare_log(
             Err(how) => return Ok(LogComparison { differences: vec![how], ..comparison }),
         };
     if walk.next().await?.is_some() {
-        comparison
-            .differences
-            .push(format!("it ends after {} entries, and the backup has more", positions.ordinals.end));
+        comparison.differences.push(format!(
+            "it ends after {}, and the backup has more",
+            parity::pluralize(positions.ordinals.end, "entry")
+        ));
     }
     comparison.trimmed = positions.ordinals.start;
     let mut infos = region.subscriptions(topic).await?;

@@ -6,7 +6,7 @@ use base::TenantName;
 use exit::Failure;
 use std::collections::BTreeSet;
 
-const OTHERWISE: &str = "or add --in-clear";
+const OTHERWISE: &str = "or add --allow-unencrypted";
 
 /// Tenants that the restore does not own must already have keys.
 pub(super) async fn check(region: &Region, claim: &Claim, encrypted: &BTreeSet<TenantName>) -> Result<(), Failure> {
