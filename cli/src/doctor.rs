@@ -71,7 +71,7 @@ pub(crate) fn report(checked: &str, findings: &[Finding]) -> Value {
 }
 
 fn before_start(server: Option<&ServerArgs>) -> Vec<Finding> {
-    match server.unwrap_or(&ServerArgs::default()).settings() {
+    match server.map_or_else(|| ServerArgs::default().settings(), ServerArgs::settings) {
         Ok((config, ignored)) => start::evaluate(&machine::inspect(&config, ignored, clock::wall_ms())),
         Err(error) => vec![
             Level::Problem
