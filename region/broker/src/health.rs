@@ -244,7 +244,7 @@ impl Health {
         };
         let (slot, key, mode) = (env.topics.new_slot(), keys::health_log_key(node), OpenMode::CreateIfAbsent);
         let mut log = ManagedLedger::open(slot, key, mode, options, core.bookies.clone(), env.now, &mut self.fx);
-        log.set_zones(core.zones.clone());
+        log.context_mut().set_zones(core.zones.clone());
         self.log = Some((slot, Box::new(log)));
     }
 

@@ -262,19 +262,19 @@ impl Topics {
             self.touched.insert(slot);
         }
         topic.account.report_account(env.now.mono, &mut self.accountant, &mut self.sweep, &mut topic.log);
-        let reads = topic.log.ledger.take_read_counts();
+        let reads = topic.log.ledger.read_path_mut().take_counts();
         if reads.hit_entries + reads.miss_entries > 0 {
             topic.log.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);
         }
         self.totals.add(env.now.mono, topic.log.meters.take_publishes(), reads);
-        let in_flight = if topic.is_gone() { 0 } else { topic.log.ledger.pending_bytes() };
+        let in_flight = if topic.is_gone() { 0 } else { topic.log.ledger.appender().pending_bytes() };
         env.limits.shares.observe(env.now.mono, topic.log.name.tenant(), slot, in_flight);
         if topic.is_gone() {
             self.forget(slot, env);
         } else {
             self.timers.set(slot, topic.next_deadline());
             let classes = &env.limits.classes;
-            self.cache.record(slot, classes.share(classes.of_topic(slot)), topic.log.ledger.cache_bytes());
+            self.cache.record(slot, classes.share(classes.of_topic(slot)), topic.log.ledger.read_path().cache_bytes());
             if !std::mem::replace(&mut topic.has_spare_capacity, true) {
                 self.bound_spare_capacity(slot, classes);
             }
@@ -288,7 +288,7 @@ impl Topics {
             && let Some(slot) = self.cache.next_victim()
         {
             if let Some(topic) = self.by_slot.get_mut(&slot) {
-                topic.log.ledger.evict_to(0);
+                topic.log.ledger.read_path_mut().evict_to(0);
             }
             self.cache.forget(slot);
         }
@@ -299,13 +299,13 @@ impl Topics {
         let oldest = if self.unshrunk.len() < UNSHRUNK_MAX { None } else { self.unshrunk.pop_front() };
         if let Some(topic) = oldest.and_then(|oldest| self.by_slot.get_mut(&oldest)) {
             topic.has_spare_capacity = false;
-            let cached = topic.log.ledger.cache_bytes();
+            let cached = topic.log.ledger.read_path().cache_bytes();
             topic.shrink();
-            if topic.log.ledger.cache_bytes() != cached {
+            if topic.log.ledger.read_path().cache_bytes() != cached {
                 self.cache.record(
                     topic.log.slot,
                     classes.share(classes.of_topic(topic.log.slot)),
-                    topic.log.ledger.cache_bytes(),
+                    topic.log.ledger.read_path().cache_bytes(),
                 );
             }
         }

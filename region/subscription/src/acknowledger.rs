@@ -51,10 +51,10 @@ impl Acknowledger {
     /// Checks an individual acknowledgement (I1) and queues it.
     pub(crate) fn queue_one(&mut self, id: &AckedId, env: &Env<'_>) -> Result<AckOutcome, BrokerError> {
         let position = id.position;
-        if position <= mark_delete(env, self.target.cursor) || position < env.ledger.first_position() {
+        if position <= mark_delete(env, self.target.cursor) || position < env.ledger.chain().first() {
             return Ok(AckOutcome::AlreadyAcked);
         }
-        if !env.ledger.contains(position) {
+        if !env.ledger.chain().contains(position) {
             return Err(unknown_entry(position, env));
         }
         let left = ack_set(id)?;
@@ -70,14 +70,14 @@ impl Acknowledger {
         let before = mark_delete(env, self.target.cursor);
         let (up_to, left) = if position <= before {
             return Ok(AckOutcome::AlreadyAcked);
-        } else if env.ledger.contains(position) {
+        } else if env.ledger.chain().contains(position) {
             (position, ack_set(id)?)
-        } else if position < env.ledger.last_confirmed() {
-            (env.ledger.previous_position(position), None) // Between two ledgers: the last entry before it.
+        } else if position < env.ledger.chain().last_confirmed() {
+            (env.ledger.chain().previous(position), None) // Between two ledgers: the last entry before it.
         } else {
             return Err(unknown_entry(position, env));
         };
-        let entries = env.ledger.entries_after(before).saturating_sub(env.ledger.entries_after(up_to));
+        let entries = env.ledger.chain().entries_after(before).saturating_sub(env.ledger.chain().entries_after(up_to));
         self.ops.add_up_to(up_to, left);
         Ok(AckOutcome::Queued { entries })
     }
@@ -92,21 +92,21 @@ impl Acknowledger {
         let up_to = match entries {
             0 => mark_delete(env, self.target.cursor),
             _ => backlog::nth_left(self.target.cursor, &self.ops, entries, env.ledger)
-                .unwrap_or_else(|| env.ledger.last_confirmed()),
+                .unwrap_or_else(|| env.ledger.chain().last_confirmed()),
         };
         self.mark_delete_to(up_to, reply, env);
     }
 
     /// Acknowledges everything up to `position` because it is too old.
     pub fn expire_up_to(&mut self, position: Position, reply: MoveReply, env: &mut Env<'_>) {
-        let position = position.min(env.ledger.last_confirmed());
+        let position = position.min(env.ledger.chain().last_confirmed());
         let expired = backlog::unacked_up_to(self.target.cursor, position, env.ledger);
         self.advance(position, expired, reply, env);
     }
 
     /// Acknowledges everything up to `position` on an operator's request.
     pub fn mark_delete_to(&mut self, position: Position, reply: MoveReply, env: &mut Env<'_>) {
-        self.advance(position.min(env.ledger.last_confirmed()), 0, reply, env);
+        self.advance(position.min(env.ledger.chain().last_confirmed()), 0, reply, env);
     }
 
     fn advance(&mut self, up_to: Position, expired: u64, reply: MoveReply, env: &mut Env<'_>) {
@@ -160,7 +160,7 @@ fn ack_set(id: &AckedId) -> Result<Option<AckSet>, BrokerError> {
 }
 
 fn unknown_entry(position: Position, env: &Env<'_>) -> BrokerError {
-    let (first, last) = (env.ledger.first_position(), env.ledger.last_confirmed());
+    let (first, last) = (env.ledger.chain().first(), env.ledger.chain().last_confirmed());
     let text = format!(
         "entry {position} does not exist in this topic, which holds {first} to {last}; it was not acknowledged"
     );

@@ -25,17 +25,17 @@ pub(crate) fn nth_left(id: CursorId, ops: &CursorOps, nth: u64, ledger: &Managed
 pub fn nth_unacked(id: CursorId, nth: u64, ledger: &ManagedLedger) -> Option<Position> {
     let cursor = ledger.cursor(id)?;
     let mut left = nth.checked_sub(1)?;
-    let mut at = ledger.next_position(cursor.mark_delete());
+    let mut at = ledger.chain().next(cursor.mark_delete());
     for (acked_in, first, last) in cursor.individually_acked() {
         let gap_end = Position::new(acked_in, first);
         let gap = if at.ledger == acked_in { first.abs_diff(at.entry.0) } else { entries_between(at, gap_end, ledger) };
         if left < gap {
-            return ledger.position_at(at, left);
+            return ledger.chain().position_at(at, left);
         }
         left -= gap;
         at = Position::new(acked_in, last).next();
     }
-    ledger.position_at(at, left)
+    ledger.chain().position_at(at, left)
 }
 
 /// Entries up to `position` that are not acknowledged.
@@ -47,5 +47,5 @@ pub(crate) fn unacked_up_to(id: CursorId, position: Position, ledger: &ManagedLe
 
 /// Entries at or after `from` and before `to`.
 fn entries_between(from: Position, to: Position, ledger: &ManagedLedger) -> u64 {
-    ledger.entries_after(from.previous()).saturating_sub(ledger.entries_after(to.previous()))
+    ledger.chain().entries_after(from.previous()).saturating_sub(ledger.chain().entries_after(to.previous()))
 }

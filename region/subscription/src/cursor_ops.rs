@@ -307,9 +307,10 @@ impl CursorOps {
         let part = self.queued.up_to.as_ref().and_then(|(last, _)| {
             let cursor = cursor(env, at.cursor).filter(|cursor| cursor.holes() > OP_COST_MAX)?;
             let first = cursor.mark_delete();
-            let passed = env.ledger.entries_after(first).saturating_sub(env.ledger.entries_after(*last));
+            let passed =
+                env.ledger.chain().entries_after(first).saturating_sub(env.ledger.chain().entries_after(*last));
             let end = (passed > OP_COST_MAX as u64).then(|| cursor.page_end(first, OP_COST_MAX))?;
-            (end < *last).then(|| env.ledger.previous_position(end))
+            (end < *last).then(|| env.ledger.chain().previous(end))
         });
         if let Some(part) = part {
             return self.start(at, Op::AckUpTo(part, None), Vec::new(), env);
@@ -326,7 +327,7 @@ impl CursorOps {
         let mut budget = OP_COST_MAX;
         while let Some((position, left)) = self.queued.each.pop_first() {
             let cost = cost(left.as_ref());
-            if position > mark_delete && env.ledger.contains(position) {
+            if position > mark_delete && env.ledger.chain().contains(position) {
                 acks.push((position, left));
                 budget = budget.saturating_sub(cost);
             } else {

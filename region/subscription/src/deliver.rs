@@ -91,7 +91,7 @@ impl DispatchCtx<'_> {
 
     /// Whether acknowledgements of another region have to be merged before anything is sent.
     pub(super) fn awaits_merge(&self, env: &Env<'_>) -> bool {
-        env.ledger.last_confirmed() > self.merged_up_to
+        env.ledger.chain().last_confirmed() > self.merged_up_to
     }
 
     /// Whether the entry at `position` must wait because the acknowledgements have too many holes.

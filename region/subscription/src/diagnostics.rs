@@ -13,7 +13,7 @@ impl Subscription {
         let ledger = &*env.ledger;
         let delayed = self.dispatcher.shared().map(|shared| &shared.delayed);
         let backlog = self.backlog(ledger);
-        let unread = self.read_position().map(|next| ledger.entries_after(ledger.previous_position(next)));
+        let unread = self.read_position().map(|next| ledger.chain().entries_after(ledger.chain().previous(next)));
         let full = self.consumers.iter().filter(|consumer| !env.out.writable(consumer.spec.key.conn));
         DispatchStatus {
             paused: self.paused,

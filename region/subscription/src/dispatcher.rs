@@ -76,9 +76,11 @@ impl Dispatcher {
             Self::Idle => 0,
             Self::Shared(shared) => shared.pending.len() as u64,
             Self::Single(single) => {
-                let read_up_to = ledger.previous_position(single.read_from());
-                let passed =
-                    ledger.entries_after(cursor.mark_delete()).saturating_sub(ledger.entries_after(read_up_to));
+                let read_up_to = ledger.chain().previous(single.read_from());
+                let passed = ledger
+                    .chain()
+                    .entries_after(cursor.mark_delete())
+                    .saturating_sub(ledger.chain().entries_after(read_up_to));
                 passed.saturating_sub(cursor.acked_up_to(read_up_to))
             }
         }

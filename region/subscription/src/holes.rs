@@ -32,7 +32,7 @@ pub(super) fn is_paused(ledger: &ManagedLedger, id: CursorId) -> bool {
 
 /// Whether the first entry at or after `position` must wait for holes to be filled (I1).
 pub(super) fn holds_back(ledger: &ManagedLedger, id: CursorId, position: Position) -> bool {
-    at_limit(ledger, id, 1).is_some_and(|cursor| ledger.next_position(position.previous()) > cursor.last_acked())
+    at_limit(ledger, id, 1).is_some_and(|cursor| ledger.chain().next(position.previous()) > cursor.last_acked())
 }
 
 /// Rejects the acknowledgement of an entry, or of a part of it, that would add a hole to a cursor with no room for one (I2).
@@ -46,9 +46,8 @@ pub(super) fn admit(
     let Some(cursor) = at_limit(ledger, id, REJECT_FACTOR) else { return Ok(()) };
     let is_acked = |at: Position| cursor.is_acked(at) || ops.pending_ack(at) == Some(None);
     let is_known = is_acked(position) || cursor.batch_ack(position).is_some() || ops.pending_ack(position).is_some();
-    let is_oldest = ledger.next_position(cursor.mark_delete()) == position;
-    let joins =
-        || is_oldest || is_acked(ledger.previous_position(position)) || is_acked(ledger.next_position(position));
+    let is_oldest = ledger.chain().next(cursor.mark_delete()) == position;
+    let joins = || is_oldest || is_acked(ledger.chain().previous(position)) || is_acked(ledger.chain().next(position));
     if is_known || (!is_partial && joins()) {
         return Ok(());
     }

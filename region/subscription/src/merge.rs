@@ -49,7 +49,7 @@ pub(crate) fn between(after: Position, up_to: Position, ledger: &ManagedLedger) 
     if up_to <= after {
         return all;
     }
-    for info in ledger.ledgers_from(after.ledger).take_while(|info| info.ledger <= up_to.ledger) {
+    for info in ledger.chain().ledgers_from(after.ledger).take_while(|info| info.ledger <= up_to.ledger) {
         let from = if info.ledger == after.ledger { after.entry.0 + 1 } else { 0 };
         let last = i64::try_from(info.entries).unwrap_or(i64::MAX) - 1;
         let to = if info.ledger == up_to.ledger { up_to.entry.0.min(last) } else { last };
@@ -173,8 +173,8 @@ impl AckMerger {
         let Some(cursor) = cursor(env, target.cursor) else { return later };
         for (ledger, start, end) in positions.ranges() {
             let (first, last) = (Position::new(ledger, start), Position::new(ledger, end));
-            let next = env.ledger.next_position(up_to);
-            if last <= up_to || !env.ledger.contains(last) {
+            let next = env.ledger.chain().next(up_to);
+            if last <= up_to || !env.ledger.chain().contains(last) {
                 continue; // It was passed or trimmed meanwhile.
             }
             if first <= next && next <= last {
@@ -190,7 +190,7 @@ impl AckMerger {
             }
         }
         for (position, left) in positions.partial() {
-            if position > up_to && env.ledger.contains(position) && !cursor.is_acked(position) {
+            if position > up_to && env.ledger.chain().contains(position) && !cursor.is_acked(position) {
                 each.push((position, Some(AckSet::from_wire(left))));
             }
         }

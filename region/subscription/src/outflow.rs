@@ -69,7 +69,7 @@ untouched!(Outflow);
 
 impl OutflowRecord {
     pub fn durable(ledger: &ManagedLedger) -> Option<Self> {
-        serde_json::from_str(ledger.durable_annotation()?).ok()
+        serde_json::from_str(ledger.cursors().durable_annotation()?).ok()
     }
 
     /// The oldest owed entry.
@@ -90,7 +90,7 @@ impl OutflowRecord {
         let before = self
             .owed
             .last_mut()
-            .filter(|((_, end), own)| own.as_ref() == region && *end < first && ledger.next_position(*end) == first);
+            .filter(|((_, end), own)| own.as_ref() == region && *end < first && ledger.chain().next(*end) == first);
         if let Some(((_, end), _)) = before {
             *end = last;
         } else if self.owed.len() < OWED_MAX {
@@ -191,7 +191,7 @@ impl Outflow {
     /// Cumulative ack on a link's cursor: its region has everything up to `last`.
     pub fn ack_link(&mut self, log: LogAccess<'_>, region: &RegionName, id: CursorId, last: Position, ctx: u64) {
         let passed = log.ledger.cursor(id).map(Cursor::mark_delete).max(self.record.links.get(region).copied()); // I2
-        let span = (log.ledger.next_position(passed.unwrap_or(last)), last);
+        let span = (log.ledger.chain().next(passed.unwrap_or(last)), last);
         log.ledger.hold_records();
         log.ledger.ack_up_to(log.now, id, last, None, ctx, log.fx);
         self.count(log, id, Some(region), Some(span).filter(|(first, last)| first <= last).into_iter().collect());
@@ -208,11 +208,11 @@ impl Outflow {
                 if let Some(size) = sizes.remove(&next) {
                     self.record.add(region, size);
                 } else {
-                    end = sizes.range(next..=last).next().map_or(last, |(known, _)| ledger.previous_position(*known));
+                    end = sizes.range(next..=last).next().map_or(last, |(known, _)| ledger.chain().previous(*known));
                     self.record.add_owed((next, end), region, ledger);
                     self.may_owe = true;
                 }
-                next = ledger.next_position(end).max(end.next());
+                next = ledger.chain().next(end).max(end.next());
             }
             if let Some(region) = region {
                 self.record.links.insert(region.clone(), last);
@@ -248,7 +248,7 @@ impl Outflow {
 
     fn encode_record(&mut self, ledger: &ManagedLedger) -> String {
         if self.record.passed.series == 0 {
-            self.record.passed.series = ledger.record_version();
+            self.record.passed.series = ledger.store().committed_version();
         }
         // Names and numbers always serialise.
         serde_json::to_string(&self.record).unwrap_or_default()
@@ -279,16 +279,16 @@ fn forget_acked(sizes: &mut BTreeMap<Position, Amount>, cursor: Option<&Cursor>)
 
 /// The unacknowledged spans up to `last`. That entry is a span of its own, since part of its batch may stay unacknowledged.
 fn unacked_up_to(cursor: &Cursor, last: Position, ledger: &ManagedLedger) -> Vec<Span> {
-    if last <= cursor.mark_delete() || !ledger.contains(last) {
+    if last <= cursor.mark_delete() || !ledger.chain().contains(last) {
         return Vec::new();
     }
     let acked = cursor.individually_acked().map(|(id, start, end)| (Position::new(id, start), Position::new(id, end)));
-    let (mut spans, mut next) = (Vec::new(), ledger.next_position(cursor.mark_delete()));
+    let (mut spans, mut next) = (Vec::new(), ledger.chain().next(cursor.mark_delete()));
     for (start, end) in acked.take_while(|(start, _)| *start <= last) {
-        spans.extend((next < start).then(|| (next, ledger.previous_position(start))));
-        next = ledger.next_position(end);
+        spans.extend((next < start).then(|| (next, ledger.chain().previous(start))));
+        next = ledger.chain().next(end);
     }
-    spans.extend((next < last).then(|| (next, ledger.previous_position(last))));
+    spans.extend((next < last).then(|| (next, ledger.chain().previous(last))));
     spans.extend((next <= last).then_some((last, last)));
     spans
 }

@@ -62,7 +62,7 @@ impl CursorReset {
     ) {
         self.is_running = true;
         // Resolve the entry now: expiry may advance the cursor before the reset completes.
-        let partial = partial.map(|left| (env.ledger.next_position(to), left));
+        let partial = partial.map(|left| (env.ledger.chain().next(to), left));
         acks.start_move(Op::Reset { to, partial }, reply, env);
     }
 
@@ -74,7 +74,7 @@ impl CursorReset {
         acks: &mut Acknowledger,
         env: &mut Env<'_>,
     ) -> ResetProgress {
-        let Some((next, left)) = partial.filter(|(next, _)| env.ledger.contains(*next)) else {
+        let Some((next, left)) = partial.filter(|(next, _)| env.ledger.chain().contains(*next)) else {
             return self.store_properties(ctx, acks, env);
         };
         let left = (!left.is_empty()).then_some(left);

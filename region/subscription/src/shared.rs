@@ -147,7 +147,7 @@ impl Shared {
         env: &Env<'_>,
     ) -> Option<(ConsumerKey, u64)> {
         let cursor = cursor(env, members.cursor)?;
-        if cursor.is_acked(position) || position < env.ledger.first_position() {
+        if cursor.is_acked(position) || position < env.ledger.chain().first() {
             members.redeliveries.forget(position);
             self.dequeue(position);
             self.route.resolve(position, &self.replay);

@@ -247,7 +247,7 @@ impl SingleActive {
     /// Ends the handover when its time is over or the former active consumer has acknowledged everything.
     fn check_handover(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
         let Some(handover) = self.handover else { return };
-        let acked = env.ledger.next_position(mark_delete(env, members.cursor)) > handover.sent;
+        let acked = env.ledger.chain().next(mark_delete(env, members.cursor)) > handover.sent;
         if acked || env.now.mono >= handover.until {
             self.handover = None;
             self.rewind(members, env);

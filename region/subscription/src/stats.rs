@@ -46,7 +46,9 @@ impl Subscription {
         SubscriptionStats {
             traffic: self.meters.traffic(now.mono),
             backlog: SubscriptionBacklog {
-                non_contiguous_deleted_messages_ranges_serialized_size: ledger.range_bytes(self.cursor()),
+                non_contiguous_deleted_messages_ranges_serialized_size: ledger
+                    .cursors()
+                    .range_bytes(self.cursor(), ledger.options()),
                 ..self.backlog_stats(ledger)
             },
             times: self.meters.times(),
@@ -91,7 +93,7 @@ impl Subscription {
     /// Fills in the read position and read state, which the cursor does not track.
     pub fn fill_read_state(&self, ledger: &ManagedLedger, shown: &mut CursorInternals) {
         let Some(done) = ledger.cursor(self.cursor()).map(Cursor::mark_delete) else { return };
-        let read = self.read_position().map_or(done, |next| ledger.previous_position(next).max(done));
+        let read = self.read_position().map_or(done, |next| ledger.chain().previous(next).max(done));
         let (reads_log, replays) = match &self.dispatcher {
             Dispatcher::Idle => (false, false),
             Dispatcher::Single(single) => (single.reading.is_some(), false),
@@ -100,10 +102,11 @@ impl Subscription {
                 matches!(shared.reading, Some(ActiveRead::Replay(..))),
             ),
         };
-        let unread = ledger.entries_after(read);
-        shown.read_position = ledger.next_position(read).to_string();
+        let unread = ledger.chain().entries_after(read);
+        shown.read_position = ledger.chain().next(read).to_string();
         // Pulsar counts the read position too.
-        shown.number_of_entries_since_first_not_acked_message = ledger.entries_after(done).saturating_sub(unread) + 1;
+        shown.number_of_entries_since_first_not_acked_message =
+            ledger.chain().entries_after(done).saturating_sub(unread) + 1;
         shown.active = self.is_active();
         shown.waiting_read_op = unread == 0 && self.consumers.iter().any(|consumer| consumer.permits > 0);
         shown.pending_read_ops = u64::from(reads_log || replays);

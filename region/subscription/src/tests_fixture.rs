@@ -153,7 +153,7 @@ impl Fixture {
         self.log = ManagedLedger::open(OwnerId(1), "/ml/t".into(), mode, options, nodes, self.now, &mut self.fx);
         self.drive();
         self.events.clear();
-        let (cursor, _) = self.log.cursors().next().expect("the cursor is durable");
+        let (cursor, _) = self.log.cursors().iter().next().expect("the cursor is durable");
         let name = SubscriptionName::parse("sub").unwrap();
         self.sub = Subscription::new(SUB, name, cursor, Durability::Durable, OPTIONS);
         self.requests = StorageRequests::default();

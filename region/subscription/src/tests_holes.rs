@@ -11,7 +11,7 @@ use wire::pulsar::command_ack::AckType;
 /// Dispatch pauses at 3 holes, and acknowledgements are rejected at 6.
 fn fixture(sub_type: SubType, entries: usize) -> (Fixture, Vec<Position>) {
     let mut bed = Fixture::with(OPTIONS, Cache::Large);
-    bed.log.set_cursor_ranges_max(3);
+    bed.log.context_mut().set_cursor_ranges_max(3);
     (0..entries).for_each(|_| bed.add(&Draft { batch: 2, ..Draft::default() }));
     bed.settle();
     bed.consumer(1, sub_type, 1 << 20);
@@ -48,7 +48,7 @@ fn at_the_limit_only_the_holes_are_dispatched_until_one_is_filled() {
         bed.redeliver(1, &[]);
         assert_eq!(positions(&bed.taken()), [at[0], at[2], at[4]], "I1: {sub_type:?}");
         bed.reopen();
-        bed.log.set_cursor_ranges_max(3);
+        bed.log.context_mut().set_cursor_ranges_max(3);
         bed.consumer(1, sub_type, 100);
         assert_eq!(positions(&bed.taken()), [at[0], at[2], at[4]], "I1, after a restart: {sub_type:?}");
 
@@ -85,7 +85,7 @@ fn only_an_acknowledgement_that_adds_a_hole_is_rejected_and_the_rejection_is_rep
 #[test]
 fn a_cumulative_acknowledgement_passes_many_holes_in_several_steps() {
     let (mut bed, at) = fixture(SubType::Exclusive, 2 * OP_COST_MAX + 100);
-    bed.log.set_cursor_ranges_max(usize::MAX / 2);
+    bed.log.context_mut().set_cursor_ranges_max(usize::MAX / 2);
     bed.ack(1, &at.iter().copied().skip(1).step_by(2).collect::<Vec<_>>());
     let request = bed.send_ack(1, AckType::Cumulative, vec![message_id(at[at.len() - 2])]);
     assert_eq!(bed.backlog(), 49);

@@ -118,7 +118,7 @@ impl Admin {
     }
 
     pub(crate) fn admin_entry(&mut self, id: AdminId, position: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if !log.ledger.contains(position) {
+        if !log.ledger.chain().contains(position) {
             let reason = format!("Message not found: topic {} holds no entry {position}", log.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
@@ -272,7 +272,7 @@ pub(crate) fn admin_expire(
 
 /// Responds to an admin request for the first message at a given time.
 pub(crate) fn respond_found(outcome: SearchOutcome, id: AdminId, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    let last = log.ledger.last_confirmed();
+    let last = log.ledger.chain().last_confirmed();
     let after_last = if last == Position::EARLIEST { last } else { last.next() };
     match outcome {
         Ok(found) => respond_position(id, found.unwrap_or(after_last), log, env),

@@ -134,7 +134,7 @@ impl BacklogGuard {
             self.expire_older_than(u64::from(ttl), log, subs, env);
         }
         let Some((mark_delete, _)) =
-            subs.slowest_mark(log).filter(|(position, _)| log.ledger.entries_after(*position) > 0)
+            subs.slowest_mark(log).filter(|(position, _)| log.ledger.chain().entries_after(*position) > 0)
         else {
             return;
         };
@@ -152,7 +152,7 @@ impl BacklogGuard {
         subs: &Subscriptions,
         env: &TopicEnv<'_>,
     ) -> Option<Duration> {
-        let (_, broker_ms) = self.state.oldest.filter(|(known, _)| *known == log.ledger.next_position(mark_delete))?;
+        let (_, broker_ms) = self.state.oldest.filter(|(known, _)| *known == log.ledger.chain().next(mark_delete))?;
         if !has_backlog_limit(log) || self.check_backlog_quota(log, subs, env) != BacklogAction::Within {
             return None;
         }
@@ -170,7 +170,7 @@ impl BacklogGuard {
         if self.state.due.is_none()
             && has_backlog_limit(log)
             && log.is_ready()
-            && subs.slowest_mark(log).is_some_and(|(position, _)| log.ledger.entries_after(position) > 0)
+            && subs.slowest_mark(log).is_some_and(|(position, _)| log.ledger.chain().entries_after(position) > 0)
         {
             self.arm_backlog(log, subs, env);
         }
@@ -186,8 +186,8 @@ impl BacklogGuard {
             self.state.oldest = None;
             return;
         };
-        let next = log.ledger.next_position(mark_delete);
-        if log.ledger.entries_after(mark_delete) == 0 {
+        let next = log.ledger.chain().next(mark_delete);
+        if log.ledger.chain().entries_after(mark_delete) == 0 {
             self.state.oldest = None;
         } else if self.state.oldest.is_none_or(|(known, _)| known != next) {
             match log.ledger.read(env.now, next, 1, 1, &mut log.ledger_fx) {
@@ -260,8 +260,8 @@ impl BacklogGuard {
             self.state.expiring = false;
         }
         let up_to = match outcome {
-            Ok(Some(position)) => log.ledger.previous_position(position),
-            Ok(None) => log.ledger.last_confirmed(),
+            Ok(Some(position)) => log.ledger.chain().previous(position),
+            Ok(None) => log.ledger.chain().last_confirmed(),
             Err(text) => return respond_move(expire.reply, Err(text), env.out),
         };
         match expire.sub {
@@ -339,14 +339,15 @@ fn close_producers_over_quota(producers: &mut Producers, takeovers: &mut Pending
 
 /// Advances lagging durable subscriptions until at most `bytes` of backlog remain.
 fn evict_to_bytes(bytes: u64, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-    let first = log.ledger.first_position();
-    let (mut low, mut high) = (0, log.ledger.total_entries());
+    let first = log.ledger.chain().first();
+    let (mut low, mut high) = (0, log.ledger.chain().entries());
     while low < high {
         let middle = low + (high - low) / 2;
-        let fits = log.ledger.position_at(first, middle).is_none_or(|p| log.ledger.bytes_after(p) <= bytes);
+        let fits =
+            log.ledger.chain().position_at(first, middle).is_none_or(|p| log.ledger.chain().bytes_after(p) <= bytes);
         if fits { high = middle } else { low = middle + 1 }
     }
-    if let Some(position) = log.ledger.position_at(first, low) {
+    if let Some(position) = log.ledger.chain().position_at(first, low) {
         log.meters.evicted_by_quota += 1;
         expire_slowest_up_to(position, log, subs, env);
     }

@@ -71,7 +71,8 @@ impl Checkpointing {
         let since = self.saved.unwrap_or(Position::EARLIEST);
         let entries_max = env.core.options.sim_overrides.map(|rehearsal| rehearsal.checkpoint_entries);
         let entries_max = entries_max.unwrap_or_else(|| self.checkpoint_entries(log, env));
-        let is_due = log.ledger.entries_after(since) >= entries_max || log.ledger.bytes_after(since) >= BYTES; // I2
+        let is_due =
+            log.ledger.chain().entries_after(since) >= entries_max || log.ledger.chain().bytes_after(since) >= BYTES; // I2
         if is_due {
             self.save_checkpoint(log, subs, replication, env);
         } else if self.due.is_none() {
@@ -156,7 +157,10 @@ impl Checkpointing {
         env: &mut TopicEnv<'_>,
     ) {
         let is_behind = self.saved.is_none_or(|saved| saved < position);
-        if is_behind && log.ledger.options().checkpoint == CheckpointRule::Required && log.ledger.contains(position) {
+        if is_behind
+            && log.ledger.options().checkpoint == CheckpointRule::Required
+            && log.ledger.chain().contains(position)
+        {
             self.save_checkpoint(log, subs, replication, env);
         }
     }

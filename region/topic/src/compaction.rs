@@ -132,15 +132,15 @@ impl Compaction {
     pub(crate) fn consider_compaction(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let Some(threshold) = log.settings.policies.storage.compaction_threshold_bytes else { return };
         let done = self.state.outcome.map(|outcome| outcome.until).max(self.state.tried);
-        let bytes = log.ledger.bytes_after(done.unwrap_or(Position::EARLIEST));
+        let bytes = log.ledger.chain().bytes_after(done.unwrap_or(Position::EARLIEST));
         if self.state.run.is_none() && bytes >= threshold {
-            self.state.tried = Some(log.ledger.last_confirmed());
+            self.state.tried = Some(log.ledger.chain().last_confirmed());
             self.begin_compaction(log, env);
         }
     }
 
     fn begin_compaction(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let first = log.ledger.previous_position(log.ledger.first_position());
+        let first = log.ledger.chain().previous(log.ledger.chain().first());
         let step = match log.compaction_cursor {
             Some(_) => Step::Pause(env.now.mono),
             None => {
@@ -153,8 +153,8 @@ impl Compaction {
             }
         };
         let mark_delete = log.compaction_cursor.and_then(|id| log.ledger.cursor(id)).map(managed::Cursor::mark_delete);
-        let next = log.ledger.next_position(mark_delete.unwrap_or(first));
-        let until = log.ledger.last_confirmed();
+        let next = log.ledger.chain().next(mark_delete.unwrap_or(first));
+        let until = log.ledger.chain().last_confirmed();
         let run = CompactionRun { since_ms: env.now.wall_ms, next, until, index: KeyIndex::default(), step };
         self.state.failure = None;
         self.state.run = Some(Box::new(run));
@@ -317,7 +317,7 @@ impl Compaction {
         subs: &Subscriptions,
     ) -> MessageIdView {
         let last = log.last_message_id();
-        if log.ledger.total_entries() == 0 {
+        if log.ledger.chain().entries() == 0 {
             // Otherwise a reader would wait for ever for a trimmed message.
             return MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last };
         }

@@ -79,7 +79,7 @@ impl TopicLog {
             env.now,
             &mut ledger_fx,
         );
-        ledger.set_zones(env.core.zones_of(name.namespace()));
+        ledger.context_mut().set_zones(env.core.zones_of(name.namespace()));
         ledger.keep_after(env.now, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
         Self {
             slot,
@@ -168,7 +168,7 @@ impl TopicLog {
 
     /// The error for new messages while the metadata store rejects the topic's next ledger.
     pub(crate) fn rollover_error(&self) -> Option<String> {
-        self.ledger.rollover_error().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
+        self.ledger.store().rejection().map(|reason| format!("topic {} cannot start a ledger: {reason}", self.name))
     }
 
     /// Passes the new set of writable bookies to the log, for its next ledger and for ensemble changes.
@@ -176,8 +176,8 @@ impl TopicLog {
         if self.is_gone() {
             return;
         }
-        self.ledger.set_replication(self.settings.replication(env.core));
-        self.ledger.set_zones(env.core.zones_of(self.name.namespace()));
+        self.ledger.context_mut().set_replication(self.settings.replication(env.core));
+        self.ledger.context_mut().set_zones(env.core.zones_of(self.name.namespace()));
         self.ledger.set_bookies(env.now, env.core.bookies.clone(), &mut self.ledger_fx);
     }
 

@@ -61,7 +61,7 @@ pub(crate) fn stats_with(
     stats.traffic = log.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
     stats.traffic.waiting_publishers = publishing.producers.waiting() as u64;
     stats.replication = replicator_stats(now, log, links).into_iter().collect();
-    stats.pending_adds = log.ledger.pending_adds();
+    stats.pending_adds = log.ledger.appender().pending();
     stats.compaction = compaction.stats();
     let home = env.core.primary_record(log.name.namespace()).and_then(|record| record.home.as_ref());
     stats.home = home.map(ToString::to_string);
@@ -92,7 +92,7 @@ pub(crate) fn metrics(
         entries: log.meters.entries(now),
         producers: publishing.producers.len() as u64,
         is_publishing_held: publishing.queue.blocked_reason(log, env).is_some(),
-        cache_bytes: log.ledger.cache_bytes(),
+        cache_bytes: log.ledger.read_path().cache_bytes(),
         ledger_work: log.ledger.ledger_activity(),
         subscriptions,
         ..metrics_with(traffic, env.now, log, links)
@@ -116,7 +116,7 @@ fn metrics_with(traffic: TopicTraffic, now: Now, log: &TopicLog, links: &Links) 
 fn storage_stats(log: &TopicLog, subs: &Subscriptions) -> TopicStorage {
     let limit = |limit: Option<u64>| limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
     TopicStorage {
-        storage_size: log.ledger.total_bytes(),
+        storage_size: log.ledger.chain().bytes(),
         backlog_size: subs.backlog_bytes(log),
         backlog_quota_limit_size: limit(log.settings.policies.backlog_by_bytes.limit_bytes),
         backlog_quota_limit_time: limit(log.settings.policies.backlog_by_age.limit_s),
@@ -139,15 +139,15 @@ fn replicator_stats(now: Now, log: &TopicLog, links: &Links) -> Vec<(String, Rep
 }
 
 pub(crate) fn internal_stats(cursors: BTreeMap<String, CursorInternals>, log: &TopicLog) -> InternalStats {
-    let ledgers = log.ledger.ledgers();
+    let ledgers: Vec<_> = log.ledger.chain().ledgers().collect();
     let mut stats = InternalStats {
         entries_added_counter: log.meters.entries_written_total,
-        last_ledger_created_timestamp: log.ledger.open_ledger_created_ms().map(iso_time),
+        last_ledger_created_timestamp: log.ledger.appender().open_ledger_created_ms().map(iso_time),
         properties: log.record.value.properties.clone(),
-        number_of_entries: log.ledger.total_entries(),
-        total_size: log.ledger.total_bytes(),
-        pending_add_entries_count: log.ledger.pending_adds() as u64,
-        last_confirmed_entry: log.ledger.last_confirmed().to_string(),
+        number_of_entries: log.ledger.chain().entries(),
+        total_size: log.ledger.chain().bytes(),
+        pending_add_entries_count: log.ledger.appender().pending() as u64,
+        last_confirmed_entry: log.ledger.chain().last_confirmed().to_string(),
         state: if log.terminated.is_some() { "Terminated" } else { "LedgerOpened" }.to_owned(),
         ..InternalStats::default()
     };
@@ -175,19 +175,19 @@ pub(crate) fn cursor_internals(cursor: &Cursor, log: &TopicLog) -> CursorInterna
         .take(RANGES_LISTED_MAX)
         .map(|(ledger, first, last)| format!("({ledger}:{}..{ledger}:{last}]", first - 1))
         .collect();
-    let written = log.ledger.open_cursor_ledger();
+    let written = log.ledger.cursors().open_ledger();
     CursorInternals {
         mark_delete_position: cursor.mark_delete().to_string(),
-        read_position: log.ledger.next_position(cursor.mark_delete()).to_string(),
+        read_position: log.ledger.chain().next(cursor.mark_delete()).to_string(),
         total_non_contiguous_deleted_messages_range: cursor.range_count() as u64,
         individually_deleted_messages: format!("[{}]", ranges.join(",")),
         messages_consumed_counter: log.meters.entries_written_total.saturating_sub(cursor.backlog_entries(&log.ledger)),
-        cursor_ledger: log.ledger.cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
+        cursor_ledger: log.ledger.store().cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
         cursor_ledger_last_entry: written.map_or(-1, |(_, last)| last.0),
         last_ledger_switch_timestamp: iso_time(written.map_or(log.record.value.created_ms, |(at_ms, _)| at_ms)),
         state: "Open".to_owned(),
         active: true,
-        number_of_entries_since_first_not_acked_message: log.ledger.entries_after(cursor.mark_delete()),
+        number_of_entries_since_first_not_acked_message: log.ledger.chain().entries_after(cursor.mark_delete()),
         properties: cursor.properties().iter().filter_map(|(k, v)| Some((k.clone(), v.parse().ok()?))).collect(),
         ..CursorInternals::default()
     }

@@ -69,7 +69,10 @@ impl Subscriptions {
 
     /// The durable subscriptions with their mark-deletes, slowest first.
     pub(crate) fn slowest(&self, ledger: &ManagedLedger) -> impl Iterator<Item = (Position, SubId)> {
-        ledger.slowest_cursors().filter_map(|(mark, cursor)| Some((mark, self.of_cursor(ledger, cursor)?.id())))
+        ledger
+            .cursors()
+            .slowest_durable()
+            .filter_map(|(mark, cursor)| Some((mark, self.of_cursor(ledger, cursor)?.id())))
     }
 
     /// The subscription that owns a cursor; links and compaction have cursors too.
@@ -101,7 +104,7 @@ impl Subscriptions {
 
     /// Bytes after the slowest durable subscription's mark-delete.
     pub(crate) fn backlog_bytes(&self, log: &TopicLog) -> u64 {
-        self.slowest_mark(log).map_or(0, |(position, _)| log.ledger.bytes_after(position))
+        self.slowest_mark(log).map_or(0, |(position, _)| log.ledger.chain().bytes_after(position))
     }
 
     /// Runs `act` on one subscription with its environment; `None` if it does not exist.
@@ -141,7 +144,7 @@ impl Subscriptions {
         };
         let before = sub.consumers.len();
         let done = act(sub, &mut sub_env);
-        let has_unread = |next| log.ledger.entries_after(log.ledger.previous_position(next)) > 0;
+        let has_unread = |next| log.ledger.chain().entries_after(log.ledger.chain().previous(next)) > 0;
         if limit.was_throttled && sub.read_position().is_some_and(has_unread) {
             let until = own.as_ref().map(|own| own.wait_until(env.now.mono));
             env.limits.record_dispatch_throttled(env.now, log.slot, &log.name, until);

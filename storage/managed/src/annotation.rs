@@ -3,7 +3,7 @@
 //! It is stored as a property of cursor 0, which never exists, so a version without annotations ignores it and omits it from its
 //! next snapshot.
 //!
-//! **Out of scope**  Holding back records until the annotation is known (`machine/metering`).
+//! **Out of scope**  Holding back records until the annotation is known (`cursors`).
 //!
 //! **Tests**  `machine/tests/annotations.rs`.
 

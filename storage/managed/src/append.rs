@@ -61,7 +61,7 @@ enum NextLedgerId {
 
 /// The writing end of the log.
 #[derive(Debug)]
-pub(crate) struct Appender {
+pub struct Appender {
     tail: Tail,
     next_id: NextLedgerId,
     /// Given to the writer, oldest first.
@@ -189,7 +189,7 @@ impl Appender {
         if !matches!(self.next_id, NextLedgerId::Requested(requested) if requested == id) {
             return false;
         }
-        let newest = chain.newest().map_or_else(|| chain.last().ledger, |newest| newest.ledger);
+        let newest = chain.newest().map_or_else(|| chain.last_confirmed().ledger, |newest| newest.ledger);
         if ledger > newest {
             self.next_id = NextLedgerId::Allocated(ledger);
         } else {
@@ -327,12 +327,13 @@ impl Appender {
 
     // ---- getters ----
 
-    /// Adds not yet confirmed.
-    pub(crate) fn pending(&self) -> usize {
+    /// Adds accepted and not yet persisted.
+    pub fn pending(&self) -> usize {
         self.sent.len() + self.queued.len()
     }
 
-    pub(crate) fn pending_bytes(&self) -> u64 {
+    /// Bytes of the pending adds.
+    pub fn pending_bytes(&self) -> u64 {
         self.bytes
     }
 
@@ -352,6 +353,12 @@ impl Appender {
             Tail::Open(current) => Some(current.opened),
             Tail::None | Tail::Creating(_) | Tail::Closing(_) => None,
         }
+    }
+
+    /// The creation time of the open ledger, Unix milliseconds; `None` if none is open.
+    pub fn open_ledger_created_ms(&self) -> Option<u64> {
+        let (ledger, _) = self.bookies()?;
+        Some(self.metadata_of(ledger)?.created_ms)
     }
 
     /// The metadata of the ledger being written, if it is this one.

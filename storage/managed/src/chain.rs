@@ -55,9 +55,9 @@ fn count(entry: EntryId) -> u64 {
     u64::try_from(entry.0).map_or(0, |entry| entry + 1)
 }
 
-/// The readable log.
+/// The readable log. Queries on positions and sizes are O(log ledgers).
 #[derive(Debug)]
-pub(crate) struct Chain {
+pub struct Chain {
     links: VecDeque<Link>,
     last: Position,
     /// The last entry, and the ranks and bytes, of everything that was trimmed.
@@ -147,7 +147,9 @@ impl Chain {
         }
     }
 
-    pub(crate) fn trimmed(&self) -> Position {
+    /// The last entry that is no longer readable. While a trim waits for its commit, it is ahead of
+    /// [`crate::RecordStore::trimmed_up_to`].
+    pub fn dropped_up_to(&self) -> Position {
         self.trimmed
     }
 
@@ -161,16 +163,19 @@ impl Chain {
         self.next_index = index;
     }
 
-    /// The last confirmed entry, even if it was trimmed.
-    pub(crate) fn last(&self) -> Position {
+    /// The last durable entry ever confirmed, also when it was trimmed since. Before the first entry of all:
+    /// [`Position::EARLIEST`].
+    pub fn last_confirmed(&self) -> Position {
         self.last
     }
 
-    pub(crate) fn ledgers(&self) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
+    /// The chain, oldest first.
+    pub fn ledgers(&self) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
         self.links.iter().map(|link| link.info)
     }
 
-    pub(crate) fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
+    /// The ledgers from `first` on, oldest first, without a scan of the earlier ones.
+    pub fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
         self.links.range(self.links.partition_point(|link| link.info.ledger < first)..).map(|link| link.info)
     }
 
@@ -201,11 +206,13 @@ impl Chain {
         self.links.back().map_or(self.trimmed_bytes, Link::end_bytes)
     }
 
-    pub(crate) fn entries(&self) -> u64 {
+    /// Readable entries.
+    pub fn entries(&self) -> u64 {
         self.end_rank() - self.start_rank()
     }
 
-    pub(crate) fn bytes(&self) -> u64 {
+    /// Bytes of all readable entries.
+    pub fn bytes(&self) -> u64 {
         self.end_bytes() - self.start_bytes()
     }
 
@@ -244,7 +251,8 @@ impl Chain {
         Some((link.info.ledger, link.start_rank, link.end_rank()))
     }
 
-    pub(crate) fn contains(&self, position: Position) -> bool {
+    /// Whether this entry is durable and not trimmed.
+    pub fn contains(&self, position: Position) -> bool {
         self.link_at_or_before(position.ledger)
             .filter(|link| link.info.ledger == position.ledger && position.entry >= EntryId(0))
             .is_some_and(|link| count(position.entry) <= link.info.entries)
@@ -256,15 +264,35 @@ impl Chain {
         (link.info.entries > 0).then(|| link.last())
     }
 
-    pub(crate) fn first(&self) -> Position {
+    /// The last entry of a ledger that is closed and not trimmed.
+    pub fn end_of_closed(&self, ledger: LedgerId) -> Option<Position> {
+        let is_written = self.newest().is_some_and(|newest| newest.ledger == ledger && newest.closed_ms.is_none());
+        self.last_of(ledger).filter(|_| !is_written)
+    }
+
+    /// The `n`-th readable entry counted from the first one at or after `first` (0 is that one); `None` beyond the end.
+    /// For binary searches.
+    pub fn position_at(&self, first: Position, n: u64) -> Option<Position> {
+        self.at(self.rank_from(first).saturating_add(n))
+    }
+
+    /// The bytes of one ledger; 0 when it is trimmed.
+    pub fn bytes_of(&self, ledger: LedgerId) -> u64 {
+        self.info(ledger).map_or(0, |info| info.bytes)
+    }
+
+    /// The first readable entry, or the position after the last when there is none.
+    pub fn first(&self) -> Position {
         self.at(self.start_rank()).unwrap_or_else(|| self.last.next())
     }
 
-    pub(crate) fn next(&self, position: Position) -> Position {
+    /// The first readable entry after `position`; when there is none, the position after the last confirmed entry.
+    pub fn next(&self, position: Position) -> Position {
         self.at(self.rank_after(position)).unwrap_or_else(|| self.last.next())
     }
 
-    pub(crate) fn previous(&self, position: Position) -> Position {
+    /// The last readable entry before `position`; when there is none, a mark-delete just before the first readable one.
+    pub fn previous(&self, position: Position) -> Position {
         self.mark_before(self.rank_from(position))
     }
 
@@ -279,17 +307,18 @@ impl Chain {
         }
     }
 
-    /// The mark-delete nearest to `position` that this log knows.
-    pub(crate) fn clamp(&self, position: Position) -> Position {
+    /// The mark-delete nearest to `position`: the last readable entry at or before it, or just before the first one.
+    pub fn clamp(&self, position: Position) -> Position {
         self.mark_before(self.rank_after(position))
     }
 
-    pub(crate) fn entries_after(&self, position: Position) -> u64 {
+    /// Readable entries after `position`.
+    pub fn entries_after(&self, position: Position) -> u64 {
         self.end_rank() - self.rank_after(position)
     }
 
     /// Bytes after `position`; within a ledger by its mean entry size.
-    pub(crate) fn bytes_after(&self, position: Position) -> u64 {
+    pub fn bytes_after(&self, position: Position) -> u64 {
         let before = match self.link_at_or_before(position.ledger) {
             None => self.start_bytes(),
             Some(link) if link.info.ledger < position.ledger => link.end_bytes(),

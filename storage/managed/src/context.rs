@@ -9,8 +9,8 @@ use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng};
 use bytes::Bytes;
 use crypt::LogKeys;
 use ledger::{
-    LedgerEffect, LedgerMetadata, LedgerWriter, MetadataOutcome, Placement, ReaderOptions, RecoveryOptions, RequestIds,
-    VersionedMetadata, WriterOptions, Zones,
+    LedgerEffect, LedgerMetadata, LedgerWriter, MetadataOutcome, Placement, ReaderOptions, RecoveryOptions,
+    ReplicationConfig, RequestIds, VersionedMetadata, WriterOptions, Zones,
 };
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::sync::Arc;
@@ -29,7 +29,7 @@ const SPECULATE_AFTER: Duration = Duration::from_millis(50);
 
 /// The shared part of one managed ledger.
 #[derive(Debug)]
-pub(crate) struct Context {
+pub struct Context {
     pub(crate) key: String,
     pub(crate) options: Arc<ManagedOptions>,
     pub(crate) bookies: Vec<NodeId>,
@@ -59,6 +59,22 @@ impl Context {
         if options != *self.options {
             self.options = Arc::new(options);
         }
+    }
+
+    /// Sets the replication of future ledgers.
+    pub fn set_replication(&mut self, replication: ReplicationConfig) {
+        self.set_options(|options| options.replication = replication);
+    }
+
+    /// Sets the bookies' zones, which apply to placement from the next [`crate::ManagedLedger::set_bookies`] on.
+    pub fn set_zones(&mut self, zones: Zones) {
+        self.zones = zones;
+    }
+
+    /// Lets a test reach the limit of holes with few entries.
+    #[cfg(feature = "testing")]
+    pub fn set_cursor_ranges_max(&mut self, holes: usize) {
+        self.set_options(|options| options.cursor_ranges_max = holes);
     }
 
     pub(crate) fn request_id(&mut self) -> RequestId {

@@ -168,13 +168,13 @@ impl Cursor {
 
     /// Entries not wholly acknowledged. O(log ledgers).
     pub fn backlog_entries(&self, log: &ManagedLedger) -> u64 {
-        log.entries_after(self.mark_delete).saturating_sub(self.acked_entries)
+        log.chain().entries_after(self.mark_delete).saturating_sub(self.acked_entries)
     }
 
     /// Stored bytes after the mark-delete: an upper bound of the backlog's bytes, estimated within one ledger by its
     /// mean entry size. O(log ledgers).
     pub fn backlog_bytes(&self, log: &ManagedLedger) -> u64 {
-        log.bytes_after(self.mark_delete)
+        log.chain().bytes_after(self.mark_delete)
     }
 
     // ---- changes ----

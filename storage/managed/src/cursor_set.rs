@@ -5,7 +5,7 @@
 //! - I2  the same operations in the same order produce the same acknowledgements, live and in a replay.
 //! - I3  a cursor that is being deleted holds back trimming until its deletion is durable.
 //!
-//! **Out of scope**  Request validation (`machine/cursors`), durability (`cursor_log`).
+//! **Out of scope**  Request validation (`cursors`), durability (`cursor_log`).
 
 use crate::annotation::{ANNOTATION_CURSOR, Annotation};
 use crate::chain::Chain;

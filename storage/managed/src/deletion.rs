@@ -10,6 +10,11 @@ use wire::bookie::BookieRequest;
 
 /// Maximum attempts per delete request.
 const ATTEMPTS_MAX: u32 = 4;
+/// Trimming and the removal of a log pause while this many requests are outstanding.
+const IN_FLIGHT_MAX: usize = 4096;
+
+/// A ledger and the bookies that store it.
+pub(crate) type LedgerReplicas = (LedgerId, Vec<NodeId>);
 
 #[derive(Debug)]
 struct DeleteRequest {
@@ -37,6 +42,13 @@ impl LedgerDeletions {
         }
     }
 
+    /// Calls [`Self::start`] for each ledger.
+    pub(crate) fn start_all(&mut self, now: Now, ledgers: Vec<LedgerReplicas>, cx: &mut Context, fx: &mut Fx) {
+        for (ledger, bookies) in ledgers {
+            self.start(now, ledger, bookies, cx, fx);
+        }
+    }
+
     pub(crate) fn handle_deleted(&mut self, id: RequestId) {
         self.in_flight.retain(|request| request.id != id);
         self.in_flight.shrink_to(8);
@@ -53,6 +65,11 @@ impl LedgerDeletions {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.in_flight.is_empty()
+    }
+
+    /// Whether so many requests are outstanding that no more ledgers should be released.
+    pub(crate) fn is_full(&self) -> bool {
+        self.in_flight.len() >= IN_FLIGHT_MAX
     }
 
     pub(crate) fn len(&self) -> usize {

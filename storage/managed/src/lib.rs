@@ -4,9 +4,10 @@
 //! have acknowledged, and ledgers that are no longer needed are trimmed. Storage knows nothing of topics or tenants: a log is a
 //! metadata key, and an entry is opaque bytes, except for the message index and time in its head (`offsets`).
 //!
-//! **Reading order**  `machine` (routing), then one file per procedure: `open` → `recover` → `replay`; `append`; `reads` →
-//! `readers`, `blocks`, `cache`; `cursor` → `range_set`, `cursor_set`, `cursor_record`, `pending_ops`, `cursor_log` → `roll`,
-//! `summary`, `annotation`; `trim`, `deletion`; `store` → `record`, `pages`. All of them use `chain` and `context`.
+//! **Reading order**  `machine` (routing), then its components: `open` → `recover` → `replay`; `append`; `read_path` → `cache`,
+//! `reads` → `readers`, `blocks`; `cursors` → `cursor`, `range_set`, `cursor_set`, `cursor_record`, `pending_ops`, `cursor_log` →
+//! `roll`, `summary`, `annotation`; `trimmer` → `trim`; `deletion`, `removal`; `store` → `record`, `pages`. All of them use `chain`
+//! and `context`.
 //!
 //! **Out of scope**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), log ownership (`cluster`), the meaning of
 //! entries (`broker`).
@@ -23,6 +24,7 @@ mod cursor_index;
 mod cursor_log;
 mod cursor_record;
 mod cursor_set;
+mod cursors;
 mod deletion;
 mod durable_mark;
 mod effect;
@@ -33,9 +35,11 @@ mod open;
 mod options;
 mod pending_ops;
 mod range_set;
+mod read_path;
 mod reads;
 mod record;
 mod recover;
+mod removal;
 mod replay;
 mod roll;
 mod seeded;
@@ -44,18 +48,24 @@ mod summary;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod trim;
+mod trimmer;
 
 pub use ack_set::{ACK_SET_WORDS_MAX, AckSet};
-pub use chain::LedgerInfo;
+pub use append::Appender;
+pub use chain::{Chain, LedgerInfo};
+pub use context::Context;
 pub use cursor::{Cursor, CursorKind};
+pub use cursors::Cursors;
 pub use effect::{
     CHECKPOINT_BYTES_MAX, Checkpoint, CursorId, Entry, ManagedEffect, ManagedEvent, Read, ReadCounts, ReadId,
 };
 pub use error::{AddRejected, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
 pub use machine::internal_stats::LedgerActivity;
-pub use offsets::{IndexSearch, IndexStep};
+pub use offsets::{IndexSearch, IndexStep, entries_around_time};
 pub use options::{CheckpointRule, ManagedOptions, OpenMode, Retention};
+pub use read_path::ReadPath;
 pub use record::pages::{PAGES_PREFIX, log_of_page};
 pub use record::{CreateTxn, LedgerRecord, LedgerStart, ManagedRecord};
 pub use seeded::{Seeded, SeededBug};
+pub use store::RecordStore;

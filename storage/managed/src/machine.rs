@@ -1,4 +1,4 @@
-//! The managed ledger state machine: routes inputs to its procedures and passes their outcomes between them.
+//! The managed ledger state machine: routes inputs to its components and passes their outcomes between them.
 //!
 //! Entries are appended to a chain of ledgers, read from memory or from bookies, consumed by cursors, and trimmed when no longer
 //! needed. All state that outlives the owner is in the ledgers and in one metadata record.
@@ -10,49 +10,40 @@
 //! - I2  after Stopped no event is emitted and no request is sent.
 //! - I3  when fenced, every pending add and cursor operation completes as unknown, exactly once.
 //!
-//! **Out of scope**  The procedures, one file each: `open`, `recover`, `replay`, `append`, `reads`, `cursor_log`, `roll`, `trim`,
-//! `deletion`, `store`. Further methods by subject: `machine/{adds,cursors,keys,positions,maintenance,metering}`.
+//! **Out of scope**  The components, which own the state: `chain`, `store`, `append`, `read_path`, `cursors`, `trimmer`,
+//! `deletion`; opening (`open`) and removal (`removal`). The owner's requests by subject:
+//! `machine/{accessors,adds,cursors,keys,maintenance,metering}`.
 //!
 //! **Tests**  `machine/tests`: seeded crashes between any two effects against a reference model, takeovers, seeded bugs.
 
+mod accessors;
 mod adds;
 mod cursors;
 pub(crate) mod internal_stats;
 mod keys;
 mod maintenance;
 mod metering;
-mod positions;
+mod phase;
 #[cfg(test)]
 mod tests;
 
 use crate::append::Appender;
-use crate::cache::EntryCache;
 use crate::chain::Chain;
 use crate::context::{Context, Fx, encode_json, is_due, metadata_outcome};
-use crate::cursor_log::{CursorLog, LogOutcome};
-use crate::cursor_set::CursorSet;
+use crate::cursor_log::LogOutcome;
+use crate::cursors::Cursors;
 use crate::deletion::LedgerDeletions;
 use crate::open::{OpenOutcome, Opened, Opening};
-use crate::pending_ops::Waiter;
-use crate::reads::{ReadScope, Reads};
+use crate::read_path::{ReadEnv, ReadPath};
 use crate::record::{CreateTxn, ManagedRecord};
 use crate::store::{RecordStore, StoreOutcome};
-use crate::{CursorError, ManagedEffect, ManagedEvent, ManagedOptions, OpenError, OpenMode};
-use base::{LedgerId, Mono, NodeId, Now, OwnerId, Position, RequestId, earliest};
-use maintenance::TrimState;
+use crate::trimmer::Trimmer;
+use crate::{ManagedEffect, ManagedEvent, ManagedOptions, OpenError, OpenMode};
+use base::{LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use meta_api::{Compare, MetaResponse, Write};
+use phase::Phase;
 use std::sync::Arc;
 use wire::bookie::BookieResponse;
-
-#[derive(Debug)]
-enum Phase {
-    Opening(Box<Opening>),
-    Open,
-    Closing,
-    /// The ledgers whose replicas are deleted after the metadata.
-    Deleting(Vec<(LedgerId, Vec<NodeId>)>),
-    Stopped(&'static str),
-}
 
 /// A topic's log: a chain of ledgers with cursors.
 ///
@@ -64,20 +55,10 @@ pub struct ManagedLedger {
     store: RecordStore,
     chain: Chain,
     appender: Appender,
-    cache: EntryCache,
-    reads: Reads,
-    /// Entries and bytes served from memory since the last `take_read_counts`.
-    hits: (u64, u64),
-    cursors: CursorSet,
-    cursor_log: CursorLog,
+    read_path: ReadPath,
+    cursors: Cursors,
+    trimmer: Trimmer,
     deletions: LedgerDeletions,
-    trimming: TrimState,
-    /// The owner has called `close`.
-    close_requested: bool,
-    /// The owner has not yet metered the entries after this position, so they must not be trimmed.
-    kept_after: Position,
-    /// Cursor records are held back until the owner supplies its annotation.
-    holds_records: bool,
 }
 
 impl ManagedLedger {
@@ -102,16 +83,10 @@ impl ManagedLedger {
             store: RecordStore::new(record, None),
             chain,
             appender: Appender::new(),
-            cache: EntryCache::default(),
-            reads: Reads::default(),
-            hits: (0, 0),
-            cursors: CursorSet::new(),
-            cursor_log: CursorLog::absent(),
+            read_path: ReadPath::default(),
+            cursors: Cursors::new(),
+            trimmer: Trimmer::new(),
             deletions: LedgerDeletions::default(),
-            trimming: TrimState::default(),
-            close_requested: false,
-            kept_after: Position::LATEST,
-            holds_records: false,
         }
     }
 
@@ -155,7 +130,7 @@ impl ManagedLedger {
                 };
                 self.finish_open(now, outcome, fx);
             }
-            Phase::Open | Phase::Closing | Phase::Deleting(_) => match stored {
+            Phase::Open | Phase::Closing { .. } | Phase::Deleting(_) => match stored {
                 Some(outcome) => self.handle_stored(now, outcome, fx),
                 None => self.route_meta(now, id, response, fx),
             },
@@ -165,13 +140,13 @@ impl ManagedLedger {
 
     /// Routes a metadata response to the ledger state machine that requested it.
     fn route_meta(&mut self, now: Now, id: RequestId, response: MetaResponse, fx: &mut Fx) {
-        let (reads, mut scope) = self.read_scope(now, fx);
-        reads.handle_meta(id, &response, &mut scope);
+        let (read_path, env) = self.read_env(now, fx);
+        read_path.handle_meta(id, &response, env);
         let outcome = metadata_outcome(response);
         if let Some(events) = self.appender.handle_meta(now, id, &outcome, fx) {
             return self.handle_writer(now, events, fx);
         }
-        let log = self.cursor_log.handle_meta(now, id, outcome, &mut self.store, &self.cx, fx);
+        let log = self.cursors.log.handle_meta(now, id, outcome, &mut self.store, &self.cx, fx);
         self.handle_log(now, log.unwrap_or_default(), fx);
     }
 
@@ -183,13 +158,12 @@ impl ManagedLedger {
                 let outcome = opening.handle_bookie(now, from, response, &mut self.cx, &mut self.store, fx);
                 self.finish_open(now, outcome, fx);
             }
-            Phase::Open | Phase::Closing | Phase::Deleting(_) => match response {
+            Phase::Open | Phase::Closing { .. } | Phase::Deleting(_) => match response {
                 BookieResponse::Added { .. } => self.handle_added(now, from, &response, fx),
                 BookieResponse::Read { .. } => {
-                    self.evict_consumed_blocks();
-                    let (reads, mut scope) = self.read_scope(now, fx);
-                    reads.handle_bookie(from, response, &mut scope);
-                    self.fit_cache();
+                    self.read_path.evict_consumed_blocks(self.cursors.set(), &self.chain);
+                    let (read_path, env) = self.read_env(now, fx);
+                    read_path.handle_bookie(from, response, env);
                 }
                 BookieResponse::Deleted { id, .. } => self.deletions.handle_deleted(id),
                 BookieResponse::Lac { .. }
@@ -205,14 +179,14 @@ impl ManagedLedger {
         if let Some(events) = self.appender.handle_added(now, from, response, fx) {
             return self.handle_writer(now, events, fx);
         }
-        let log = self.cursor_log.handle_added(now, from, response, &mut self.store, &self.cx, fx);
+        let log = self.cursors.log.handle_added(now, from, response, &mut self.store, &self.cx, fx);
         self.handle_log(now, log.unwrap_or_default(), fx);
     }
 
     /// Handles an allocated ledger id. If it is not above the log's ledgers, another is requested.
     pub fn handle_ledger_id(&mut self, now: Now, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
-        if self.is_running() && !self.appender.handle_ledger_id(id, ledger, &self.chain, &mut self.cx, fx) {
-            self.cursor_log.handle_ledger_id(id, ledger);
+        if self.phase.is_running() && !self.appender.handle_ledger_id(id, ledger, &self.chain, &mut self.cx, fx) {
+            self.cursors.log.handle_ledger_id(id, ledger);
         }
         self.settle(now, fx);
     }
@@ -222,10 +196,10 @@ impl ManagedLedger {
         let own = match &self.phase {
             Phase::Stopped(_) => return None,
             Phase::Opening(opening) => opening.next_deadline(),
-            Phase::Open | Phase::Closing | Phase::Deleting(_) => {
-                let writers = earliest(self.appender.next_deadline(), self.cursor_log.next_deadline());
-                let others = earliest(self.reads.next_deadline(), self.deletions.next_deadline());
-                earliest(earliest(writers, others), self.trimming.due())
+            Phase::Open | Phase::Closing { .. } | Phase::Deleting(_) => {
+                let writers = earliest(self.appender.next_deadline(), self.cursors.log.next_deadline());
+                let others = earliest(self.read_path.next_deadline(), self.deletions.next_deadline());
+                earliest(earliest(writers, others), self.trimmer.due())
             }
         };
         earliest(own, self.store.next_deadline())
@@ -239,22 +213,21 @@ impl ManagedLedger {
                 let outcome = opening.on_deadline(now, &mut self.cx, &mut self.store, fx);
                 self.finish_open(now, outcome, fx);
             }
-            Phase::Open | Phase::Closing | Phase::Deleting(_) => {
+            Phase::Open | Phase::Closing { .. } | Phase::Deleting(_) => {
                 if is_due(self.appender.next_deadline(), now) {
                     let events = self.appender.on_deadline(now, fx);
                     self.handle_writer(now, events, fx);
                 }
-                if is_due(self.cursor_log.next_deadline(), now) {
-                    let outcomes = self.cursor_log.on_deadline(now, &mut self.store, &self.cx, fx);
+                if is_due(self.cursors.log.next_deadline(), now) {
+                    let outcomes = self.cursors.log.on_deadline(now, &mut self.store, &self.cx, fx);
                     self.handle_log(now, outcomes, fx);
                 }
-                if is_due(self.reads.next_deadline(), now) {
-                    let (reads, mut scope) = self.read_scope(now, fx);
-                    reads.on_deadline(&mut scope);
-                    self.fit_cache();
+                if is_due(self.read_path.next_deadline(), now) {
+                    let (read_path, env) = self.read_env(now, fx);
+                    read_path.on_deadline(env);
                 }
                 self.deletions.on_deadline(now, &self.cx, fx);
-                self.trimming.recheck_if_due(now);
+                self.trimmer.recheck_if_due(now);
             }
         }
         self.store.on_deadline(now, &mut self.cx, fx);
@@ -265,30 +238,33 @@ impl ManagedLedger {
 
     /// Starts any work that the input made possible.
     fn settle(&mut self, now: Now, fx: &mut Fx) {
-        if let Phase::Open | Phase::Closing = self.phase {
+        if let Phase::Open | Phase::Closing { .. } = self.phase {
             let events = self.appender.flush(now, &mut self.cx, &mut self.store, fx);
             self.handle_writer(now, events, fx);
         }
-        if self.is_running() && !self.holds_records {
-            let outcomes = self.cursor_log.pump(now, &mut self.cx, &mut self.store, &mut self.cursors, fx);
+        if self.phase.is_running() {
+            let outcomes = self.cursors.pump(now, &mut self.cx, &mut self.store, fx);
             self.handle_log(now, outcomes, fx);
         }
-        match self.phase {
+        match &mut self.phase {
             Phase::Open => self.trim(now, fx),
-            Phase::Closing if self.close_requested => self.advance_close(now, fx),
-            Phase::Deleting(_) => self.advance_delete(fx),
-            Phase::Opening(_) | Phase::Closing | Phase::Stopped(_) => (),
+            Phase::Closing { close_requested: true } => self.advance_close(now, fx),
+            Phase::Deleting(removal) => {
+                if removal.advance(&self.chain, &mut self.store, &mut self.trimmer, &self.deletions) {
+                    self.phase.finish_delete(Ok(()), fx);
+                }
+            }
+            Phase::Opening(_) | Phase::Closing { .. } | Phase::Stopped(_) => (),
         }
         if !matches!(self.phase, Phase::Stopped(_)) {
             self.store.pump(now, &mut self.cx, fx);
         }
     }
 
-    /// Borrows the read path together with the state that it needs.
-    fn read_scope<'a>(&'a mut self, now: Now, fx: &'a mut Fx) -> (&'a mut Reads, ReadScope<'a>) {
-        let (chain, appender, cache) = (&self.chain, &self.appender, &self.cache);
-        let record = self.store.record();
-        (&mut self.reads, ReadScope { now, cx: &mut self.cx, record, chain, appender, cache, fx })
+    /// Borrows the read path together with the components that it needs.
+    fn read_env<'a>(&'a mut self, now: Now, fx: &'a mut Fx) -> (&'a mut ReadPath, ReadEnv<'a>) {
+        let (record, chain, appender) = (self.store.record(), &self.chain, &self.appender);
+        (&mut self.read_path, ReadEnv { now, cx: &mut self.cx, record, chain, appender, fx })
     }
 
     // ---- outcomes ----
@@ -302,14 +278,13 @@ impl ManagedLedger {
             }
             Some(OpenOutcome::Opened(opened)) => {
                 let Opened { chain, cursors, cursor_log, deletions } = *opened;
-                (self.chain, self.cursors, self.cursor_log) = (chain, cursors, cursor_log);
+                self.chain = chain;
+                self.cursors.restore(cursors, cursor_log);
                 self.phase = Phase::Open;
-                let checkpoint = self.cursor_log.checkpoint().cloned();
+                let checkpoint = self.cursors.log.checkpoint().cloned();
                 fx.push(ManagedEffect::Event(ManagedEvent::Opened { checkpoint }));
-                for (ledger, bookies) in deletions {
-                    self.deletions.start(now, ledger, bookies, &mut self.cx, fx);
-                }
-                self.trimming.recheck();
+                self.deletions.start_all(now, deletions, &mut self.cx, fx);
+                self.trimmer.recheck();
             }
         }
     }
@@ -318,15 +293,8 @@ impl ManagedLedger {
         for outcome in outcomes {
             match outcome {
                 LogOutcome::Durable(group) => {
-                    self.cursors.set_durable(&group.marks);
-                    self.check_trim_after(&group);
-                    for waiter in group.waiters {
-                        fx.push(ManagedEffect::Event(match waiter {
-                            Waiter::Cursor(ctx) => ManagedEvent::CursorDone { ctx, result: Ok(()) },
-                            Waiter::Checkpoint(ctx) => ManagedEvent::Checkpointed { ctx },
-                            Waiter::Annotation => continue,
-                        }));
-                    }
+                    self.trimmer.recheck_after(&group, &self.chain);
+                    self.cursors.handle_durable(group, fx);
                 }
                 LogOutcome::Fenced => {
                     return self.fence("another owner has fenced the cursor ledger".to_owned(), fx);
@@ -355,29 +323,8 @@ impl ManagedLedger {
         if !ctxs.is_empty() {
             fx.push(ManagedEffect::Event(ManagedEvent::AddsUnknown { ctxs }));
         }
-        for waiter in self.cursor_log.stop() {
-            if let Waiter::Cursor(ctx) = waiter {
-                let result = Err(CursorError::Unknown { state });
-                fx.push(ManagedEffect::Event(ManagedEvent::CursorDone { ctx, result }));
-            }
-        }
-        self.reads.stop(&self.chain, fx);
-    }
-
-    /// Whether procedures may run.
-    fn is_running(&self) -> bool {
-        matches!(self.phase, Phase::Open | Phase::Closing)
-    }
-
-    /// The state as text, for error messages.
-    fn state_name(&self) -> &'static str {
-        match &self.phase {
-            Phase::Opening(_) => "being opened",
-            Phase::Open => "open",
-            Phase::Closing => "being closed",
-            Phase::Deleting(_) => "being deleted",
-            Phase::Stopped(state) => state,
-        }
+        self.cursors.stop(state, fx);
+        self.read_path.stop(&self.chain, fx);
     }
 }
 

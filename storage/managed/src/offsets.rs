@@ -15,13 +15,14 @@ use crate::Entry;
 use crate::chain::Chain;
 use crate::record::{LedgerStart, ManagedRecord};
 use base::Position;
+use std::ops::Range;
 use wire::stored::StoredHead;
 
 /// Limits of the second read.
 const WINDOW_ENTRIES: u64 = 512;
 const WINDOW_BYTES: u64 = 256 << 10;
 
-/// The state of a search for a message index; [`crate::ManagedLedger::find_index`] advances it.
+/// The state of a search for a message index; [`Self::step`] advances it.
 #[derive(Clone, Copy, Debug)]
 pub struct IndexSearch {
     index: u64,
@@ -45,14 +46,14 @@ pub enum IndexStep {
 
 /// An entry's rank and, if known, the index of its first message.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Bound {
-    pub(crate) rank: u64,
+struct Bound {
+    rank: u64,
     index: Option<u64>,
 }
 
 /// The start of the last ledger that `is_before` accepts and of the first that it does not, or else the ends of the log. Ledgers
 /// without a recorded start, or that it cannot judge, may lie between the two.
-pub(crate) fn ledger_bounds(
+fn ledger_bounds(
     chain: &Chain,
     record: &ManagedRecord,
     is_before: impl Fn(LedgerStart) -> Option<bool>,
@@ -71,12 +72,20 @@ pub(crate) fn ledger_bounds(
     (low, high)
 }
 
+/// The readable entries, counted from 0, that a search for a broker timestamp has to read: those before the range are older,
+/// and those after it are not.
+pub fn entries_around_time(chain: &Chain, record: &ManagedRecord, time_ms: u64) -> Range<u64> {
+    let (low, high) = ledger_bounds(chain, record, |start| Some(start.time_ms()? < time_ms));
+    low.rank - chain.start_rank()..high.rank - chain.start_rank()
+}
+
 impl IndexSearch {
     pub fn new(index: u64) -> Self {
         Self { index, bounds: None, reads: 0 }
     }
 
-    pub(crate) fn step(&mut self, chain: &Chain, record: &ManagedRecord, entries: &[Entry]) -> IndexStep {
+    /// Advances the search with the entries that its last step asked for; none at first.
+    pub fn step(&mut self, chain: &Chain, record: &ManagedRecord, entries: &[Entry]) -> IndexStep {
         let index = self.index;
         let (low, high) =
             self.bounds.get_or_insert_with(|| ledger_bounds(chain, record, |start| Some(start.index() <= index)));

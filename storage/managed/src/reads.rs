@@ -11,7 +11,7 @@
 //! - I2  fetches ≤ [`FETCHES_MAX`]; pending reads ≤ `pending_requests_max`.
 //! - I3  only confirmed entries are fetched.
 //!
-//! **Out of scope**  Choosing the replica (`ledger`), the tail (`cache`), block eviction by budget (the managed ledger).
+//! **Out of scope**  Choosing the replica (`ledger`), the tail (`cache`), block eviction by budget (`read_path`).
 
 mod readers;
 
@@ -303,7 +303,7 @@ impl Reads {
             pending.rank = pending.rank.max(start);
             let ended = pending.rank >= end;
             if ended {
-                let (position, reason) = (scope.chain.last(), "the log was trimmed up to its end".to_owned());
+                let (position, reason) = (scope.chain.last_confirmed(), "the log was trimmed up to its end".to_owned());
                 scope.fx.push(read_done(pending.id, Err(ReadError::Unavailable { position, reason })));
             }
             !ended
@@ -364,7 +364,7 @@ impl Reads {
     /// Fails every pending read.
     pub(crate) fn stop(&mut self, chain: &Chain, fx: &mut Fx) {
         for pending in std::mem::take(self).pending {
-            let position = chain.at(pending.rank).unwrap_or_else(|| chain.last());
+            let position = chain.at(pending.rank).unwrap_or_else(|| chain.last_confirmed());
             fx.push(read_done(pending.id, Err(ReadError::Stopped { position })));
         }
     }

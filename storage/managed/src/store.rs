@@ -103,7 +103,7 @@ enum Removes {
 
 /// The writer of the record.
 #[derive(Debug)]
-pub(crate) struct RecordStore {
+pub struct RecordStore {
     record: ManagedRecord,
     /// `None`: the record does not exist yet.
     version: Option<u64>,
@@ -227,8 +227,8 @@ impl RecordStore {
         self.postponed = Some(Box::new(Postponed { reason, pause, retry }));
     }
 
-    /// The reason why the next ledger was rejected, until it is created.
-    pub(crate) fn rejection(&self) -> Option<&str> {
+    /// The reason why the metadata store currently rejects new ledgers, if it does. Added entries wait meanwhile.
+    pub fn rejection(&self) -> Option<&str> {
         self.postponed.as_ref().map(|postponed| postponed.reason.as_str())
     }
 
@@ -256,7 +256,8 @@ impl RecordStore {
         self.queued.extend(retry.map(|(change, _)| change));
     }
 
-    pub(crate) fn is_idle(&self) -> bool {
+    /// Whether no change of the record is queued or in flight.
+    pub fn is_idle(&self) -> bool {
         self.in_flight.is_none() && self.queued.is_empty()
     }
 
@@ -265,13 +266,34 @@ impl RecordStore {
         self.removes == Removes::Record
     }
 
-    pub(crate) fn version(&self) -> Option<u64> {
-        self.version
+    /// The record as last committed.
+    pub fn record(&self) -> &ManagedRecord {
+        &self.record
     }
 
-    /// The record as last committed.
-    pub(crate) fn record(&self) -> &ManagedRecord {
-        &self.record
+    /// The epoch under which this owner holds the log.
+    pub fn epoch(&self) -> Epoch {
+        self.record.epoch
+    }
+
+    /// The last entry whose trim is committed; [`Position::EARLIEST`] while there is none.
+    pub fn trimmed_up_to(&self) -> Position {
+        self.record.trimmed
+    }
+
+    /// The cursor ledger, when there is one.
+    pub fn cursor_ledger(&self) -> Option<LedgerId> {
+        self.record.cursor_ledger
+    }
+
+    /// The version of the metadata record as last committed. It changes with every takeover.
+    pub fn committed_version(&self) -> u64 {
+        self.version.unwrap_or(0)
+    }
+
+    /// Whether every owner of this log has metered it.
+    pub fn is_metered(&self) -> bool {
+        self.record.metered
     }
 
     /// The pages of the record, for the open to load them.

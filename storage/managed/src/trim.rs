@@ -5,7 +5,7 @@
 //!   one is required) covers it, and it is outside the retention.
 //! - I2  ledgers are trimmed oldest first.
 //!
-//! **Out of scope**  Executing the plan (`machine/maintenance`), deleting replicas (`deletion`).
+//! **Out of scope**  Executing the plan (`trimmer`, `machine/maintenance`), deleting replicas (`deletion`).
 //!
 //! **Tests**  below; `machine` property tests compare with a model that holds every entry.
 
@@ -74,7 +74,7 @@ pub(crate) fn plan(
     }
     if let (Some(newest), Some(opened)) = (chain.newest().filter(|newest| newest.closed_ms.is_none()), opened) {
         let left_bytes = chain.bytes() - newest.bytes;
-        let free = floor.covers(chain.last()) && retained(retentions, left_bytes, now.wall_ms, now).is_none();
+        let free = floor.covers(chain.last_confirmed()) && retained(retentions, left_bytes, now.wall_ms, now).is_none();
         let oldest_ms = chain.ledgers().next().and_then(|oldest| oldest.closed_ms);
         let mut age = options.rollover_age(newest.bytes, oldest_ms, now);
         if free && !keeps_older {

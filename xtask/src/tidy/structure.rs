@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const METHODS_MAX: usize = 65;
 /// Types that are not split yet, with a limit that may only be lowered.
-const LARGE_TYPES: [(&str, &str, usize); 2] = [("chaos/sim", "World", 153), ("storage/managed", "ManagedLedger", 118)];
+const LARGE_TYPES: [(&str, &str, usize); 1] = [("chaos/sim", "World", 153)];
 
 /// For each top-level module, the others that it names.
 type Graph<'a> = BTreeMap<&'a str, BTreeSet<String>>;

@@ -26,7 +26,7 @@ fn i1_checks_share_one_entry_which_is_read_from_the_bookie() {
     assert_eq!(results(fixture.command(AdminCommand::CheckHealth)), ["ok"]);
     assert_eq!(check(&mut fixture), ["ok"]);
     let (_, log) = fixture.broker.health.log.as_mut().unwrap();
-    assert_eq!((log.total_entries(), log.take_read_counts().miss_entries), (2, 2));
+    assert_eq!((log.chain().entries(), log.read_path_mut().take_counts().miss_entries), (2, 2));
 }
 
 #[test]

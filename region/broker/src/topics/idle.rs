@@ -125,7 +125,7 @@ impl IdleTracker {
 impl Inactivity {
     fn observe(&mut self, topic: &Topic, changed: &[SubId], now: Mono, core: &BrokerContext) {
         self.observe_subscriptions(topic, changed, now);
-        let last = topic.log.ledger.last_confirmed();
+        let last = topic.log.ledger.chain().last_confirmed();
         let before = self.topic.filter(|(_, then)| *then == last);
         self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
         let is_unlinked = self.topic.is_some() && topic.replication.links.has_no_active_links(core, &topic.log);
@@ -157,7 +157,7 @@ impl Inactivity {
         let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
         let unused = seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs);
         let retained =
-            if topic.log.ledger.total_entries() > 0 { topic.log.settings.retention().time? } else { Duration::ZERO };
+            if topic.log.ledger.chain().entries() > 0 { topic.log.settings.retention().time? } else { Duration::ZERO };
         Some(since + unused.max(retained))
     }
 

@@ -112,13 +112,13 @@ impl Account {
         if let Some(record) = OutflowRecord::durable(&log.ledger) {
             (log.outflow.may_owe, log.outflow.record) = (record.oldest_owed().is_some(), record);
         }
-        let last = log.ledger.last_confirmed();
+        let last = log.ledger.chain().last_confirmed();
         self.pending.position = last;
         // A new log skips reading the mark: its first update finds any mark of an earlier log of this name. With a quota, that
         // mark's bytes could block producers.
         let has_quota =
             env.core.directory.tenant(log.name.tenant()).is_some_and(|info| info.max_stored_bytes.is_some());
-        if last == Position::EARLIEST && log.ledger.epoch() == Epoch(1) && !has_quota {
+        if last == Position::EARLIEST && log.ledger.store().epoch() == Epoch(1) && !has_quota {
             self.stage = Stage::Current;
             return;
         }
@@ -134,7 +134,7 @@ impl Account {
         };
         let mut mark = match &found {
             Some(found) => UsageMark::decode(&found.value, last),
-            None if log.ledger.is_metered() => UsageMark::default(),
+            None if log.ledger.store().is_metered() => UsageMark::default(),
             None => UsageMark { position: last, ..UsageMark::default() },
         };
         if mark.position > last {
@@ -157,7 +157,7 @@ impl Account {
             return;
         };
         *sum += bytes;
-        if log.ledger.end_of_closed(*ledger) == Some(position) {
+        if log.ledger.chain().end_of_closed(*ledger) == Some(position) {
             log.ledger.correct_bytes(env.now, *ledger, *sum, &mut log.ledger_fx);
         }
     }
@@ -183,9 +183,9 @@ impl Account {
             self.keeps_mark = !self.is_counted(log); // I2
             (self.stage, self.work) = (Stage::Inactive, None);
             log.ledger.delete(env.now, &mut log.ledger_fx);
-        } else if self.is_sweep_load && self.is_counted(log) && log.ledger.is_record_idle() {
+        } else if self.is_sweep_load && self.is_counted(log) && log.ledger.store().is_idle() {
             self.is_sweep_load = false;
-            return !env.core.keeps_loaded(log.ledger.total_entries(), log.ledger.cursor_ledger());
+            return !env.core.keeps_loaded(log.ledger.chain().entries(), log.ledger.store().cursor_ledger());
         }
         false
     }
@@ -206,7 +206,11 @@ impl Account {
                 self.work.take_if(|work| work.delete_by.is_none());
                 return;
             };
-            let wanted = log.ledger.entries_after(first.previous()).saturating_sub(log.ledger.entries_after(last));
+            let wanted = log
+                .ledger
+                .chain()
+                .entries_after(first.previous())
+                .saturating_sub(log.ledger.chain().entries_after(last));
             let entries = u32::try_from(wanted).unwrap_or(u32::MAX).min(READ_ENTRIES);
             if entries == 0 {
                 self.count_read(&[], last, log, env);
@@ -254,8 +258,8 @@ impl Account {
             }
             Err(error) => {
                 work.failures = 0;
-                let first = log.ledger.next_position(first.previous());
-                let through = log.ledger.end_of_closed(first.ledger).map_or(last, |end| end.min(last));
+                let first = log.ledger.chain().next(first.previous());
+                let through = log.ledger.chain().end_of_closed(first.ledger).map_or(last, |end| end.min(last));
                 let text = format!(
                     "entries {first} to {through} of {} could not be read and are missing in its usage: {error}",
                     log.name
@@ -287,11 +291,11 @@ impl Account {
     fn log_summary(&self, outflow: Option<OutflowTotals>, log: &TopicLog) -> LogSummary {
         let stored = match log.phase {
             Phase::Deleting => Amount::default(),
-            _ => Amount(log.ledger.total_entries(), log.ledger.total_bytes()),
+            _ => Amount(log.ledger.chain().entries(), log.ledger.chain().bytes()),
         };
-        let sealed = log.ledger.sealed_cursor_ledger().filter(|_| !log.outflow.may_owe);
-        let tail = log.ledger.bytes_of(self.pending.position.ledger);
-        LogSummary { log_version: Some(log.ledger.record_version()), tail, stored, outflow, sealed }
+        let sealed = log.ledger.cursors().sealed_ledger().filter(|_| !log.outflow.may_owe);
+        let tail = log.ledger.chain().bytes_of(self.pending.position.ledger);
+        LogSummary { log_version: Some(log.ledger.store().committed_version()), tail, stored, outflow, sealed }
     }
 
     fn durable_summary(&self, log: &TopicLog) -> LogSummary {
@@ -323,7 +327,10 @@ impl Account {
         let is_awaited = self.is_urgent || self.is_sweep_load || matches!(log.phase, Phase::Deleting);
         let wanted = if is_awaited { WriteState::Urgent } else { WriteState::Scheduled };
         // A closing log reports its final usage once it is closed.
-        if self.write >= wanted || self.outdated_version == log.ledger.record_version() || !log.ledger.is_open() {
+        if self.write >= wanted
+            || self.outdated_version == log.ledger.store().committed_version()
+            || !log.ledger.is_open()
+        {
             return;
         }
         if !self.has_unwritten_usage(log) {
@@ -335,14 +342,17 @@ impl Account {
     }
 
     fn hand_over_account(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep, log: &TopicLog) {
-        let is_closed = log.ledger.ledgers_from(base::LedgerId(0)).all(|ledger| ledger.closed_ms.is_some())
-            && log.ledger.sealed_cursor_ledger() == log.ledger.cursor_ledger();
+        let is_closed = log.ledger.chain().ledgers_from(base::LedgerId(0)).all(|ledger| ledger.closed_ms.is_some())
+            && log.ledger.cursors().sealed_ledger() == log.ledger.store().cursor_ledger();
         let is_whole = self.is_current() && is_closed && !log.outflow.may_owe;
         if self.keeps_mark || (self.stage != Stage::Inactive && !is_whole) {
             sweep.schedule(now);
         }
         // An aborted topic may have missed the confirmation of its last entries.
-        if self.is_current() && self.pending.position == log.ledger.last_confirmed() && log.ledger.is_record_idle() {
+        if self.is_current()
+            && self.pending.position == log.ledger.chain().last_confirmed()
+            && log.ledger.store().is_idle()
+        {
             let (summary, pending) = (self.durable_summary(log), std::mem::take(&mut self.pending));
             accountant.adopt_unloaded(log.slot, UnloadedTopic { name: log.name.clone(), pending, summary });
         }
@@ -350,7 +360,7 @@ impl Account {
 
     /// Called by the accountant. If no update is possible now, the event that the topic waits for queues it again.
     pub fn take_mark_update(&mut self, log: &TopicLog) -> Option<MarkUpdate> {
-        let is_allowed = self.is_current() && log.ledger.is_open() && log.ledger.is_record_idle();
+        let is_allowed = self.is_current() && log.ledger.is_open() && log.ledger.store().is_idle();
         let update = is_allowed.then(|| self.pending.next_update(&self.durable_summary(log))).flatten();
         self.write = if update.is_some() { WriteState::InFlight } else { WriteState::Idle };
         self.is_urgent &= update.is_none();

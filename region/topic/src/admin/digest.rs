@@ -50,7 +50,7 @@ impl Admin {
         if rest_ms > 0 {
             return respond_throttled(id, *request, rest_ms, log, env);
         }
-        let from = request.from.unwrap_or_else(|| log.ledger.first_position());
+        let from = request.from.unwrap_or_else(|| log.ledger.chain().first());
         // I1
         match log.ledger.read(env.now, from, PAGE_ENTRIES, PAGE_BYTES, &mut log.ledger_fx) {
             Read::Ready(entries) => respond_digest(id, *request, &entries, log, env),
@@ -97,7 +97,7 @@ fn respond_digest(id: AdminId, request: DigestRequest, entries: &[Entry], log: &
     digest.finish(&mut page);
     let last = entries.last().map(|entry| entry.position);
     page.next = last.map(Position::next).or(request.from);
-    page.is_end = last.is_none_or(|last| log.ledger.entries_after(last) == 0);
+    page.is_end = last.is_none_or(|last| log.ledger.chain().entries_after(last) == 0);
     reply(env.out, id, AdminReply::Digest(Box::new(page)));
 }
 
@@ -110,7 +110,7 @@ fn respond_throttled(id: AdminId, request: DigestRequest, rest_ms: u64, log: &To
 fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> DigestPage {
     let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
     let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
-    let trimmed = Some(log.ledger.dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
-    let end = Some(log.ledger.last_confirmed()).filter(|end| end.entry > EntryId::NONE);
+    let trimmed = Some(log.ledger.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
+    let end = Some(log.ledger.chain().last_confirmed()).filter(|end| end.entry > EntryId::NONE);
     DigestPage { numbers, region: env.core.options.region, trimmed, end, ..DigestPage::default() }
 }

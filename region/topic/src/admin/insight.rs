@@ -37,9 +37,9 @@ impl Admin {
         (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
         env: &mut TopicEnv<'_>,
     ) {
-        let (first, last) = (log.ledger.first_position(), log.ledger.last_confirmed());
+        let (first, last) = (log.ledger.chain().first(), log.ledger.chain().last_confirmed());
         let hint = match log.find_by_id(message_id) {
-            OriginLookup::At(position) if log.ledger.contains(position) => {
+            OriginLookup::At(position) if log.ledger.chain().contains(position) => {
                 return self.start_query(
                     id,
                     EntryQuery::Trace { position, index },
@@ -52,7 +52,7 @@ impl Admin {
             _ if cursors::IdRange::of(message_id).is_none() => "no region issues such an id".to_owned(),
             // Ledger ids are shared by all topics, so the topic of a deleted ledger is unknown.
             OriginLookup::At(position) if position < first && position <= last => TRIMMED_HINT.to_owned(),
-            OriginLookup::At(_) if log.ledger.total_entries() == 0 => "it is empty".to_owned(),
+            OriginLookup::At(_) if log.ledger.chain().entries() == 0 => "it is empty".to_owned(),
             OriginLookup::At(_) => {
                 format!("it has {first} to {last}; name the topic or the partition that issued this id")
             }
@@ -127,7 +127,7 @@ fn is_confirmed_by(region: &RegionName, position: Position, log: &TopicLog, link
     let sender = links.out.get(region).and_then(|link| link.sender.as_ref());
     let is_link_cursor = |name: &str| name.strip_prefix(CURSOR_PREFIX) == Some(region.as_str());
     sender.is_some_and(|sender| position <= sender.resume().mark_delete)
-        || log.ledger.cursors().any(|(_, cursor)| is_link_cursor(cursor.name()) && cursor.is_acked(position))
+        || log.ledger.cursors().iter().any(|(_, cursor)| is_link_cursor(cursor.name()) && cursor.is_acked(position))
 }
 
 fn publication(entry: &Entry, env: &TopicEnv<'_>) -> Option<PublishInfo> {

@@ -42,21 +42,22 @@ impl Admin {
     ) {
         match op {
             LogOp::Shape => {
-                let ranges_max = RANGES_SHOWN_MAX / log.ledger.cursors().count().max(1);
+                let ranges_max = RANGES_SHOWN_MAX / log.ledger.cursors().iter().count().max(1);
                 reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, ranges_max, 0, log))));
             }
             LogOp::WholeShape => {
                 reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, usize::MAX, usize::MAX, log))))
             }
             LogOp::ShapePage(from) => {
-                let listed =
-                    || log.ledger.cursors().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from);
+                let listed = || {
+                    log.ledger.cursors().iter().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from)
+                };
                 let size = PAGE_RANGES / listed().count().max(1);
                 let end = listed().map(|(_, cursor)| cursor.page_end(from, size)).min().unwrap_or(ALL.end);
                 reply(env.out, id, AdminReply::Shape(Box::new(log_shape(from..end, usize::MAX, usize::MAX, log))));
             }
             LogOp::BytesFrom(start) => {
-                reply(env.out, id, AdminReply::Size(log.ledger.bytes_after(log.mark_delete_for(start))));
+                reply(env.out, id, AdminReply::Size(log.ledger.chain().bytes_after(log.mark_delete_for(start))));
             }
             LogOp::Examine { from, nth } => self.examine(id, from, nth, log, env),
             LogOp::FindIndex(index) => self.find_index(id, index, log, subs, replication, env),
@@ -68,7 +69,7 @@ impl Admin {
                 self.reset_in_batch(id, name, cursors::decode_id(position).1, passed, (log, subs, replication), env)
             }
             LogOp::Trim => {
-                checkpointing.checkpoint_up_to(log.ledger.last_confirmed(), log, subs, replication, env);
+                checkpointing.checkpoint_up_to(log.ledger.chain().last_confirmed(), log, subs, replication, env);
                 account.request_flush();
                 log.ledger.trim_now(env.now, &mut log.ledger_fx);
                 reply(env.out, id, AdminReply::Done);
@@ -81,12 +82,12 @@ impl Admin {
     }
 
     fn examine(&mut self, id: AdminId, from: LogEnd, nth: u64, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let entries = log.ledger.total_entries();
+        let entries = log.ledger.chain().entries();
         let before = match from {
             LogEnd::Earliest => nth.min(entries).saturating_sub(1),
             LogEnd::Latest => entries.saturating_sub(nth.max(1)),
         };
-        let Some(position) = log.ledger.position_at(log.ledger.first_position(), before) else {
+        let Some(position) = log.ledger.chain().position_at(log.ledger.chain().first(), before) else {
             let reason = format!("Could not examine messages due to the total message is zero: {} is empty", log.name);
             return fail(env.out, id, FailureKind::Precondition, reason);
         };
@@ -116,7 +117,7 @@ impl Admin {
 
 /// The limits apply per cursor.
 fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: &TopicLog) -> LogLayout {
-    let ledgers = log.ledger.ledgers().into_iter().map(|info| LedgerLayout {
+    let ledgers = log.ledger.chain().ledgers().map(|info| LedgerLayout {
         id: info.ledger,
         entries: info.entries,
         bytes: info.bytes,
@@ -132,14 +133,14 @@ fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: 
             .map(|(at, left)| (at, left.to_wire()))
             .collect(),
     };
-    let durable = log.ledger.cursors().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
+    let durable = log.ledger.cursors().iter().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
     LogLayout {
         created_ms: log.record.value.created_ms,
         properties: log.record.value.properties.clone(),
         terminated: log.terminated,
-        trimmed: Some(log.ledger.trimmed_up_to()),
+        trimmed: Some(log.ledger.store().trimmed_up_to()),
         ledgers: ledgers.collect(),
-        cursor_ledger: log.ledger.cursor_ledger(),
+        cursor_ledger: log.ledger.store().cursor_ledger(),
         cursors: durable.map(|(_, cursor)| (cursor.name().to_owned(), shape_of(cursor))).collect(),
         next_page: (page.end < ALL.end).then_some(page.end),
     }
@@ -153,7 +154,7 @@ fn expire_before(
     subs: &mut Subscriptions,
     env: &mut TopicEnv<'_>,
 ) {
-    let last = log.ledger.last_confirmed();
+    let last = log.ledger.chain().last_confirmed();
     let is_beyond = matches!(log.local_start(place), StartAt::After(position) if position > last);
     if (is_beyond || place == StartAt::Latest) && subs.by_name.contains_key(name) {
         let reason = format!(

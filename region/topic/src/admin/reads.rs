@@ -41,7 +41,7 @@ impl Admin {
         replication: &mut Replication,
         env: &mut TopicEnv<'_>,
     ) {
-        if index >= log.state.next_index || log.ledger.total_entries() == 0 {
+        if index >= log.state.next_index || log.ledger.chain().entries() == 0 {
             let reason = format!("Message not found for index {index} in topic {}", log.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
@@ -58,7 +58,7 @@ impl Admin {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(cursor) = cursor_named(&name, log, subs) else { return no_such_subscription(id, &name, log, env) };
-        let first = log.ledger.next_position(log.mark_delete_for(from).max(cursor.mark_delete()));
+        let first = log.ledger.chain().next(log.mark_delete_for(from).max(cursor.mark_delete()));
         let first = cursor.acked_through(first).map_or(first, Position::next);
         let entries = u32::try_from(entries_max).unwrap_or(u32::MAX).clamp(1, READ_ENTRIES);
         self.start_query(id, EntryQuery::Analysis(name), first, entries, (log, subs, replication), env);
@@ -146,16 +146,17 @@ impl Admin {
                     return no_such_subscription(id, &name, log, env);
                 };
                 let mut analysis = analyze(cursor, entries);
-                analysis.next = analysis.next.filter(|next| *next <= log.ledger.last_confirmed());
+                analysis.next = analysis.next.filter(|next| *next <= log.ledger.chain().last_confirmed());
                 reply(env.out, id, AdminReply::Analysis(Box::new(analysis)));
             }
             EntryQuery::Reset { name, position, passed } => {
                 let Some(&sub) = subs.by_name.get(&name) else { return no_such_subscription(id, &name, log, env) };
-                let (start, left) = match first.filter(|(read, _)| *read == position && log.ledger.contains(position)) {
-                    Some((_, head)) if passed >= head.messages => (StartAt::After(position), None),
-                    Some((_, head)) => (StartAt::Position(position), Some(unacked_after(head.messages, passed))),
-                    None => (StartAt::Position(position), None),
-                };
+                let (start, left) =
+                    match first.filter(|(read, _)| *read == position && log.ledger.chain().contains(position)) {
+                        Some((_, head)) if passed >= head.messages => (StartAt::After(position), None),
+                        Some((_, head)) => (StartAt::Position(position), Some(unacked_after(head.messages, passed))),
+                        None => (StartAt::Position(position), None),
+                    };
                 reset_subscription(
                     sub,
                     start,
@@ -176,7 +177,7 @@ impl Admin {
         (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
         env: &mut TopicEnv<'_>,
     ) {
-        match log.ledger.find_index(&mut search, read) {
+        match search.step(log.ledger.chain(), log.ledger.store().record(), read) {
             IndexStep::Read { from, entries } => {
                 self.start_query(id, EntryQuery::Index(search), from, entries, (log, subs, replication), env)
             }

@@ -52,7 +52,7 @@ impl Admin {
         ),
         env: &mut TopicEnv<'_>,
     ) {
-        let last = log.ledger.last_confirmed();
+        let last = log.ledger.chain().last_confirmed();
         if self.pending.truncation.is_some() || compaction.status() == CompactionStatus::Running {
             let reason = format!("topic {} is being truncated or compacted; try again when that is done", log.name);
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
@@ -101,11 +101,11 @@ impl Admin {
         env: &mut TopicEnv<'_>,
     ) {
         let Truncation { id, last, until, .. } = truncation;
-        if log.ledger.trimmed_up_to() >= last {
+        if log.ledger.store().trimmed_up_to() >= last {
             account.request_flush();
             return reply(env.out, id, AdminReply::Done); // I2
         }
-        let end = log.ledger.end_of_closed(last.ledger);
+        let end = log.ledger.chain().end_of_closed(last.ledger);
         if env.now.mono >= until {
             let cause = match regions_behind(end.unwrap_or(last), log).next() {
                 Some(region) => format!("region {region} still lacks them"),
@@ -151,6 +151,6 @@ fn advance_all_to(
 
 /// The regions whose links have not passed a position.
 fn regions_behind(position: Position, log: &TopicLog) -> impl Iterator<Item = RegionName> + '_ {
-    let behind = log.ledger.cursors().filter(move |(_, cursor)| cursor.mark_delete() < position);
+    let behind = log.ledger.cursors().iter().filter(move |(_, cursor)| cursor.mark_delete() < position);
     behind.filter_map(|(_, cursor)| RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok())
 }

@@ -62,12 +62,12 @@ impl TopicLog {
         if !self.is_foreign(before) {
             return start;
         }
-        let (names, last) = (&self.state.origin_index, self.ledger.last_confirmed());
+        let (names, last) = (&self.state.origin_index, self.ledger.chain().last_confirmed());
         let (own, mut floors): (Vec<_>, Vec<_>) =
             self.remote_floors(before).into_iter().partition(|floor| floor.ledger.region() == names.own());
         // This region's next entry is not simply the one after its floor: entries of other regions may lie between.
         let after = own.first().copied().unwrap_or(Position::EARLIEST);
-        let next_own = names.first_own_after(after, self.ledger.ledgers_from(after.ledger).map(last_entry));
+        let next_own = names.first_own_after(after, self.ledger.chain().ledgers_from(after.ledger).map(last_entry));
         floors.push(next_own.map_or(last, Position::previous));
         names.first_above(&floors, last).map_or(StartAt::Latest, StartAt::Position) // I1
     }
@@ -75,7 +75,7 @@ impl TopicLog {
     /// The position of the entry that `start` names, if that is the first one after `mark_delete`. It keeps that id (I3).
     pub(crate) fn named_start(&self, start: StartAt, mark_delete: Position) -> Option<Position> {
         let StartAt::Position(id) = start else { return None };
-        Some(self.local_position(id)).filter(|position| *position == self.ledger.next_position(mark_delete))
+        Some(self.local_position(id)).filter(|position| *position == self.ledger.chain().next(mark_delete))
     }
 
     /// Translates an acknowledgement into local positions.
@@ -112,8 +112,11 @@ impl TopicLog {
             let region = floor.ledger.region();
             let after = known.iter().find(|known| known.ledger.region() == region).copied();
             let after = after.unwrap_or_else(|| Position::new(LedgerId::compose(region, 0), -1));
-            let places =
-                self.state.origin_index.between(after, floor, self.ledger.ledgers_from(after.ledger).map(last_entry));
+            let places = self.state.origin_index.between(
+                after,
+                floor,
+                self.ledger.chain().ledgers_from(after.ledger).map(last_entry),
+            );
             let entries = places
                 .ranges()
                 .flat_map(|(ledger, start, end)| (start..=end).map(move |entry| Position::new(ledger, entry)));
@@ -128,14 +131,14 @@ impl TopicLog {
     /// The mark-delete that makes `start` the next entry read. A time must be searched for instead.
     pub(crate) fn mark_delete_for(&self, start: StartAt) -> Position {
         let start = self.local_start(start);
-        let first = self.ledger.previous_position(self.ledger.first_position());
-        let last = self.ledger.last_confirmed();
+        let first = self.ledger.chain().previous(self.ledger.chain().first());
+        let last = self.ledger.chain().last_confirmed();
         let wanted = match start {
             StartAt::Earliest => first,
             StartAt::Latest | StartAt::Time(_) => last,
             StartAt::Position(position) if position == Position::EARLIEST => first,
             StartAt::Position(position) if position >= Position::LATEST => last,
-            StartAt::Position(position) => self.ledger.previous_position(position),
+            StartAt::Position(position) => self.ledger.chain().previous(position),
             StartAt::After(position) => position,
         };
         wanted.clamp(first, last.max(first))

@@ -84,12 +84,12 @@ impl TopicLog {
                 }
             }
         }
-        let until = self.ledger.last_confirmed();
+        let until = self.ledger.chain().last_confirmed();
         let all = had_checkpoint || self.settings.derives_state();
         let mode = if all { ReplayMode::All } else { ReplayMode::LastOnly };
         let next = match mode {
             ReplayMode::All if had_checkpoint || !self.settings.remote_regions.is_empty() => {
-                self.ledger.next_position(self.state.observed()) // I1
+                self.ledger.chain().next(self.state.observed()) // I1
             }
             ReplayMode::All => self.replay_start_without_checkpoint(),
             ReplayMode::LastOnly => until,
@@ -103,10 +103,10 @@ impl TopicLog {
 
     /// Where the replay starts in a log without a checkpoint.
     fn replay_start_without_checkpoint(&self) -> Position {
-        let (entries, first) = (self.ledger.total_entries(), self.ledger.next_position(self.state.observed()));
-        let by_bytes = UNSAVED_BYTES_MAX / (self.ledger.total_bytes() / entries.max(1)).max(1);
+        let (entries, first) = (self.ledger.chain().entries(), self.ledger.chain().next(self.state.observed()));
+        let by_bytes = UNSAVED_BYTES_MAX / (self.ledger.chain().bytes() / entries.max(1)).max(1);
         let skipped = entries.saturating_sub(UNSAVED_ENTRIES_MAX.min(by_bytes.max(1)));
-        self.ledger.position_at(first, skipped).unwrap_or(first)
+        self.ledger.chain().position_at(first, skipped).unwrap_or(first)
     }
 
     /// Reads until the end, a pending read or a failure.

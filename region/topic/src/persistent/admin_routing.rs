@@ -41,7 +41,7 @@ impl Topic {
                 admin_unsubscribe(id, &name, force, (path.log, path.subs, path.replication, checkpointing), env);
             }
             TopicOp::SkipAll { name } => {
-                let last = path.log.ledger.last_confirmed();
+                let last = path.log.ledger.chain().last_confirmed();
                 on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.mark_delete_to(last, reply, e));
             }
             TopicOp::Skip { name, entries } => {

@@ -19,7 +19,7 @@ impl Topic {
     /// Frees memory that only a busy topic needs, and the cache if there are no consumers or links.
     pub fn shrink(&mut self) {
         if self.replication.links.out.is_empty() && self.subs.index.consumers() == 0 {
-            self.log.ledger.evict_to(0);
+            self.log.ledger.read_path_mut().evict_to(0);
         }
         self.log.ledger.shrink();
         self.publishing.queue.shrink();
@@ -83,7 +83,7 @@ impl Topic {
         self.log.phase = Phase::Closing;
         self.log.ledger.begin_close(&mut self.log.ledger_fx);
         // A log with pending adds bypasses the close limiter: it may wait for bookies and would block other topics.
-        if self.log.ledger.pending_adds() > 0 || env.close_limiter.try_begin(self.log.slot) {
+        if self.log.ledger.appender().pending() > 0 || env.close_limiter.try_begin(self.log.slot) {
             self.handle_close_permit(env);
         }
     }

@@ -16,13 +16,17 @@ impl Topic {
             policy.inactive_topic_delete_mode == InactiveTopicDeleteMode::DeleteWhenSubscriptionsCaughtUp
                 && self.subs.index.consumers() == 0
                 && !self.subs.index.has_volatile()
-                && self.subs.slowest(&self.log.ledger).take(1).all(|(mark, _)| self.log.ledger.entries_after(mark) == 0)
+                && self
+                    .subs
+                    .slowest(&self.log.ledger)
+                    .take(1)
+                    .all(|(mark, _)| self.log.ledger.chain().entries_after(mark) == 0)
         };
         policy.delete_while_inactive
             && self.publishing.producers.is_empty()
             && self.publishing.producers.waiting() == 0
             && self.publishing.awaiting_epoch.is_empty()
-            && self.log.ledger.pending_adds() == 0
+            && self.log.ledger.appender().pending() == 0
             && self.subs.creating.is_empty()
             && self.clients.waiters.is_empty()
             && self.subs.searches.is_empty()

@@ -114,7 +114,7 @@ impl Topic {
         match progress {
             ReplayProgress::Waiting => (),
             ReplayProgress::Done => {
-                let remaining = self.log.ledger.cursors().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
+                let remaining = self.log.ledger.cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
                 let options = self.log.settings.subscription_options();
                 self.loading = Some(Box::new(SubscriptionLoad { subs: Subscriptions::default(), remaining, options }));
                 self.load_subscriptions(env);
@@ -152,7 +152,7 @@ impl Topic {
         self.account.open_account(&mut self.log, env);
         self.publishing.queue = PublishQueue::after(self.log.state.next_index, self.log.state.last);
         self.subs = load.subs;
-        let internal = self.log.ledger.cursors().filter(|(_, cursor)| is_internal_cursor(cursor.name()));
+        let internal = self.log.ledger.cursors().iter().filter(|(_, cursor)| is_internal_cursor(cursor.name()));
         let cursors: Vec<(CursorId, String)> = internal.map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
         for (cursor, name) in cursors {
             if let Some(region) = name.strip_prefix(CURSOR_PREFIX) {

@@ -20,7 +20,7 @@ impl Topic {
         self.checkpointing.apply_dedup_policy(deduplicated, &mut self.log, &self.subs, &self.replication, env);
         self.publishing.queue.apply_durability(&self.log, env);
         if matches!(self.log.phase, Phase::Opening(_) | Phase::Ready) {
-            self.log.ledger.set_replication(self.log.settings.replication(env.core));
+            self.log.ledger.context_mut().set_replication(self.log.settings.replication(env.core));
             self.log.apply_retention(env);
         }
         if !self.log.is_ready() {

@@ -141,9 +141,9 @@ impl Links {
 
     pub(crate) fn create_link(&mut self, region: RegionName, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let ctx = log.requests.context(SubId(0));
-        let start = log.ledger.previous_position(log.ledger.first_position());
+        let start = log.ledger.chain().previous(log.ledger.chain().first());
         let name = format!("{CURSOR_PREFIX}{region}");
-        let is_catching_up = log.ledger.total_entries() > 0;
+        let is_catching_up = log.ledger.chain().entries() > 0;
         let properties = catching_up_property(is_catching_up).into_iter().collect();
         let cursor = log.ledger.create_cursor(env.now, &name, start, properties, ctx, &mut log.ledger_fx);
         self.out.insert(region, OutLink { is_catching_up, ..OutLink::new(cursor, Some(ctx)) });
@@ -198,7 +198,7 @@ impl Links {
                 link.awaited.record_arrival(origin.region, up_to);
             }
         }
-        link.awaited.first_retained().map_or(Position::LATEST, |first| log.ledger.previous_position(first))
+        link.awaited.first_retained().map_or(Position::LATEST, |first| log.ledger.chain().previous(first))
     }
 
     /// Called when a region reported its entries of other regions: its cursor may advance, or it may need a backfill.
@@ -232,8 +232,8 @@ pub fn send_all(out: &mut Outbox, to: &RegionName, mut fx: Effects<ReceiverEffec
 }
 
 pub(crate) fn log_view(log: &TopicLog) -> LogView {
-    let trimmed_up_to = log.ledger.trimmed_up_to();
-    LogView { trimmed_up_to, last_confirmed: log.ledger.last_confirmed(), messages_end: log.state.next_index }
+    let trimmed_up_to = log.ledger.store().trimmed_up_to();
+    LogView { trimmed_up_to, last_confirmed: log.ledger.chain().last_confirmed(), messages_end: log.state.next_index }
 }
 
 /// Whether a region is connected.

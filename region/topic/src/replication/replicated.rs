@@ -331,12 +331,12 @@ impl ReplicatedSubs {
         let is_synced = |id| subs.by_id.get(id).is_none_or(|sub| !sub.merger.has_new_acks());
         let mut all = self.state.by_sub.iter();
         if all.all(|(id, shared)| is_synced(id) && regions.iter().all(|region| shared.is_confirmed_by(region))) {
-            log.state.origin_index.trim(log.ledger.first_position());
+            log.state.origin_index.trim(log.ledger.chain().first());
         }
     }
 
     pub(crate) fn settle_each(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        self.state.suspended.resume(env.now.mono, log.ledger.last_confirmed(), &mut subs.active);
+        self.state.suspended.resume(env.now.mono, log.ledger.chain().last_confirmed(), &mut subs.active);
         for id in subs.active.iter().copied().collect::<Vec<_>>() {
             let is_caught_up = self.settle_one(id, log, subs, env);
             let SyncState { by_sub, suspended, .. } = &mut *self.state;
@@ -384,7 +384,7 @@ impl ReplicatedSubs {
             }
         }
         let has_pending = self.state.by_sub.get(&id).is_some_and(ReplicatedCursor::has_pending_acks);
-        let last = log.ledger.last_confirmed();
+        let last = log.ledger.chain().last_confirmed();
         let is_released =
             subs.by_id.get_mut(&id).is_some_and(|sub| sub.merger.limit_dispatch(has_pending, is_behind, last));
         if is_released && !log.has_grown {
@@ -424,6 +424,6 @@ pub(crate) fn cursor_view(cursor: Option<CursorId>, log: &TopicLog) -> LocalCurs
 
 /// The mark-delete position that skips the entries before the epoch's base, as exactly as one position can.
 pub(crate) fn mark_delete_before(first: Option<Position>, log: &TopicLog) -> Position {
-    let mark = first.map_or_else(|| log.ledger.last_confirmed(), |first| log.ledger.previous_position(first));
-    log.ledger.clamp_mark_delete(mark)
+    let mark = first.map_or_else(|| log.ledger.chain().last_confirmed(), |first| log.ledger.chain().previous(first));
+    log.ledger.chain().clamp(mark)
 }

@@ -110,15 +110,17 @@ fn find_divergence(
 /// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.
 fn needed_up_to(last: Option<Position>, log: &TopicLog, subs: &Subscriptions) -> Lag {
     let (ledger, retention) = (&log.ledger, log.settings.policies.storage.retention);
-    let last = last.unwrap_or_else(|| ledger.last_confirmed());
+    let last = last.unwrap_or_else(|| ledger.chain().last_confirmed());
     let durable = subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
     let oldest = durable.filter_map(|sub| ledger.cursor(sub.cursor())).map(managed::Cursor::mark_delete).min();
     let keeps_all = retention.minutes != 0 || retention.megabytes != 0 || log.compaction_cursor.is_some();
     let after = if keeps_all { Position::EARLIEST } else { oldest.unwrap_or(last) };
-    match ledger.entries_after(after).saturating_sub(ledger.entries_after(last)) {
+    match ledger.chain().entries_after(after).saturating_sub(ledger.chain().entries_after(last)) {
         0 => Lag::default(),
-        messages => {
-            Lag { messages, bytes: ledger.bytes_after(after).saturating_sub(ledger.bytes_after(last)), age_ms: 0 }
-        }
+        messages => Lag {
+            messages,
+            bytes: ledger.chain().bytes_after(after).saturating_sub(ledger.chain().bytes_after(last)),
+            age_ms: 0,
+        },
     }
 }

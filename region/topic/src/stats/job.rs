@@ -47,7 +47,7 @@ impl StatsJob {
         now: Now,
         work: &mut WorkMeter,
     ) -> bool {
-        let left = self.left.get_or_insert_with(|| ledger.cursors().map(|(id, _)| id).collect());
+        let left = self.left.get_or_insert_with(|| ledger.cursors().iter().map(|(id, _)| id).collect());
         while let Some(id) = left.pop() {
             let Some(cursor) = ledger.cursor(id) else { continue };
             let sub = subs.of_cursor(ledger, id);

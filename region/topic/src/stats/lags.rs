@@ -20,8 +20,8 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
     let blocks_publishing = queue.is_blocked_by(region, now);
     let Some(sender) = &link.sender else {
         // Unless the link is suspended, its cursor is being created and everything is still to be sent.
-        let messages = if log.ledger.total_entries() > 0 { log.state.next_index } else { 0 };
-        let lag = Lag { messages, bytes: log.ledger.total_bytes(), age_ms: 0 };
+        let messages = if log.ledger.chain().entries() > 0 { log.state.next_index } else { 0 };
+        let lag = Lag { messages, bytes: log.ledger.chain().bytes(), age_ms: 0 };
         return TopicLink {
             region: region.clone(),
             lag: if link.is_suspended { Lag::default() } else { lag },
@@ -33,7 +33,7 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
         };
     };
     let (behind, done) = (sender.lag(now), sender.resume().mark_delete);
-    let bytes = if behind.messages > 0 { log.ledger.bytes_after(done) } else { 0 };
+    let bytes = if behind.messages > 0 { log.ledger.chain().bytes_after(done) } else { 0 };
     let error = match sender.health(now) {
         LinkHealth::Unhealthy(error) => Some(error),
         LinkHealth::Healthy | LinkHealth::Pending => None,

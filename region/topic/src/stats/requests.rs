@@ -166,10 +166,11 @@ impl StatsRequests {
         subs: &Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let behind =
-            subs.by_id.values().filter(|sub| sub.backlog(&log.ledger) > 0).filter_map(|sub| {
-                Some((log.ledger.next_position(log.ledger.cursor(sub.cursor())?.mark_delete()), sub))
-            });
+        let behind = subs
+            .by_id
+            .values()
+            .filter(|sub| sub.backlog(&log.ledger) > 0)
+            .filter_map(|sub| Some((log.ledger.chain().next(log.ledger.cursor(sub.cursor())?.mark_delete()), sub)));
         let behind: Vec<_> = behind.collect();
         let durable = behind.iter().filter(|(_, sub)| sub.durability() == Durability::Durable);
         let slowest = durable.min_by_key(|(first, _)| *first);

@@ -99,22 +99,25 @@ impl Subscriptions {
         log: &mut TopicLog,
         env: &TopicEnv<'_>,
     ) -> Finished {
-        let first = log.ledger.first_position();
+        let first = log.ledger.chain().first();
 
         if self.searches.list.len() >= SEARCHES_MAX {
             return Some((Err(format!("{SEARCHES_MAX} searches by time are under way; try again")), purpose));
         }
         let scans = if matches!(purpose, SearchPurpose::Expire(_)) { 0 } else { SCANS_MAX };
         let skew_ms = if scans > 0 { CLOCK_SKEW_MAX_MS } else { 0 };
-        let std::ops::Range { start: low, end: high } =
-            log.ledger.entries_around_time(target_ms.saturating_sub(skew_ms));
+        let std::ops::Range { start: low, end: high } = managed::entries_around_time(
+            log.ledger.chain(),
+            log.ledger.store().record(),
+            target_ms.saturating_sub(skew_ms),
+        );
         let search = Search { target_ms, first, low, high, scans, reading: None, purpose };
         self.advance_search(search, log, env)
     }
 
     fn advance_search(&mut self, mut search: Search, log: &mut TopicLog, env: &TopicEnv<'_>) -> Finished {
         while let Some((entries, bytes)) = search.next_read() {
-            let Some(position) = log.ledger.position_at(search.first, search.probe()) else {
+            let Some(position) = log.ledger.chain().position_at(search.first, search.probe()) else {
                 search.narrow(&[]);
                 continue;
             };
@@ -132,7 +135,7 @@ impl Subscriptions {
                 }
             }
         }
-        let position = log.ledger.position_at(search.first, search.low);
+        let position = log.ledger.chain().position_at(search.first, search.low);
         Some((Ok(position), search.purpose))
     }
 

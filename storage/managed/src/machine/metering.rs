@@ -2,9 +2,7 @@
 //! acknowledgements that they count.
 
 use super::ManagedLedger;
-use crate::annotation::{ANNOTATION_CURSOR, Annotation};
 use crate::context::Fx;
-use crate::pending_ops::Waiter;
 use crate::store::Change;
 use base::{LedgerId, Now, Position};
 use std::time::Duration;
@@ -12,7 +10,7 @@ use std::time::Duration;
 impl ManagedLedger {
     /// Prevents trimming after `position`, until the next call.
     pub fn keep_after(&mut self, now: Now, position: Position, fx: &mut Fx) {
-        if std::mem::replace(&mut self.kept_after, position) != position {
+        if self.trimmer.keep_after(position) {
             self.trim_now(now, fx);
         }
     }
@@ -21,11 +19,6 @@ impl ManagedLedger {
     pub fn set_consumed_age(&mut self, now: Now, age: Duration, fx: &mut Fx) {
         self.cx.set_options(|options| options.consumed_age_min = age);
         self.trim_now(now, fx);
-    }
-
-    /// The bytes of one ledger; 0 when it is trimmed.
-    pub fn bytes_of(&self, ledger: LedgerId) -> u64 {
-        self.chain.info(ledger).map_or(0, |info| info.bytes)
     }
 
     /// Sets the exact size of a closed ledger. Recovery reads only the tail and therefore estimates it.
@@ -41,42 +34,13 @@ impl ManagedLedger {
 
     /// Holds back cursor records until [`Self::release_records`].
     pub fn hold_records(&mut self) {
-        self.holds_records = true;
+        self.cursors.hold_records();
     }
 
     /// Resumes writing cursor records. `annotation` replaces the previous one, in the same record as the operations since
     /// [`Self::hold_records`]; it is ignored if the log is not open.
     pub fn release_records(&mut self, now: Now, annotation: Option<String>, fx: &mut Fx) {
-        self.holds_records = false;
-        if let Some(op) = annotation.filter(|_| self.is_open()).map(Annotation::op) {
-            self.cursors.apply(&self.chain, &op);
-            self.cursor_log.submit(ANNOTATION_CURSOR, &[op], Waiter::Annotation);
-        }
+        self.cursors.release_records(annotation.filter(|_| self.is_open()), &self.chain);
         self.settle(now, fx);
-    }
-
-    /// The annotation that the next owner would recover.
-    pub fn durable_annotation(&self) -> Option<&str> {
-        self.cursors.annotation().map(Annotation::durable).filter(|text| !text.is_empty())
-    }
-
-    /// The version of the metadata record as last committed. It changes with every takeover.
-    pub fn record_version(&self) -> u64 {
-        self.store.version().unwrap_or(0)
-    }
-
-    /// Whether no change of the metadata record is queued or in flight.
-    pub fn is_record_idle(&self) -> bool {
-        self.store.is_idle()
-    }
-
-    /// Whether every owner of this log has metered it.
-    pub fn is_metered(&self) -> bool {
-        self.store.record().metered
-    }
-
-    /// The cursor ledger, if it is closed.
-    pub fn sealed_cursor_ledger(&self) -> Option<LedgerId> {
-        self.cursor_log.sealed_ledger()
     }
 }

@@ -35,7 +35,9 @@ impl Publishing {
             log.meters.publish_rate_limited += u64::from(charge == Charge::Due);
             return Err(wait);
         }
-        if log.ledger.pending_adds() >= PENDING_ENTRIES_MAX || log.ledger.pending_bytes() >= PENDING_BYTES_MAX {
+        if log.ledger.appender().pending() >= PENDING_ENTRIES_MAX
+            || log.ledger.appender().pending_bytes() >= PENDING_BYTES_MAX
+        {
             return Err(Throttle::Capacity(env.now.mono + PENDING_RETRY));
         }
         let weight = log.settings.policies.rates.share_weight;

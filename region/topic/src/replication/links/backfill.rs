@@ -280,7 +280,7 @@ impl Links {
 
 /// The part of the log that `origin` published, in origin positions.
 fn origin_view(origin: RegionId, log: &TopicLog) -> LogView {
-    let trimmed_up_to = log.state.origin_index.trimmed_up_to(origin, log.ledger.trimmed_up_to());
+    let trimmed_up_to = log.state.origin_index.trimmed_up_to(origin, log.ledger.store().trimmed_up_to());
     let last_confirmed = log.state.origins.durable(origin).unwrap_or(Position::EARLIEST);
     LogView { trimmed_up_to, last_confirmed, messages_end: log.state.next_index }
 }

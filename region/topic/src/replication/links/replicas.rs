@@ -117,8 +117,8 @@ impl Links {
     /// because it cannot be derived once the log is trimmed or the watermark has advanced.
     fn detect_recreation(&self, region: &RegionName, watermark: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let ledger = &log.ledger;
-        let precedes_log = ledger.dropped_up_to() == Position::EARLIEST
-            && (ledger.total_entries() == 0 || watermark < ledger.first_position());
+        let precedes_log = ledger.chain().dropped_up_to() == Position::EARLIEST
+            && (ledger.chain().entries() == 0 || watermark < ledger.chain().first());
         if !precedes_log {
             return;
         }
@@ -140,7 +140,7 @@ impl Links {
             let state = ReplicaState {
                 terminated: log.is_terminated_durably(),
                 // A former owner with an empty log may have mistaken its successor's entries for old ones.
-                deleted_up_to: last.filter(|last| !log.ledger.contains(*last)),
+                deleted_up_to: last.filter(|last| !log.ledger.chain().contains(*last)),
             };
             if state != ReplicaState::default() {
                 send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });

@@ -33,7 +33,7 @@ impl Links {
         env: &TopicEnv<'_>,
     ) -> bool {
         let RegionFrame::Opened { watermark: Some(watermark), .. } = frame else { return false };
-        if *watermark <= log.ledger.dropped_up_to() || log.ledger.contains(*watermark) {
+        if *watermark <= log.ledger.chain().dropped_up_to() || log.ledger.chain().contains(*watermark) {
             return false;
         }
         let Some(link) = self.out.get_mut(region) else { return false };

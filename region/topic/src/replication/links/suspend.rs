@@ -15,7 +15,7 @@ impl Links {
     pub fn may_suspend_links(&self, log: &TopicLog) -> bool {
         let is_done = |link: &OutLink| {
             let cursor = log.ledger.cursor(link.cursor).filter(|_| link.creating.is_none());
-            cursor.is_some_and(|cursor| log.ledger.entries_after(cursor.mark_delete()) == 0)
+            cursor.is_some_and(|cursor| log.ledger.chain().entries_after(cursor.mark_delete()) == 0)
         };
         self.out.values().any(|link| !link.is_suspended) && self.out.values().all(is_done)
     }

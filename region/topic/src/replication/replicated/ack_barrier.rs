@@ -43,7 +43,7 @@ impl AckBarriers {
 
 /// Whether a cursor has acknowledged any entry after `sent`, wholly or in part.
 pub(crate) fn has_acks_after(cursor: &Cursor, sent: Position, ledger: &ManagedLedger) -> bool {
-    ledger.entries_after(cursor.last_acked()) < ledger.entries_after(sent)
+    ledger.chain().entries_after(cursor.last_acked()) < ledger.chain().entries_after(sent)
 }
 
 #[cfg(test)]

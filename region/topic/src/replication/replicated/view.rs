@@ -18,7 +18,7 @@ impl CursorView for LocalCursor<'_> {
     }
 
     fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)> {
-        self.ledger.ledgers_from(first).filter(|info| info.entries > 0).map(last_entry)
+        self.ledger.chain().ledgers_from(first).filter(|info| info.entries > 0).map(last_entry)
     }
 
     fn mark_delete(&self) -> Position {

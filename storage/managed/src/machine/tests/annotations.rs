@@ -10,19 +10,20 @@ fn an_annotation_is_as_durable_as_its_ack_across_summaries_and_snapshots() {
     let positions = rig.add(0..40);
     rig.cursor("s", Position::EARLIEST);
     for (number, position) in positions.iter().enumerate() {
-        let (id, ctx, before) = (rig.by_name("s"), rig.next_ctx(), rig.log.durable_annotation().map(str::to_owned));
+        let (id, ctx, before) =
+            (rig.by_name("s"), rig.next_ctx(), rig.log.cursors().durable_annotation().map(str::to_owned));
         rig.log.hold_records();
         rig.log.ack_up_to(rig.now, id, *position, None, ctx, &mut rig.fx);
         rig.log.release_records(rig.now, Some(number.to_string()), &mut rig.fx);
-        assert_eq!(rig.log.durable_annotation(), before.as_deref());
+        assert_eq!(rig.log.cursors().durable_annotation(), before.as_deref());
         assert_eq!(rig.result(ctx), Ok(()));
-        assert_eq!(rig.log.durable_annotation(), Some(number.to_string().as_str()));
+        assert_eq!(rig.log.cursors().durable_annotation(), Some(number.to_string().as_str()));
         if number % 7 == 3 {
             // Write a record without an annotation, so that the snapshot must carry it over.
             rig.reopen();
             rig.cursor(&number.to_string(), Position::EARLIEST);
             rig.reopen();
-            assert_eq!(rig.log.durable_annotation(), Some(number.to_string().as_str()));
+            assert_eq!(rig.log.cursors().durable_annotation(), Some(number.to_string().as_str()));
         }
     }
 }
@@ -33,8 +34,8 @@ fn unmetered_entries_are_not_trimmed() {
     rig.log.keep_after(rig.now, Position::EARLIEST, &mut rig.fx);
     let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..10));
     rig.ack_up_to(id, positions[9]).unwrap();
-    assert_eq!(rig.log.total_entries(), 10);
+    assert_eq!(rig.log.chain().entries(), 10);
     rig.log.keep_after(rig.now, positions[5], &mut rig.fx);
     rig.drive();
-    assert_eq!(rig.log.first_position(), positions[4]);
+    assert_eq!(rig.log.chain().first(), positions[4]);
 }

@@ -23,11 +23,11 @@ fn a_full_store_delays_the_next_ledger_until_trimming_has_made_space() {
     let (mut rig, positions) = full_store();
     assert_eq!(rig.add(12..13), []);
     rig.advance_time(HOUR);
-    assert!(rig.log.rollover_error().is_some_and(|reason| reason.contains("is full")));
+    assert!(rig.log.store().rejection().is_some_and(|reason| reason.contains("is full")));
     assert_eq!(rig.ack_up_to(rig.by_name("s"), positions[11]), Ok(()));
-    assert_eq!(rig.log.trimmed_up_to(), positions[11], "RecordStore I5");
+    assert_eq!(rig.log.store().trimmed_up_to(), positions[11], "RecordStore I5");
     rig.advance_time(Duration::from_secs(30));
-    assert_eq!(rig.log.rollover_error(), None);
+    assert_eq!(rig.log.store().rejection(), None);
     assert_eq!(rig.numbers(Position::EARLIEST), [12]);
 }
 
@@ -40,7 +40,7 @@ fn a_log_in_a_full_store_is_taken_over_acknowledged_and_deleted() {
     assert!(matches!(rig.take()[..], [ManagedEvent::AddsUnknown { .. }, ManagedEvent::Fenced { .. }]));
     rig.reopen();
     assert_eq!(rig.ack_up_to(rig.by_name("s"), positions[3]), Ok(()), "a cursor ledger may use the reserve");
-    assert_eq!(rig.log.trimmed_up_to(), positions[3]);
+    assert_eq!(rig.log.store().trimmed_up_to(), positions[3]);
     rig.add(12..13);
     rig.log.delete(rig.now, &mut rig.fx);
     assert_eq!(rig.take().last(), Some(&ManagedEvent::Deleted { result: Ok(()) }));
@@ -80,8 +80,8 @@ fn ledgers_after(days: u64, options: ManagedOptions) -> usize {
         rig.add(hour..hour + 1);
         rig.advance_time(HOUR);
     }
-    assert!(rig.log.ledgers().iter().rev().skip(1).all(|ledger| ledger.closed_ms.is_some()));
-    rig.log.ledgers().len()
+    assert!(rig.log.chain().ledgers().rev().skip(1).all(|ledger| ledger.closed_ms.is_some()));
+    rig.log.chain().ledgers().count()
 }
 
 #[test]
@@ -105,5 +105,5 @@ fn no_limit_ends_a_ledger_before_its_minimum_age() {
     rig.add(10..11);
     rig.advance_time(HOUR);
     rig.add(11..12);
-    assert_eq!(Vec::from_iter(rig.log.ledgers().iter().map(|ledger| ledger.entries)), [11, 1]);
+    assert_eq!(Vec::from_iter(rig.log.chain().ledgers().map(|ledger| ledger.entries)), [11, 1]);
 }

@@ -90,7 +90,7 @@ impl World {
         let mut seen = BTreeSet::new();
         loop {
             let Some(owner) = self.owners.get_mut(&id) else { return Ok(()) };
-            owner.log.evict_to(0);
+            owner.log.read_path_mut().evict_to(0);
             let entries = match owner.log.read(self.now, next, 7, 90, &mut owner.fx) {
                 Read::AtTail => break,
                 Read::Ready(entries) => entries,

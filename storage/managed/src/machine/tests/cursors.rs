@@ -57,14 +57,14 @@ fn acks_of_entries_that_do_not_exist_are_refused_with_the_object() {
 #[test]
 fn the_cursor_ledger_is_replaced_when_it_has_grown_and_the_old_one_goes() {
     let mut rig = TestLog::new(ManagedOptions { cursor_log_bytes_max: 300, ledger_entries_max: 1000, ..options() });
-    assert_eq!(rig.log.cursor_ledger(), None);
+    assert_eq!(rig.log.store().cursor_ledger(), None);
     let id = rig.cursor("s", Position::EARLIEST);
-    let first = rig.log.cursor_ledger().unwrap();
+    let first = rig.log.store().cursor_ledger().unwrap();
     let positions = rig.add(0..100);
     for position in positions.iter().step_by(2) {
         rig.ack(id, &[(*position, None)]).unwrap();
     }
-    assert_ne!(rig.log.cursor_ledger(), Some(first));
+    assert_ne!(rig.log.store().cursor_ledger(), Some(first));
     assert_eq!(rig.storage.stored_ledgers().len(), 2);
     rig.reopen();
     let id = rig.by_name("s");
@@ -86,7 +86,7 @@ fn read_at_takeover(writer: u32, reader: u32, checkpoint_bytes: usize) -> usize 
     for position in positions.iter().step_by(2) {
         rig.ack(id, &[(*position, None)]).unwrap();
     }
-    let (ledger, nodes, mut read) = (rig.log.cursor_ledger(), rig.storage.nodes(), BTreeSet::new());
+    let (ledger, nodes, mut read) = (rig.log.store().cursor_ledger(), rig.storage.nodes(), BTreeSet::new());
     rig.log =
         ManagedLedger::open(OwnerId(2), KEY.into(), OpenMode::MustExist, with(reader), nodes, rig.now, &mut rig.fx);
     while !rig.fx.is_empty() {
@@ -132,14 +132,14 @@ fn volatile_cursors_are_answered_at_once_and_hold_nothing() {
     rig.log.ack_each(rig.now, id, &[(positions[0], None)], 7, &mut rig.fx);
     assert_eq!(rig.fx.take(), [ManagedEffect::Event(ManagedEvent::CursorDone { ctx: 7, result: Ok(()) })]);
     assert_eq!(rig.log.cursor(id).unwrap().mark_delete(), positions[0]);
-    assert_eq!(rig.log.cursor_ledger(), None);
+    assert_eq!(rig.log.store().cursor_ledger(), None);
     rig.add(3..20);
-    assert_eq!(rig.log.total_entries(), 20, "a first subscription may still come");
+    assert_eq!(rig.log.chain().entries(), 20, "a first subscription may still come");
     rig.advance_time(Duration::from_secs(601));
-    assert_eq!(rig.log.total_entries(), 0);
+    assert_eq!(rig.log.chain().entries(), 0);
     assert_eq!(rig.log.cursor(id).unwrap().backlog_entries(&rig.log), 0);
     rig.reopen();
-    assert_eq!(rig.log.cursors().count(), 0);
+    assert_eq!(rig.log.cursors().iter().count(), 0);
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn a_reset_moves_in_both_directions_and_forgets_acks() {
     let id = rig.cursor("s", Position::LATEST);
     assert_eq!(rig.log.cursor(id).unwrap().mark_delete(), positions[3]);
     for (to, mark, backlog) in [
-        (Position::EARLIEST, rig.log.previous_position(positions[0]), 4),
+        (Position::EARLIEST, rig.log.chain().previous(positions[0]), 4),
         (positions[1], positions[1], 2),
         (Position::LATEST, positions[3], 0),
         (positions[0], positions[0], 3),
@@ -183,7 +183,7 @@ fn names_are_unique_and_properties_are_kept() {
     rig.log.create_cursor(rig.now, "s", Position::EARLIEST, properties.clone(), 53, &mut rig.fx);
     rig.result(53).unwrap();
     rig.reopen();
-    assert_eq!(rig.log.cursors().count(), 1);
+    assert_eq!(rig.log.cursors().iter().count(), 1);
     let id = rig.by_name("s");
     assert_eq!(rig.log.cursor(id).unwrap().properties(), &properties);
 }

@@ -102,7 +102,7 @@ impl TestLog {
     }
 
     pub(super) fn by_name(&self, name: &str) -> CursorId {
-        self.log.cursors().find(|(_, cursor)| cursor.name() == name).unwrap().0
+        self.log.cursors().iter().find(|(_, cursor)| cursor.name() == name).unwrap().0
     }
 
     pub(super) fn result(&mut self, ctx: u64) -> Result<(), CursorError> {

@@ -46,7 +46,7 @@ fn a_large_cursor_is_stored_packed_and_returns_to_the_plain_form_when_it_shrinks
     rig.ack(id, &acks[1..]).unwrap();
     rig.reopen();
     let id = rig.by_name("s");
-    let packed = ack_and_measure(&mut rig, id, &acks[..1])[&rig.log.cursor_ledger().unwrap()];
+    let packed = ack_and_measure(&mut rig, id, &acks[..1])[&rig.log.store().cursor_ledger().unwrap()];
     assert!(packed < 3 * acks.len(), "{packed} bytes");
     let before = listed(rig.log.cursor(id).unwrap());
     assert_eq!(before.len(), 1 + acks.len());
@@ -54,9 +54,10 @@ fn a_large_cursor_is_stored_packed_and_returns_to_the_plain_form_when_it_shrinks
     assert_eq!(listed(rig.log.cursor(id).unwrap()), before);
 
     rig.ack(id, &[(positions[0], None)]).unwrap();
-    let (packed_ledger, filled) = (rig.log.cursor_ledger().unwrap(), positions[..2000].iter().map(|at| (*at, None)));
+    let (packed_ledger, filled) =
+        (rig.log.store().cursor_ledger().unwrap(), positions[..2000].iter().map(|at| (*at, None)));
     let written = ack_and_measure(&mut rig, id, &filled.collect::<Acks>());
-    let plain_ledger = rig.log.cursor_ledger().unwrap();
+    let plain_ledger = rig.log.store().cursor_ledger().unwrap();
     let mut plain = RecordWriter::default();
     rig.log.cursor(id).unwrap().snapshot(id.0, usize::MAX).for_each(|op| plain.push(&op));
     assert_ne!(plain_ledger, packed_ledger, "a rollback needs a ledger without the packed form");

@@ -72,7 +72,7 @@ fn a_new_key_begins_a_ledger_and_the_next_owner_reads_plain_old_and_new_ones() {
     rig.add(2..5);
     set(&mut rig, keys(1, 2));
     rig.add(5..9);
-    let bytes = rig.log.total_bytes();
+    let bytes = rig.log.chain().bytes();
     rig.reopen();
     assert_eq!(versions(&mut rig), [(None, 2), (Some(1), 3), (Some(2), 4)], "recovered without a key");
     set(&mut rig, keys(1, 1));
@@ -80,7 +80,7 @@ fn a_new_key_begins_a_ledger_and_the_next_owner_reads_plain_old_and_new_ones() {
     set(&mut rig, keys(1, 2));
     assert_eq!(rig.log.missing_key(), None);
     assert_eq!(rig.numbers(Position::EARLIEST), (0..9).collect::<Vec<_>>());
-    assert_eq!(rig.log.total_bytes(), bytes, "tags are not counted");
+    assert_eq!(rig.log.chain().bytes(), bytes, "tags are not counted");
 }
 
 #[test]

@@ -17,16 +17,17 @@ fn entries_are_persisted_in_order_across_rollovers_and_read_back_from_memory_and
     let positions = rig.add(0..10);
     assert_eq!(positions.len(), 10);
     assert!(positions.is_sorted());
-    assert_eq!(rig.log.ledgers().len(), 3);
-    assert_eq!(rig.log.last_confirmed(), positions[9]);
+    assert_eq!(rig.log.chain().ledgers().count(), 3);
+    assert_eq!(rig.log.chain().last_confirmed(), positions[9]);
     assert_eq!(rig.numbers(Position::EARLIEST), (0..10).collect::<Vec<_>>());
-    rig.log.evict_to(0);
-    assert_eq!(rig.log.cache_bytes(), 0);
+    rig.log.read_path_mut().evict_to(0);
+    assert_eq!(rig.log.read_path().cache_bytes(), 0);
     assert_eq!(rig.numbers(positions[3]), (3..10).collect::<Vec<_>>());
-    assert!(rig.log.cache_bytes() > 0, "blocks were kept");
-    rig.log.set_cache_budget(0);
+    assert!(rig.log.read_path().cache_bytes() > 0, "blocks were kept");
+    rig.log.cx.set_options(|options| options.cache_bytes_max = 0);
+    rig.log.read_path.fit(0);
     assert_eq!(rig.numbers(positions[5]), (5..10).collect::<Vec<_>>());
-    assert_eq!(rig.log.cache_bytes(), 0);
+    assert_eq!(rig.log.read_path().cache_bytes(), 0);
 }
 
 #[test]
@@ -34,9 +35,9 @@ fn a_crashed_log_reopens_with_all_persisted_entries() {
     let mut rig = TestLog::new(options());
     rig.add(0..6);
     assert_eq!(rig.reopen(), None);
-    assert_eq!(rig.log.total_entries(), 6);
+    assert_eq!(rig.log.chain().entries(), 6);
     let more = rig.add(6..9);
-    assert!(more[0].ledger > rig.log.first_position().ledger);
+    assert!(more[0].ledger > rig.log.chain().first().ledger);
     assert_eq!(rig.numbers(Position::EARLIEST), (0..9).collect::<Vec<_>>());
 }
 
@@ -138,21 +139,21 @@ fn consumed_ledgers_are_trimmed_and_their_replicas_deleted() {
     let b = rig.cursor("b", Position::EARLIEST);
     let positions = rig.add(0..10);
     rig.ack_up_to(a, positions[9]).unwrap();
-    assert_eq!(rig.log.ledgers().len(), 3, "b holds them");
+    assert_eq!(rig.log.chain().ledgers().count(), 3, "b holds them");
     rig.ack_up_to(b, positions[6]).unwrap();
-    assert_eq!(rig.log.ledgers().len(), 2);
-    assert_eq!(rig.log.first_position(), positions[4]);
+    assert_eq!(rig.log.chain().ledgers().count(), 2);
+    assert_eq!(rig.log.chain().first(), positions[4]);
     assert_eq!(rig.storage.stored_ledgers().len(), 3, "two ledgers and the cursor ledger");
     let ctx = rig.next_ctx();
     rig.log.delete_cursor(rig.now, b, ctx, &mut rig.fx);
     rig.result(ctx).unwrap();
-    assert_eq!(rig.log.first_position(), positions[8]);
+    assert_eq!(rig.log.chain().first(), positions[8]);
     // Only the open ledger is left; it is fully consumed, so it is trimmed once it is old enough.
     rig.advance_time(Duration::from_secs(601));
-    assert_eq!(rig.log.total_entries(), 0);
-    assert_eq!(rig.log.last_confirmed(), positions[9]);
+    assert_eq!(rig.log.chain().entries(), 0);
+    assert_eq!(rig.log.chain().last_confirmed(), positions[9]);
     rig.reopen();
-    assert_eq!((rig.log.last_confirmed(), rig.log.total_entries()), (positions[9], 0));
+    assert_eq!((rig.log.chain().last_confirmed(), rig.log.chain().entries()), (positions[9], 0));
     let more = rig.add(10..11);
     assert!(more[0] > positions[9]);
 }
@@ -163,20 +164,20 @@ fn retention_keeps_consumed_ledgers_by_size_and_time() {
     let retention = Retention { bytes: None, time: Some(hour) };
     let mut rig = TestLog::new(ManagedOptions { retention, unsubscribed: Retention::NONE, ..options() });
     rig.add(0..9);
-    assert_eq!(rig.log.total_entries(), 9);
+    assert_eq!(rig.log.chain().entries(), 9);
     rig.advance_time(hour);
-    assert_eq!(rig.log.total_entries(), 1);
+    assert_eq!(rig.log.chain().entries(), 1);
     rig.log.set_retention(rig.now, Retention::FOREVER, &mut rig.fx);
     rig.add(10..20);
     rig.advance_time(hour * 1000);
-    assert_eq!(rig.log.total_entries(), 11);
-    let bytes = Some(rig.log.total_bytes() - 1);
+    assert_eq!(rig.log.chain().entries(), 11);
+    let bytes = Some(rig.log.chain().bytes() - 1);
     rig.log.set_retention(rig.now, Retention { bytes, time: None }, &mut rig.fx);
     rig.drive();
-    assert_eq!(rig.log.total_entries(), 11, "a whole ledger less would be too little");
+    assert_eq!(rig.log.chain().entries(), 11, "a whole ledger less would be too little");
     rig.log.set_retention(rig.now, Retention { bytes: Some(1), time: None }, &mut rig.fx);
     rig.drive();
-    assert!(rig.log.total_entries() < 5);
+    assert!(rig.log.chain().entries() < 5);
 }
 
 #[test]
@@ -184,15 +185,15 @@ fn a_required_checkpoint_holds_trimming_back_and_survives() {
     let (checkpoint, unsubscribed) = (CheckpointRule::Required, Retention::NONE);
     let mut rig = TestLog::new(ManagedOptions { checkpoint, unsubscribed, ..options() });
     let positions = rig.add(0..9);
-    assert_eq!(rig.log.total_entries(), 9, "no checkpoint yet");
+    assert_eq!(rig.log.chain().entries(), 9, "no checkpoint yet");
     let checkpoint = Checkpoint { position: positions[4], bytes: Bytes::from_static(b"dedup") };
     rig.log.checkpoint(rig.now, checkpoint.clone(), 1, &mut rig.fx);
     assert!(rig.take().contains(&ManagedEvent::Checkpointed { ctx: 1 }));
-    assert_eq!(rig.log.total_entries(), 5);
+    assert_eq!(rig.log.chain().entries(), 5);
     assert_eq!(rig.reopen(), Some(checkpoint));
     rig.log.set_checkpoint_rule(rig.now, CheckpointRule::Unused, &mut rig.fx);
     rig.drive();
-    assert_eq!(rig.log.total_entries(), 0);
+    assert_eq!(rig.log.chain().entries(), 0);
 }
 
 #[test]
@@ -219,30 +220,34 @@ fn adds_are_bounded_while_no_ledger_is_open() {
     assert!(matches!(rig.log.add(rig.now, 3, data(3), &mut rig.fx), Err(AddRejected::Busy { pending: 3, .. })));
     rig.drive();
     rig.log.add(rig.now, 3, data(3), &mut rig.fx).unwrap();
-    assert_eq!(rig.log.pending_adds(), 1);
+    assert_eq!(rig.log.appender().pending(), 1);
 }
 
 #[test]
 fn positions_can_be_counted_and_searched_across_ledgers() {
     let mut rig = TestLog::new(options());
-    assert_eq!(rig.log.last_confirmed(), Position::EARLIEST);
-    assert_eq!(rig.log.previous_position(Position::LATEST), Position::EARLIEST);
+    assert_eq!(rig.log.chain().last_confirmed(), Position::EARLIEST);
+    assert_eq!(rig.log.chain().previous(Position::LATEST), Position::EARLIEST);
     let positions = rig.add(0..10);
-    let ledgers = rig.log.ledgers();
-    assert_eq!(Vec::from_iter(rig.log.ledgers_from(ledgers[1].ledger)), ledgers[1..]);
+    let ledgers: Vec<_> = rig.log.chain().ledgers().collect();
+    assert_eq!(Vec::from_iter(rig.log.chain().ledgers_from(ledgers[1].ledger)), ledgers[1..]);
     for (n, position) in positions.iter().enumerate() {
         let after = 9 - n as u64;
-        assert_eq!(rig.log.entries_after(*position), after);
-        assert_eq!(rig.log.bytes_after(*position), after * 11);
-        assert_eq!(rig.log.position_at(Position::EARLIEST, n as u64), Some(*position));
-        assert_eq!(rig.log.next_position(*position), positions.get(n + 1).copied().unwrap_or_else(|| position.next()));
+        assert_eq!(rig.log.chain().entries_after(*position), after);
+        assert_eq!(rig.log.chain().bytes_after(*position), after * 11);
+        assert_eq!(rig.log.chain().position_at(Position::EARLIEST, n as u64), Some(*position));
+        assert_eq!(rig.log.chain().next(*position), positions.get(n + 1).copied().unwrap_or_else(|| position.next()));
         if n > 0 {
-            assert_eq!(rig.log.previous_position(*position), positions[n - 1]);
+            assert_eq!(rig.log.chain().previous(*position), positions[n - 1]);
         }
     }
-    assert_eq!(rig.log.position_at(positions[3], 7), None);
-    assert_eq!(rig.log.position_at(positions[3].next(), 0), Some(positions[4]), "the end of a ledger is no entry");
-    assert_eq!(rig.log.total_bytes(), 110);
+    assert_eq!(rig.log.chain().position_at(positions[3], 7), None);
+    assert_eq!(
+        rig.log.chain().position_at(positions[3].next(), 0),
+        Some(positions[4]),
+        "the end of a ledger is no entry"
+    );
+    assert_eq!(rig.log.chain().bytes(), 110);
 }
 
 #[test]
@@ -312,7 +317,7 @@ fn adds_wait_until_there_are_bookies_for_a_ledger() {
     // Two would suffice for 3/3/2, with one slot vacant.
     rig.log.set_bookies(rig.now, nodes[..1].to_vec(), &mut rig.fx);
     assert_eq!(rig.add(0..2), []);
-    assert_eq!(rig.log.pending_adds(), 2);
+    assert_eq!(rig.log.appender().pending(), 2);
     rig.log.set_bookies(rig.now, nodes, &mut rig.fx);
     rig.drive();
     assert_eq!(rig.numbers(Position::EARLIEST), [0, 1]);
@@ -323,8 +328,8 @@ fn replicas_are_spread_over_zones_when_possible() {
     let mut rig = TestLog::new(options());
     let nodes = rig.storage.nodes();
     let zone = |node: &NodeId| (*node, if node.0 == 3 { "b" } else { "a" }.to_owned());
-    rig.log.set_replication(ReplicationConfig::new(2, 2, 2).unwrap());
-    rig.log.set_zones(nodes.iter().map(zone).collect());
+    rig.log.context_mut().set_replication(ReplicationConfig::new(2, 2, 2).unwrap());
+    rig.log.context_mut().set_zones(nodes.iter().map(zone).collect());
     rig.log.set_bookies(rig.now, nodes.clone(), &mut rig.fx);
     rig.drive();
     // The ledger of the opening was placed before.
@@ -366,7 +371,7 @@ fn a_catching_up_reader_gets_its_next_block_before_it_asks() {
     let blocks = ManagedOptions { read_block_bytes: 1600, cache_bytes_max: 20_000, ..options() };
     let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, ..blocks });
     let positions = rig.add(0..100);
-    rig.log.evict_to(0);
+    rig.log.read_path_mut().evict_to(0);
     let read = |rig: &mut TestLog, n: usize| rig.log.read(rig.now, positions[n], 4, 1 << 20, &mut rig.fx);
     assert!(matches!(read(&mut rig, 0), Read::Pending(_)));
     rig.drive();
@@ -379,7 +384,7 @@ fn a_catching_up_reader_gets_its_next_block_before_it_asks() {
             misses += 1;
         }
         rig.drive();
-        assert!(rig.log.cache_bytes() <= 20_000);
+        assert!(rig.log.read_path().cache_bytes() <= 20_000);
     }
     assert_eq!(misses, 0);
 }
@@ -389,13 +394,13 @@ fn a_block_that_memory_does_not_keep_is_only_as_long_as_asked_for() {
     let small = ManagedOptions { read_block_bytes: 1 << 20, cache_bytes_max: 4000, ..options() };
     let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, ..small });
     let positions = rig.add(0..100);
-    rig.log.evict_to(0);
-    rig.log.take_read_counts();
+    rig.log.read_path_mut().evict_to(0);
+    rig.log.read_path_mut().take_counts();
     for (n, fetched) in [(10, 1), (40, 3)] {
         let entries_max = u32::try_from(fetched).unwrap();
         assert!(matches!(rig.log.read(rig.now, positions[n], entries_max, 1 << 20, &mut rig.fx), Read::Pending(_)));
         rig.drive();
-        assert_eq!(rig.log.take_read_counts().miss_entries, fetched);
+        assert_eq!(rig.log.read_path_mut().take_counts().miss_entries, fetched);
     }
 }
 
@@ -403,7 +408,7 @@ fn a_block_that_memory_does_not_keep_is_only_as_long_as_asked_for() {
 fn readers_of_the_same_block_share_one_fetch() {
     let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, ..options() });
     let positions = rig.add(0..50);
-    rig.log.evict_to(0);
+    rig.log.read_path_mut().evict_to(0);
     for position in &positions[..10] {
         assert!(matches!(rig.log.read(rig.now, *position, 1, 1, &mut rig.fx), Read::Pending(_)));
     }
@@ -445,7 +450,7 @@ fn a_log_created_with_its_topic_opens_without_requests_and_can_be_taken_over() {
     assert!(matches!(events.as_slice(), [ManagedEvent::Persisted { ctx: 1, .. }]), "{events:?}");
     let mut next = open(8, OpenMode::MustExist, rig.now, &mut fx);
     assert_eq!(rig.storage.drive(rig.now, &mut next, &mut fx), [ManagedEvent::Opened { checkpoint: None }]);
-    assert_eq!(next.total_entries(), 1);
+    assert_eq!(next.chain().entries(), 1);
     log.add(rig.now, 2, data(2), &mut fx).unwrap();
     let events = rig.storage.drive(rig.now, &mut log, &mut fx);
     assert!(events.iter().any(|event| matches!(event, ManagedEvent::Fenced { .. })), "{events:?}");

@@ -16,10 +16,10 @@ fn the_tail_keeps_what_the_slowest_cursor_still_needs_and_a_little_for_the_next(
     rig.ack_up_to(quick, positions[99]).unwrap();
     rig.ack_up_to(slow, positions[49]).unwrap();
     rig.log.evict_consumed(1000);
-    assert_eq!(rig.log.take_read_counts().evicted_entries, 50);
+    assert_eq!(rig.log.read_path_mut().take_counts().evicted_entries, 50);
     rig.ack_up_to(slow, positions[99]).unwrap();
     rig.log.evict_consumed(1000);
-    assert!((1..=1000).contains(&rig.log.cache_bytes()));
+    assert!((1..=1000).contains(&rig.log.read_path().cache_bytes()));
 }
 
 #[test]
@@ -27,13 +27,13 @@ fn more_is_read_ahead_for_a_reader_that_takes_more_within_the_budget() {
     let fetched = |entries_max: u32, budget: u64| {
         let mut rig = rig(budget);
         let positions = rig.add(0..300);
-        rig.log.evict_to(0);
+        rig.log.read_path_mut().evict_to(0);
         for from in [0, 5] {
             let read = rig.log.read(rig.now, positions[from], entries_max, 1 << 20, &mut rig.fx);
             assert_eq!(matches!(read, Read::Pending(_)), from == 0);
             rig.drive();
         }
-        rig.log.take_read_counts().miss_entries
+        rig.log.read_path_mut().take_counts().miss_entries
     };
     let (sipping, bounded, gulping) = (fetched(1, 1 << 20), fetched(10, 20_000), fetched(10, 1 << 20));
     assert!(sipping < bounded && bounded < gulping && gulping <= 100, "{sipping} {bounded} {gulping}");
@@ -43,7 +43,7 @@ fn more_is_read_ahead_for_a_reader_that_takes_more_within_the_budget() {
 fn prefetches_run_concurrently_and_fetch_nothing_twice() {
     let mut rig = rig(1 << 20);
     let positions = rig.add(0..300);
-    rig.log.evict_to(0);
+    rig.log.read_path_mut().evict_to(0);
     let (mut next, mut in_flight_max) = (0, 0);
     while next < positions.len() {
         let read = rig.log.read(rig.now, positions[next], 10, 1 << 20, &mut rig.fx);
@@ -60,7 +60,7 @@ fn prefetches_run_concurrently_and_fetch_nothing_twice() {
         rig.drive();
     }
     assert!(in_flight_max >= 2, "{in_flight_max}");
-    assert_eq!(rig.log.take_read_counts().miss_entries, 300);
+    assert_eq!(rig.log.read_path_mut().take_counts().miss_entries, 300);
 }
 
 #[test]
@@ -68,11 +68,11 @@ fn a_log_that_keeps_losing_its_blocks_fetches_little_more_than_is_read() {
     let mut rig = TestLog::new(ManagedOptions { read_block_bytes: 32_000, ledger_entries_max: 5000, ..options() });
     let positions = rig.add(0..3200);
     for from in positions.iter().step_by(32) {
-        rig.log.evict_to(0);
+        rig.log.read_path_mut().evict_to(0);
         assert!(matches!(rig.log.read(rig.now, *from, 32, 1 << 20, &mut rig.fx), Read::Pending(_)));
         rig.drive();
     }
-    let fetched = rig.log.take_read_counts().miss_entries;
+    let fetched = rig.log.read_path_mut().take_counts().miss_entries;
     assert!(fetched <= 3200 * 3 / 2, "{fetched}");
 }
 
@@ -80,10 +80,14 @@ fn a_log_that_keeps_losing_its_blocks_fetches_little_more_than_is_read() {
 fn blocks_that_every_cursor_has_acknowledged_are_evicted_during_a_catch_up() {
     let mut rig = rig(1 << 20);
     let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..900));
-    rig.log.evict_to(0);
+    rig.log.read_path_mut().evict_to(0);
     for position in positions {
         rig.log.read(rig.now, position, 1, 1 << 20, &mut rig.fx);
         rig.ack_up_to(id, position).unwrap();
-        assert!(rig.log.cache_bytes() < 10_000, "{} bytes at {position}", rig.log.cache_bytes());
+        assert!(
+            rig.log.read_path().cache_bytes() < 10_000,
+            "{} bytes at {position}",
+            rig.log.read_path().cache_bytes()
+        );
     }
 }

@@ -42,7 +42,7 @@ pub(super) struct State {
 impl State {
     /// Where the log differs from this state, if it does.
     pub(super) fn difference(&self, log: &ManagedLedger, checkpoint: Option<&Checkpoint>) -> Option<String> {
-        let names: Vec<&str> = log.cursors().map(|(_, cursor)| cursor.name()).collect();
+        let names: Vec<&str> = log.cursors().iter().map(|(_, cursor)| cursor.name()).collect();
         if names.iter().collect::<BTreeSet<_>>()
             != self.cursors.keys().map(|k| k as &str).collect::<Vec<_>>().iter().collect()
         {
@@ -51,7 +51,7 @@ impl State {
         if checkpoint != self.checkpoint.as_ref() {
             return Some(format!("checkpoint {checkpoint:?} instead of {:?}", self.checkpoint));
         }
-        for (_, cursor) in log.cursors() {
+        for (_, cursor) in log.cursors().iter() {
             let model = &self.cursors[cursor.name()];
             if cursor.properties().get("label") != Some(&model.label) {
                 return Some(format!("{}: label {:?} instead of {}", cursor.name(), cursor.properties(), model.label));
@@ -82,7 +82,7 @@ impl State {
 
 /// All readable positions.
 pub(super) fn positions(log: &ManagedLedger) -> Vec<Position> {
-    (0..).map_while(|n| log.position_at(Position::EARLIEST, n)).collect()
+    (0..).map_while(|n| log.chain().position_at(Position::EARLIEST, n)).collect()
 }
 
 /// The readable positions up to this one.

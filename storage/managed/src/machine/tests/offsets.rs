@@ -33,7 +33,7 @@ fn add(rig: &mut TestLog, mut next: u64, sizes: impl IntoIterator<Item = u32>) -
 fn find(rig: &mut TestLog, index: u64) -> (Option<Position>, u32) {
     let (mut search, mut read, mut reads) = (IndexSearch::new(index), Vec::new(), 0);
     loop {
-        let (from, entries) = match rig.log.find_index(&mut search, &read) {
+        let (from, entries) = match search.step(rig.log.chain(), rig.log.store().record(), &read) {
             IndexStep::Found(position) => return (Some(position), reads),
             IndexStep::Absent => return (None, reads),
             IndexStep::Read { from, entries } => (from, entries),
@@ -123,7 +123,7 @@ fn the_next_index_survives_the_trimming_of_every_entry() {
     rig.log.trim_despite_retention(rig.now, Position::LATEST, &mut rig.fx);
     rig.drive();
     rig.reopen();
-    assert_eq!((rig.log.total_entries(), rig.log.resume_index(0)), (0, 18));
+    assert_eq!((rig.log.chain().entries(), rig.log.resume_index(0)), (0, 18));
     let positions = add(&mut rig, 18, [2]);
     assert_eq!([17, 19].map(|index| find(&mut rig, index)), [(None, 0), (Some(positions[1]), 1)]);
 }
@@ -140,5 +140,8 @@ fn the_starts_of_small_ledgers_take_about_two_bytes_each() {
 fn a_time_is_narrowed_to_one_ledger_without_a_read() {
     let mut rig = TestLog::new(retained(4));
     add(&mut rig, 100, [1; 10]);
-    assert_eq!([100, 104, 105, 999].map(|ms| rig.log.entries_around_time(ms)), [0..0, 0..4, 4..8, 8..10]);
+    assert_eq!(
+        [100, 104, 105, 999].map(|ms| crate::entries_around_time(rig.log.chain(), rig.log.store().record(), ms)),
+        [0..0, 0..4, 4..8, 8..10]
+    );
 }

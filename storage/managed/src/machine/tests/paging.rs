@@ -107,7 +107,7 @@ fn a_paged_log_is_read_corrected_and_trimmed_across_takeovers() {
     assert_eq!(rig.numbers(Position::EARLIEST), Vec::from_iter(6..150));
     assert_eq!(pages(&mut rig), 36, "more than one request reads");
     let stored = ManagedRecord::read(&rig.storage.meta().get(KEY).unwrap().value).unwrap();
-    assert_eq!((stored.plain_bytes(), rig.log.total_bytes()), (144 * 11 + 100, 144 * 11 + 100), "Pages I2");
+    assert_eq!((stored.plain_bytes(), rig.log.chain().bytes()), (144 * 11 + 100, 144 * 11 + 100), "Pages I2");
     assert_eq!(rig.storage.stored_ledgers().len(), 144 + 1);
     let mut all = rig.storage.meta().iter_prefix(PAGES_PREFIX);
     assert_eq!(all.find_map(|(key, page)| crate::log_of_page(key, &page.value, positions[70].ledger)), Some(KEY));
@@ -145,7 +145,7 @@ fn an_inherited_list_is_paged_only_near_the_limit_of_one_value() {
         assert_eq!(rig.add(0..2).len(), 2);
         assert_eq!(pages(&mut rig) > 0, is_paged);
         rig.reopen();
-        assert_eq!(rig.log.total_entries(), count * 50_000 + 2);
+        assert_eq!(rig.log.chain().entries(), count * 50_000 + 2);
     }
 }
 
@@ -162,11 +162,11 @@ fn a_million_ledgers_fit_and_a_rollover_writes_only_the_newest() {
     }
     write(&mut rig, vec![Write::Put { key: KEY.into(), value: record.encode() }]);
     rig.reopen();
-    assert_eq!(rig.log.total_entries(), LEDGERS * 50_000);
+    assert_eq!(rig.log.chain().entries(), LEDGERS * 50_000);
 
     let most = (0..300).map(|number| written_by_add(&mut rig, number)).max().unwrap();
     assert!(most < 32 << 10, "{most} bytes for one rollover");
-    assert_eq!(rig.log.total_entries(), LEDGERS * 50_000 + 300);
+    assert_eq!(rig.log.chain().entries(), LEDGERS * 50_000 + 300);
     // The seeded ledgers have no records of their own: count them as large as a real one with longer numbers.
     let meta = rig.storage.meta();
     let own_record =
@@ -175,7 +175,7 @@ fn a_million_ledgers_fit_and_a_rollover_writes_only_the_newest() {
     println!("a million ledgers: {bytes} bytes, {most} written by one rollover");
     assert!(bytes < GROWTH_BYTES_MAX / 6, "{bytes}");
 
-    rig.log.trim_despite_retention(rig.now, rig.log.last_confirmed(), &mut rig.fx);
+    rig.log.trim_despite_retention(rig.now, rig.log.chain().last_confirmed(), &mut rig.fx);
     rig.drive();
-    assert_eq!(rig.log.trimmed_up_to(), Position::new(ledgers[255].id, 49_999), "one transaction trims 256");
+    assert_eq!(rig.log.store().trimmed_up_to(), Position::new(ledgers[255].id, 49_999), "one transaction trims 256");
 }

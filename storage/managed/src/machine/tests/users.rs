@@ -41,7 +41,7 @@ impl World {
     pub(super) fn read(&mut self, id: u64) -> Check {
         let n = self.rng.below(20);
         let Some(owner) = self.owners.get_mut(&id) else { return Ok(()) };
-        let from = owner.log.position_at(Position::EARLIEST, n).unwrap_or(Position::EARLIEST);
+        let from = owner.log.chain().position_at(Position::EARLIEST, n).unwrap_or(Position::EARLIEST);
         let (entries_max, bytes_max) = (self.rng.range(1, 9) as u32, self.rng.range(1, 200));
         match owner.log.read(self.now, from, entries_max, bytes_max, &mut owner.fx) {
             Read::Ready(entries) if entries.is_empty() => Err("an empty answer".to_owned()),
@@ -50,7 +50,7 @@ impl World {
                 owner.reads.insert(read);
                 Ok(())
             }
-            Read::AtTail if owner.log.total_entries() > 0 => Err("no tail there".to_owned()),
+            Read::AtTail if owner.log.chain().entries() > 0 => Err("no tail there".to_owned()),
             Read::AtTail | Read::Busy => Ok(()),
         }
     }
@@ -103,7 +103,7 @@ impl World {
     /// An operation on one of the cursors.
     pub(super) fn cursor_op(&mut self, id: u64, op: impl FnOnce(&mut Self, u64, u64, CursorId, String)) {
         let cursors: Vec<(CursorId, String)> =
-            self.owners[&id].log.cursors().map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
+            self.owners[&id].log.cursors().iter().map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
         if let Some((cursor, name)) = self.rng.pick(&cursors).cloned() {
             let ctx = self.ctx();
             op(self, id, ctx, cursor, name);

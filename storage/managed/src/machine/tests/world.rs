@@ -197,7 +197,7 @@ impl World {
 
     /// Checks that a new owner's cursors match a state that the previous owner's completions allow.
     pub(super) fn handle_opened(&mut self, id: u64, checkpoint: Option<Checkpoint>) -> Check {
-        let epoch = |id: &u64| self.owners[id].log.epoch();
+        let epoch = |id: &u64| self.owners[id].log.store().epoch();
         if self.latest.is_some_and(|latest| epoch(&latest) > epoch(&id)) {
             // Superseded while opening: it may consider itself the owner, but none of its writes may complete.
             if let Some(owner) = self.owners.get_mut(&id) {

@@ -1,0 +1,155 @@
+//! The read path: serves a read from the tail cache or by a catch-up read, and divides the memory budget between the two.
+//!
+//! **Out of scope**  The tail cache (`cache`), fetching and read-ahead (`reads`), the process-wide budget (the owner).
+//!
+//! **Tests**  `machine/tests/log.rs`, `machine/tests/memory.rs`.
+
+use crate::append::Appender;
+use crate::cache::EntryCache;
+use crate::chain::Chain;
+use crate::context::{Context, Fx};
+use crate::cursor_set::CursorSet;
+use crate::reads::{ReadScope, Reads};
+use crate::record::ManagedRecord;
+use crate::{Entry, Read, ReadCounts};
+use base::{Mono, NodeId, Now, Position, RequestId};
+use meta_api::MetaResponse;
+use wire::bookie::BookieResponse;
+
+/// The other components that the read path needs during one call.
+pub(crate) struct ReadEnv<'a> {
+    pub(crate) now: Now,
+    pub(crate) cx: &'a mut Context,
+    pub(crate) record: &'a ManagedRecord,
+    pub(crate) chain: &'a Chain,
+    pub(crate) appender: &'a Appender,
+    pub(crate) fx: &'a mut Fx,
+}
+
+impl<'a> ReadEnv<'a> {
+    fn with_cache(self, cache: &'a EntryCache) -> ReadScope<'a> {
+        let Self { now, cx, record, chain, appender, fx } = self;
+        ReadScope { now, cx, record, chain, appender, cache, fx }
+    }
+}
+
+/// A log's cached entries and pending reads.
+#[derive(Debug, Default)]
+pub struct ReadPath {
+    cache: EntryCache,
+    reads: Reads,
+    /// Entries and bytes served from memory since the last `take_counts`.
+    hits: (u64, u64),
+}
+
+impl ReadPath {
+    /// Caches a confirmed entry, within the log's `budget` in bytes.
+    pub(crate) fn push(&mut self, rank: u64, entry: Entry, budget: u64) {
+        self.cache.push(rank, entry, self.ring_bytes_max(budget));
+    }
+
+    /// Reads entries at or after `from`, from memory if possible.
+    pub(crate) fn read(&mut self, from: Position, entries_max: u32, bytes_max: u64, env: ReadEnv<'_>) -> Read {
+        let rank = env.chain.rank_from(from);
+        if rank >= env.chain.end_rank() {
+            return Read::AtTail;
+        }
+        let read = match self.cache.get(rank, entries_max, bytes_max) {
+            Some(entries) => Read::Ready(entries),
+            None => self.reads.read(rank, entries_max, bytes_max, &mut env.with_cache(&self.cache)),
+        };
+        if let Read::Ready(entries) = &read {
+            self.hits.0 += entries.len() as u64;
+            self.hits.1 += entries.iter().map(|entry| entry.data.len() as u64).sum::<u64>();
+        }
+        read
+    }
+
+    // ---- inputs ----
+
+    /// Handles a bookie's response to a read.
+    pub(crate) fn handle_bookie(&mut self, from: NodeId, response: BookieResponse, env: ReadEnv<'_>) {
+        let budget = env.cx.options.cache_bytes_max;
+        self.reads.handle_bookie(from, response, &mut env.with_cache(&self.cache));
+        self.fit(budget);
+    }
+
+    /// Handles the response to a read of ledger metadata; others are ignored.
+    pub(crate) fn handle_meta(&mut self, id: RequestId, response: &MetaResponse, env: ReadEnv<'_>) {
+        self.reads.handle_meta(id, response, &mut env.with_cache(&self.cache));
+    }
+
+    /// Called after the oldest ledgers were trimmed.
+    pub(crate) fn handle_trimmed(&mut self, env: ReadEnv<'_>) {
+        self.reads.handle_trimmed(&mut env.with_cache(&self.cache));
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.reads.next_deadline()
+    }
+
+    pub(crate) fn on_deadline(&mut self, env: ReadEnv<'_>) {
+        let budget = env.cx.options.cache_bytes_max;
+        self.reads.on_deadline(&mut env.with_cache(&self.cache));
+        self.fit(budget);
+    }
+
+    /// Fails every pending read.
+    pub(crate) fn stop(&mut self, chain: &Chain, fx: &mut Fx) {
+        self.reads.stop(chain, fx);
+    }
+
+    // ---- memory ----
+
+    /// Read statistics since the last call.
+    pub fn take_counts(&mut self) -> ReadCounts {
+        let (hit_entries, hit_bytes) = std::mem::take(&mut self.hits);
+        let (miss_entries, miss_bytes) = self.reads.take_fetched();
+        let evicted_entries = self.cache.take_evicted() + self.reads.blocks_mut().take_evicted();
+        ReadCounts { hit_entries, hit_bytes, miss_entries, miss_bytes, evicted_entries }
+    }
+
+    /// Bytes of entries held in memory.
+    pub fn cache_bytes(&self) -> u64 {
+        self.cache.bytes() + self.reads.blocks().bytes()
+    }
+
+    /// Evicts until at most `bytes` are held: read-ahead blocks first, then the oldest entries.
+    pub fn evict_to(&mut self, bytes: u64) {
+        let blocks = bytes.saturating_sub(self.cache.bytes());
+        self.reads.blocks_mut().evict_under_pressure(blocks);
+        self.cache.evict_to(bytes);
+    }
+
+    /// The tail cache's limit: the budget minus the blocks, which may take up to half of it.
+    fn ring_bytes_max(&self, budget: u64) -> u64 {
+        budget - self.reads.blocks().bytes().min(budget / 2)
+    }
+
+    /// Evicts until ring and blocks fit the budget.
+    pub(crate) fn fit(&mut self, budget: u64) {
+        self.cache.evict_to(self.ring_bytes_max(budget));
+        self.reads.blocks_mut().evict_to(budget - self.cache.bytes());
+    }
+
+    /// Evicts tail entries that every cursor has acknowledged, keeping `kept_bytes` for new readers.
+    pub(crate) fn evict_consumed(&mut self, kept_bytes: u64, cursors: &CursorSet, chain: &Chain) {
+        if self.cache.bytes() > kept_bytes {
+            let rank = cursors.slowest().map_or(u64::MAX, |mark| chain.rank_from(mark.next()));
+            self.cache.evict_before(rank, kept_bytes);
+        }
+    }
+
+    /// Evicts the blocks that every cursor has acknowledged, so that they do not displace what is read ahead for other logs.
+    pub(crate) fn evict_consumed_blocks(&mut self, cursors: &CursorSet, chain: &Chain) {
+        if let Some(slowest) = cursors.slowest() {
+            self.reads.blocks_mut().evict_read_before(chain.rank_after(slowest));
+        }
+    }
+
+    /// Frees unused capacity and idle readers.
+    pub(crate) fn shrink(&mut self) {
+        self.reads.shrink();
+        self.cache.shrink();
+    }
+}

@@ -1,0 +1,72 @@
+//! The removal of a whole log: first its metadata, then its replicas. A long log is trimmed in steps before that.
+//!
+//! **Out of scope**  The requests to bookies (`deletion`), failing pending operations (`machine`).
+//!
+//! **Tests**  `machine/tests/log.rs`, `machine/tests/paging.rs`.
+
+use crate::chain::Chain;
+use crate::deletion::{LedgerDeletions, LedgerReplicas};
+use crate::store::{Change, RecordStore};
+use crate::trimmer::Trimmer;
+use base::Position;
+
+/// Maximum ledgers deleted in the same transaction as the record; any more are trimmed first.
+const REMOVED_TOGETHER_MAX: usize = 500;
+
+/// A removal in progress.
+#[derive(Debug)]
+pub(crate) struct Removal {
+    /// The ledgers whose replicas are deleted after the metadata.
+    to_delete: Vec<LedgerReplicas>,
+}
+
+impl Removal {
+    pub(crate) fn new(to_delete: Vec<LedgerReplicas>) -> Self {
+        Self { to_delete }
+    }
+
+    /// Handles a committed change of the record. Returns the ledgers whose replicas can now be deleted.
+    pub(crate) fn handle_change(&mut self, change: Change, trimmer: &mut Trimmer) -> Vec<LedgerReplicas> {
+        match change {
+            Change::StartLedger { ledger, metadata, .. }
+            | Change::FirstCursorLedger { ledger, metadata }
+            | Change::NextCursorLedger { ledger, metadata } => {
+                self.to_delete.push((ledger, metadata.bookies().into_iter().collect()));
+                Vec::new()
+            }
+            Change::Remove => std::mem::take(&mut self.to_delete),
+            Change::Trim { .. } => trimmer.finish(),
+            Change::TakeOver | Change::EndLedger { .. } | Change::SwitchCursorLedger | Change::DropNextCursorLedger => {
+                Vec::new()
+            }
+        }
+    }
+
+    /// Requests the next commit. Returns true once the last replica deletions have finished or timed out.
+    pub(crate) fn advance(
+        &mut self,
+        chain: &Chain,
+        store: &mut RecordStore,
+        trimmer: &mut Trimmer,
+        deletions: &LedgerDeletions,
+    ) -> bool {
+        if !store.is_idle() || deletions.is_full() {
+            return false;
+        }
+        if self.to_delete.is_empty() && store.is_removed() {
+            return deletions.is_empty();
+        }
+        let oldest: Vec<_> = store.record().all_ledgers().take(REMOVED_TOGETHER_MAX + 1).collect();
+        if oldest.len() > REMOVED_TOGETHER_MAX {
+            let last = oldest[REMOVED_TOGETHER_MAX / 2];
+            let entries = i64::try_from(last.entries).unwrap_or(i64::MAX);
+            trimmer.begin(Position::new(last.id, entries - 1), chain, store);
+        } else {
+            self.to_delete.extend(oldest.iter().map(|ledger| (ledger.id, ledger.bookies.to_vec())));
+            self.to_delete.sort_unstable();
+            self.to_delete.dedup();
+            store.change(Change::Remove);
+        }
+        false
+    }
+}

@@ -1,0 +1,156 @@
+//! The state of trimming: when to check next, which entries are still needed, and the trim that is being committed.
+//!
+//! **Invariants**
+//! - I1  at most one trim is being committed; its ledgers are released for deletion only after the commit.
+//!
+//! **Out of scope**  Retention and rollover rules (`trim`), dropping ledgers from memory (`machine/maintenance`).
+//!
+//! **Tests**  `machine/tests/log.rs`, and the `machine` property tests.
+
+use crate::chain::Chain;
+use crate::context::is_due;
+use crate::cursors::Cursors;
+use crate::deletion::LedgerReplicas;
+use crate::pending_ops::CommitGroup;
+use crate::store::{Change, RecordStore};
+use crate::trim::{Floor, TrimPlan, plan};
+use crate::{CheckpointRule, ManagedOptions, SeededBug};
+use base::{Mono, Now, Position, earliest};
+use std::time::Duration;
+
+/// Decides when and how far a log is trimmed.
+#[derive(Debug)]
+pub(crate) struct Trimmer {
+    /// Something changed that may allow ledgers to be trimmed.
+    recheck: bool,
+    due: Option<Mono>,
+    /// The ledgers of the trim that is being committed.
+    in_flight: Option<Box<[LedgerReplicas]>>,
+    /// The owner has not yet metered the entries after this position, so they must not be trimmed.
+    kept_after: Position,
+}
+
+impl Trimmer {
+    pub(crate) fn new() -> Self {
+        Self { recheck: false, due: None, in_flight: None, kept_after: Position::LATEST }
+    }
+
+    /// Prevents trimming after `position`. Returns whether that is a change.
+    pub(crate) fn keep_after(&mut self, position: Position) -> bool {
+        std::mem::replace(&mut self.kept_after, position) != position
+    }
+
+    // ---- scheduling ----
+
+    pub(crate) fn recheck(&mut self) {
+        self.recheck = true;
+    }
+
+    pub(crate) fn due(&self) -> Option<Mono> {
+        self.due
+    }
+
+    pub(crate) fn recheck_if_due(&mut self, now: Now) {
+        if is_due(self.due, now) {
+            (self.recheck, self.due) = (true, None);
+        }
+    }
+
+    /// Schedules a trim check if these newly durable operations may have freed a ledger.
+    pub(crate) fn recheck_after(&mut self, group: &CommitGroup, chain: &Chain) {
+        let oldest = chain.ledgers().next().and_then(|oldest| chain.last_of(oldest.ledger));
+        let frees = |mark: Position| oldest.is_some_and(|end| mark >= end);
+        let marks = group.marks.iter().map(|(_, mark)| *mark);
+        self.recheck |= group.checkpoint.is_some_and(frees) || marks.into_iter().any(|mark| mark.is_none_or(frees));
+    }
+
+    /// Schedules the first check of a new ledger's age.
+    pub(crate) fn handle_ledger_started(&mut self, now: Now, options: &ManagedOptions) {
+        let age = options.consumed_age_min.min(options.ledger_age_max);
+        self.due = earliest(self.due, Some(now.mono + age.max(Duration::from_millis(1))));
+    }
+
+    /// Whether [`Self::plan`] should be called now (I1).
+    pub(crate) fn wants_check(&self) -> bool {
+        self.recheck && self.in_flight.is_none()
+    }
+
+    // ---- planning ----
+
+    /// Plans a trim and schedules the next check. `opened` is when the current ledger, if any, was opened.
+    pub(crate) fn plan(
+        &mut self,
+        now: Now,
+        chain: &Chain,
+        cursors: &Cursors,
+        options: &ManagedOptions,
+        opened: Option<Mono>,
+    ) -> TrimPlan {
+        let retentions = [options.retention, options.unsubscribed];
+        // Without a durable cursor, both retention policies apply.
+        let applicable = if cursors.set().floor().is_some() { &retentions[..1] } else { &retentions[..] };
+        let plan = plan(chain, self.floor(cursors, options), applicable, options, now, opened);
+        (self.recheck, self.due) = (false, plan.due);
+        plan
+    }
+
+    /// The end of the closed ledgers up to `last` that only retention keeps; `None` while a trim is being committed (I1).
+    pub(crate) fn plan_despite_retention(
+        &self,
+        now: Now,
+        last: Position,
+        chain: &Chain,
+        cursors: &Cursors,
+        options: &ManagedOptions,
+    ) -> Option<Position> {
+        if self.in_flight.is_some() {
+            return None;
+        }
+        let floor = match self.floor(cursors, options) {
+            Floor::Nothing => last,
+            Floor::After(floor) => floor.min(last),
+        };
+        plan(chain, Floor::After(floor), &[], options, now, None).up_to
+    }
+
+    fn floor(&self, cursors: &Cursors, options: &ManagedOptions) -> Floor {
+        let seeded = options.seeded;
+        if seeded.has(SeededBug::TrimIgnoresCursors) {
+            return Floor::Nothing;
+        }
+        let unacked = if seeded.has(SeededBug::TrimBeforeDurable) {
+            cursors.set().durable().map(|(_, cursor)| cursor.mark_delete()).min()
+        } else {
+            cursors.set().floor()
+        };
+        let checkpoint = match options.checkpoint {
+            CheckpointRule::Unused => None,
+            CheckpointRule::Required => Some(cursors.log.checkpoint_floor()),
+        };
+        let unmetered = Some(self.kept_after).filter(|kept| *kept != Position::LATEST);
+        match unacked.into_iter().chain(checkpoint).chain(unmetered).min() {
+            Some(floor) => Floor::After(floor),
+            None => Floor::Nothing,
+        }
+    }
+
+    // ---- committing ----
+
+    /// Queues the removal of the ledgers up to `last` from the record.
+    pub(crate) fn begin(&mut self, last: Position, chain: &Chain, store: &mut RecordStore) {
+        let trimmed = store.record().all_ledgers().take_while(|ledger| ledger.id <= last.ledger);
+        self.in_flight = Some(trimmed.map(|ledger| (ledger.id, ledger.bookies.to_vec())).collect());
+        store.change(Change::Trim { last, next_index: chain.next_index() });
+    }
+
+    /// Ends a committed trim. Returns the ledgers whose replicas can now be deleted.
+    pub(crate) fn finish(&mut self) -> Vec<LedgerReplicas> {
+        self.recheck = true;
+        self.take_in_flight()
+    }
+
+    /// Takes the ledgers of the trim that is being committed.
+    pub(crate) fn take_in_flight(&mut self) -> Vec<LedgerReplicas> {
+        self.in_flight.take().unwrap_or_default().into_vec()
+    }
+}
