@@ -1,9 +1,9 @@
 // Dead letters go back to their topic. Each is acknowledged only after it is stored there: a failure can double one, never lose it.
 /** @import { Entry, Message, Schema } from "./types.js" */
-import { ask } from "./api.js";
+import { request } from "./api.js";
 import { iso } from "./format.js";
 import { splitTopic, topicPath, wholeTopic } from "./names.js";
-import { schemasOf, stretch } from "./scan.js";
+import { readEntries, schemasOf } from "./scan.js";
 
 /** What clients add on the way to a dead-letter topic. */
 const MARKS = [
@@ -20,7 +20,7 @@ const BYTES_MAX = 512 << 10;
 
 /** @typedef {{ moved: number, left: Map<string, number> }} Tally */
 
-/** Where a message says that it came from. @param {Message | undefined} message */
+/** Where a message says that it came from. @param {Pick<Message, "properties"> | undefined} message */
 export function originOf(message) {
   const name = message?.properties.REAL_TOPIC;
   return name === undefined
@@ -59,7 +59,7 @@ async function publish(topic, schemaVersion, messages) {
       if (bytes > BYTES_MAX && drafts.length) break;
       drafts.push(draft(messages[at]));
     }
-    const answer = await ask(`topics/${topicPath(topic)}`, {
+    const answer = await request(`topics/${topicPath(topic)}`, {
       method: "POST",
       body: { schemaVersion, messages: drafts },
     });
@@ -86,7 +86,11 @@ export async function redrive({ topic, subscription, backlog, target }, tally, g
   const [own, theirs] = await Promise.all([schemasOf(topic), schemasOf(target)]);
   const ack = `topics/${topicPath(topic)}/subscription/${encodeURIComponent(subscription)}/ack`;
   for (let [seen, skip] = [0, 0]; seen < backlog && goesOn();) {
-    const { entries } = await stretch(topic, subscription, `whole&skip=${skip}&limit=${Math.min(100, backlog - seen)}`);
+    const { entries } = await readEntries(
+      topic,
+      subscription,
+      `whole&skip=${skip}&limit=${Math.min(100, backlog - seen)}`,
+    );
     if (!entries.length) break;
     seen += entries.length;
     /** Entries that follow each other and have one schema. @type {{ version?: number, entries: Entry[] }[]} */
@@ -103,7 +107,7 @@ export async function redrive({ topic, subscription, backlog, target }, tally, g
     for (const run of runs) {
       const messages = run.entries.flatMap((entry) => entry.messages);
       await publish(target, run.version, messages);
-      await ask(ack, { method: "POST", body: { messageIds: run.entries.map((entry) => entry.id) } });
+      await request(ack, { method: "POST", body: { messageIds: run.entries.map((entry) => entry.id) } });
       tally.moved += messages.length;
     }
   }

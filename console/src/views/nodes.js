@@ -1,12 +1,12 @@
-// The nodes of the region, their disks, and whether ledgers have their copies.
+// The nodes of the region, their disks, and ledger replication.
 /** @import { Use } from "../lib/types.js" */
 /** @import { NodeRow } from "../lib/region.js" */
 /** @import { Column } from "../parts/table.js" */
 import { count, counted, rate, size } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { CALM_MS, useLoad } from "../lib/load.js";
+import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import * as region from "../lib/region.js";
-import { Heading, Panel, Trouble, gauge, state } from "../parts/bits.js";
+import { Heading, Panel, LoadStatus, gauge, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
 
 /** @param {Use | undefined} use @param {(value: number) => string} format */
@@ -22,34 +22,34 @@ const NODES = [
   },
   {
     title: "State",
-    cell: (row) => (!row.up ? state("bad", "down") : row.draining ? state("warn", "draining") : state("good", "up")),
+    cell: (row) => (!row.up ? state("bad", "Down") : row.draining ? state("warn", "Draining") : state("good", "Up")),
   },
-  { title: "Metadata", kind: "extra", cell: (row) => (row.metadata === "none" ? "" : row.metadata) },
+  { title: "Raft role", kind: "extra", cell: (row) => (row.metadata === "none" ? "" : row.metadata) },
   { title: "Disk", cell: (row) => used(row.health?.disk, size) },
   { title: "Memory", kind: "extra", cell: (row) => used(row.health?.memory, size) },
-  { title: "Cores", kind: "extra", cell: (row) => used(row.health?.cpu, rate) },
+  { title: "CPU cores", kind: "extra", cell: (row) => used(row.health?.cpu, rate) },
   { title: "Bundles", kind: "number extra", cell: (row) => count(row.bundles) },
   { title: "Topics", kind: "number extra", cell: (row) => row.health && count(row.health.topics) },
   { title: "Connections", kind: "number extra", cell: (row) => row.health && count(row.health.connections) },
   { title: "Version", kind: "extra", cell: (row) => row.health?.version },
 ];
 
-/** What is counted, how bad any of it is, and in words. @type {[string, import("../parts/bits.js").Tone, string][]} */
+/** Counter, its tone when above zero, and its label. @type {[string, import("../parts/bits.js").Tone, string][]} */
 const LEDGERS = [
-  ["underReplicated", "warn", "Ledgers with too few copies"],
-  ["entriesBelowAckQuorum", "bad", "Entries with fewer copies than the ack quorum"],
-  ["withoutCopies", "bad", "Ledgers with entries that no node has"],
-  ["inLimbo", "warn", "Ledgers of which a node may lack entries"],
-  ["failedRepairs", "warn", "Repairs that failed since the nodes started"],
+  ["underReplicated", "warn", "Under-replicated ledgers"],
+  ["entriesBelowAckQuorum", "bad", "Entries with fewer replicas than the ack quorum"],
+  ["withoutCopies", "bad", "Ledgers with entries that have no replica"],
+  ["inLimbo", "warn", "Ledgers in limbo (a node may be missing entries)"],
+  ["failedRepairs", "warn", "Failed repairs since the nodes started"],
   ["repaired", "good", "Ledgers repaired since the nodes started"],
 ];
 
 export function Nodes() {
-  const nodes = useLoad(region.nodes, [], CALM_MS);
+  const nodes = useLoad(region.nodes, [], SLOW_POLL_MS);
   const { rows, ledgers } = nodes.data ?? {};
   /** @type {Column<(typeof LEDGERS)[number]>[]} */
   const columns = [
-    { title: "In the region", kind: "wide", cell: ([, , words]) => words },
+    { title: "Metric", kind: "wide", cell: ([, , label]) => label },
     {
       title: "Count",
       kind: "number",
@@ -58,14 +58,14 @@ export function Nodes() {
   ];
   return html`
     <${Heading} title="Nodes" about=${rows && `${rows.filter((row) => row.up).length} of ${counted(rows.length, "node")} up`} />
-    <${Trouble} of=${nodes} />
+    <${LoadStatus} of=${nodes} />
     ${
       rows &&
       html`
       <${Panel} title="Nodes and disks"><${Table} columns=${NODES} rows=${rows} /><//>
       <${Panel} title="Ledgers">
         <${Table} columns=${columns} rows=${LEDGERS} />
-        <footer><span class="dim">Each topic lists its own ledgers, and the nodes that hold them.</span></footer>
+        <footer><span class="dim">A topic's Ledgers tab lists its ledgers and the nodes that store them.</span></footer>
       <//>`
     }`;
 }

@@ -125,7 +125,7 @@ impl IdleTracker {
 impl Inactivity {
     fn observe(&mut self, topic: &Topic, changed: &[SubId], now: Mono, core: &BrokerContext) {
         self.observe_subscriptions(topic, changed, now);
-        let last = topic.log.ledger.last_confirmed();
+        let last = topic.log.ledger.chain().last_confirmed();
         let before = self.topic.filter(|(_, then)| *then == last);
         self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
         let is_unlinked = self.topic.is_some() && topic.replication.links.has_no_active_links(core, &topic.log);
@@ -143,10 +143,9 @@ impl Inactivity {
         let used = used.iter().filter_map(|name| subs.by_name.get(name));
         used.clone().for_each(|id| since.set(*id, None));
         for id in unseen.chain(used).chain(changed) {
-            let may_expire = subs
-                .by_id
-                .get(id)
-                .is_some_and(|sub| sub.durability() == Durability::Durable && !sub.is_replicated() && !sub.is_active());
+            let may_expire = subs.by_id.get(id).is_some_and(|sub| {
+                sub.durability() == Durability::Durable && !sub.merger.is_replicated() && !sub.is_active()
+            });
             since.set(*id, may_expire.then(|| since.get(*id).unwrap_or(now))); // I1
         }
     }
@@ -158,7 +157,7 @@ impl Inactivity {
         let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
         let unused = seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs);
         let retained =
-            if topic.log.ledger.total_entries() > 0 { topic.log.settings.retention().time? } else { Duration::ZERO };
+            if topic.log.ledger.chain().entries() > 0 { topic.log.settings.retention().time? } else { Duration::ZERO };
         Some(since + unused.max(retained))
     }
 

@@ -47,7 +47,7 @@ impl StatsJob {
         now: Now,
         work: &mut WorkMeter,
     ) -> bool {
-        let left = self.left.get_or_insert_with(|| ledger.cursors().map(|(id, _)| id).collect());
+        let left = self.left.get_or_insert_with(|| ledger.cursors().iter().map(|(id, _)| id).collect());
         while let Some(id) = left.pop() {
             let Some(cursor) = ledger.cursor(id) else { continue };
             let sub = subs.of_cursor(ledger, id);
@@ -59,7 +59,7 @@ impl StatsJob {
                     all.insert(cursor.name().to_owned(), one);
                 }
             }
-            work.add(ITEM_UNITS * (1 + sub.map_or(0, |sub| sub.consumer_count())) as u64);
+            work.add(ITEM_UNITS * (1 + sub.map_or(0, |sub| sub.consumers.len())) as u64);
             if work.is_spent() {
                 break;
             }

@@ -32,7 +32,11 @@ struct LogComparison {
 ///
 /// # Errors
 /// The differences.
-pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option<Existing>) -> Result<u64, Failure> {
+pub(super) async fn all(
+    restoring: &Restorer<'_>,
+    found: &Settings,
+    existing: Option<Existing>,
+) -> Result<u64, Failure> {
     let Restorer { region, contents, .. } = restoring;
     let mut wanted = contents.settings.clone();
     let is_marked =
@@ -67,8 +71,8 @@ pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option
         differences.extend(comparison.differences.iter().map(|how| format!("{topic}: {how}")));
         if comparison.trimmed > 0 {
             note(&format!(
-                "{topic} no longer has its first {} entries: they were trimmed, and are not compared",
-                comparison.trimmed
+                "{topic} no longer has its first {}: trimmed entries are not compared",
+                parity::pluralize(comparison.trimmed, "entry")
             ));
         }
     }
@@ -81,7 +85,7 @@ pub(super) async fn all(restoring: &Restorer, found: &Settings, existing: Option
 
 /// Starts over if the log is trimmed meanwhile.
 async fn log(
-    restoring: &Restorer,
+    restoring: &Restorer<'_>,
     topic: &TopicName,
     log: &Log,
     versions: Option<&Versions>,
@@ -92,8 +96,7 @@ async fn log(
             return Ok(LogComparison { differences: vec!["it does not exist".to_owned()], ..LogComparison::default() });
         };
         let comparison =
-            compare_log(region, topic, &snapshot, log, EntryStream::new(&restoring.catalog, topic, log, versions))
-                .await?;
+            compare_log(region, topic, &snapshot, log, EntryStream::new(restoring, topic, log, versions)).await?;
         if comparison.differences.is_empty()
             || region.snapshot(topic).await?.is_none_or(|now| now.trimmed == snapshot.trimmed)
         {
@@ -118,9 +121,10 @@ async fn compare_log(
             Err(how) => return Ok(LogComparison { differences: vec![how], ..comparison }),
         };
     if walk.next().await?.is_some() {
-        comparison
-            .differences
-            .push(format!("it ends after {} entries, and the backup has more", positions.ordinals.end));
+        comparison.differences.push(format!(
+            "it ends after {}, and the backup has more",
+            parity::pluralize(positions.ordinals.end, "entry")
+        ));
     }
     comparison.trimmed = positions.ordinals.start;
     let mut infos = region.subscriptions(topic).await?;
