@@ -27,6 +27,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 meridian consume orders payments -o long\n  \
 meridian consume --pattern 'acme/orders/eu-.*' -o json\n  \
 meridian consume acme/orders/new -s billing --type shared --from earliest --count 10")]
+#[command(mut_arg("output", term::format::lenient::<Format>))]
 pub(crate) struct ConsumeArgs {
     /// orders, tenant/namespace/topic or persistent://tenant/namespace/topic; each may be partitioned
     #[arg(value_name = "TOPIC", required = true)]

@@ -186,6 +186,14 @@ mod tests {
     }
 
     #[test]
+    fn an_unknown_output_format_is_accepted_where_it_always_was() {
+        for command in ["produce t", "consume t", "playground status"] {
+            let line = format!("meridian {command} -o plain");
+            assert!(Cli::try_parse_from(line.split(' ')).is_ok(), "{command}");
+        }
+    }
+
+    #[test]
     fn support_bundle_keeps_its_earlier_name() {
         for name in ["support-bundle", "bundle"] {
             let parsed = Cli::try_parse_from(["meridian", name, "--out", "a.tar.gz"]).unwrap();

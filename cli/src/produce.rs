@@ -22,6 +22,7 @@ meridian produce orders -m 'hello {{ n }}' --count 10\n  \
 meridian produce acme/orders/new -m '{\"id\":{{ n }}}' --rate 100 --count 1000 --key 'customer-{{random 10}}'\n  \
 cat orders.jsonl | meridian produce orders\n  \
 meridian produce images --file logo.png --whole")]
+#[command(mut_arg("output", term::format::lenient::<term::format::Format>))]
 pub(crate) struct ProduceArgs {
     /// orders, tenant/namespace/topic or persistent://tenant/namespace/topic; it may be partitioned
     topic: String,

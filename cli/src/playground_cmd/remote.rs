@@ -12,6 +12,7 @@ use term::format::OutputArgs;
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ControlCommand {
     /// Show nodes, links, and the counts of missing, duplicated and reordered messages
+    #[command(mut_arg("output", term::format::lenient::<term::format::Format>))]
     Status(Control),
     /// Cut a link between two regions: all packets are dropped
     Cut(Link),

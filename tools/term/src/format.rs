@@ -1,7 +1,9 @@
 //! The output flag of every command that prints a result: `-o FORMAT`, with `--json` as a synonym of `-o json`.
 
-use clap::ValueEnum;
+use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use clap::{Arg, ValueEnum};
 use exit::Failure;
+use std::ffi::OsStr;
 use std::fmt::Display;
 
 /// The output formats of most commands.
@@ -44,6 +46,29 @@ impl OutputArgs {
     pub fn print(&self, json: &impl Display, text: &str) -> Result<(), Failure> {
         let shown = if self.is_json() { &format!("{json:#}") } else { text };
         crate::output(&crate::escape_controls(shown))
+    }
+}
+
+/// Makes an unknown format a warning, for commands whose released versions print text for it: `mut_arg("output", lenient::<F>)`.
+pub fn lenient<F: ValueEnum + Default + Send + Sync + 'static>(output: Arg) -> Arg {
+    output.value_parser(OrDefault(EnumValueParser::<F>::new()))
+}
+
+#[derive(Clone)]
+struct OrDefault<P>(P);
+
+impl<P: TypedValueParser<Value: Default>> TypedValueParser for OrDefault<P> {
+    type Value = P::Value;
+
+    fn parse_ref(&self, command: &clap::Command, arg: Option<&Arg>, value: &OsStr) -> Result<P::Value, clap::Error> {
+        Ok(self.0.parse_ref(command, arg, value).unwrap_or_else(|_| {
+            crate::error_line(&format!("meridian: unknown output format {value:?}, printing text; see --help"));
+            P::Value::default()
+        }))
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        self.0.possible_values()
     }
 }
 
