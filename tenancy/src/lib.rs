@@ -64,7 +64,7 @@ pub use request_rates::RequestRates;
 pub use resource_group::ResourceGroup;
 pub use revocation::{Revocation, RevocationTarget, Revocations, RevokedToken};
 pub use round_robin::DeficitRoundRobin;
-pub use settings::{RegionSetting, SettingScope};
+pub use settings::{RegionSetting, SettingScope, SettingType};
 pub use shared_rate::{PeerId, SharedRate, Thousandths};
 pub use tenant::TenantInfo;
 pub use tombstones::{Tombstone, Tombstones};

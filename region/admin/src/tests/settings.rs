@@ -3,7 +3,7 @@
 use super::fixture::Fixture;
 use crate::Method::{Delete, Get, Post, Put};
 use serde_json::json;
-use tenancy::{BrokerDefaults, RegionSetting, SettingScope};
+use tenancy::{BrokerDefaults, RegionSetting};
 
 const SETTINGS: &str = "/admin/v2/brokers/configuration";
 const GROUP: &str = "/admin/v2/resourcegroups/gold";
@@ -46,18 +46,11 @@ fn an_invalid_setting_is_rejected_with_the_reason() {
 }
 
 #[test]
-fn every_setting_round_trips_and_is_documented() {
-    const PAGE: &str = include_str!("../../../../docs/reference/configuration.md");
-    for RegionSetting { section, key, name, scope, set, show } in RegionSetting::all() {
+fn every_setting_round_trips() {
+    for RegionSetting { name, set, show, .. } in RegionSetting::all() {
         let mut defaults = BrokerDefaults::standalone();
         let value = show(&defaults);
         assert_eq!(set(&mut defaults, &value), Ok(()), "{name}");
-        let row = match scope {
-            SettingScope::OwnFile => format!("| `{section}.{key}` | | {value} | |"),
-            SettingScope::AtStart => format!("| `{section}.{key}` | `{name}` | {value} | |"),
-            SettingScope::AtRunTime => format!("| `{section}.{key}` | `{name}` | {value} | yes |"),
-        };
-        assert!(PAGE.contains(&row), "docs/reference/configuration.md lacks {row}");
     }
 }
 

@@ -1,7 +1,8 @@
 //! The TOML configuration file. Unknown keys are errors that name the file, the line and the likely intended key.
 
 use super::ConfigError;
-use super::settings::{self, Setting};
+use super::settings::Setting;
+use tenancy::SettingType;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -21,13 +22,13 @@ const TOP: &str = "server";
 pub(super) fn find(section: &str, key: &str) -> Option<&'static Setting> {
     let section = if section.is_empty() { TOP } else { section };
     let key = key.replace('-', "_");
-    settings::all().find(|setting| setting.section == section && setting.key == key)
+    Setting::all().find(|setting| setting.section == section && setting.key == key)
 }
 
 /// The error message for an unknown key, with a suggestion if one is close.
 pub(super) fn unknown_key_message(section: &str, key: &str) -> String {
     let wanted = if section.is_empty() { key.to_owned() } else { format!("{section}.{key}") }.replace('-', "_");
-    let names = settings::all().map(|setting| {
+    let names = Setting::all().map(|setting| {
         if section.is_empty() && setting.section == TOP {
             setting.key.to_owned()
         } else {
@@ -37,7 +38,7 @@ pub(super) fn unknown_key_message(section: &str, key: &str) -> String {
     let nearest = names.map(|name| (edit_distance(&wanted, &name), name)).min();
     match nearest {
         Some((steps, name)) if steps <= 1 + wanted.len() / 4 => format!("unknown setting; did you mean {name}?"),
-        _ => "unknown setting; `meridian server --help` lists the common ones".to_owned(),
+        _ => "unknown setting; the manual lists all settings in docs/reference/configuration.md".to_owned(),
     }
 }
 
@@ -79,21 +80,26 @@ impl Reader<'_> {
         let location = format!("{}:{line}: {section}{dot}{}", self.source, key.get_ref());
         let setting = find(section, key.get_ref())
             .ok_or_else(|| ConfigError::new(&location, unknown_key_message(section, key.get_ref())))?;
-        let value = scalar(value.get_ref()).ok_or_else(|| {
-            let found = value.get_ref().type_str();
-            ConfigError::new(
-                &location,
-                format!("expected a string, a number, true, false or a list of strings, not a {found}"),
-            )
+        let value = as_text(value.get_ref(), setting.value_type).ok_or_else(|| {
+            let expected = match setting.value_type {
+                SettingType::Boolean => "true or false",
+                SettingType::Integer => "a whole number",
+                SettingType::Number => "a number",
+                SettingType::String | SettingType::Path => "a string in quotes",
+                SettingType::List => "a list of strings in quotes",
+            };
+            ConfigError::new(&location, format!("expected {expected}, not this TOML {}", value.get_ref().type_str()))
         })?;
         Ok(TomlEntry { setting, value, location })
     }
 }
 
-fn scalar(value: &DeValue<'_>) -> Option<String> {
+/// The value in the form that all sources share. Only a setting that takes fractions takes a float.
+fn as_text(value: &DeValue<'_>, expected: SettingType) -> Option<String> {
     match value {
         DeValue::String(text) => Some(text.to_string()),
         DeValue::Integer(number) if number.radix() == 10 => Some(number.as_str().to_owned()),
+        DeValue::Float(number) if expected == SettingType::Number => Some(number.as_str().to_owned()),
         DeValue::Boolean(flag) => Some(flag.to_string()),
         DeValue::Array(items) => {
             let texts: Option<Vec<&str>> = items.iter().map(|item| item.get_ref().as_str()).collect();

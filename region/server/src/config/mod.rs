@@ -26,7 +26,7 @@ pub(crate) use address::url_host;
 pub use audit::{AuditConfig, AuditTarget};
 pub use encryption::EncryptionConfig;
 pub use node::NodeConfig;
-pub use settings::{Settings, read_key};
+pub use settings::{Setting, Settings, read_key};
 pub use traces::TracesConfig;
 
 use base::{RegionId, RegionName};

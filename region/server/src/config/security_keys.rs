@@ -7,7 +7,7 @@
 
 use super::broker_conf::{Property, split_key};
 use super::file::edit_distance;
-use super::settings;
+use super::settings::Setting;
 
 /// Edits by which a misspelled key may differ. The nearest real keys of Pulsar, such as `servicePortTls`, differ by three.
 const EDITS_MAX: usize = 2;
@@ -24,7 +24,7 @@ const SYNONYMS: [(&str, &str); 6] = [
 
 /// Pulsar's names of the settings for authentication, authorization and encryption.
 fn security_keys() -> impl Iterator<Item = &'static str> {
-    let rows = settings::all().filter(|row| matches!(row.section, "auth" | "tls") || row.key == "encryption_required");
+    let rows = Setting::all().filter(|row| matches!(row.section, "auth" | "tls") || row.key == "encryption_required");
     // A misspelled `authorizationProvider` only withholds permissions.
     rows.map(|row| row.pulsar).filter(|name| !matches!(*name, "" | "authorizationProvider"))
 }

@@ -1,4 +1,7 @@
-//! Setting tables, one per section: each setting's name in TOML, the environment and Pulsar's files, and its setter.
+//! Setting tables, one per section: each setting's name in TOML, the environment and Pulsar's files, and its field.
+//!
+//! The doc comment of a row is its description in docs/reference/configuration.md, which `cargo xtask docs` regenerates. If the
+//! default is not a fixed value, the comment ends in `[default: …]`.
 //!
 //! **Invariants**
 //! - I1  an unknown name is rejected (TOML, environment) or reported (Pulsar's files), never dropped silently.
@@ -22,7 +25,7 @@ use super::{ConfigError, ServerConfig, broker_conf, file, security_keys};
 use ::auth::{KeySource, PublicAlg, TokenKey};
 use std::path::Path;
 use std::sync::LazyLock;
-use tenancy::{RegionSetting, SettingScope};
+use tenancy::{RegionSetting, SettingScope, SettingType};
 
 /// Prefix of environment variables: `MERIDIAN_SECTION__KEY`.
 const ENV_PREFIX: &str = "MERIDIAN_";
@@ -45,48 +48,97 @@ pub(super) struct KeySources {
     basic: Option<String>,
 }
 
+impl KeySources {
+    fn public_alg(&self) -> &str {
+        self.public_alg.as_deref().unwrap_or("RS256")
+    }
+}
+
 /// Some editors prepend this to a file, from where it can also reach an environment variable.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A value that no setting with a rule accepts.
 const PLACEHOLDER: &str = "<value>";
 
-enum Apply {
-    Server(fn(&mut Settings, &str) -> Result<(), String>),
+#[derive(Debug)]
+enum Accessor {
+    Server { set: fn(&mut Settings, &str) -> Result<(), String>, show: fn(&Settings) -> String },
     Region(&'static RegionSetting),
 }
 
-/// One row of a table.
-pub(super) struct Setting {
-    pub(super) section: &'static str,
-    pub(super) key: &'static str,
-    /// The name in Pulsar's files; empty when Pulsar has no such setting.
-    pub(super) pulsar: &'static str,
-    apply: Apply,
+/// One setting of a server: a row of a table.
+#[derive(Debug)]
+pub struct Setting {
+    pub section: &'static str,
+    pub key: &'static str,
+    /// The name in Pulsar's files; empty when it is not read from them.
+    pub pulsar: &'static str,
+    pub value_type: SettingType,
+    /// The row's doc comment.
+    pub description: &'static str,
+    accessor: Accessor,
 }
 
+impl Setting {
+    /// Every setting that a server has.
+    pub fn all() -> impl Iterator<Item = &'static Self> {
+        let rest =
+            [node::ROWS, replication::ROWS, deduplication::ROWS, tls::ROWS, audit::ROWS, metrics::ROWS, traces::ROWS];
+        [server::ROWS, REGION_ROWS.as_slice(), auth::ROWS, encryption::ROWS].into_iter().chain(rest).flatten()
+    }
+
+    /// The name of its environment variable.
+    pub fn variable(&self) -> String {
+        format!("{ENV_PREFIX}{}__{}", self.section, self.key).to_uppercase()
+    }
+
+    /// Whether the admin API can change it.
+    pub fn is_dynamic(&self) -> bool {
+        matches!(self.accessor, Accessor::Region(setting) if setting.scope == SettingScope::AtRunTime)
+    }
+
+    /// Its value if no source sets it; empty if it has none, or if that depends on other settings.
+    pub fn default_value(&self, defaults: &ServerConfig) -> String {
+        match self.accessor {
+            Accessor::Server { show, .. } => show(&Settings::new(defaults.clone())),
+            Accessor::Region(setting) => (setting.show)(&defaults.topics),
+        }
+    }
+}
+
+/// A row is a doc comment, the section, the key, Pulsar's name, and `(reader field)` or `{ type, set, show }`.
 macro_rules! settings {
-    ($($section:literal $key:literal $pulsar:literal $apply:expr;)*) => {
-        &[$($crate::config::settings::Setting { section: $section, key: $key, pulsar: $pulsar, apply: $crate::config::settings::Apply::Server($apply) }),*]
+    ($($(#[doc = $doc:literal])* $section:literal $key:literal $pulsar:literal $how:tt)*) => {
+        &[$(Setting {
+            section: $section,
+            key: $key,
+            pulsar: $pulsar,
+            value_type: settings!(@type $how),
+            description: concat!($($doc),*),
+            accessor: settings!(@accessor $how),
+        }),*]
     };
+    (@type ($read:ident $($field:ident).+)) => { super::value::type_of::<super::Settings, _>(|s| &s.$($field).+) };
+    (@type { $type:ident, $set:expr, $show:expr }) => { tenancy::SettingType::$type };
+    (@accessor ($read:ident $($field:ident).+)) => {
+        super::Accessor::Server {
+            set: |s, v| $read(v).map(|value| s.$($field).+ = value),
+            show: |s| super::value::Value::show(&s.$($field).+),
+        }
+    };
+    (@accessor { $type:ident, $set:expr, $show:expr }) => { super::Accessor::Server { set: $set, show: $show } };
 }
 use settings;
 
 /// The rows of the region's settings, which the admin API knows too.
 static REGION_ROWS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
     let row = |setting: &'static RegionSetting| {
+        let &RegionSetting { section, key, value_type, description, .. } = setting;
         let pulsar = if setting.scope == SettingScope::OwnFile { "" } else { setting.name };
-        Setting { section: setting.section, key: setting.key, pulsar, apply: Apply::Region(setting) }
+        Setting { section, key, pulsar, value_type, description, accessor: Accessor::Region(setting) }
     };
     RegionSetting::all().iter().map(row).collect()
 });
-
-/// Every setting that a server has.
-pub(super) fn all() -> impl Iterator<Item = &'static Setting> {
-    let rest =
-        [node::ROWS, replication::ROWS, deduplication::ROWS, tls::ROWS, audit::ROWS, metrics::ROWS, traces::ROWS];
-    [server::ROWS, REGION_ROWS.as_slice(), auth::ROWS, encryption::ROWS].into_iter().chain(rest).flatten()
-}
 
 impl Settings {
     /// Starts from the embedded defaults.
@@ -115,7 +167,7 @@ impl Settings {
                     format!("a backslash at the end of a line makes {key} part of this value; remove or double it");
                 return Err(ConfigError::new(&location, rule));
             }
-            let setting = all().find(|setting| !setting.pulsar.is_empty() && setting.pulsar == entry.key);
+            let setting = Setting::all().find(|setting| !setting.pulsar.is_empty() && setting.pulsar == entry.key);
             let Some(setting) = setting.filter(|_| !auth::is_custom_provider(&entry)) else {
                 if let Some(key) = security_keys::near_miss(&entry) {
                     let rule = format!(
@@ -193,9 +245,9 @@ impl Settings {
     /// Applies a value from any source (I2).
     fn apply(&mut self, setting: &Setting, value: &str, location: &str) -> Result<(), ConfigError> {
         let value = value.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK);
-        let applied = match setting.apply {
-            Apply::Server(apply) => apply(self, value),
-            Apply::Region(setting) => (setting.set)(&mut self.config.topics, value),
+        let applied = match setting.accessor {
+            Accessor::Server { set, .. } => set(self, value),
+            Accessor::Region(setting) => (setting.set)(&mut self.config.topics, value),
         };
         applied.map_err(|rule| ConfigError::new(location, rule))
     }
@@ -210,8 +262,7 @@ impl Settings {
             self.config.auth.token_keys.push(TokenKey::Hmac(read_key("tokenSecretKey", source)?));
         }
         if let Some(source) = &keys.public {
-            let name = keys.public_alg.as_deref().unwrap_or("RS256");
-            let alg = PublicAlg::parse(name).map_err(|_| {
+            let alg = PublicAlg::parse(keys.public_alg()).map_err(|_| {
                 let rule =
                     "unknown key algorithm: use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512 or EdDSA";
                 ConfigError::new("tokenPublicAlg", rule)

@@ -1,9 +1,10 @@
 //! Loading of settings, and errors for invalid ones.
 
 use super::file::edit_distance;
-use super::{DeduplicationConfig, ReplicationConfig, ServerConfig, Settings};
+use super::{DeduplicationConfig, ReplicationConfig, ServerConfig, Setting, Settings};
 use base::RegionName;
 use std::path::PathBuf;
+use tenancy::SettingType;
 
 fn settings() -> Settings {
     Settings::new(ServerConfig::standalone(PathBuf::from("data"), RegionName::parse("standalone").unwrap()))
@@ -79,6 +80,46 @@ fn a_bad_toml_value_is_named_with_its_line_and_rule() {
     );
     assert_eq!(toml_error("[server]\nregion = 1.5\n").split(": ").next(), Some("node.toml:2"));
     assert_eq!(toml_error("a = \n").split(':').nth(1), Some("1"));
+}
+
+#[test]
+fn a_toml_float_is_accepted_where_a_fraction_makes_sense() {
+    for (speed, quota) in [("2.5", "1.5"), ("+25e-1", "1.5_0"), ("\"2.5\"", "\"1.5\"")] {
+        let content = format!("[metrics]\nnetwork_gbps = {speed}\n[topics]\nbacklog_quota_gigabytes = {quota}\n");
+        let (_dir, path) = file("node.toml", &content);
+        let mut settings = settings();
+        settings.toml(&path).unwrap();
+        let (config, _) = settings.finish().unwrap();
+        assert_eq!((config.network_gbps, config.topics.backlog_by_bytes.limit_bytes), (Some(2.5), Some(3 << 29)));
+    }
+    assert!(toml_error("[metrics]\nnetwork_gbps = nan\n").contains("'nan' is not a speed"));
+    assert_eq!(
+        toml_error("[topics]\nmax_producers = 1.5\n"),
+        "node.toml:2: topics.max_producers: expected a whole number, not this TOML float"
+    );
+}
+
+#[test]
+fn every_setting_is_a_number_exactly_if_it_takes_a_fraction() {
+    for Setting { section, key, value_type, .. } in Setting::all() {
+        let takes = |value| settings().set(section, key, value, "test").is_ok();
+        assert_eq!(takes("1.5") && !takes("word"), *value_type == SettingType::Number, "{section}.{key}");
+        assert_eq!(takes("false") && !takes("word"), *value_type == SettingType::Boolean, "{section}.{key}");
+    }
+}
+
+#[test]
+fn every_setting_accepts_its_default_from_its_environment_variable() {
+    let defaults = settings().config;
+    for setting in Setting::all() {
+        let (mut read, default) = (settings(), setting.default_value(&defaults));
+        if !default.is_empty() {
+            read.env([(setting.variable(), default.clone())].into_iter()).unwrap();
+            // Limits store -1, which means no limit, as 0.
+            let stored = setting.default_value(&read.config);
+            assert!(stored == default || (&*default, &*stored) == ("-1", "0"), "{}: {stored}", setting.variable());
+        }
+    }
 }
 
 #[test]

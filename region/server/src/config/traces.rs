@@ -20,6 +20,7 @@ use tls::{ClientTlsOptions, client_config};
 use tokio_rustls::rustls::ClientConfig;
 
 const PATH: &str = "/v1/traces";
+pub(super) const SERVICE_NAME: &str = "meridian";
 /// The default of OpenTelemetry's exporters.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -145,7 +146,7 @@ impl RawTracesConfig {
             url,
             headers,
             tls,
-            service_name: named.or(in_attributes).unwrap_or_else(|| "meridian".to_owned()),
+            service_name: named.or(in_attributes).unwrap_or_else(|| SERVICE_NAME.to_owned()),
             attributes: attributes.unwrap_or_default(),
             gzip: compression == "gzip",
             timeout: timeout.unwrap_or(TIMEOUT),

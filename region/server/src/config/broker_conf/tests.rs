@@ -1,7 +1,7 @@
 //! The properties format, and the promises about security keys and secrets.
 
 use super::{BadEscape, decode, entries};
-use crate::config::{ServerConfig, Settings, fuzz, settings};
+use crate::config::{ServerConfig, Setting, Settings, fuzz};
 use base::{RegionName, Rng};
 
 fn load(content: impl AsRef<[u8]>) -> Result<(ServerConfig, Vec<String>), String> {
@@ -43,6 +43,14 @@ fn every_separator_turns_authorization_on() {
             load(format!("authenticationEnabled=true\nauthorizationEnabled{separator}true")).unwrap();
         assert!(config.auth.authorization_enabled && ignored.is_empty(), "{separator:?}");
     }
+}
+
+#[test]
+fn a_secret_key_after_a_colon_is_read() {
+    let (config, ignored) =
+        load("tokenSecretKey: data:;base64,TUFERVVQTUFERVVQTUFERVVQTUFERVVQTUFERVVQTUFERVVQ\n").unwrap();
+    assert!(matches!(&config.auth.token_keys[..], [auth::TokenKey::Hmac(key)] if *key == b"MADEUP".repeat(6)));
+    assert_eq!(ignored, [""; 0]);
 }
 
 #[test]
@@ -102,7 +110,7 @@ fn real_keys_of_pulsar_are_not_near_misses() {
 fn no_value_appears_in_an_error_or_among_the_ignored_keys() {
     // An error about a missing file names the file.
     let files = ["tokenSecretKey", "tokenPublicKey", "basicAuthConf"];
-    let keys = settings::all().map(|row| row.pulsar).filter(|key| !key.is_empty() && !files.contains(key));
+    let keys = Setting::all().map(|row| row.pulsar).filter(|key| !key.is_empty() && !files.contains(key));
     for key in keys.chain(["tokenSecretKy", "unknownKey"]) {
         for value in ["CaNary", "canary !", "a/b,[canary]", "4242424242424242424242", "4242"] {
             let reported = load(format!("{key}: {value}")).map_or_else(|error| error, |(_, ignored)| ignored.concat());
@@ -117,7 +125,7 @@ fn no_value_appears_in_an_error_or_among_the_ignored_keys() {
 fn fuzz_properties_hold_for_seeded_files() {
     let syntax =
         ["=", ":", " ", "\\", "\n", "\r", "\\\n", "#", "!", "\\u", "00e", "d83d", "ü", "[", "]", "\"", "true", "7"];
-    let keys: Vec<&str> = settings::all().map(|row| row.pulsar).collect();
+    let keys: Vec<&str> = Setting::all().map(|row| row.pulsar).collect();
     for seed in 0..2_000 {
         let mut rng = Rng::new(seed);
         let mut data = Vec::new();

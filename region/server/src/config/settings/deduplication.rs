@@ -5,8 +5,13 @@ use super::{Setting, settings};
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    "deduplication" "enabled" "brokerDeduplicationEnabled" |s, v| flag(&mut s.config.deduplication.enabled, v);
-    "deduplication" "snapshot_interval_seconds" "brokerDeduplicationSnapshotIntervalSeconds" |s, v| number(&mut s.config.deduplication.snapshot_interval_s, v);
-    "deduplication" "entries_interval" "brokerDeduplicationEntriesInterval" |s, v| number(&mut s.config.deduplication.entries_interval, v);
-    "deduplication" "producer_inactivity_timeout_minutes" "brokerDeduplicationProducerInactivityTimeoutMinutes" |s, v| number(&mut s.config.deduplication.inactivity_minutes, v);
+    /// Deduplicate by producer name and sequence ID.
+    "deduplication" "enabled" "brokerDeduplicationEnabled" (flag config.deduplication.enabled)
+    /// Time between snapshots of the deduplication state; 0 uses only `entries_interval`.
+    "deduplication" "snapshot_interval_seconds" "brokerDeduplicationSnapshotIntervalSeconds" (number config.deduplication.snapshot_interval_s)
+    /// Maximum entries between snapshots, up to 100000, which bounds the replay after a restart. A multi-node region
+    /// snapshots a small state every 500 entries.
+    "deduplication" "entries_interval" "brokerDeduplicationEntriesInterval" (number config.deduplication.entries_interval)
+    /// How long a disconnected producer's name is remembered.
+    "deduplication" "producer_inactivity_timeout_minutes" "brokerDeduplicationProducerInactivityTimeoutMinutes" (number config.deduplication.inactivity_minutes)
 };

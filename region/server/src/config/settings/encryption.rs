@@ -5,7 +5,11 @@ use super::{Setting, settings};
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    "encryption" "master_key_file" "" |s, v| path(&mut s.config.encryption.master_key_file, v);
-    "encryption" "previous_master_key_files" "" |s, v| { s.config.encryption.previous_files = list(v).map(Into::into).collect(); Ok(()) };
-    "encryption" "all_tenants" "" |s, v| flag(&mut s.config.encryption.all_tenants, v);
+    /// File with the master key as 64 hex digits, the same on all nodes. It must not be world-readable or inside the
+    /// data directory.
+    "encryption" "master_key_file" "" (path config.encryption.master_key_file)
+    /// Earlier master keys, during a rotation.
+    "encryption" "previous_master_key_files" "" (list config.encryption.previous_files)
+    /// Give every tenant a key automatically.
+    "encryption" "all_tenants" "" (flag config.encryption.all_tenants)
 };

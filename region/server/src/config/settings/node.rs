@@ -1,22 +1,39 @@
 //! `[node]`: membership, repair and load balancing in a multi-node region.
 
-use super::value::{flag, list, number, text};
+use super::value::{flag, items, number, plain_path, text};
 use super::{Setting, settings};
 use crate::config::address::node_address;
-use std::path::PathBuf;
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    "node" "founders" "" |s, v| { s.config.node.seed_nodes = list(v).map(node_address).collect(); Ok(()) };
-    "node" "join" "" |s, v| { s.config.node.join = list(v).map(node_address).collect(); Ok(()) };
-    "node" "peer_port" "" |s, v| number(&mut s.config.node.peer_port, v);
-    "node" "zone" "" |s, v| { s.config.node.zone = text(v); Ok(()) };
-    "node" "encrypt_entries" "" |s, v| flag(&mut s.config.node.encrypt_entries, v);
-    "node" "voter_grace_seconds" "" |s, v| number(&mut s.config.node.voter_grace_s, v);
-    "node" "lost_bookie_recovery_delay_seconds" "lostBookieRecoveryDelay" |s, v| number(&mut s.config.node.lost_after_s, v);
-    "node" "re_replication_bytes_per_second" "" |s, v| number(&mut s.config.node.repair_bytes_per_s, v);
-    "node" "watchdog_ms" "" |s, v| number(&mut s.config.node.watchdog_ms, v);
-    "node" "watchdog_single_node" "" |s, v| flag(&mut s.config.node.watchdog_single_node, v);
-    "node" "load_balancer_interval_seconds" "" |s, v| number(&mut s.config.node.balance_interval_s, v);
-    "node" "identity" "" |s, v| { s.config.node.identity = text(v).map(PathBuf::from); Ok(()) };
+    /// Seed nodes that bootstrap the region, as `host:port`, including this node. Use the same list on each.
+    "node" "founders" "" (addresses config.node.seed_nodes)
+    /// `host:port` of existing members, for a node that is added later.
+    "node" "join" "" (addresses config.node.join)
+    /// TCP port for the other nodes.
+    "node" "peer_port" "" (number config.node.peer_port)
+    /// Directory with the region's CA and certificate; the same contents on all nodes. [default: `DATA/identity`]
+    "node" "identity" "" (plain_path config.node.identity)
+    /// Rack or availability zone. Replicas are spread across zones.
+    "node" "zone" "" (text config.node.zone)
+    /// How long a Raft voter may be down before another node replaces it.
+    "node" "voter_grace_seconds" "" (number config.node.voter_grace_s)
+    /// How long a node may be down before its entries are re-replicated.
+    "node" "lost_bookie_recovery_delay_seconds" "lostBookieRecoveryDelay" (number config.node.lost_after_s)
+    /// Re-replication rate limit for the whole region.
+    "node" "re_replication_bytes_per_second" "" (number config.node.repair_bytes_per_s)
+    /// Kill a process that is suspended (by a signal or debugger) for this long while its machine is running, so that
+    /// clients fail over; its supervisor must restart it. 100 to 60000, or 0 to disable.
+    "node" "watchdog_ms" "" (number config.node.watchdog_ms)
+    /// Also run the watchdog in a single-node region, so that clients [reconnect to another
+    /// region](docs/guides/disaster-recovery.md).
+    "node" "watchdog_single_node" "" (flag config.node.watchdog_single_node)
+    /// Encrypt entries and load reports between nodes.
+    "node" "encrypt_entries" "" (flag config.node.encrypt_entries)
+    /// How often nodes compare their load. At most one bundle moves per interval.
+    "node" "load_balancer_interval_seconds" "" (number config.node.balance_interval_s)
 };
+
+fn addresses(value: &str) -> Result<Vec<String>, String> {
+    Ok(items(value).map(|item| node_address(item.to_owned())).collect())
+}

@@ -1,10 +1,18 @@
 //! `[replication]`: the links to other regions.
 
-use super::value::{flag, put};
+use super::value::flag;
 use super::{Setting, settings};
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    "replication" "congestion_control" "" |s, v| put(&mut s.config.replication.congestion, v.parse());
-    "replication" "compression" "" |s, v| flag(&mut s.config.replication.compression, v);
+    /// For traffic that this region sends. `bbr` follows the measured bandwidth even with packet loss; `cubic` backs
+    /// off at every loss ([ADR 0018](docs/adr/0018-congestion-control-between-regions.md)).
+    "replication" "congestion_control" "" {
+        String,
+        |s, v| v.parse().map(|congestion| s.config.replication.congestion = congestion),
+        |s| format!("{:?}", s.config.replication.congestion).to_lowercase()
+    }
+    /// Compress entries in transit with LZ4 if the producer did not compress them and it saves space. They are stored
+    /// unchanged.
+    "replication" "compression" "" (flag config.replication.compression)
 };

@@ -1,28 +1,61 @@
 //! `[server]`: addresses, ports and the region's name.
 
-use super::value::{flag, ip_address, number, port, put, region_number, text};
+use super::value::{Value, flag, number, port, text};
 use super::{Setting, settings};
-use base::RegionName;
-use std::path::PathBuf;
+use base::{RegionId, RegionName};
+use std::net::IpAddr;
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    "server" "data" "" |s, v| { s.config.data = PathBuf::from(v); Ok(()) };
-    "server" "region" "clusterName" |s, v| put(&mut s.config.region, RegionName::parse(v));
-    "server" "region_number" "" |s, v| { s.config.region_number = Some(region_number(v)?); Ok(()) };
-    "server" "bind" "bindAddress" |s, v| put(&mut s.config.bind, ip_address(v));
-    "server" "advertised" "advertisedAddress" |s, v| { s.config.advertised = text(v); Ok(()) };
-    "server" "pulsar_port" "brokerServicePort" |s, v| port(&mut s.config.pulsar_port, v);
-    "server" "http_port" "webServicePort" |s, v| port(&mut s.config.http_port, v);
-    "server" "quic_port" "" |s, v| number(&mut s.config.quic_port, v);
-    "server" "insecure" "" |s, v| flag(&mut s.config.insecure, v);
-    "server" "create_defaults" "" |s, v| flag(&mut s.config.create_defaults, v);
-    "server" "max_message_size" "maxMessageSize" |s, v| number(&mut s.config.message_bytes_max, v);
-    "server" "ordered_negative_ack" "keySharedNegativeAckOrderingEnabled" |s, v| flag(&mut s.config.ordered_negative_ack, v);
-    "server" "data_format" "" |s, v| put(&mut s.config.data_format, data_format(v));
-    "server" "load_backlogs" "" |s, v| flag(&mut s.config.load_backlogs, v);
-    "server" "keep_alive_interval_seconds" "keepAliveIntervalSeconds" |s, v| number(&mut s.config.keep_alive_s, v);
+    /// Data directory; created if missing.
+    "server" "data" "" { Path, |s, v| { s.config.data = v.into(); Ok(()) }, |s| s.config.data.show() }
+    /// Region name (Pulsar's cluster name). Choose it before the first start.
+    "server" "region" "clusterName" (region_name config.region)
+    /// 1 to 255. Must differ between connected regions, and can never change. [default: derived from the name]
+    "server" "region_number" "" (region_number config.region_number)
+    /// Listen address. A non-loopback address requires authentication or `insecure`.
+    "server" "bind" "bindAddress" (ip_address config.bind)
+    /// Host that clients, nodes and other regions are told to connect to.
+    /// [default: the bind address; the host name for `0.0.0.0` or `::`]
+    "server" "advertised" "advertisedAddress" (text config.advertised)
+    /// Plaintext Pulsar port. 0 picks a free port; an empty value disables it, if the TLS port is set.
+    "server" "pulsar_port" "brokerServicePort" (port config.pulsar_port)
+    /// Plaintext HTTP port. 0 picks a free port; an empty value disables it, if the HTTPS port is set.
+    "server" "http_port" "webServicePort" (port config.http_port)
+    /// UDP port for other regions; 0 picks a free port.
+    "server" "quic_port" "" (number config.quic_port)
+    /// Allow a non-loopback address without authentication.
+    "server" "insecure" "" (flag config.insecure)
+    /// Create the tenants `public` and `pulsar` and their default namespaces if they are missing.
+    "server" "create_defaults" "" (flag config.create_defaults)
+    /// Maximum bytes per message or batch, at most 11 MiB. Metadata may add 9.5 KiB.
+    "server" "max_message_size" "maxMessageSize" (number config.message_bytes_max)
+    /// Interval between pings to an idle client.
+    "server" "keep_alive_interval_seconds" "keepAliveIntervalSeconds" (number config.keep_alive_s)
+    /// 5 enables [other entry formats](docs/guides/upgrade.md#entry-formats) and rules out a rollback.
+    "server" "data_format" "" (data_format config.data_format)
+    /// [Load topics that contain messages](docs/reference/limits.md#many-topics) without waiting for a client.
+    "server" "load_backlogs" "" (flag config.load_backlogs)
+    /// Tell clients that [Key_Shared](docs/guides/clients.md) preserves per-key order across negative acknowledgements.
+    /// No Pulsar release has fixed this command's protocol numbers yet, so enable it only for clients that use those in
+    /// `wire/proto/pulsar.proto`.
+    "server" "ordered_negative_ack" "keySharedNegativeAckOrderingEnabled" (flag config.ordered_negative_ack)
 };
+
+fn region_name(value: &str) -> Result<RegionName, String> {
+    RegionName::parse(value).map_err(|error| error.to_string())
+}
+
+fn region_number(value: &str) -> Result<Option<RegionId>, String> {
+    match value.parse::<u8>() {
+        Ok(number @ 1..) => Ok(Some(RegionId(number))),
+        _ => Err(format!("'{value}' is not a region number: use 1 to 255")),
+    }
+}
+
+fn ip_address(value: &str) -> Result<IpAddr, String> {
+    value.parse().map_err(|_| format!("'{value}' is not an IP address: write one, such as 127.0.0.1, 0.0.0.0 or ::1"))
+}
 
 fn data_format(value: &str) -> Result<u32, String> {
     let (oldest, newest) = (entry::DATA_FORMAT_DEFAULT, entry::DATA_FORMAT_MAX);

@@ -1,49 +1,80 @@
 //! `[tls]`: the TLS ports.
 
-use super::value::{flag, list, number, path, port};
+use super::value::{flag, items, number, path, port};
 use super::{Setting, Settings, settings};
 use crate::config::tls::{HTTPS_PORT, PULSAR_TLS_PORT};
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    // Pulsar's deprecated switch follows the ports in its files, and applies only if no TLS port is set.
-    "tls" "enabled" "tlsEnabled" enable_default_ports;
-    "tls" "pulsar_port" "brokerServicePortTls" |s, v| port(&mut s.config.tls.pulsar_port, v);
-    "tls" "https_port" "webServicePortTls" |s, v| port(&mut s.config.tls.https_port, v);
-    "tls" "automatic" "" |s, v| flag(&mut s.config.tls.automatic, v);
-    "tls" "certificate_file" "tlsCertificateFilePath" |s, v| path(&mut s.config.tls.certificate, v);
-    "tls" "key_file" "tlsKeyFilePath" |s, v| path(&mut s.config.tls.key, v);
-    "tls" "trust_certs_file" "tlsTrustCertsFilePath" |s, v| path(&mut s.config.tls.client_trust, v);
-    "tls" "server_trust_certs_file" "brokerClientTrustCertsFilePath" |s, v| path(&mut s.config.tls.server_trust, v);
-    "tls" "require_client_certificate" "tlsRequireTrustedClientCertOnConnect" |s, v| flag(&mut s.config.tls.client_auth.required, v);
-    "tls" "allow_insecure_connection" "tlsAllowInsecureConnection" |s, v| flag(&mut s.config.tls.client_auth.allow_untrusted, v);
-    "tls" "protocols" "tlsProtocols" |s, v| s.config.tls.pulsar_rules.set_versions(&names(v), &mut s.config.tls.ignored);
-    "tls" "ciphers" "tlsCiphers" |s, v| s.config.tls.pulsar_rules.set_suites(&names(v), &mut s.config.tls.ignored);
-    "tls" "https_protocols" "webServiceTlsProtocols" |s, v| s.config.tls.web_rules.set_versions(&names(v), &mut s.config.tls.ignored);
-    "tls" "https_ciphers" "webServiceTlsCiphers" |s, v| s.config.tls.web_rules.set_suites(&names(v), &mut s.config.tls.ignored);
-    "tls" "refresh_check_seconds" "tlsCertRefreshCheckDurationSec" |s, v| number(&mut s.config.tls.refresh_check_s, v);
-    "tls" "keystore" "tlsEnabledWithKeyStore" |_, v| keystore(v);
+    /// Open the TLS ports 6651 and 8443 unless others are set, and generate a CA and certificate in `DATA/tls` unless
+    /// `certificate_file` is set.
+    "tls" "automatic" "" (flag config.tls.automatic)
+    /// Pulsar's deprecated switch: open 6651 and 8443 if no TLS port is set.
+    "tls" "enabled" "tlsEnabled" { Boolean, enable_default_ports, |s| s.config.tls.is_enabled().to_string() }
+    /// Port for `pulsar+ssl://`. [default: none]
+    "tls" "pulsar_port" "brokerServicePortTls" (port config.tls.pulsar_port)
+    /// Port for `https://`. [default: none]
+    "tls" "https_port" "webServicePortTls" (port config.tls.https_port)
+    /// Server certificate and its intermediates, PEM or DER. The flag also opens 6651 and 8443 if no TLS port is given.
+    "tls" "certificate_file" "tlsCertificateFilePath" (path config.tls.certificate)
+    /// Private key. [default: the certificate file]
+    "tls" "key_file" "tlsKeyFilePath" (path config.tls.key)
+    /// CAs for client certificates. If set, clients are asked for a certificate.
+    "tls" "trust_certs_file" "tlsTrustCertsFilePath" (path config.tls.client_trust)
+    /// CAs for the HTTPS ports of other nodes and regions, which the [console](docs/guides/console.md) calls.
+    /// [default: system trust store; with `--tls`, the node's own CA]
+    "tls" "server_trust_certs_file" "brokerClientTrustCertsFilePath" (path config.tls.server_trust)
+    /// Refuse clients without a certificate.
+    "tls" "require_client_certificate" "tlsRequireTrustedClientCertOnConnect" (flag config.tls.client_auth.required)
+    /// Accept client certificates from unknown CAs. They grant no role.
+    "tls" "allow_insecure_connection" "tlsAllowInsecureConnection" (flag config.tls.client_auth.allow_untrusted)
+    /// Versions for the Pulsar port. Older ones are not supported. [default: `TLSv1.2`, `TLSv1.3`]
+    "tls" "protocols" "tlsProtocols" {
+        List,
+        |s, v| s.config.tls.pulsar_rules.set_versions(&names(v), &mut s.config.tls.ignored),
+        |_| String::new()
+    }
+    /// Versions for the HTTPS port. [default: `TLSv1.2`, `TLSv1.3`]
+    "tls" "https_protocols" "webServiceTlsProtocols" {
+        List,
+        |s, v| s.config.tls.web_rules.set_versions(&names(v), &mut s.config.tls.ignored),
+        |_| String::new()
+    }
+    /// Cipher suites for the Pulsar port, by Java or OpenSSL name. Unknown ones are logged and ignored.
+    /// [default: all supported]
+    "tls" "ciphers" "tlsCiphers" {
+        List,
+        |s, v| s.config.tls.pulsar_rules.set_suites(&names(v), &mut s.config.tls.ignored),
+        |_| String::new()
+    }
+    /// Cipher suites for the HTTPS port. [default: all supported]
+    "tls" "https_ciphers" "webServiceTlsCiphers" {
+        List,
+        |s, v| s.config.tls.web_rules.set_suites(&names(v), &mut s.config.tls.ignored),
+        |_| String::new()
+    }
+    /// Maximum time between checks for changed certificate files. They are checked at least every 4 s anyway.
+    "tls" "refresh_check_seconds" "tlsCertRefreshCheckDurationSec" (number config.tls.refresh_check_s)
+    /// Java keystores are not supported. `true` fails with instructions for converting to PEM.
+    "tls" "keystore" "tlsEnabledWithKeyStore" { Boolean, |_, v| keystore(v), |_| false.to_string() }
 };
 
 /// Parses a list, which Pulsar's example files put in brackets.
 fn names(value: &str) -> Vec<String> {
-    list(value.trim_start_matches('[').trim_end_matches(']')).collect()
+    items(value.trim_start_matches('[').trim_end_matches(']')).map(str::to_owned).collect()
 }
 
+/// Pulsar's deprecated switch follows the ports in its files, and applies only if no TLS port is set.
 fn enable_default_ports(settings: &mut Settings, value: &str) -> Result<(), String> {
-    let mut wanted = false;
-    flag(&mut wanted, value)?;
     let tls = &mut settings.config.tls;
-    if wanted && !tls.is_enabled() {
+    if flag(value)? && !tls.is_enabled() {
         (tls.pulsar_port, tls.https_port) = (Some(PULSAR_TLS_PORT), Some(HTTPS_PORT));
     }
     Ok(())
 }
 
 fn keystore(value: &str) -> Result<(), String> {
-    let mut wanted = false;
-    flag(&mut wanted, value)?;
-    if !wanted {
+    if !flag(value)? {
         return Ok(());
     }
     Err("Java keystores are not read here: convert yours with `keytool -importkeystore -srckeystore broker.jks \

@@ -2,11 +2,20 @@
 
 use super::value::{path, text};
 use super::{Setting, settings};
+use crate::config::traces::SERVICE_NAME;
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
-    "tracing" "endpoint" "" |s, v| { s.traces.endpoint = Some(v.to_owned()); Ok(()) };
-    "tracing" "headers" "" |s, v| { s.traces.headers = text(v); Ok(()) };
-    "tracing" "trust_certs_file" "" |s, v| path(&mut s.traces.trust, v);
-    "tracing" "service_name" "" |s, v| { s.traces.service_name = text(v); Ok(()) };
+    /// URL of an OTLP/HTTP collector. [default: off]
+    "tracing" "endpoint" "" { String, |s, v| { s.traces.endpoint = Some(v.to_owned()); Ok(()) }, |_| String::new() }
+    /// Request headers, as `name=value,name=value`.
+    "tracing" "headers" "" (text traces.headers)
+    /// CA certificates for the collector. [default: system trust store]
+    "tracing" "trust_certs_file" "" (path traces.trust)
+    /// The resource's `service.name`.
+    "tracing" "service_name" "" {
+        String,
+        |s, v| text(v).map(|name| s.traces.service_name = name),
+        |s| s.traces.service_name.as_deref().unwrap_or(SERVICE_NAME).to_owned()
+    }
 };

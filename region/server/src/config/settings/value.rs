@@ -1,63 +1,90 @@
-//! Parsers for setting values.
+//! Parsing and formatting of setting values.
 
-use base::RegionId;
+use crate::config::auth::AuthProvider;
+use base::{RegionId, RegionName};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
+use tenancy::SettingType;
 
-pub(super) fn put<T, E: std::fmt::Display>(target: &mut T, value: Result<T, E>) -> Result<(), String> {
-    *target = value.map_err(|error| error.to_string())?;
-    Ok(())
-}
-
-pub(super) fn ip_address(value: &str) -> Result<IpAddr, String> {
-    value.parse().map_err(|_| format!("'{value}' is not an IP address: write one, such as 127.0.0.1, 0.0.0.0 or ::1"))
-}
-
-pub(super) fn number<T: FromStr>(target: &mut T, value: &str) -> Result<(), String> {
-    let limit = std::mem::size_of::<T>() * 8;
-    *target = value.parse().map_err(|_| format!("'{value}' is not a whole number of at most {limit} bits"))?;
-    Ok(())
+pub(super) fn number<T: FromStr>(value: &str) -> Result<T, String> {
+    value.parse().map_err(|_| format!("'{value}' is not a whole number of at most {} bits", size_of::<T>() * 8))
 }
 
 /// Parses a port. An empty value disables it, as in Pulsar's files.
-pub(super) fn port(target: &mut Option<u16>, value: &str) -> Result<(), String> {
-    if value.is_empty() {
-        *target = None;
-        return Ok(());
-    }
-    let port = value
-        .parse()
-        .map_err(|_| format!("'{value}' is not a port: use 0 to 65535, or leave it empty to disable it"))?;
-    *target = Some(port);
-    Ok(())
+pub(super) fn port(value: &str) -> Result<Option<u16>, String> {
+    let port = (!value.is_empty()).then(|| value.parse()).transpose();
+    port.map_err(|_| format!("'{value}' is not a port: use 0 to 65535, or leave it empty to disable it"))
 }
 
-pub(super) fn path(target: &mut Option<PathBuf>, value: &str) -> Result<(), String> {
-    *target = text(value).map(|value| PathBuf::from(value.strip_prefix("file://").unwrap_or(&value)));
-    Ok(())
+/// Parses a path or a `file://` URL.
+pub(super) fn path(value: &str) -> Result<Option<PathBuf>, String> {
+    Ok(text(value)?.map(|value| PathBuf::from(value.strip_prefix("file://").unwrap_or(&value))))
 }
 
-pub(super) fn flag(target: &mut bool, value: &str) -> Result<(), String> {
-    *target = match value.to_ascii_lowercase().as_str() {
-        "true" => true,
-        "false" => false,
-        _ => return Err(format!("'{value}' is neither true nor false")),
+pub(super) fn plain_path(value: &str) -> Result<Option<PathBuf>, String> {
+    Ok(text(value)?.map(PathBuf::from))
+}
+
+pub(super) fn flag(value: &str) -> Result<bool, String> {
+    value.to_ascii_lowercase().parse().map_err(|_| format!("'{value}' is neither true nor false"))
+}
+
+pub(super) fn text(value: &str) -> Result<Option<String>, String> {
+    Ok((!value.is_empty()).then(|| value.to_owned()))
+}
+
+pub(super) fn items(value: &str) -> impl Iterator<Item = &str> {
+    value.split(',').map(str::trim).filter(|item| !item.is_empty())
+}
+
+pub(super) fn list<C: IntoIterator<Item: From<String>> + FromIterator<C::Item>>(value: &str) -> Result<C, String> {
+    Ok(items(value).map(|item| C::Item::from(item.to_owned())).collect())
+}
+
+/// A field that holds the value of a setting.
+pub(super) trait Value {
+    const TYPE: SettingType;
+
+    /// The value as it is written in a file; empty if it is not set.
+    fn show(&self) -> String;
+}
+
+/// The type of the field that a function selects.
+pub(super) const fn type_of<S, T: Value>(_field: fn(&S) -> &T) -> SettingType {
+    T::TYPE
+}
+
+macro_rules! values {
+    ($($type:ident $($rust:ty),+ => $show:expr;)*) => {
+        $($(impl Value for $rust {
+            const TYPE: SettingType = SettingType::$type;
+
+            fn show(&self) -> String {
+                let show: fn(&Self) -> String = $show;
+                show(self)
+            }
+        })+)*
     };
-    Ok(())
 }
 
-pub(super) fn text(value: &str) -> Option<String> {
-    (!value.is_empty()).then(|| value.to_owned())
+values! {
+    Boolean bool => ToString::to_string;
+    Integer u16, u32, u64, usize => ToString::to_string;
+    Integer RegionId => |id| id.0.to_string();
+    Number f64 => ToString::to_string;
+    String String, IpAddr, RegionName => ToString::to_string;
+    String AuthProvider => |provider| format!("{provider:?}").to_lowercase();
+    Path PathBuf => |path| path.display().to_string();
+    List Vec<String>, Vec<PathBuf>, BTreeSet<String>, BTreeSet<AuthProvider> =>
+        |list| list.iter().map(Value::show).collect::<Vec<_>>().join(",");
 }
 
-pub(super) fn list(value: &str) -> impl Iterator<Item = String> {
-    value.split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned)
-}
+impl<T: Value> Value for Option<T> {
+    const TYPE: SettingType = T::TYPE;
 
-pub(super) fn region_number(value: &str) -> Result<RegionId, String> {
-    match value.parse::<u8>() {
-        Ok(number @ 1..) => Ok(RegionId(number)),
-        _ => Err(format!("'{value}' is not a region number: use 1 to 255")),
+    fn show(&self) -> String {
+        self.as_ref().map(T::show).unwrap_or_default()
     }
 }
