@@ -20,6 +20,8 @@ mod logging;
 mod master_key;
 mod playground_cmd;
 mod produce;
+#[cfg(test)]
+mod reference_tests;
 mod server_cmd;
 mod support_bundle;
 mod template;

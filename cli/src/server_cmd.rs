@@ -13,15 +13,17 @@ use std::sync::Arc;
 
 /// Flags of `meridian server`. Whatever is not given comes from the environment, then from --config,
 /// then from --broker-conf, then from the embedded defaults.
-#[derive(Debug, clap::Args)]
-#[command(after_help = "Every key of the TOML file is also an environment variable MERIDIAN_SECTION__KEY.\n\n\
+#[derive(Debug, Default, clap::Args)]
+#[command(after_help = "Every key of the TOML file is also an environment variable MERIDIAN_SECTION__KEY.\n\
+The manual lists all settings in docs/reference/configuration.md.\n\n\
 Examples:\n  meridian server\n  meridian server --data /var/lib/meridian --region east --config node.toml\n  \
 curl http://127.0.0.1:8080/admin/v2/brokers/health\n\nThe console is at http://127.0.0.1:8080/ui/")]
 pub(crate) struct ServerArgs {
     /// Data directory, created if missing; one process at a time [default: ./data]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// TOML file with sections [server], [auth], [tls] and [node]
+    /// TOML file with sections [server], [node], [topics], [rates], [admin], [deduplication], [replication], [auth],
+    /// [tls], [encryption], [audit], [metrics] and [tracing]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// A Pulsar broker.conf or standalone.conf; unknown keys are listed once in the log
@@ -160,11 +162,15 @@ fn stop_with_stdin() {
     });
 }
 
+/// The configuration when no source sets anything.
+pub(crate) fn defaults() -> Result<ServerConfig, ConfigError> {
+    let region = RegionName::parse("standalone").map_err(|error| ConfigError::new("--region", error.to_string()))?;
+    Ok(ServerConfig::standalone(PathBuf::from("./data"), region))
+}
+
 impl ServerArgs {
     pub(crate) fn settings(&self) -> Result<(ServerConfig, Vec<String>), ConfigError> {
-        let region =
-            RegionName::parse("standalone").map_err(|error| ConfigError::new("--region", error.to_string()))?;
-        let mut settings = Settings::new(ServerConfig::standalone(PathBuf::from("./data"), region));
+        let mut settings = Settings::new(defaults()?);
         if let Some(path) = &self.broker_conf {
             settings.broker_conf(path)?;
         }
@@ -174,45 +180,38 @@ impl ServerArgs {
         let variables = std::env::vars_os();
         settings
             .env(variables.filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?))))?;
-        let data = self.data.as_ref().map(|path| path.display().to_string());
-        let flags = [
-            ("data", &data, "--data"),
-            ("region", &self.region, "--region"),
-            ("region_number", &self.region_number, "--region-number"),
-            ("bind", &self.bind, "--bind"),
-            ("advertised", &self.advertised, "--advertised"),
-            ("pulsar_port", &self.pulsar_port, "--pulsar-port"),
-            ("http_port", &self.http_port, "--http-port"),
-            ("quic_port", &self.quic_port, "--quic-port"),
-        ];
-        for (key, value, flag) in flags {
+        for (flag, section, key, value) in self.flags() {
             if let Some(value) = value {
-                settings.set("server", key, value, flag)?;
-            }
-        }
-        let tls = [
-            ("pulsar_port", &self.pulsar_tls_port, "--pulsar-tls-port"),
-            ("https_port", &self.https_port, "--https-port"),
-            ("certificate_file", &self.tls_cert, "--tls-cert"),
-            ("key_file", &self.tls_key, "--tls-key"),
-            ("trust_certs_file", &self.tls_client_ca, "--tls-client-ca"),
-        ];
-        for (key, value, flag) in tls {
-            if let Some(value) = value {
-                settings.set("tls", key, value, flag)?;
+                settings.set(section, key, &value, flag)?;
             }
         }
         // Passing a certificate implies enabling TLS.
         if self.tls_cert.is_some() {
             settings.set("tls", "enabled", "true", "--tls-cert")?;
         }
-        if self.tls {
-            settings.set("tls", "automatic", "true", "--tls")?;
-        }
-        if self.insecure {
-            settings.set("server", "insecure", "true", "--insecure")?;
-        }
         settings.finish()
+    }
+
+    /// Each flag that overrides a setting, with the setting's section and key, and the value if the flag is given.
+    pub(crate) fn flags(&self) -> Vec<(&'static str, &'static str, &'static str, Option<String>)> {
+        let switch = |is_given: bool| is_given.then(|| "true".to_owned());
+        vec![
+            ("--data", "server", "data", self.data.as_ref().map(|path| path.display().to_string())),
+            ("--region", "server", "region", self.region.clone()),
+            ("--region-number", "server", "region_number", self.region_number.clone()),
+            ("--bind", "server", "bind", self.bind.clone()),
+            ("--advertised", "server", "advertised", self.advertised.clone()),
+            ("--pulsar-port", "server", "pulsar_port", self.pulsar_port.clone()),
+            ("--http-port", "server", "http_port", self.http_port.clone()),
+            ("--quic-port", "server", "quic_port", self.quic_port.clone()),
+            ("--insecure", "server", "insecure", switch(self.insecure)),
+            ("--pulsar-tls-port", "tls", "pulsar_port", self.pulsar_tls_port.clone()),
+            ("--https-port", "tls", "https_port", self.https_port.clone()),
+            ("--tls-cert", "tls", "certificate_file", self.tls_cert.clone()),
+            ("--tls-key", "tls", "key_file", self.tls_key.clone()),
+            ("--tls-client-ca", "tls", "trust_certs_file", self.tls_client_ca.clone()),
+            ("--tls", "tls", "automatic", switch(self.tls)),
+        ]
     }
 }
 

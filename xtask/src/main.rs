@@ -1,4 +1,4 @@
-//! Developer tasks: test, lint, ci, bench, chaos, bugs, tidy, codegen.
+//! Developer tasks: test, lint, ci, bench, chaos, bugs, tidy, docs, codegen.
 //!
 //! `cargo xtask test` tests a fresh clone with only Rust and Python, `cargo xtask bench` benchmarks it, `cargo xtask tidy`
 //! enforces the structure that docs/ARCHITECTURE.md describes, and `cargo xtask codegen` writes the protocol module.
@@ -52,6 +52,8 @@ enum Task {
     Oldest,
     /// Enable each seeded bug and report which harness catches it (some minutes).
     Bugs(bugs::Bugs),
+    /// Regenerate docs/reference/configuration.md and docs/reference/cli.md from the code.
+    Docs,
     /// Generate the Rust code of the Pulsar protocol from wire/proto/pulsar.proto.
     Codegen {
         /// Only compare with the committed code; fail when they differ.
@@ -71,6 +73,7 @@ fn main() -> Result<ExitCode> {
         Task::Oldest => test_suite::oldest(&root),
         Task::Bugs(wanted) => bugs::run(&root, &wanted),
         Task::Tidy => tidy::run(&root),
+        Task::Docs => Ok(test_suite::docs(&root)),
         Task::Codegen { check } => {
             // An example, so that its dependencies are not built for the other tasks.
             let mut command = steps::cargo(&root);

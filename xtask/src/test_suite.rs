@@ -109,6 +109,13 @@ fn cargo_test(root: &Path) -> Command {
     command
 }
 
+/// Regenerates the reference pages by running the tests that check them, which reuses the build of `cargo xtask test`.
+pub(crate) fn docs(root: &Path) -> ExitCode {
+    let mut command = cargo_test(root);
+    command.args(["--bin", "meridian", "reference_tests::"]).env("UPDATE_DOCS", "1");
+    ExitCode::from(u8::from(steps::execute(&mut command) != Outcome::Passed))
+}
+
 /// Builds the oldest version alone.
 ///
 /// # Errors

@@ -22,15 +22,19 @@ fn command<'a>(noun: &'a str, words: impl Iterator<Item = &'a str>) -> String {
     ["meridian admin", noun].into_iter().chain(words).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// The usage line of a verb.
-pub(super) fn usage(noun: &str, verb: &Verb) -> String {
-    let arguments = verb.arguments().map(|name| match name {
+/// The placeholders of a verb's positional arguments.
+pub(super) fn arguments(verb: &Verb) -> impl Iterator<Item = String> {
+    verb.arguments().map(|name| match name {
         "ns" => "TENANT/NAMESPACE".to_owned(),
         "subject" => "TOPIC".to_owned(),
         name if verb.needs(name) => name.to_uppercase(),
         name => format!("[{}]", name.to_uppercase()),
-    });
-    let words: Vec<String> = arguments.chain(verb.fields.iter().map(Field::usage)).collect();
+    })
+}
+
+/// The usage line of a verb.
+pub(super) fn usage(noun: &str, verb: &Verb) -> String {
+    let words: Vec<String> = arguments(verb).chain(verb.fields.iter().map(Field::usage)).collect();
     command(noun, std::iter::once(&verb.names).chain(&words).map(String::as_str))
 }
 
@@ -57,6 +61,11 @@ pub(super) fn of_verb(noun: &str, verb: &Verb) -> String {
 }
 
 fn option(field: &Field) -> String {
+    format!("\n  {}{}\n      {}", field.flags.replace(' ', ", "), field.placeholder(), description(field))
+}
+
+/// A flag's help, with its choices and its default.
+pub(super) fn description(field: &Field) -> String {
     let words = field.kind.choices();
     let words = if words.is_empty() { String::new() } else { format!(": {}", words.join(", ")) };
     let need = match field.presence {
@@ -65,7 +74,7 @@ fn option(field: &Field) -> String {
         Presence::Optional | Presence::Default("") => String::new(),
         Presence::Default(text) => format!(" [default: {text}]"),
     };
-    format!("\n  {}{}\n      {}{words}{need}", field.flags.replace(' ', ", "), field.placeholder(), field.help)
+    format!("{}{words}{need}", field.help)
 }
 
 fn permission(who: Permission) -> &'static str {

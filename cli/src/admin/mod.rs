@@ -11,6 +11,8 @@ mod help;
 pub(crate) mod manifest;
 mod messages;
 mod nodes;
+#[cfg(test)]
+pub(crate) mod reference;
 mod request;
 mod show;
 mod tenants;

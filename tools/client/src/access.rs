@@ -13,6 +13,7 @@ mod credentials;
 mod tests;
 mod urls;
 
+pub use conf::environment;
 pub use contexts::Contexts;
 pub use credentials::Credentials;
 pub use urls::{Security, ServiceUrl, WebUrl};

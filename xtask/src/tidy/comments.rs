@@ -147,7 +147,7 @@ fn cited(line: &str) -> impl Iterator<Item = &str> {
     let words = line.split(|c: char| c.is_whitespace() || "`()[]<>,;\"'".contains(c));
     words
         .filter(|word| !word.contains("://"))
-        .map(|word| word.trim_end_matches(['.', ':', '/']))
+        .map(|word| word.split('#').next().unwrap_or(word).trim_end_matches(['.', ':', '/']))
         .filter(|word| !word.is_empty())
 }
 

@@ -6,7 +6,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 /// Reads `MERIDIAN_SERVICE_URL` and the other variables, which are named after the flags.
-pub(super) fn environment(variable: impl Fn(&str) -> Option<String>) -> Result<ClientSettings, Failure> {
+///
+/// # Errors
+/// If a Boolean variable is neither true nor false.
+pub fn environment(variable: impl Fn(&str) -> Option<String>) -> Result<ClientSettings, Failure> {
     let get = |name: &str| variable(&format!("MERIDIAN_{name}"));
     let flag = |name: &str| get(name).map(|value| flag(&format!("MERIDIAN_{name}"), &value)).transpose();
     Ok(ClientSettings {
