@@ -9,10 +9,12 @@ use crate::reference_tests::markdown::{OptionRow, code, codes, options_table, pa
 const USERS_MIN: usize = 10;
 
 fn option(field: &Field) -> OptionRow {
+    let help = help::description(field);
+    let off_by_default = help.strip_suffix(" [default: false]").filter(|_| !field.takes_value());
     OptionRow {
         name: field.name().to_owned(),
         syntax: format!("{}{}", field.flags.replace(' ', ", "), field.placeholder()),
-        help: prose(&help::description(field)),
+        help: prose(off_by_default.unwrap_or(&help)),
     }
 }
 
