@@ -135,6 +135,7 @@ pub(super) struct PublishArgs {
     pub(super) servers: Compared,
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = connections)]
     pub(super) connections: u32,
+    /// Payload size of each message
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
     pub(super) message_size: usize,
     /// Messages per batch
@@ -145,6 +146,7 @@ pub(super) struct PublishArgs {
     pub(super) window: usize,
     #[arg(long, value_name = "N", default_value = "5", value_parser = seconds)]
     pub(super) seconds: Duration,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
     /// Messages per second; 0 = unlimited
@@ -158,6 +160,7 @@ pub(super) struct UnbatchedArgs {
     pub(super) servers: Compared,
     #[arg(long, value_name = "N", default_value = "4", value_parser = seconds)]
     pub(super) seconds: Duration,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
 }
@@ -171,6 +174,7 @@ pub(super) struct LatencyArgs {
     pub(super) rate: f64,
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = connections)]
     pub(super) connections: u32,
+    /// Payload size of each message
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
     pub(super) message_size: usize,
     /// Messages per batch; 1 = no batch
@@ -178,6 +182,7 @@ pub(super) struct LatencyArgs {
     pub(super) batch: u32,
     #[arg(long, value_name = "N", default_value = "10", value_parser = seconds)]
     pub(super) seconds: Duration,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
 }
@@ -278,6 +283,7 @@ pub(super) struct TopicsArgs {
     pub(super) common: Common,
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = count)]
     pub(super) count: u64,
+    /// Number of topics that are created concurrently
     #[arg(long, value_name = "N", default_value_t = 64, value_parser = window)]
     pub(super) in_flight: usize,
     /// Create a durable subscription of this name on each
@@ -308,6 +314,7 @@ pub(super) struct GeoArgs {
     pub(super) to_url: String,
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
     pub(super) message_size: usize,
+    /// Messages per second
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = messages)]
     pub(super) rate: u32,
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = within(1..=86_400_u64))]
