@@ -91,8 +91,8 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     if !ignored.is_empty() {
         tracing::warn!(
             keys = ignored.join(" "),
-            "{} keys of --broker-conf are not supported and are ignored",
-            ignored.len()
+            "ignoring {} of --broker-conf",
+            term::pluralize(ignored.len(), "unsupported key")
         );
     }
     let guarded = server::watchdog::start(&config);

@@ -88,6 +88,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("explained.py", 17),
     // Doctor trace top and bundle tell of a machine three nodes and two regions.
     busy("diagnosing.py", 18),
+    // Commands share output flags, duration units and connection settings.
+    waiting("cli/conventions.py", 10),
     // Spans follow a message over two regions and a stalled collector holds nobody up.
     waiting("traced.py", 11),
     // Three regions in a row and with a cut hold the same.
@@ -162,6 +164,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("admin_topics.py", 8),
     // The console shows and does everything in a real browser.
     busy("console.py", 78),
+    // The console counts partitioned topics once and lists namespaces and subscriptions on three nodes.
+    busy("ui/views.py", 25),
     // The console creates, publishes, tails, and edits schemas, policies and permissions.
     busy("ui/console_actions.py", 40),
     // The console asks other nodes only with the permissions of its visitor.
