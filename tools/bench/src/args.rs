@@ -141,6 +141,7 @@ pub(super) struct PublishArgs {
     /// Number of connections, each with one producer
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = connections)]
     pub(super) connections: u32,
+    /// Payload size of each message
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
     pub(super) message_size: usize,
     /// Messages per batch
@@ -152,6 +153,7 @@ pub(super) struct PublishArgs {
     /// Duration of each round
     #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "5s", value_parser = seconds)]
     pub(super) seconds: Duration,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
     /// Messages per second; 0 = unlimited
@@ -166,6 +168,7 @@ pub(super) struct UnbatchedArgs {
     /// Duration of each round
     #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "4s", value_parser = seconds)]
     pub(super) seconds: Duration,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
 }
@@ -180,6 +183,7 @@ pub(super) struct LatencyArgs {
     /// Number of connections, each with one producer
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = connections)]
     pub(super) connections: u32,
+    /// Payload size of each message
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
     pub(super) message_size: usize,
     /// Messages per batch; 1 = no batch
@@ -188,6 +192,7 @@ pub(super) struct LatencyArgs {
     /// Duration of each round
     #[arg(long = "duration", alias = "seconds", value_name = "DURATION", default_value = "10s", value_parser = seconds)]
     pub(super) seconds: Duration,
+    /// Number of repetitions; the median is reported
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = rounds)]
     pub(super) rounds: u32,
 }
@@ -294,6 +299,7 @@ pub(super) struct TopicsArgs {
     /// Number of topics to create
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = count)]
     pub(super) count: u64,
+    /// Number of topics that are created concurrently
     #[arg(long, value_name = "N", default_value_t = 64, value_parser = window)]
     pub(super) in_flight: usize,
     /// Create a durable subscription of this name on each
@@ -326,6 +332,7 @@ pub(super) struct GeoArgs {
     /// Payload size of each message
     #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = bytes)]
     pub(super) message_size: usize,
+    /// Messages per second
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = messages)]
     pub(super) rate: u32,
     /// How long to publish
