@@ -4,7 +4,6 @@
 //!
 //! **Out of scope**  Id formats (`id`), text output (`render`), OpenTelemetry spans (`server`).
 
-mod id;
 mod render;
 
 use crate::finding::{one_line, print_json};
@@ -16,7 +15,7 @@ use client::node::{NodeClient, parse_topic, read, topic_path};
 use client::runtime::block_on;
 use exit::Failure;
 use futures_util::future::join_all;
-use id::MessageId;
+use client::message_id::MessageId;
 use render::RegionTrace;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

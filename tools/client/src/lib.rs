@@ -12,6 +12,7 @@ pub mod clock;
 pub mod error;
 pub mod geo;
 pub mod http;
+pub mod message_id;
 pub mod node;
 pub mod notice;
 pub mod pulsar;

@@ -7,17 +7,17 @@ use prost::Message;
 use wire::pulsar::MessageIdData;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct MessageId {
-    pub(super) position: Position,
-    pub(super) partition: Option<u32>,
+pub struct MessageId {
+    pub position: Position,
+    pub partition: Option<u32>,
     /// The index in its batch.
-    pub(super) index: Option<u32>,
+    pub index: Option<u32>,
 }
 
 impl MessageId {
     /// # Errors
     /// A message that lists the accepted formats.
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, String> {
         let bare = text.trim_matches(|letter: char| letter.is_whitespace() || "\u{feff}\"'".contains(letter));
         // For a chunked message, clients print the first and last chunk ids; it is delivered with the last.
         let last = bare.rsplit([';', '>']).next().unwrap_or(bare).trim_matches(['(', ')']);
