@@ -28,8 +28,11 @@ use crate::topic_policies::{TopicPolicies, TopicPolicyRecord};
 use base::{Domain, NamespaceName, RegionName, TenantName, TopicName};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
+
+/// How many deleted partitioned topics are remembered.
+const DELETED_PARTITIONED_MAX: usize = 1000;
 
 /// The metadata record of a partitioned topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,6 +124,8 @@ pub struct Directory {
     revocations: Revocations,
     primaries: BTreeMap<NamespaceName, PrimaryRecord>,
     tombstones: Tombstones,
+    /// Partitioned topics whose deletion this process saw, oldest first, with their partition counts. Not stored.
+    deleted_partitioned: VecDeque<(TopicName, u32)>,
     generation: u64,
 }
 
@@ -140,6 +145,7 @@ impl Directory {
             revocations: Revocations::default(),
             primaries: BTreeMap::new(),
             tombstones: Tombstones::default(),
+            deleted_partitioned: VecDeque::new(),
             generation: 0,
         }
     }
@@ -207,8 +213,24 @@ impl Directory {
     }
 
     fn apply_partitioned(&mut self, topic: TopicName, value: Option<&[u8]>) -> Result<DirectoryChange, String> {
+        if value.is_some() {
+            self.deleted_partitioned.retain(|(name, _)| *name != topic);
+        } else if let Some(count) = self.partitions(&topic) {
+            if self.deleted_partitioned.len() == DELETED_PARTITIONED_MAX {
+                self.deleted_partitioned.pop_front();
+            }
+            self.deleted_partitioned.push_back((topic.clone(), count));
+        }
         let result = self.in_namespace(&topic, |topics, key| set(&mut topics.partitioned, key, value));
         result.map(|()| DirectoryChange::Partitioned(topic))
+    }
+
+    /// Whether the name was a partition of a topic that was deleted recently and has not been recreated with partitions.
+    pub fn was_partition(&self, name: &TopicName) -> bool {
+        name.partition().is_some_and(|index| {
+            let topic = name.partitioned();
+            self.deleted_partitioned.iter().any(|(deleted, count)| *deleted == topic && index < *count)
+        })
     }
 
     fn apply_topic(&mut self, topic: TopicName, value: Option<&[u8]>) -> DirectoryChange {

@@ -352,19 +352,32 @@ fn delete_partitions(context: &Context<'_>, topic: TopicName, existing: Vec<Topi
 }
 
 fn delete_each(topic: TopicName, existing: Vec<TopicName>) -> Next {
-    let deletions = existing.iter().map(|name| command(name.clone(), TopicOp::Delete { force: Force::Yes })).collect();
-    Step::commands(deletions, move |_, replies| {
-        check_deleted(replies)?;
+    force_delete(&existing.clone(), move |context| {
+        let count = context.directory().partitions(&topic).unwrap_or(0);
         let key = keys::partitioned_key(&topic);
         let writes = vec![Write::Delete { key: key.clone() }, Write::Delete { key: keys::topic_policies_key(&topic) }];
         let gone = not_partitioned(&topic);
         transact(vec![Compare::Exists { key }], writes, gone, move |context| {
-            schemas::purge_for_topic(context, &topic.clone(), |context| {
-                let mut names = existing;
-                names.push(topic);
-                remove_grants(context, names)
-            })
+            // Until the record was gone, clients could reconnect and recreate their partitions.
+            let mut recreated = existing_partitions(context, &topic, count);
+            recreated.retain(|name| context.directory().was_partition(name) && !context.core.is_replicated(name));
+            let finish = move |context: &Context<'_>| {
+                schemas::purge_for_topic(context, &topic.clone(), |context| {
+                    let mut names = existing;
+                    names.push(topic);
+                    remove_grants(context, names)
+                })
+            };
+            if recreated.is_empty() { finish(context) } else { force_delete(&recreated, finish) }
         })
+    })
+}
+
+fn force_delete(names: &[TopicName], then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
+    let deletions = names.iter().map(|name| command(name.clone(), TopicOp::Delete { force: Force::Yes })).collect();
+    Step::commands(deletions, move |context, replies| {
+        check_deleted(replies)?;
+        then(context)
     })
 }
 

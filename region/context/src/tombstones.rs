@@ -70,6 +70,16 @@ impl BrokerContext {
         delete(marked.map(|_| keys::deleted_namespace_key(namespace)))
     }
 
+    /// Whether clients must not auto-create this partition because its topic was deleted: consumers of the topic would not
+    /// receive its messages. A topic with a tombstone is exempt, since its next client recreates it with all partitions.
+    pub fn is_deleted_partition(&self, topic: &TopicName) -> bool {
+        let directory = &self.directory;
+        directory.was_partition(topic)
+            && !directory.has_topic(topic)
+            && !directory.tombstones().was_partitioned(&topic.partitioned())
+            && !self.is_replicated(topic)
+    }
+
     /// The reason for rejecting replication of this topic, if it was deleted here and not recreated.
     pub fn deletion_reason(&self, topic: &TopicName) -> Option<String> {
         let (directory, own) = (&self.directory, self.directory.cluster_name());

@@ -79,7 +79,7 @@ fn keys_to_check(core: &BrokerContext, topic: &TopicName) -> Vec<String> {
     {
         to_check.extend([keys::alive_key(view.me()), keys::owner_key(&bundle.0, bundle.1)]);
     }
-    if core.is_surplus_partition(topic) {
+    if core.is_surplus_partition(topic) || core.is_deleted_partition(topic) {
         to_check.push(keys::partitioned_key(&topic.partitioned()));
     }
     to_check

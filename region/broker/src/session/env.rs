@@ -101,6 +101,12 @@ impl SessionEnv<'_> {
         if self.router.core.is_surplus_partition(name) {
             return Err(self.surplus_partition_error(name, check));
         }
+        if self.router.core.is_deleted_partition(name) {
+            // Clients give up on `TopicNotFound`, so it needs a view that was checked against the store.
+            let code = if check == OwnershipCheck::Done { ErrorCode::TopicNotFound } else { ErrorCode::NotReady };
+            let topic = name.partitioned();
+            return Err((code, format!("Topic {name} does not exist: {topic} was deleted; create it again first")));
+        }
         self.router.check_topic_limits(name, 1)?;
         Ok(fresh)
     }

@@ -180,3 +180,22 @@ fn a_new_partition_is_served_before_the_watch_delivers_it() {
     fixture.send_command(1, to_produce(10));
     assert_eq!(fixture.error_line(1, &["has 10 partitions"]), "error 7 NotAllowedError");
 }
+
+#[test]
+fn a_partition_of_a_deleted_topic_is_not_recreated_until_the_topic_is() {
+    let mut fixture = setup(partitioned);
+    fixture.send_command(1, partitions(TOPIC));
+    fixture.take_commands(1);
+    let key = partitioned_key(&TopicName::parse(TOPIC).unwrap());
+    fixture.write(Write::Delete { key: key.clone() });
+    fixture.send_command(1, to_produce(3));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "was deleted"]), "error 7 TopicNotFound");
+    fixture.send_command(1, to_read(3));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "was deleted"]), "error 8 TopicNotFound");
+    fixture.send_command(1, to_produce(4));
+    assert!(fixture.lines(1)[0].starts_with("producer 7"), "it never was a partition");
+    let record = PartitionedRecord { partitions: 4, ..Default::default() };
+    fixture.write_unnotified(Write::Put { key, value: serde_json::to_vec(&record).unwrap().into() });
+    fixture.send_command(1, to_produce(3));
+    assert!(fixture.lines(1)[0].starts_with("producer 7"), "recreated, though the watch has not delivered it");
+}
