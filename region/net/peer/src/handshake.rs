@@ -18,6 +18,8 @@ use transport::Socket;
 const VERSION: u32 = 1;
 /// Maximum size of a handshake request, response or rejection.
 const HANDSHAKE_BYTES_MAX: usize = 64 * 1024;
+/// Ends the rejection by a node that has no id yet.
+const STILL_JOINING: &str = "it is still joining; the connection is retried";
 
 /// The purpose of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,12 +177,19 @@ pub(crate) fn validate_hello(own: &Hello, other: &Hello, expected: Option<u64>) 
 /// Checks that the dialer reached the node that it intended.
 pub(crate) fn check_target(own: &Hello, wanted: Option<NodeId>) -> Result<(), String> {
     let Some(node) = wanted.filter(|node| own.node != Some(*node)) else { return Ok(()) };
-    // A node without an id may be about to learn that it is the intended node.
-    let or_else = own.node.map(|_| format!(", or if it is gone for good: meridian admin cluster remove-node {node}"));
-    let (own, or_else) = (describe(own), or_else.unwrap_or_default());
-    Err(format!(
-        "node {node} was dialled and {own} answered: correct the address in the record of node {node}{or_else}"
-    ))
+    let remedy = match own.node {
+        None => STILL_JOINING.to_owned(),
+        Some(_) => format!(
+            "correct the address in the record of node {node}, or if it is gone for good: meridian admin cluster remove-node {node}"
+        ),
+    };
+    Err(format!("node {node} was dialled and {} answered: {remedy}", describe(own)))
+}
+
+/// Whether a connection failed only because the listener has no id yet. Members see a new node's record, and dial it, before
+/// that node learns its id.
+pub(crate) fn is_still_joining(reason: &str) -> bool {
+    reason.ends_with(STILL_JOINING)
 }
 
 /// Describes a node for error messages.
@@ -258,5 +267,7 @@ mod tests {
             reason.contains("node 3 was dialled and a node at 10.0.0.1:6650 that has not joined answered"),
             "{reason}"
         );
+        assert!(super::is_still_joining(&reason) && !reason.contains("correct the address"), "{reason}");
+        assert!(!super::is_still_joining(&check_target(&hello("eu", Some(1), 1), Some(NodeId(3))).unwrap_err()));
     }
 }

@@ -270,7 +270,9 @@ impl Link {
         let Disconnect { reason, refused } = disconnect;
         let changed = lock(&self.state.reason).replace(reason.clone()).is_none_or(|before| before != reason);
         let node = self.state.node;
-        if changed {
+        if changed && crate::handshake::is_still_joining(&reason) {
+            tracing::info!(node = node.0, reason, "node not connected yet");
+        } else if changed {
             tracing::warn!(node = node.0, refused, reason, "node disconnected");
         }
         // I3

@@ -142,6 +142,9 @@ impl Shared {
 
     /// Logs a rejected connection, rate-limited.
     pub(crate) fn log_rejection(&self, from: SocketAddr, reason: &str) {
+        if handshake::is_still_joining(reason) {
+            return tracing::debug!(%from, reason, "peer: a connection was refused");
+        }
         let now = Instant::now();
         let mut log = lock(&self.rejection_log);
         if log.last.is_some_and(|last| now - last < REJECTION_LOG_INTERVAL) {
