@@ -118,6 +118,14 @@ impl MessageId {
         format!("{}:{}:{}", id.ledger_id.cast_signed(), id.entry_id.cast_signed(), self.partition)
     }
 
+    /// The plain form, followed by the index if the batch has several messages.
+    pub(crate) fn readable(self) -> String {
+        match self.batch.filter(|batch| batch.size > 1) {
+            Some(batch) => format!("{}:{}", self.plain(), batch.index),
+            None => self.plain(),
+        }
+    }
+
     /// This message's acknowledgement, with the batch indexes that remain unacknowledged.
     pub(crate) fn acked(self) -> AckedId {
         AckedId { position: self.position, ack_set: self.batch.map_or_else(Vec::new, remaining_bitset) }
@@ -154,6 +162,8 @@ mod tests {
             assert_eq!(MessageId::parse(&id.encode()), Some(id));
         }
         assert_eq!(MessageId::parse(&id(4, None).plain()), Some(id(4, None)));
+        let readable = [id(4, None), id(-1, Some((0, 1))), id(2, Some((9, 10)))].map(MessageId::readable);
+        assert_eq!(readable, ["7:3:4", "7:3:-1", "7:3:2:9"]);
         assert_eq!(MessageId::parse("7:3"), Some(id(-1, None)));
         assert_eq!(MessageId::parse("7:3:-1:-1"), Some(id(-1, None)));
         assert_eq!(MessageId::parse("7:3:-1:4"), Some(id(-1, Some((4, UNKNOWN_SIZE)))));

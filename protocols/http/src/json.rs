@@ -65,6 +65,9 @@ pub(crate) enum PayloadFormat {
 #[serde(rename_all = "camelCase")]
 struct ConsumerMessage<'a> {
     message_id: String,
+    /// Not on WebSockets, whose format is Pulsar's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    message_id_text: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     topic: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -132,6 +135,7 @@ pub(crate) fn line_of(message: &Message, format: PayloadFormat, topic: Option<&s
     };
     let line = ConsumerMessage {
         message_id: message.id.encode_with(topic),
+        message_id_text: (format == PayloadFormat::Readable).then(|| message.id.readable()),
         topic,
         payload,
         payload_base64,

@@ -25,7 +25,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::map_response;
-use axum::response::Response;
+use axum::response::{IntoResponse, Redirect, Response};
 use deferred_eof::DeferredEof;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
@@ -172,6 +172,11 @@ async fn handle(State(state): State<ConnState>, request: Request) -> Response {
         );
     }
     let text = |name: &str| text_of(&parts.headers, name);
+    let is_browser = || text(header::ACCEPT.as_str()).is_some_and(|types| types.contains("text/html"));
+    if parts.uri.path() == "/" && method == Method::Get && pages.is_some() && is_browser() {
+        // Relative, so that it also works below a proxy's path prefix.
+        return Redirect::temporary("ui/").into_response();
+    }
     let (authorization, original_principal) = (text(header::AUTHORIZATION.as_str()), text(ORIGINAL_PRINCIPAL));
     let host = parts.uri.authority().map(|authority| authority.as_str()).or_else(|| text(header::HOST.as_str()));
     let request = HttpRequest {

@@ -19,6 +19,8 @@ use wire::pulsar::{KeyValue, Schema};
 
 /// Maximum messages per request.
 const MESSAGES_MAX: usize = 1000;
+const EXPECTED_BODY: &str =
+    r#"send {"messages":[{"payload":"…"}]}, or use another Content-Type to publish the body as one message"#;
 
 /// The parameters and body of a publish request.
 #[derive(Debug)]
@@ -103,13 +105,12 @@ impl PostParams {
             return Ok(());
         }
         let sent: ProducerMessages = serde_json::from_slice(strip_bom(&body)).map_err(|error| {
-            let remedy = "send {\"messages\":[{\"payload\":\"…\"}]}, or another Content-Type for one message as it is";
-            WebError::bad_request(format!("the body is not a valid JSON list of messages: {error}; {remedy}"))
+            WebError::bad_request(format!("the body is not a valid JSON list of messages: {error}; {EXPECTED_BODY}"))
         })?;
         if sent.messages.is_empty() || sent.messages.len() > MESSAGES_MAX {
             let count = if sent.messages.is_empty() { "no messages" } else { "more messages" };
             return Err(WebError::bad_request(format!(
-                "the body has {count}, and a request takes 1 to {MESSAGES_MAX}"
+                "the body has {count}, and a request takes 1 to {MESSAGES_MAX}; {EXPECTED_BODY}"
             )));
         }
         if !is_empty(&sent.key_schema) {

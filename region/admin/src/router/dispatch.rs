@@ -148,7 +148,11 @@ fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) ->
 
 /// A 404 that names the matching prefix of the path and the segments that could follow it.
 fn unknown_path(whole: &str, path: &[String]) -> ApiError {
-    let (known, next) = nearest(path);
+    let (known, mut next) = nearest(path);
+    if known == 0 {
+        // The server handles these before the admin API.
+        next.extend(["topics", "ui", "ws"]);
+    }
     let known = path.iter().take(known).map(|segment| format!("/{segment}")).collect::<String>();
     let next = next.into_iter().collect::<Vec<_>>().join(", ");
     let after =

@@ -157,6 +157,7 @@ fn the_wrong_method_is_405_and_an_unknown_path_404() {
     assert!(reason.contains("after /admin/v2 comes ") && reason.contains(" tenants"), "{reason}");
     let (_, reason) = fixture.rejected(Method::Get, "/metric", "");
     assert!(reason.contains("a path begins with ") && reason.contains(" metrics"), "{reason}");
+    assert!(fixture.rejected(Method::Get, "/", "").1.ends_with("topics, ui, ws"));
     let (_, reason) = fixture.rejected(Method::Get, "/admin/v2/clusters/east/peers/more", "");
     assert!(reason.ends_with("after /admin/v2/clusters/east/peers comes nothing"), "{reason}");
     assert_eq!(fixture.rejected(Method::Get, "/admin/v2/tenants/%zz", "").0, 400);
