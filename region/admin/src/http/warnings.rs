@@ -35,6 +35,12 @@ impl Warnings {
         }
     }
 
+    /// An empty body is more often a script's mistake than an intended removal.
+    pub(crate) fn add_empty_policy(&self, policy: &str) {
+        let text = format!("the body is empty or null, which removes the policy {policy}: use DELETE for that");
+        self.add("empty policy", text);
+    }
+
     pub(crate) fn is_full(&self) -> bool {
         self.list().len() >= WARNINGS_MAX
     }

@@ -84,6 +84,10 @@ impl Policy {
             _ if self.path == "dispatcherPauseOnAckStatePersistent" => Value::Bool(true),
             (body, from_query) => from_query.map_or(body, Value::from),
         };
+        // Pulsar removes the policy too. Its Java client relies on that for this one policy.
+        if body.is_null() && self.path != "deduplicationSnapshotInterval" {
+            call.warnings.add_empty_policy(self.path);
+        }
         self.validated::<T>(context, call, body)
     }
 

@@ -145,6 +145,21 @@ fn assert_warned(fixture: &mut Fixture, (method, path, body): (crate::Method, St
 }
 
 #[test]
+fn an_empty_or_null_body_removes_a_policy_with_a_warning() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, TP, "");
+    for path in [format!("{NS}/retention"), format!("{TP}/retention")] {
+        for body in ["", " \r\n", "null"] {
+            fixture.ok(Post, &path, "{}");
+            assert!(!fixture.get(&path).is_null(), "{path}");
+            assert_warned(&mut fixture, (Post, path.clone(), body.to_owned()), "removes the policy");
+            assert!(fixture.get(&path).is_null(), "{path}");
+        }
+    }
+    assert!(fixture.ok(Post, &format!("{NS}/deduplicationSnapshotInterval"), "").warnings().is_empty());
+}
+
+#[test]
 fn misspelt_fields_and_numbers_below_minus_one_are_accepted_with_a_warning() {
     let mut fixture = Fixture::seeded();
     fixture.ok(Put, TP, "");

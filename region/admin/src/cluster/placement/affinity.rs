@@ -35,6 +35,9 @@ pub(crate) fn bookies(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn set_bookies(_context: &Context<'_>, call: Call) -> Next {
     let affinity: Option<BookieAffinity> = call.optional("BookieAffinityGroupData")?;
+    if affinity.is_none() {
+        call.warnings.add_empty_policy("bookieAffinity");
+    }
     let lists =
         affinity.iter().flat_map(|it| [&it.bookkeeper_affinity_group_primary, &it.bookkeeper_affinity_group_secondary]);
     for list in lists.flatten().filter(|list| !list.is_empty()) {
