@@ -7,7 +7,7 @@ use exit::Failure;
 use server::config::{ConfigError, Settings};
 use server::signals::Signals;
 use server::{Ports, Server, ServerConfig, init, limits, notify, stop};
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -96,12 +96,16 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     let guarded = server::watchdog::start(&config);
     guarded
         .map_err(|error| Failure::io("cannot start the watchdog: set [node] watchdog_ms = 0 to do without", error))?;
-    let own = config.generated_certificate_dir().map(|dir| (dir.join("ca.pem"), client_host(&config)));
-    let console = Arc::new(Console::of(&config));
+    let own = config.generated_certificate_dir().map(|dir| dir.join("ca.pem"));
+    let (console, host) = (Arc::new(Console::of(&config)), client_host(&config));
     let server =
         Server::start_with(config, Some(console)).map_err(|error| Failure::with_code(error.exit_code(), error))?;
-    let mut lines = own.map_or_else(Vec::new, |(trust, host)| tls_instructions(&trust, &host, &server.ports));
+    let mut lines = own.map_or_else(Vec::new, |trust| tls_instructions(&trust, &host, &server.ports));
     lines.push(server.ready_line());
+    let url = console_url(&host, &server.ports);
+    tracing::info!(version = env!("CARGO_PKG_VERSION"), console = url, "server started");
+    // Scripts may expect the ready line to be the last one.
+    lines.extend(url.filter(|_| term::is_terminal()).map(|url| format!("Console: {url}")));
     signals.set_serving();
     announce(lines);
     notify::ready(&server.ready_line());
@@ -125,7 +129,15 @@ fn announce(lines: Vec<String>) {
 /// The host name to suggest to clients: the external one if known, otherwise localhost.
 fn client_host(config: &ServerConfig) -> String {
     let bind = (!config.bind.is_loopback() && !config.bind.is_unspecified()).then(|| config.bind.to_string());
-    config.advertised.clone().or(bind).unwrap_or_else(|| "localhost".to_owned())
+    let host = config.advertised.clone().or(bind).unwrap_or_else(|| "localhost".to_owned());
+    if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host }
+}
+
+/// On the plaintext port, unless that is disabled.
+fn console_url(host: &str, ports: &Ports) -> Option<String> {
+    ["http", "https"]
+        .into_iter()
+        .find_map(|scheme| Some(format!("{scheme}://{host}:{}/ui/", ports.get(scheme)?.port())))
 }
 
 /// Instructions for clients to trust the generated certificates.
@@ -228,6 +240,7 @@ mod tests {
         let shell = "  Shell   meridian context add tls --service-url pulsar+ssl://localhost:6651 --admin-url \
                      https://localhost:8443 --tls-trust-certs /d/tls/ca.pem";
         assert_eq!(lines.last().map(String::as_str), Some(shell));
+        assert_eq!(console_url("localhost", &ports).as_deref(), Some("https://localhost:8443/ui/"));
         assert!(lines[0].ends_with("/d/tls/ca.pem") && lines.iter().all(|line| !line.starts_with("ready")));
     }
 }
