@@ -63,9 +63,16 @@ class Cli:
         return json.loads(self(f"{line} -o json"))
 
 
+def verbs_of(noun):
+    commands, _, policies = run("admin", noun)[1].partition("remove-NAME):\n")
+    names = re.findall(r"[\w-]+", policies.split("\n\n")[0])
+    plain = re.findall(r"^  ([\w-]+)  ", commands, re.M)
+    return plain + [f"{verb}-{name}" for name in names for verb in ("set", "get", "remove")]
+
+
 def read_help(west):
     """Example, role and exit code of each verb. Those that `topics` shares with `topicPolicies` count once."""
-    verbs = {noun: re.findall(r"^meridian admin \S+ ([\w-]+)", run("admin", noun)[1], re.M) for noun in NOUNS.split()}
+    verbs = {noun: verbs_of(noun) for noun in NOUNS.split()}
     verbs["topics"] = [verb for verb in verbs["topics"] if verb == "delete" or verb not in verbs["topicPolicies"]]
     examples = {}
     names = [(noun, verb) for noun in verbs for verb in verbs[noun]]
@@ -225,6 +232,7 @@ def main(folder, namespaces=20, topics=2):
         os.chdir(folder)
         order = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}
         Path("order.json").write_text(json.dumps({"type": "AVRO", "schema": order}))
+        Path("order.avsc").write_text(json.dumps(order))
         examples = read_help(other.node)
         run_examples(one, examples, FIRST, {})
         one("namespaces grant-permission acme/orders --role writer --actions produce")

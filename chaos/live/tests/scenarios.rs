@@ -22,6 +22,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("admin_routes.py", 65),
     // Policies without effect are reported and survive restart export and backup.
     waiting("admin/policies_without_effect.py", 4),
+    // Stats on a terminal, schema and token files, the root path, and clients of a deleted partitioned topic.
+    waiting("admin/first_use.py", 4),
     // The Go admin client and the calls of Terraform and KEDA work.
     waiting("go_admin.py", 5),
     // A team has its quota over three nodes slows no other and can be suspended.

@@ -8,7 +8,7 @@ use super::{messages, nodes, show, tenants};
 use client::admin::api::{Api, strings};
 use client::admin::request::{Request, argument};
 use client::admin::value::scalar;
-use client::admin::yaml;
+use client::admin::{schema, yaml};
 use client::http::encode;
 use client::pulsar::full_topic;
 use exit::Failure;
@@ -26,7 +26,7 @@ pub(super) async fn perform(
 ) -> Result<(), Failure> {
     let form = if request.is("indent") && form == OutputFormat::Table { OutputFormat::Json } else { form };
     if let Some(file) = &request.file {
-        request.body = Some(overlay(read_body(file)?, request.body.take()));
+        request.body = Some(overlay(read_body(file, action)?, request.body.take()));
     }
     let response = match action {
         Action::Unsupported(reason) => return Err(Failure::with_code(64, reason)),
@@ -35,8 +35,9 @@ pub(super) async fn perform(
         Action::Peek => return messages::peek(api, &request, form).await,
         Action::Entry => return messages::entry(api, &request, form).await,
         Action::Usage => return super::usage::print(api, &request, form).await,
+        Action::Stats => return super::stats::print(api, &request, form).await,
         Action::Nodes if form == OutputFormat::Table => return show::lines(&nodes::table(&api.send(&request).await?)),
-        Action::Send | Action::Nodes => api.send(&request).await?,
+        Action::Send | Action::SendSchema | Action::Nodes => api.send(&request).await?,
         Action::Pick(key) => api.send(&request).await?[key].clone(),
         Action::Switch(on) => api.send(&Request { body: Some(json!(on)), ..request }).await?,
         Action::WriteTenant => tenants::write(api, request).await?,
@@ -63,17 +64,17 @@ fn overlay(mut record: Value, given: Option<Value>) -> Value {
     record
 }
 
-fn read_body(file: &str) -> Result<Value, Failure> {
-    let invalid = |reason: String| Failure::config(format!("{file}: {reason}"));
-    let mut body: Value = yaml::read(&yaml::read_text(file)?, std::marker::PhantomData).map_err(invalid)?;
-    if !body.is_object() {
-        return Err(invalid("expected an object with keys".to_owned()));
-    }
-    // The API takes a schema definition as a string; users write it as an object.
-    if let Some(definition) = body.get_mut("schema").filter(|definition| definition.is_object()) {
-        *definition = json!(definition.to_string());
-    }
-    Ok(body)
+fn read_body(file: &str, action: Action) -> Result<Value, Failure> {
+    let text = yaml::read_text(file)?;
+    let body = match action {
+        Action::SendSchema => schema::request_body(file, &text),
+        _ => yaml::read(&text, std::marker::PhantomData)
+            .and_then(|body: Value| {
+                body.is_object().then_some(body).ok_or_else(|| "expected an object with keys".to_owned())
+            })
+            .map_err(|error| yaml::explain(&text, error)),
+    };
+    body.map_err(|reason| Failure::config(format!("{file}: {reason}")))
 }
 
 async fn list_clusters(api: &Api, request: &Request) -> Result<Value, Failure> {

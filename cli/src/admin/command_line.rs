@@ -8,6 +8,7 @@ use client::admin::value::suggestion;
 use exit::Failure;
 use std::time::Duration;
 use term::flags::ConnectionArgs;
+use term::format::OutputArgs;
 
 #[derive(Debug, Default, clap::Args)]
 #[command(after_help = help::of_nouns())]
@@ -27,9 +28,8 @@ pub(super) struct CommonArgs {
     pub(super) admin_url: Option<String>,
     #[command(flatten)]
     pub(super) connection: ConnectionArgs,
-    /// Output format: table, json or yaml
-    #[arg(short, long, value_name = "FORM")]
-    output: Option<String>,
+    #[command(flatten)]
+    output: OutputArgs<OutputFormat>,
     /// Request timeout [default: 35s]
     #[arg(long, value_name = "TIME", value_parser = client::units::duration)]
     pub(super) request_timeout: Option<Duration>,
@@ -65,12 +65,7 @@ impl CommandLine {
         let (flags, invocation) = split_args(&known, &words)?;
         let given = known.try_get_matches_from(flags).and_then(|given| common.update_from_arg_matches(&given));
         given.map_err(|error| Failure::usage(error.to_string().trim_start_matches("error: ").trim_end()))?;
-        let format = match common.output.as_deref().map(str::to_ascii_lowercase).as_deref() {
-            None | Some("table") => OutputFormat::Table,
-            Some("json") => OutputFormat::Json,
-            Some("yaml") => OutputFormat::Yaml,
-            Some(other) => return Err(Failure::usage(format!("-o {other}: use table, json or yaml"))),
-        };
+        let format = common.output.format();
         Ok(Self { common, format, invocation })
     }
 }
@@ -88,7 +83,8 @@ fn split_args(known: &clap::Command, all: &[String]) -> Result<(Vec<String>, Inv
         let (list, values) = if let Some(field) = own {
             (&mut words, usize::from(field.takes_value() && name == word))
         } else if let Some(flag) = known.get_arguments().find(|flag| matches_flag(flag, name)) {
-            (&mut flags, usize::from(!flag.is_require_equals_set() && name == word))
+            let takes_value = flag.get_num_args().is_none_or(|range| range.min_values() > 0);
+            (&mut flags, usize::from(takes_value && name == word))
         } else if word == "--help" || word == "-h" || (word == "help" && verb.is_none()) {
             wants_help = true;
             continue;

@@ -28,6 +28,7 @@ fn command(verb: &'static Verb) -> Command {
         .args(verb.fields.iter().map(flag))
         .args(["context", "admin-url"].map(|name| Arg::new(name).long(name)))
         .arg(Arg::new("output").long("output").short('o').value_parser(["table", "json", "yaml"]))
+        .arg(Arg::new("json").long("json").action(ArgAction::SetTrue))
         .args(verb.arguments().map(Arg::new))
 }
 

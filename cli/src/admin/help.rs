@@ -1,7 +1,9 @@
 //! Help pages, generated from the command tables.
 
 use super::field::{Field, Presence};
-use super::verbs::{Action, NOUNS, Noun, Permission, Verb, files, first};
+use super::verbs::{Action, NOUNS, Noun, POLICIES, Permission, Verb, files, first};
+
+const WRAP_COLUMN: usize = 96;
 
 pub(super) fn of_nouns() -> String {
     let nouns: String = NOUNS.iter().map(|noun| format!("  {:<21}{}\n", first(noun.names), noun.help)).collect();
@@ -13,9 +15,36 @@ pub(super) fn of_nouns() -> String {
     )
 }
 
+/// The verbs by group, one line each.
 pub(super) fn of_noun(noun: &Noun) -> String {
-    let entry = |verb: &Verb| format!("{}\n    {}", usage(first(noun.names), verb), verb.help);
-    (noun.verbs)().iter().map(entry).collect::<Vec<_>>().join("\n")
+    let (name, verbs) = (first(noun.names), (noun.verbs)());
+    let (policies, others): (Vec<_>, Vec<_>) = verbs.iter().partition(|verb| verb.group == POLICIES);
+    let width = others.iter().map(|verb| first(&verb.names).len()).max().unwrap_or(0);
+    let mut parts = vec![format!("{}.", noun.help), format!("Usage: meridian admin {name} VERB [ARGUMENTS]")];
+    for group in others.chunk_by(|a, b| a.group == b.group) {
+        let lines: String =
+            group.iter().map(|verb| format!("\n  {:<width$}  {}", first(&verb.names), verb.help)).collect();
+        parts.push(format!("{}:{lines}", group[0].group));
+    }
+    let mut names: Vec<&str> = policies.iter().filter_map(|verb| first(&verb.names).strip_prefix("set-")).collect();
+    names.sort_unstable();
+    if !names.is_empty() {
+        parts.push(format!("{POLICIES}:\n{}", wrapped(&names)));
+    }
+    parts.push(format!("`meridian admin {name} VERB --help` shows the options and an example."));
+    parts.join("\n\n")
+}
+
+/// Indented lines of comma-separated words.
+fn wrapped(words: &[&str]) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for word in words {
+        match lines.last_mut().filter(|line| line.len() + word.len() < WRAP_COLUMN) {
+            Some(line) => line.extend([", ", word]),
+            None => lines.push(format!("  {word}")),
+        }
+    }
+    lines.join(",\n")
 }
 
 fn command<'a>(noun: &'a str, words: impl Iterator<Item = &'a str>) -> String {

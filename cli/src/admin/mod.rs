@@ -13,6 +13,7 @@ mod messages;
 mod nodes;
 mod request;
 mod show;
+mod stats;
 mod tenants;
 #[cfg(test)]
 mod tests;
@@ -24,6 +25,7 @@ pub(crate) use completions::completions;
 
 use client::access::ClientSettings;
 use client::admin::api::Api;
+use client::admin::request::Request;
 use client::clock;
 use client::http::HttpClient;
 use client::runtime::block_on;
@@ -46,5 +48,27 @@ fn execute(CommandLine { common, format, invocation }: CommandLine) -> Result<()
         common.connection.access(ClientSettings { admin_url: common.admin_url, ..ClientSettings::default() })?;
     access.caller.timeout = common.request_timeout.filter(|time| !time.is_zero());
     let api = Api::new(HttpClient::new(access.web, access.caller));
-    block_on(actions::perform(&api, verb.action, request, format))
+    let namespace = namespace_of(&request);
+    block_on(actions::perform(&api, verb.action, request, format)).map_err(|failure| name_missing(failure, &namespace))
+}
+
+/// `TENANT/NAMESPACE`, or only the tenant, that a request addresses; empty if it has neither.
+fn namespace_of(request: &Request) -> String {
+    let topic = ["topic", "subject"].into_iter().find_map(|key| base::TopicName::parse(request.text(key)).ok());
+    let given = ["ns", "tenant"].into_iter().find_map(|key| request.local[key].as_str().map(str::to_owned));
+    topic.filter(|_| !request.is("list")).map(|topic| topic.namespace().to_string()).or(given).unwrap_or_default()
+}
+
+/// The server omits the name from these two errors, because Pulsar's clients compare their text.
+fn name_missing(failure: Failure, namespace: &str) -> Failure {
+    let tenant = namespace.split('/').next().unwrap_or_default();
+    match failure.reason().lines().next() {
+        Some("Tenant does not exist (HTTP 404)") if !tenant.is_empty() => {
+            failure.hint(&format!("there is no tenant '{tenant}'; `meridian admin tenants list` lists them"))
+        }
+        Some("Namespace does not exist (HTTP 404)") if namespace.contains('/') => failure.hint(&format!(
+            "there is no namespace '{namespace}'; `meridian admin namespaces list {tenant}` lists them"
+        )),
+        _ => failure,
+    }
 }

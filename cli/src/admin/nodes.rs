@@ -8,13 +8,7 @@ pub(super) fn table(status: &Value) -> Vec<String> {
     let nodes = status["nodes"].as_array().map(Vec::as_slice).unwrap_or_default();
     let mut lines = vec![HEADERS.map(str::to_owned)];
     lines.extend(nodes.iter().map(line));
-    let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..HEADERS.len()).map(width).collect();
-    let padded = |line: &[String; 9]| {
-        let cells = line.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    };
-    lines.iter().map(padded).collect()
+    super::show::columns(&lines)
 }
 
 fn line(node: &Value) -> [String; 9] {

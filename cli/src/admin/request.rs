@@ -79,7 +79,8 @@ fn apply_defaults<'a>(verb: &'a Verb, given: &mut FlagValues<'a>, now_ms: u64) -
 fn build(verb: &Verb, arguments: &[&str], given: FlagValues<'_>) -> Result<Request, UsageError> {
     let (min, max) = (verb.arguments().filter(|name| verb.needs(name)).count(), verb.arguments().count());
     if !(min..=max).contains(&arguments.len()) {
-        return Err(format!("it takes {max} arguments, not {}", arguments.len()));
+        let at_most = if min < max { "at most " } else { "" };
+        return Err(format!("it takes {at_most}{}, not {}", term::pluralize(max, "argument"), arguments.len()));
     }
     let mut parts: BTreeMap<&str, String> =
         verb.arguments().zip(arguments.iter().map(|&text| text.to_owned())).collect();
@@ -91,6 +92,13 @@ fn build(verb: &Verb, arguments: &[&str], given: FlagValues<'_>) -> Result<Reque
     let mut query = Vec::new();
     for (field, mut value) in given {
         if let (Kind::MessageId, Some(partition)) = (field.kind, partition) {
+            if value["partitionIndex"] != -1 && value["partitionIndex"] != partition {
+                return Err(format!(
+                    "{}: that message is in partition {}, not {partition}",
+                    field.name(),
+                    value["partitionIndex"]
+                ));
+            }
             value["partitionIndex"] = json!(partition);
         }
         if !matches!(field.target, Target::Key | Target::Body) {

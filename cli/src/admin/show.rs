@@ -6,8 +6,10 @@ use exit::Failure;
 use serde_json::Value;
 use term::escape_controls;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum OutputFormat {
+    #[default]
+    #[value(alias = "text")]
     Table,
     Json,
     Yaml,
@@ -25,6 +27,19 @@ pub(super) fn print(value: &Value, form: OutputFormat) -> Result<(), Failure> {
 
 pub(super) fn lines(lines: &[String]) -> Result<(), Failure> {
     if lines.is_empty() { Ok(()) } else { term::output(&escape_controls(&lines.join("\n"))) }
+}
+
+/// Left-aligned columns.
+pub(super) fn columns<R: AsRef<[String]>>(rows: &[R]) -> Vec<String> {
+    let count = rows.iter().map(|row| row.as_ref().len()).max().unwrap_or(0);
+    let width =
+        |column: usize| rows.iter().filter_map(|row| row.as_ref().get(column)).map(|cell| cell.chars().count()).max();
+    let widths: Vec<usize> = (0..count).map(|column| width(column).unwrap_or(0).min(u16::MAX.into())).collect();
+    let line = |row: &R| {
+        let cells = row.as_ref().iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
+        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
+    };
+    rows.iter().map(line).collect()
 }
 
 /// A list is one item per line, an object one path per line.

@@ -8,6 +8,7 @@ use client::admin::request::Request;
 use client::admin::value;
 use client::admin::value::{Kind, scalar, suggestion};
 use client::http::encode;
+use client::secret::write_secret;
 use exit::Failure;
 use serde_json::{Value, json};
 
@@ -54,7 +55,7 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
     merge(&mut record, given);
     set_quotas(&mut record, &request.local["quota"]).map_err(Failure::usage)?;
     let response = api.send(&Request::new(request.method, request.path.clone(), Some(record))).await?;
-    let Some(team) = team else { return Ok(response) };
+    let Some(mut team) = team else { return Ok(response) };
     let tenant = request.text("tenant");
     let namespace = Request::new("PUT", format!("/admin/v2/namespaces/{}/default", encode(tenant)), Some(json!({})));
     let left = format!(
@@ -62,6 +63,12 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
              create`"
     );
     api.send(&namespace).await.map_err(|failure| failure.hint(&left))?;
+    if let Some(file) = request.local["token-file"].as_str() {
+        // Without a newline, which some clients would send as part of the token.
+        let left = format!("tenant {tenant} and its namespace were created; continue with `meridian token create`");
+        write_secret(file.as_ref(), scalar(&team["token"]).as_bytes()).map_err(|failure| failure.hint(&left))?;
+        team = json!({ "namespace": team["namespace"], "role": team["role"], "tokenFile": file });
+    }
     Ok(team)
 }
 
@@ -69,12 +76,12 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
 fn onboarding(request: &Request, given: &mut Value) -> Result<Option<Value>, Failure> {
     let word = |key: &str| request.local[key].as_str().map(str::to_owned);
     let (secret_key, private_key) = (word("secret-key"), word("private-key"));
-    match (request.is("token"), secret_key.iter().chain(&private_key).count()) {
+    match (request.is("token") || word("token-file").is_some(), secret_key.iter().chain(&private_key).count()) {
         (false, 0) if word("expiry").is_none() => return Ok(None),
         (true, 1) => (),
         _ => {
             return Err(Failure::usage(
-                "--token goes with one of --secret-key and --private-key: the key that signs it",
+                "--token or --token-file goes with one of --secret-key and --private-key: the key that signs the token",
             ));
         }
     }

@@ -5,7 +5,7 @@ use super::field::Target;
 use super::help;
 use super::request::read;
 use super::show::OutputFormat;
-use super::verbs::{NOUNS, files, first};
+use super::verbs::{NOUNS, POLICIES, files, first};
 use client::admin::request::Request;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -57,6 +57,41 @@ fn connection_flags_may_stand_anywhere_but_are_no_values() {
 }
 
 #[test]
+fn json_is_a_flag_without_a_value() {
+    for text in ["--json tenants get a", "tenants get --json a", "tenants get a --json", "tenants get a -o JSON"] {
+        let read = line(text).unwrap();
+        assert_eq!(read.format, OutputFormat::Json, "{text}");
+        assert!(matches!(read.invocation, Invocation::Run { words, .. } if words == ["a"]), "{text}");
+    }
+}
+
+#[test]
+fn a_noun_lists_every_verb_or_its_policy_briefly() {
+    for noun in NOUNS {
+        let page = help::of_noun(noun);
+        let words: BTreeSet<&str> = page.split([' ', ',', '\n']).collect();
+        for verb in (noun.verbs)() {
+            let name = first(&verb.names);
+            let listed = if verb.group == POLICIES { name.split_once('-').unwrap().1 } else { name };
+            assert!(words.contains(listed), "{name}: {page}");
+        }
+        assert!(page.lines().count() < 100, "{page}");
+    }
+}
+
+#[test]
+fn a_missing_tenant_or_namespace_is_named() {
+    let explained = |text: &str, what: &str| {
+        let failure = exit::Failure::refused(format!("{what} does not exist (HTTP 404)"));
+        super::name_missing(failure, &super::namespace_of(&request(text).unwrap())).to_string()
+    };
+    for text in ["tenants get acme", "namespaces policies acme/a", "topics stats acme/a/t", "schemas get acme/a/t"] {
+        assert!(explained(text, "Tenant").contains("(HTTP 404)\nthere is no tenant 'acme'"), "{text}");
+    }
+    assert!(explained("topics stats acme/a/t", "Namespace").contains("no namespace 'acme/a'"));
+}
+
+#[test]
 fn flags_choose_the_path_and_build_the_body() {
     for (text, end, body) in [
         ("brokers list", "/brokers", Value::Null),
@@ -84,6 +119,16 @@ fn flags_choose_the_path_and_build_the_body() {
             "topics analyze-backlog t-partition-3 -s s -p 1:2",
             "Backlog",
             json!({ "ledgerId": 1, "entryId": 2, "partitionIndex": 3 }),
+        ),
+        (
+            "topics reset-cursor t -s s -m CAcQKRgC",
+            "cursor",
+            json!({ "ledgerId": 7, "entryId": 41, "partitionIndex": 2 }),
+        ),
+        (
+            "topics reset-cursor t -s s -m 7:41:-1:3",
+            "cursor",
+            json!({ "ledgerId": 7, "entryId": 41, "partitionIndex": -1, "batchIndex": 3 }),
         ),
         ("schemas get a/b/c -v 2", "/schemas/a/b/c/schema/2", Value::Null),
     ] {
@@ -153,7 +198,9 @@ fn usage_errors_are_explained() {
     for (line, part) in [
         ("tenant list", "`meridian admin` lists"),
         ("tenants show", "`meridian admin tenants` lists"),
-        ("tenants get", "it takes 1 arguments, not 0"),
+        ("tenants get", "it takes 1 argument, not 0"),
+        ("tenants usage a b", "it takes at most 1 argument, not 2"),
+        ("topics reset-cursor t-partition-1 -s s -m 7:41:2", "is in partition 2, not 1"),
         ("namespaces set-retention a/b --time 1h", "--size SIZE is missing"),
         ("namespaces policies a", "not TENANT/NAMESPACE"),
         ("topics stats a --nonsense", "--nonsense is unknown here"),

@@ -10,6 +10,7 @@ macro_rules! verbs {
         $(-> $prints:literal)? $(=> $action:expr)?;)*) => {
         vec![$(Verb {
             names: $names.to_owned(),
+            group: "Commands",
             method: stringify!($method),
             path: $path.to_owned(),
             fields: $fields.to_vec(),
@@ -66,7 +67,14 @@ pub(super) const NOUNS: &[Noun] = &[
 ];
 
 fn tenants() -> Vec<Verb> {
-    region::tenants().into_iter().chain(encryption::of_tenants()).collect()
+    grouped([("Tenants", region::tenants()), ("Encryption at rest", encryption::of_tenants())])
+}
+
+/// The group whose verbs are listed by policy, not one by one.
+pub(super) const POLICIES: &str = "Policies (set-NAME, get-NAME, remove-NAME)";
+
+fn grouped<const N: usize>(groups: [(&'static str, Vec<Verb>); N]) -> Vec<Verb> {
+    groups.into_iter().flat_map(|(group, verbs)| verbs.into_iter().map(move |verb| Verb { group, ..verb })).collect()
 }
 
 /// pulsar-admin nouns for features that Meridian does not have.
@@ -78,6 +86,8 @@ pub(super) const UNSUPPORTED_NOUNS: &str =
 pub(super) struct Verb {
     /// Spellings, separated by `|`.
     pub(super) names: String,
+    /// Its heading in the noun's help.
+    pub(super) group: &'static str,
     pub(super) method: &'static str,
     /// Below `/admin/v2/`, unless it begins with `/`.
     pub(super) path: String,
@@ -129,6 +139,8 @@ pub(super) enum Action {
     LookUpPartitions,
     Progress,
     Schemas,
+    SendSchema,
+    Stats,
     Peek,
     Entry,
     Export,

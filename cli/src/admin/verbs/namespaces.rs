@@ -1,7 +1,7 @@
 //! Namespace verbs: lifecycle, bundles, permissions and properties.
 
 use super::flags::{ACTIONS, BUNDLE, FORCE, ON, ROLE, SUB, SYSTEM, YES};
-use super::{Action, Verb, policies};
+use super::{Action, Verb, grouped, policies};
 use crate::admin::field::{Field, body, key, local, path, query};
 use client::admin::value::Kind::{Bytes, Choice, List, Number, Numbers, Pair, Seconds, Text};
 
@@ -28,7 +28,14 @@ const GROUP: [Field; 3] = [
 ];
 
 pub(super) fn all() -> Vec<Verb> {
-    [lifecycle(), permissions_and_properties(), policies::of_namespaces()].into_iter().flatten().collect()
+    let mut verbs = grouped([
+        ("Namespaces", lifecycle()),
+        ("Bundles", bundles()),
+        ("Maintenance", maintenance()),
+        ("Permissions and properties", permissions_and_properties()),
+    ]);
+    verbs.extend(policies::of_namespaces());
+    verbs
 }
 
 fn lifecycle() -> Vec<Verb> {
@@ -38,12 +45,22 @@ fn lifecycle() -> Vec<Verb> {
         "delete" DELETE "namespaces/{ns}" [FORCE] Admin "Remove a namespace";
         "policies" GET "namespaces/{ns}" [] Admin "All policies" -> "One line per value";
         "topics|destinations" GET "namespaces/{ns}/topics" [MODE, SYSTEM] Client "Topics of a namespace" -> "One name per line";
+    }
+}
+
+fn bundles() -> Vec<Verb> {
+    verbs! {
         "bundles" GET "namespaces/{ns}/bundles" [] Admin "The hash ranges that assign its topics to nodes" -> "Their boundaries and their number";
         "get-topic-positions" GET "namespaces/{ns}/{bundle}/topicHashPositions" [BUNDLE, query("--topic-list -tl", "topics", List, "Only these, by full name")] Admin
             "Hash positions of the topics in a bundle" "--bundle 0x00000000_0x40000000" -> "The hash of each topic";
         "unload" PUT "namespaces/{ns}/unload|namespaces/{ns}/{bundle}/unload" [BUNDLE.optional(), TO] Admin "Close its topics, or those of a bundle; clients reconnect";
         "unload-bundle" PUT "namespaces/{ns}/{bundle}/unload" [BUNDLE, TO] Admin "Close a bundle's topics, or move it to a node" "--bundle 0x00000000_0x40000000";
         "split-bundle" PUT "namespaces/{ns}/{bundle}/split" SPLIT Admin "Split a bundle" "--bundle 0xc0000000_0xffffffff --unload";
+    }
+}
+
+fn maintenance() -> Vec<Verb> {
+    verbs! {
         "clear-backlog" POST "namespaces/{ns}/clearBacklog|namespaces/{ns}/clearBacklog/{sub}|namespaces/{ns}/{bundle}/clearBacklog|namespaces/{ns}/{bundle}/clearBacklog/{sub}"
             [EVERY_SUB.optional(), BUNDLE.optional(), YES.with_flags("--force -force --yes -y")] Admin
             "Clear the backlog of all its topics" "--sub billing --force" => Action::ClearBacklog;

@@ -1,7 +1,7 @@
 //! Namespace and topic policies. One row generates `set-…`, `get-…` and `remove-…` at each level that has the policy.
 
 use super::flags::{APPLIED, CLUSTERS, DISABLE, ENABLE, ON, SUB};
-use super::{Action, Permission, Verb};
+use super::{Action, POLICIES, Permission, Verb, grouped};
 use crate::admin::field::{Field, Target, body, key, path, query};
 use client::admin::value::Kind::{
     Bytes, Choice, Choices, Fraction, Is, List, Means, Mebibytes, Millis, Minutes, Number, Seconds, Text,
@@ -204,6 +204,7 @@ impl Policy {
     fn verbs(&self, base: &str, above: &str) -> [Verb; 3] {
         let verb = |prefix: &str, method, help| Verb {
             names: self.names.split('|').map(|name| format!("{prefix}-{name}")).collect::<Vec<_>>().join("|"),
+            group: POLICIES,
             method,
             path: format!("{base}/{}", self.word),
             fields: Vec::new(),
@@ -234,7 +235,7 @@ pub(super) fn of_namespaces() -> Vec<Verb> {
     let verbs = |policy: &Policy| {
         let [mut set, mut get, mut remove] = policy.verbs("namespaces/{ns}", "the region");
         match policy.word {
-            "replication" | "allowedClusters" => return vec![set, get],
+            "replication" | "allowedClusters" => return grouped([("Replication", vec![set, get])]),
             "resourcegroup" => {
                 set.path.push_str("/{group}");
                 (set.permission, remove.permission) = (Permission::Super, Permission::Super);

@@ -91,6 +91,12 @@ pub(super) fn tenants() -> Vec<Verb> {
             ON,
             "Also create the namespace TENANT/default, and print a token for the first admin role",
         ),
+        local(
+            "--token-file",
+            "token-file",
+            File,
+            "Like --token, but write the token alone to this file, readable only by you",
+        ),
         local("--secret-key", "secret-key", Text, "Signs the token: the servers' shared secret"),
         local(
             "--private-key",

@@ -1,7 +1,7 @@
 //! Verbs for topics, subscriptions, messages and schemas.
 
 use super::flags::{ACTIONS, APPLIED, BUNDLE, DISABLE, ENABLE, FORCE, GLOBAL, ON, ROLE, SUB, SYSTEM};
-use super::{Action, Verb, policies};
+use super::{Action, Verb, grouped, policies};
 use crate::admin::field::{Field, Target, body, key, local, path, query};
 use client::admin::value::Kind::{Ago, Bytes, Choice, File, MessageId, Number, Pair, Pairs, Seconds, Text};
 
@@ -17,7 +17,9 @@ const DELETE: [Field; 4] = [
     local("--from-file", "list", ON, "The argument is a file with one topic per line"),
     SCHEMA_TOO,
 ];
-const STATS: [Field; 5] = [
+const STATS: [Field; 7] = [
+    local("--full", "full", ON, "Every value, one per line, as is the default in a pipe"),
+    local("--summary", "summary", ON, "The summary, as is the default on a terminal"),
     query("--get-precise-backlog -gpb", "getPreciseBacklog", ON, "Count the backlog exactly"),
     query("--get-subscription-backlog-size -sbs", "subscriptionBacklogSize", ON, "With the bytes of each backlog"),
     query("--get-earliest-time-in-backlog -etb", "getEarliestTimeInBacklog", ON, "With the age of each backlog"),
@@ -25,14 +27,26 @@ const STATS: [Field; 5] = [
     query("--exclude-consumers -ec", "excludeConsumers", ON, "Without the consumers"),
 ];
 const WAIT: Field = local("--wait-complete -w", "wait", ON, "Wait for completion");
-const ID: Field = body("--message-id --messageId -m", MessageId, "A message, earliest or latest");
+const ID: Field =
+    body("--message-id --messageId -m", MessageId, "A message id as clients print it, earliest or latest");
 const POSITION: Field = ID.with_flags("--position -p");
 const EXCLUDE: Field = key("--exclude-reset-position -e", "excluded", ON, "Without that message itself");
 const SINCE: Field = path("--time -t", "time", Ago, "A duration before now, or a date like 2026-06-28T16:53:08Z");
 const OLDER: Field = path("--expireTime --expire-time -t", "time", Seconds, "Messages older than this");
+const SCHEMA_FILE_HELP: &str = "An Avro schema (.avsc), or for any schema type a wrapper in JSON or YAML: \
+    {\"type\": \"JSON\", \"schema\": {\"type\": \"record\", …}, \"properties\": {\"owner\": \"shop\"}}";
 
 pub(super) fn all() -> Vec<Verb> {
-    [lifecycle(), state(), subscriptions(), messages(), policies::of_topics(GLOBAL)].into_iter().flatten().collect()
+    let mut verbs = grouped([
+        ("Topics", lifecycle()),
+        ("Maintenance", maintenance()),
+        ("Statistics and lookup", state()),
+        ("Permissions and properties", permissions_and_properties()),
+        ("Subscriptions", subscriptions()),
+        ("Messages", messages()),
+    ]);
+    verbs.extend(policies::of_topics(GLOBAL));
+    verbs
 }
 
 fn lifecycle() -> Vec<Verb> {
@@ -40,10 +54,6 @@ fn lifecycle() -> Vec<Verb> {
         PARTITIONS,
         query("--update-local-only -ulo", "updateLocalTopicOnly", ON, "Only in this region"),
         Field { help: "Even if it already has that many", ..FORCE },
-    ];
-    let shadow = [
-        local("--source -s", "source", Text, "The original"),
-        local("--properties -p", "with", Pairs, "Its properties"),
     ];
     verbs! {
         "list|list-in-bundle" GET "persistent/{ns}" [DOMAIN, BUNDLE.at(Target::Query).optional(), SYSTEM] Client "Topics of a namespace" -> "One name per line" => Action::ListTopics;
@@ -56,6 +66,15 @@ fn lifecycle() -> Vec<Verb> {
         "get-partitioned-topic-metadata" GET "{topic}/partitions" [] Client "How many partitions" -> "Their number; 0 for a topic without";
         "delete-partitioned-topic" DELETE "{topic}/partitions" [FORCE, SCHEMA_TOO] Admin "Remove a partitioned topic";
         "delete" DELETE "{topic}" DELETE Admin "Remove a topic, or many" -> "Nothing for one; the names of many" => Action::DeleteTopics;
+    }
+}
+
+fn maintenance() -> Vec<Verb> {
+    let shadow = [
+        local("--source -s", "source", Text, "The original"),
+        local("--properties -p", "with", Pairs, "Its properties"),
+    ];
+    verbs! {
         "unload" PUT "{topic}/unload" [] Admin "Close a topic; clients reconnect";
         "truncate" DELETE "{topic}/truncate" [] Admin "Drop all its messages";
         "trim-topic" POST "{topic}/trim" [] Admin "Delete ledgers that no subscription or retention policy needs";
@@ -77,8 +96,10 @@ fn lifecycle() -> Vec<Verb> {
 fn state() -> Vec<Verb> {
     let summed = [&STATS[..], &[query("--per-partition", "perPartition", ON, "Also show each partition")]].concat();
     verbs! {
-        "stats" GET "{topic}/stats" STATS Client "Rates, producers, subscriptions, replication" -> "One line per value";
-        "partitioned-stats" GET "{topic}/partitioned-stats" summed Client "The statistics of all partitions, summed" -> "One line per value";
+        "stats" GET "{topic}/stats" STATS Client "Rates, producers, subscriptions, replication"
+            -> "On a terminal a summary, otherwise one line per value" => Action::Stats;
+        "partitioned-stats" GET "{topic}/partitioned-stats" summed Client "The statistics of all partitions, summed"
+            -> "On a terminal a summary, otherwise one line per value" => Action::Stats;
         "stats-internal" GET "{topic}/internalStats" [query("--metadata -m", "metadata", ON, "With the metadata of ledgers")] Client "Ledgers and cursors" -> "One line per value";
         "partitioned-stats-internal" GET "{topic}/partitioned-internalStats" [] Client "Ledgers and cursors of all partitions" -> "One line per value";
         "info-internal" GET "{topic}/internal-info" [] Client "Stored metadata of its managed ledger" -> "Ledgers and cursors";
@@ -87,6 +108,11 @@ fn state() -> Vec<Verb> {
         "partitioned-lookup" GET "{topic}/partitions" [local("--sort-by-broker -s", "sort", ON, "The partitions of each server")] Client
             "The servers that own its partitions" -> "The address for each partition" => Action::LookUpPartitions;
         "bundle-range" GET "/lookup/v2/topic/{topic}/bundle" [] Client "The bundle that it belongs to" -> "The range";
+    }
+}
+
+fn permissions_and_properties() -> Vec<Verb> {
+    verbs! {
         "grant-permission" POST "{topic}/permissions/{role}" [ROLE, ACTIONS] Admin "Allow a role to produce or consume" "--role app --actions consume";
         "permissions" GET "{topic}/permissions" [] Admin "Permissions by role" -> "The actions of each role";
         "revoke-permission" DELETE "{topic}/permissions/{role}" [ROLE] Admin "Revoke a role's permissions" "--role app";
@@ -164,7 +190,7 @@ pub(super) fn policies() -> Vec<Verb> {
 }
 
 pub(super) fn schemas() -> Vec<Verb> {
-    let file = [body("--filename -f", File, "JSON or YAML with type, schema and properties")];
+    let file = [body("--filename -f", File, SCHEMA_FILE_HELP)];
     let get = [
         path("--version -v", "version", Number, "This version").optional(),
         local("--all-version -a", "all", ON, "All versions"),
@@ -177,9 +203,10 @@ pub(super) fn schemas() -> Vec<Verb> {
         local("--dry-run -n", "dry", ON, "Only show it"),
     ];
     verbs! {
-        "upload" POST "schemas/{subject}/schema" file Producer "Register a schema" "--filename order.json" -> "Its version";
+        "upload" POST "schemas/{subject}/schema" file Producer "Register a schema" "--filename order.avsc" -> "Its version" => Action::SendSchema;
         "get" GET "schemas/{subject}/schema|schemas/{subject}/schema/{version}" get Client "The newest schema, or others" -> "Version, type, definition and properties" => Action::Schemas;
-        "compatibility" POST "schemas/{subject}/compatibility" file Client "Whether a schema is compatible" "--filename order.json" -> "The result and the strategy";
+        "compatibility" POST "schemas/{subject}/compatibility" file Client "Whether a schema is compatible" "--filename order.json"
+            -> "The result and the strategy" => Action::SendSchema;
         "metadata" GET "schemas/{subject}/metadata" [] Client "Where the versions are stored" -> "The position of each version";
         "delete" DELETE "schemas/{subject}/schema" [Field { help: "Erase it: old messages lose it too", ..FORCE }] Admin "Delete the schema of a topic" -> "The last version";
         "extract" POST "schemas/{subject}/schema" extract Producer "Register the schema of a Java class" "--jar shop.jar --classname shop.Order --type avro"

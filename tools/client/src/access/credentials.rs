@@ -117,6 +117,9 @@ impl Credentials {
 
 /// Reads a token from a file, or takes the token itself, with or without `token:` before it.
 fn read_token(source: &str) -> Result<String, String> {
+    if let Some(token) = token_in_table(source) {
+        return Ok(token.to_owned());
+    }
     let bare = auth::trim_token(source);
     let is_token = bare.starts_with("ey") && bare.split('.').count() == 3 && !Path::new(bare).exists();
     if is_token || bare != auth::trim_value(source) {
@@ -126,7 +129,12 @@ fn read_token(source: &str) -> Result<String, String> {
         .map_err(|rule| format!("the token: {rule}"))?;
     let text =
         auth::read_value(&content).ok_or_else(|| format!("{source} contains no token: it is not a text file"))?;
-    Ok(auth::trim_token(&text).to_owned())
+    Ok(token_in_table(&text).unwrap_or_else(|| auth::trim_token(&text)).to_owned())
+}
+
+/// The token in the saved output of `meridian admin tenants create --token`.
+fn token_in_table(text: &str) -> Option<&str> {
+    text.lines().filter_map(|line| line.strip_prefix("token  ")).map(str::trim).find(|token| token.starts_with("ey"))
 }
 
 /// `authParams`: `key:value,key:value`, JSON, or a plain string.
@@ -159,6 +167,21 @@ impl Params {
             Self::Text(text) if text.is_empty() => None,
             Self::Text(text) if text.starts_with("token:") || text.starts_with("file:") => Some(text.clone()),
             Self::Text(text) => Some(format!("token:{text}")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_of_a_new_tenant_works_as_a_token() {
+        let table = "namespace  acme/default\r\nrole       token\r\ntoken      eyA.b.c\r\n";
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, table).unwrap();
+        for source in [table, &format!("token:{table}"), file.path().to_str().unwrap()] {
+            assert_eq!(read_token(source).as_deref(), Ok("eyA.b.c"), "{source}");
         }
     }
 }

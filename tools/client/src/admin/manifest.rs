@@ -55,7 +55,10 @@ pub async fn export(api: &Api, scope: &Value) -> Result<Value, Failure> {
 /// # Errors
 /// If the file cannot be read, or with its first validation errors.
 pub fn load(file: &str) -> Result<Value, Failure> {
-    shape::read(&layout::FILE, &yaml::read_text(file)?).map_err(|errors| invalid_file(file, &errors))
+    let text = yaml::read_text(file)?;
+    shape::read(&layout::FILE, &text).map_err(|errors| {
+        invalid_file(file, &yaml::invisible_character(&text).into_iter().chain(errors).collect::<Vec<_>>())
+    })
 }
 
 /// Executes a complete plan (I1) and records the outcome in each step.

@@ -1,5 +1,6 @@
 //! Conversion of user-written values, from flags or manifests, to the JSON that the admin API takes.
 
+use crate::message_id::MessageId;
 use serde_json::{Value, json};
 
 /// The type of a flag's value.
@@ -39,7 +40,7 @@ pub enum Kind {
     Ago,
     /// A duration after now; sent as Unix milliseconds.
     Ahead,
-    /// `ledger:entry`, `earliest` or `latest`.
+    /// A message id in any printed form, `earliest` or `latest`.
     MessageId,
 }
 
@@ -136,7 +137,16 @@ fn message_id(text: &str) -> Result<Value, String> {
         "latest" => id(json!(i64::MAX), json!(i64::MAX)),
         _ => match text.split_once(':').map(|(ledger, entry)| (ledger.parse::<u64>(), entry.parse::<u64>())) {
             Some((Ok(ledger), Ok(entry))) => id(json!(ledger), json!(entry)),
-            _ => Err("write LEDGER:ENTRY, earliest or latest".to_owned()),
+            _ => {
+                let parsed = MessageId::parse(text)
+                    .map_err(|_| "write LEDGER:ENTRY[:PARTITION[:INDEX]], an id in Base64, earliest or latest")?;
+                let mut value = id(json!(parsed.position.ledger.0), json!(parsed.position.entry))?;
+                value["partitionIndex"] = json!(parsed.partition.map_or(-1, i64::from));
+                if let Some(index) = parsed.index {
+                    value["batchIndex"] = json!(index);
+                }
+                Ok(value)
+            }
         },
     }
 }

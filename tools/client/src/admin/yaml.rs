@@ -56,6 +56,29 @@ pub fn read<'a, S: DeserializeSeed<'a>>(text: &'a str, seed: S) -> Result<S::Val
         .map_err(|error| error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
 }
 
+/// A likely cause of errors that an editor does not show: the first space or invisible character that is not ASCII.
+pub fn invisible_character(text: &str) -> Option<String> {
+    text.lines().zip(1..).find_map(|(line, number): (_, usize)| {
+        line.chars().zip(1..).find_map(|(letter, column): (_, usize)| {
+            let name = match letter {
+                '\u{a0}' | '\u{2007}' | '\u{202f}' => "a no-break space",
+                '\u{200b}' | '\u{2060}' | '\u{feff}' => "a zero-width space",
+                _ if letter.is_whitespace() && !letter.is_ascii() => "a Unicode space",
+                _ => return None,
+            };
+            let code = u32::from(letter);
+            Some(format!(
+                "line {number}, column {column} has {name} (U+{code:04X}): outside of text, use ordinary spaces"
+            ))
+        })
+    })
+}
+
+/// Adds any [`invisible_character`] to an error in this text.
+pub fn explain(text: &str, error: String) -> String {
+    invisible_character(text).into_iter().fold(error, |error, cause| format!("{error}; {cause}"))
+}
+
 /// One document without a trailing newline. Each string stays on one line, so that files diff well.
 pub fn write(value: &Value) -> Result<String, Failure> {
     let text = serde_saphyr::to_string_with_options(value, serde_saphyr::ser_options! { prefer_block_scalars: false });
@@ -66,6 +89,13 @@ pub fn write(value: &Value) -> Result<String, Failure> {
 mod tests {
     use super::*;
     use std::marker::PhantomData;
+
+    #[test]
+    fn an_invisible_character_is_named_with_its_position() {
+        let found = invisible_character("ü: 1\nversion:\u{a0}1").unwrap();
+        assert!(found.starts_with("line 2, column 9 has a no-break space (U+00A0)"), "{found}");
+        assert_eq!(explain("a:\tü b", "error".to_owned()), "error");
+    }
 
     #[test]
     fn nesting_and_aliases_have_bounds() {

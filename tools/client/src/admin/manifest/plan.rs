@@ -175,8 +175,8 @@ impl Plan {
             };
             self.change(what.clone(), Value::Null, body.clone(), setting("PUT", path, &body));
         } else if wants < has || (has == 0 && wants > 0) {
-            self.errors
-                .push(format!("{what} has {has} partitions and cannot get {wants} without being deleted: write {has}"));
+            let count = parity::pluralize(has, "partition");
+            self.errors.push(format!("{what} has {count} and cannot get {wants} without being deleted: write {has}"));
         } else {
             let grow = setting("POST", format!("{path}/partitions"), &json!(wants));
             self.change(format!("{what} partitions"), json!(has), json!(wants), grow);
