@@ -21,7 +21,7 @@ mod compare;
 mod digest;
 mod divergence;
 mod hex;
-mod humanize;
+pub mod humanize;
 mod lag;
 mod log_check;
 mod moves;
