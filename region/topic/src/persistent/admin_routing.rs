@@ -41,11 +41,11 @@ impl Topic {
                 admin_unsubscribe(id, &name, force, (path.log, path.subs, path.replication, checkpointing), env);
             }
             TopicOp::SkipAll { name } => {
-                let last = path.log.ledger.last_confirmed();
-                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.mark_delete_to(last, reply, e));
+                let last = path.log.ledger.chain().last_confirmed();
+                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.mark_delete_to(last, reply, e));
             }
             TopicOp::Skip { name, entries } => {
-                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.skip(entries, reply, e));
+                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.skip(entries, reply, e));
             }
             TopicOp::Expire { name, older_than_s } => {
                 admin_expire(id, name, older_than_s, path.log, path.subs, backlog, env)

@@ -111,7 +111,7 @@ impl ReplicatedSubs {
         subs: &'a Subscriptions,
     ) -> Option<&'a Subscription> {
         let deleted = self.state.deleted_in.iter().filter(|(_, regions)| regions.contains(region));
-        deleted.filter_map(|(id, _)| subs.by_id.get(id)).find(|sub| sub.is_replicated())
+        deleted.filter_map(|(id, _)| subs.by_id.get(id)).find(|sub| sub.merger.is_replicated())
     }
 
     /// Runs `act` on a subscription's replication state and a view of its cursor.
@@ -175,7 +175,7 @@ impl ReplicatedSubs {
         let durable = subs.by_id.get(&id).is_some_and(|sub| sub.durability() == Durability::Durable);
         let wanted = wanted && durable && log.name.is_persistent();
         let Some(sub) = subs.by_id.get_mut(&id) else { return };
-        sub.set_replicated(wanted, &log.ledger);
+        sub.merger.set_replicated(wanted, sub.cursor(), &log.ledger);
         subs.index.changed.push(id);
         let was = self.state.by_sub.contains_key(&id);
         if was && !wanted {
@@ -208,10 +208,10 @@ impl ReplicatedSubs {
         log: &TopicLog,
         subs: &mut Subscriptions,
     ) {
-        let Some(sub) = subs.by_id.get_mut(&id).filter(|sub| !sub.is_resetting()) else { return };
+        let Some(sub) = subs.by_id.get_mut(&id).filter(|sub| !sub.reset.is_running()) else { return };
         let mut properties = log.ledger.cursor(sub.cursor()).map(Cursor::properties).cloned().unwrap_or_default();
         properties.insert(EPOCH_START.to_owned(), standing.to_text());
-        sub.set_reset_properties(properties);
+        sub.reset.set_properties(properties);
         self.state.resetting.insert(id);
     }
 
@@ -259,7 +259,7 @@ impl ReplicatedSubs {
         self.state.deferred.retain(|(_, from), (link, _)| links.is_receiving(from, *link));
         let ready = |name: &SubscriptionName| {
             let id = subs.by_name.get(name)?;
-            Some(!subs.by_id.get(id)?.is_resetting())
+            Some(!subs.by_id.get(id)?.reset.is_running())
         };
         self.state.deferred.keys().filter(|(name, _)| ready(name) == Some(true)).cloned().collect()
     }
@@ -331,16 +331,16 @@ impl ReplicatedSubs {
         let is_synced = |id| subs.by_id.get(id).is_none_or(|sub| !sub.merger.has_new_acks());
         let mut all = self.state.by_sub.iter();
         if all.all(|(id, shared)| is_synced(id) && regions.iter().all(|region| shared.is_confirmed_by(region))) {
-            log.state.origin_index.trim(log.ledger.first_position());
+            log.state.origin_index.trim(log.ledger.chain().first());
         }
     }
 
     pub(crate) fn settle_each(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        self.state.suspended.resume(env.now.mono, log.ledger.last_confirmed(), &mut subs.active);
+        self.state.suspended.resume(env.now.mono, log.ledger.chain().last_confirmed(), &mut subs.active);
         for id in subs.active.iter().copied().collect::<Vec<_>>() {
             let is_caught_up = self.settle_one(id, log, subs, env);
             let SyncState { by_sub, suspended, .. } = &mut *self.state;
-            let shared = by_sub.get(&id).filter(|_| subs.by_id.get(&id).is_some_and(|sub| !sub.is_resetting()));
+            let shared = by_sub.get(&id).filter(|_| subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running()));
             let has_pending = shared.is_some_and(ReplicatedCursor::has_pending_acks);
             suspended.set(id, shared.and_then(ReplicatedCursor::next_deadline), has_pending);
             if is_caught_up || !has_pending {
@@ -356,7 +356,7 @@ impl ReplicatedSubs {
             self.state.pending_replies.remove(&id);
             return true;
         };
-        if sub.is_resetting() {
+        if sub.reset.is_running() {
             return false;
         }
         let now = env.now.mono;
@@ -375,14 +375,16 @@ impl ReplicatedSubs {
         let retry = subs.by_id.get(&id).and_then(|sub| sub.merger.next_deadline()).is_some_and(|at| at <= now);
         let mut is_behind = !can_merge;
         if let Some(ready) = ready.filter(|ready| !ready.is_empty() || retry) {
-            let later = subs.with_sub(id, log, env, |sub, sub_env| sub.merge(ready, sub_env)).unwrap_or_default(); // I1
+            let later = subs
+                .with_sub(id, log, env, |sub, sub_env| sub.merger.merge(ready, &mut sub.acks, sub_env))
+                .unwrap_or_default(); // I1
             is_behind = !later.is_empty();
             if is_behind {
                 self.with_shared(id, log, subs, |shared, view| shared.put_back(&later, view.names));
             }
         }
         let has_pending = self.state.by_sub.get(&id).is_some_and(ReplicatedCursor::has_pending_acks);
-        let last = log.ledger.last_confirmed();
+        let last = log.ledger.chain().last_confirmed();
         let is_released =
             subs.by_id.get_mut(&id).is_some_and(|sub| sub.merger.limit_dispatch(has_pending, is_behind, last));
         if is_released && !log.has_grown {
@@ -422,6 +424,6 @@ pub(crate) fn cursor_view(cursor: Option<CursorId>, log: &TopicLog) -> LocalCurs
 
 /// The mark-delete position that skips the entries before the epoch's base, as exactly as one position can.
 pub(crate) fn mark_delete_before(first: Option<Position>, log: &TopicLog) -> Position {
-    let mark = first.map_or_else(|| log.ledger.last_confirmed(), |first| log.ledger.previous_position(first));
-    log.ledger.clamp_mark_delete(mark)
+    let mark = first.map_or_else(|| log.ledger.chain().last_confirmed(), |first| log.ledger.chain().previous(first));
+    log.ledger.chain().clamp(mark)
 }
