@@ -63,13 +63,15 @@ def check_stats(region: Region) -> None:
 
 def check_files(region: Region) -> None:
     record = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}
-    forms = [record, {"type": "enum", "name": "E", "symbols": ["A"]}, ["null", record], "string", {"type": "string"}]
+    forms = [record, {"type": "enum", "name": "E", "symbols": ["A"]}, "string", {"type": "string"}]
     for index, schema in enumerate(forms):
         encoding = ("utf-8-sig", "utf-16")[index % 2]
         Path("s.avsc").write_text(json.dumps(schema, indent=1), encoding=encoding, newline="\r\n")
         admin(region, f"schemas upload s{index} -f s.avsc")
         stored = json.loads(admin(region, f"schemas get s{index} --json"))
         assert (stored["type"], json.loads(stored["data"])) == ("AVRO", schema), stored
+    Path("s.avsc").write_text(json.dumps(["null", record]))
+    assert "a union cannot be the whole schema" in admin(region, "schemas upload union -f s.avsc", 1)
     Path("nbsp.yaml").write_text("version:\u00a01\ntenants: {}\n", encoding="utf-8")
     assert "line 1, column 9 has a no-break space" in admin(region, "apply nbsp.yaml", 78)
     assert "no tenant 'acme'" in admin(region, "namespaces grant-permission acme/orders -r app -a produce", 1)
