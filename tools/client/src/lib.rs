@@ -13,6 +13,7 @@ pub mod error;
 pub mod geo;
 pub mod http;
 pub mod lines;
+pub mod message_id;
 pub mod node;
 pub mod notice;
 pub mod pulsar;
