@@ -31,7 +31,7 @@ pub(super) struct CommonArgs {
     #[command(flatten)]
     output: OutputArgs<OutputFormat>,
     /// Request timeout [default: 35s]
-    #[arg(long, value_name = "TIME", value_parser = client::units::duration)]
+    #[arg(long, value_name = "DURATION", value_parser = term::duration::seconds)]
     pub(super) request_timeout: Option<Duration>,
     /// Ignored; accepted for compatibility with pulsar-admin
     #[arg(long = "tls-provider", value_name = "NAME", hide_short_help = true)]
