@@ -7,7 +7,8 @@ mod render;
 
 use base::Rng;
 use client::clock;
-use client::pulsar::{ConsumerOptions, Selection, Subscribed, Subscriber, TopicPattern, full_topic};
+use client::notice::Notice;
+use client::pulsar::{ConsumerOptions, Reconnector, Selection, Subscribed, Subscriber, TopicPattern, full_topic};
 use client::runtime::block_on;
 use exit::Failure;
 use render::{Format, Printer};
@@ -56,6 +57,9 @@ pub(crate) struct ConsumeArgs {
     /// Do not acknowledge
     #[arg(long)]
     no_ack: bool,
+    /// How long to keep reconnecting after the connection is lost or the topic moves; 0 = exit at once
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = term::duration::seconds)]
+    reconnect_timeout: Duration,
     #[command(flatten)]
     output: OutputArgs<Format>,
     #[command(flatten)]
@@ -135,33 +139,58 @@ async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
         && !args.pattern
         && matches!((&args.topics[..], &found.topics[..]), ([named], [only]) if full_topic(named) == only.to_string());
     let printer = Printer { format: args.output.format(), is_terminal, has_legacy_columns };
-    let printed = print_messages(args, &mut subscriber, &printer).await;
+    let mut reconnector = Reconnector::new(args.reconnect_timeout);
+    let printed = print_messages(args, &mut subscriber, &mut reconnector, &printer).await;
     // Also after a timeout or an unreadable message, so that what was printed is not delivered again.
     let closed = subscriber.consumer.close().await;
     printed?;
-    closed.map_err(|error| Failure::from(error).hint("Messages that were printed may be delivered again."))
+    match closed {
+        // The outcome is the same as after a reconnect.
+        Err(error) if reconnector.covers(&error) => {
+            Notice::Note(&format!("{error}; messages that were printed may be delivered again")).emit();
+            Ok(())
+        }
+        closed => {
+            closed.map_err(|error| Failure::from(error).hint("Messages that were printed may be delivered again."))
+        }
+    }
 }
 
-async fn print_messages(args: &ConsumeArgs, subscriber: &mut Subscriber, printer: &Printer) -> Result<(), Failure> {
+async fn print_messages(
+    args: &ConsumeArgs,
+    subscriber: &mut Subscriber,
+    reconnector: &mut Reconnector,
+    printer: &Printer,
+) -> Result<(), Failure> {
     let timeout = (!args.timeout.is_zero()).then_some(args.timeout);
     let mut explains_pause = term::has_terminal_notes() && timeout.is_none_or(|timeout| timeout > PAUSE);
     let (mut printed, mut limit) = (0, timeout);
     while args.count == 0 || printed < args.count {
-        let message = match subscriber.next(if explains_pause { Some(PAUSE) } else { limit }).await? {
-            Some(message) => message,
-            None if explains_pause => {
+        let since = clock::now();
+        let left = move || limit.map(|limit| limit.saturating_sub(since.elapsed()));
+        let message = match subscriber.next(if explains_pause { Some(PAUSE) } else { limit }).await {
+            Ok(Some(message)) => message,
+            Ok(None) if explains_pause => {
                 explain_pause(args, printed);
-                (explains_pause, limit) = (false, timeout.map(|timeout| timeout - PAUSE));
+                (explains_pause, limit) = (false, limit.map(|limit| limit.saturating_sub(PAUSE)));
                 continue;
             }
-            None => return Err(timed_out(args, printed)),
+            Ok(None) => return Err(timed_out(args, printed)),
+            Err(error) => {
+                reconnector.recover(error, left(), async || subscriber.reconnect().await).await?;
+                limit = left();
+                continue;
+            }
         };
+        reconnector.record_progress();
         if printer.print(&message).is_err() {
             return Ok(()); // Standard output is closed.
         }
         (printed, limit) = (printed + 1, timeout);
-        if !args.no_ack {
-            subscriber.consumer.ack(&message).await?;
+        if !args.no_ack
+            && let Err(error) = subscriber.consumer.ack(&message).await
+        {
+            reconnector.recover(error, limit, async || subscriber.reconnect().await).await?;
         }
     }
     Ok(())

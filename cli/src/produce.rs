@@ -11,6 +11,7 @@ use job::{Fields, Job};
 use serde_json::json;
 use source::Stream;
 use std::path::PathBuf;
+use std::time::Duration;
 use term::flags::ServiceArgs;
 use term::format::OutputArgs;
 use wire::pulsar::KeyValue;
@@ -61,6 +62,9 @@ pub(crate) struct ProduceArgs {
     /// Print the line number, or message number, and the id of every message as it is confirmed
     #[arg(long)]
     ids: bool,
+    /// How long to keep reconnecting after the connection is lost or the topic moves; 0 = exit at once
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = term::duration::seconds)]
+    reconnect_timeout: Duration,
     #[command(flatten)]
     output: OutputArgs,
     #[command(flatten)]

@@ -198,6 +198,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("admin_cli.py", 5),
     // `produce` and `consume` handle partitions, patterns, files and pipes, and explain themselves at a terminal.
     waiting("cli/produce_consume.py", 20),
+    // `produce` and `consume` continue after an unload, a lost node and a switchover.
+    waiting("cli/reconnect.py", 25),
     // Every admin example runs and an export sets up an empty region.
     busy("admin_verbs.py", 66),
     // Encrypted tenants leave no message on any disk and go with their keys.

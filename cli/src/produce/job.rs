@@ -5,9 +5,10 @@ use super::source::{Payloads, Stream};
 use crate::template::Template;
 use base::Rng;
 use client::clock;
+use client::error::ClientError;
 use client::lines::InputError;
 use client::notice::Notice;
-use client::pulsar::{Batch, Batcher, MessageId, Outgoing, Producer};
+use client::pulsar::{Batch, Batcher, MessageId, Outgoing, Producer, Receipt, Reconnector};
 use exit::Failure;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -37,6 +38,7 @@ pub(super) struct Job<'a> {
     fields: Fields,
     rng: Rng,
     pub(super) producer: Producer,
+    reconnector: Reconnector,
     batcher: Batcher,
     progress: Option<Progress>,
     pub(super) started: Instant,
@@ -59,6 +61,7 @@ impl<'a> Job<'a> {
             rng: Rng::new(clock::wall_us()),
             batcher: producer.batcher(args.batch.into()),
             producer,
+            reconnector: Reconnector::new(args.reconnect_timeout),
             progress: None,
             started: clock::now(),
             queued: 0,
@@ -85,7 +88,9 @@ impl<'a> Job<'a> {
                 let mut before = u64::MAX;
                 while (1..before).contains(&self.producer.unconfirmed()) {
                     before = self.producer.unconfirmed();
-                    drop(self.take_receipt().await);
+                    if let Ok(receipt) = self.producer.receipt().await {
+                        drop(self.record(&receipt));
+                    }
                 }
             };
             drop(timeout(DRAIN_TIMEOUT, drain).await);
@@ -167,7 +172,7 @@ impl<'a> Job<'a> {
             tokio::select! {
                 biased;
                 has_more = payloads.refill() => return Ok(has_more),
-                taken = self.take_receipt() => taken?,
+                received = self.producer.receipt() => self.handle_receipt(received).await?,
                 () = sleep_until(linger.into()), if !is_flushed => {
                     self.flush().await?;
                     is_flushed = true;
@@ -186,8 +191,9 @@ impl<'a> Job<'a> {
         if self.args.rate > 0.0 && self.queued.is_multiple_of(self.args.batch.into()) {
             self.flush().await?;
             let due = Duration::try_from_secs_f64(self.queued as f64 / self.args.rate).unwrap_or(Duration::MAX);
-            while let Ok(taken) = timeout(due.saturating_sub(self.started.elapsed()), self.take_receipt()).await {
-                taken?;
+            while let Ok(received) = timeout(due.saturating_sub(self.started.elapsed()), self.producer.receipt()).await
+            {
+                self.handle_receipt(received).await?;
             }
         }
         self.queued += 1;
@@ -205,7 +211,12 @@ impl<'a> Job<'a> {
 
     async fn send_batches(&mut self, batches: Vec<Batch>) -> Result<(), Failure> {
         for batch in batches {
-            self.producer.send(&batch).await?;
+            if let Err(error) = self.producer.prepare(&batch).await {
+                self.reconnect(error).await?;
+            }
+            if let Err(error) = self.producer.send(&batch).await {
+                self.reconnect(error).await?;
+            }
             while self.producer.is_full() {
                 self.take_receipt().await?;
             }
@@ -221,9 +232,27 @@ impl<'a> Job<'a> {
         Ok(())
     }
 
-    /// Cancel-safe.
     async fn take_receipt(&mut self) -> Result<(), Failure> {
-        for (number, id) in self.producer.receipt().await?.messages() {
+        let received = self.producer.receipt().await;
+        self.handle_receipt(received).await
+    }
+
+    async fn handle_receipt(&mut self, received: Result<Receipt, ClientError>) -> Result<(), Failure> {
+        match received {
+            Ok(receipt) => self.record(&receipt),
+            // Later messages may be stored already, so a resend would be out of order, or be dropped as a duplicate.
+            Err(rejection @ ClientError::Refused { .. }) => Err(rejection.into()),
+            Err(error) => self.reconnect(error).await,
+        }
+    }
+
+    async fn reconnect(&mut self, cause: ClientError) -> Result<(), Failure> {
+        Ok(self.reconnector.recover(cause, None, async || self.producer.reconnect().await).await?)
+    }
+
+    fn record(&mut self, receipt: &Receipt) -> Result<(), Failure> {
+        self.reconnector.record_progress();
+        for (number, id) in receipt.messages() {
             self.outstanding.remove(&number);
             self.confirmed += 1;
             let [first, last] = self.ends.get_or_insert([(number, id); 2]);

@@ -155,7 +155,7 @@ def check_input():
     for nothing in (subprocess.DEVNULL, b""):
         assert cli("produce", "default", stdin=nothing).stdout.startswith(b"1 message is durable")
     assert all(message["payload"].startswith("message 1 at") for message in read("default", 2))
-    idle = Terminal("produce", "default", "--batch", 10, stdin=subprocess.PIPE)
+    idle = Terminal("produce", "default", "--batch", 10, "--reconnect-timeout", 0, stdin=subprocess.PIPE)
     idle.expect("waiting for messages on standard input")
     os.write(idle.process.stdin.fileno(), b"a\n")
     assert read("default", 1)[0]["payload"] == "a"

@@ -34,7 +34,7 @@ const READ_BYTES: usize = 256 * 1024;
 const HTTP_AS_SIZE: u32 = u32::from_be_bytes(*b"HTTP");
 
 /// With several servers, the connect timeout before the next one is tried.
-const FAILOVER_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const FAILOVER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A command from the server.
 #[derive(Debug)]
@@ -78,6 +78,8 @@ pub struct Connection {
     pub(super) message_bytes_max: u32,
     /// Whether messages that arrive before a response are dropped instead of buffered.
     pub(super) drops_messages: bool,
+    /// The region to which the server has redirected a producer or consumer.
+    pub(super) migrated_to: Option<ServiceUrl>,
 }
 
 impl Connection {
@@ -119,6 +121,7 @@ impl Connection {
             timeout: caller.timeout,
             message_bytes_max: 5 << 20,
             drops_messages: false,
+            migrated_to: None,
         };
         let connect = CommandConnect {
             client_version: client_version(),
@@ -183,14 +186,17 @@ impl Connection {
         self.owner(&response)
     }
 
-    /// The server in a lookup response. Never downgrades from TLS to plaintext, which would expose the token.
+    /// The server in a lookup response.
     pub(super) fn owner(&self, response: &CommandLookupTopicResponse) -> Result<ServiceUrl, ClientError> {
         if response.proxy_through_service_url == Some(true) {
             return Ok(self.url.clone());
         }
-        let with_tls = response.broker_service_url_tls.as_deref().filter(|url| !url.is_empty());
-        let plaintext = response.broker_service_url.as_deref().filter(|url| !url.is_empty());
-        match (self.url.security, with_tls, plaintext) {
+        self.choose_url(response.broker_service_url_tls.as_deref(), response.broker_service_url.as_deref())
+    }
+
+    /// Never downgrades from TLS to plaintext, which would expose the token.
+    fn choose_url(&self, with_tls: Option<&str>, plaintext: Option<&str>) -> Result<ServiceUrl, ClientError> {
+        match (self.url.security, with_tls.filter(|url| !url.is_empty()), plaintext.filter(|url| !url.is_empty())) {
             (Security::Tls, Some(url), _)
             | (Security::Plaintext, _, Some(url))
             | (Security::Plaintext, Some(url), None) => ServiceUrl::parse(url),
@@ -380,6 +386,11 @@ impl Connection {
             },
             Command::CloseProducer(close) => Incoming::Closed(close.producer_id),
             Command::CloseConsumer(close) => Incoming::Closed(close.consumer_id),
+            Command::TopicMigrated(to) => {
+                self.migrated_to =
+                    self.choose_url(to.broker_service_url_tls.as_deref(), to.broker_service_url.as_deref()).ok();
+                return Ok(None);
+            }
             other => Incoming::Other(other),
         };
         Ok(Some(incoming))
@@ -416,6 +427,7 @@ fn request_id_of(command: &Command) -> Option<u64> {
         Command::LookupTopicResponse(response) => Some(response.request_id),
         Command::PartitionMetadataResponse(response) => Some(response.request_id),
         Command::GetTopicsOfNamespaceResponse(response) => Some(response.request_id),
+        Command::GetLastMessageIdResponse(response) => Some(response.request_id),
         Command::Error(response) => Some(response.request_id),
         Command::AckResponse(response) => response.request_id,
         _ => None,

@@ -11,7 +11,8 @@ use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 use wire::pulsar::{
-    BaseCommand, CommandAck, CommandCloseConsumer, CommandFlow, CommandSubscribe, KeyValue, MessageIdData, ServerError,
+    BaseCommand, CommandAck, CommandCloseConsumer, CommandFlow, CommandGetLastMessageId, CommandSubscribe, KeyValue,
+    MessageIdData, ServerError,
 };
 
 /// Limit on the permits of all partitions together.
@@ -45,6 +46,7 @@ struct Partition {
     node: Option<ServiceUrl>,
     /// Permits to return to the server.
     taken: u32,
+    /// A non-durable subscription resumes after this entry.
     last_received: Option<MessageId>,
     /// The last acknowledged message, and the number of messages that follow it in its batch.
     last_acked: Option<(MessageId, u32)>,
@@ -141,6 +143,43 @@ impl Consumer {
         Ok(subscribed)
     }
 
+    /// Asks where non-durable subscriptions have started, so that a reconnect before their first message skips nothing.
+    pub(super) async fn record_start(&mut self) -> Result<(), ClientError> {
+        if self.options.durable || self.options.from == InitialPosition::Earliest {
+            return Ok(());
+        }
+        let persistent = self.partitions.iter().enumerate().filter(|(_, partition)| partition.topic.is_persistent());
+        let requests: Vec<_> = persistent.filter_map(|(index, one)| Some((one.node.clone()?, index))).collect();
+        let build =
+            |index: &usize, request_id| CommandGetLastMessageId { consumer_id: *index as u64, request_id }.into();
+        for ((_, index), response) in requests.iter().zip(self.pool.call_all(&requests, build).await?) {
+            if let Ok(Command::GetLastMessageIdResponse(response)) = response {
+                let Partition { topic, last_received, .. } = &mut self.partitions[*index];
+                *last_received = response.consumer_mark_delete_position.map(|id| MessageId::of_entry(&id, topic));
+            }
+        }
+        Ok(())
+    }
+
+    /// Connects again. Unless `survives_close` is set, also subscribes again; a deleted topic or subscription is an error.
+    pub(super) async fn reconnect(&mut self) -> Result<(), ClientError> {
+        self.partitions.iter_mut().for_each(|partition| (partition.node, partition.last_acked) = (None, None));
+        if self.options.durable {
+            self.ready.clear(); // They are delivered again.
+        }
+        self.pool.reconnect().await?;
+        if self.survives_close {
+            return Ok(());
+        }
+        let (persistent, others): (Vec<_>, Vec<_>) = self.indexes.keys().cloned().partition(TopicName::is_persistent);
+        let create = if self.options.durable { Create::Nothing } else { Create::Subscription };
+        self.subscribe(&persistent, self.options.from, create).await?;
+        self.subscribe(&others, self.options.from, Create::TopicAndSubscription).await?;
+        let Some(gone) = self.partitions.iter().find(|partition| partition.node.is_none()) else { return Ok(()) };
+        let reason = format!("topic {} or its subscription {} no longer exists", gone.topic, self.options.subscription);
+        Err(server_error(ServerError::TopicNotFound as i32, reason))
+    }
+
     fn permits(&self) -> u32 {
         self.options.permits.min((PERMITS_MAX / self.partitions.len()) as u32).max(2)
     }
@@ -179,7 +218,7 @@ impl Consumer {
                     if let Some(partition) = self.partitions.get_mut(consumer_id as usize) {
                         (partition.node, partition.last_acked) = (None, None);
                     }
-                    if !self.survives_close {
+                    if !self.survives_close || self.pool.is_redirected() {
                         return Err(ClientError::Closed);
                     }
                 }
@@ -245,7 +284,7 @@ fn subscribe_command(
 ) -> BaseCommand {
     let only_existing = KeyValue { key: api::request::ONLY_EXISTING.to_owned(), value: "true".to_owned() };
     // A non-durable subscription has lost its position if the server closed its consumer.
-    let resume_at = partition.last_received.filter(|_| !options.durable);
+    let resume_at = partition.last_received.filter(|_| !options.durable && partition.topic.is_persistent());
     let subscribe = CommandSubscribe {
         topic: partition.topic.to_string(),
         subscription: options.subscription.clone(),
@@ -254,7 +293,7 @@ fn subscribe_command(
         request_id,
         durable: Some(options.durable),
         initial_position: Some(partition.from as i32),
-        start_message_id: resume_at.map(|last| ack_id(MessageId { entry: last.entry + 1, ..last }, 0)),
+        start_message_id: resume_at.map(|last| ack_id(MessageId { entry: last.entry.wrapping_add(1), ..last }, 0)),
         force_topic_creation: Some(create == Create::TopicAndSubscription),
         metadata: if create == Create::Nothing { vec![only_existing] } else { Vec::new() },
         ..CommandSubscribe::default()

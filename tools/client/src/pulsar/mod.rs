@@ -2,11 +2,11 @@
 //!
 //! [`Connection`] is one socket after the handshake. A [`Producer`] or [`Consumer`] has a `pool` of them, one per node. [`Batcher`]
 //! routes messages to partitions, and [`Subscriber`] resolves topic names and patterns for a consumer. A single task drives
-//! each: there is no background work, no shared state and no automatic resend.
+//! each: there is no background work, no shared state and no automatic resend; the caller reconnects, with a [`Reconnector`].
 //!
 //! **Out of scope**  Encryption, chunking, schemas, publishing with compression: this is not a client library.
 //!
-//! **Tests**  `chaos/live/python/cli/produce_consume.py`.
+//! **Tests**  `chaos/live/python/cli/produce_consume.py`, `chaos/live/python/cli/reconnect.py`.
 
 mod batch;
 mod connection;
@@ -14,6 +14,7 @@ mod consumer;
 mod message;
 mod pool;
 mod producer;
+mod reconnect;
 mod subscriber;
 
 pub use batch::{Batch, Batcher, Outgoing};
@@ -21,6 +22,7 @@ pub use connection::{Connection, Incoming, producer_command, server_error};
 pub use consumer::{Consumer, ConsumerOptions};
 pub use message::{MessageId, Received};
 pub use producer::{Producer, Receipt};
+pub use reconnect::Reconnector;
 pub use subscriber::{Selection, Subscribed, Subscriber, TopicPattern};
 
 /// Expands a short topic name: `orders` is `persistent://public/default/orders`.

@@ -1,6 +1,6 @@
 //! The connections of one producer or consumer, one per node, and requests that are pipelined over them.
 
-use super::connection::{REDIRECTS_MAX, lookup_command, too_many_redirects, unexpected};
+use super::connection::{FAILOVER_TIMEOUT, REDIRECTS_MAX, lookup_command, too_many_redirects, unexpected};
 use super::{Connection, Incoming, server_error};
 use crate::access::{Caller, ServiceUrl};
 use crate::clock;
@@ -20,6 +20,9 @@ const RETRY_TIME_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(super) struct Pool {
+    url: ServiceUrl,
+    /// The region of the last redirect; it is tried before `url`.
+    primary: Option<ServiceUrl>,
     caller: Caller,
     /// Never empty.
     connections: Vec<Connection>,
@@ -38,7 +41,26 @@ pub(super) struct Layout {
 
 impl Pool {
     pub(super) async fn open(url: &ServiceUrl, caller: &Caller) -> Result<Self, ClientError> {
-        Ok(Self { caller: caller.clone(), connections: vec![Connection::open(url, caller).await?], owners: Vec::new() })
+        let connections = vec![Connection::open(url, caller).await?];
+        Ok(Self { url: url.clone(), primary: None, caller: caller.clone(), connections, owners: Vec::new() })
+    }
+
+    /// Replaces all connections with a new one, which closes their producers and consumers.
+    pub(super) async fn reconnect(&mut self) -> Result<(), ClientError> {
+        let redirect = self.connections.iter_mut().filter_map(|connection| connection.migrated_to.take()).last();
+        self.primary = redirect.or_else(|| self.primary.take());
+        let to_primary = async { Connection::open(self.primary.as_ref()?, &self.caller).await.ok() };
+        let connection = match tokio::time::timeout(FAILOVER_TIMEOUT, to_primary).await {
+            Ok(Some(connection)) => connection,
+            _ => Connection::open(&self.url, &self.caller).await?,
+        };
+        (self.connections, self.owners) = (vec![connection], Vec::new());
+        Ok(())
+    }
+
+    /// Whether a server has redirected a producer or consumer to another region.
+    pub(super) fn is_redirected(&self) -> bool {
+        self.connections.iter().any(|connection| connection.migrated_to.is_some())
     }
 
     /// A connection for requests that any node can serve.

@@ -1,12 +1,12 @@
 //! A Pulsar producer for a topic or all its partitions: sends batches and tracks receipts.
 //!
 //! **Invariants**
-//! - I1  unconfirmed batches stay in `pending`, in order, until their receipt; [`Producer::reopen`] resends them with
+//! - I1  unconfirmed batches stay in `pending`, in order, until their receipt; [`Producer::reconnect`] resends them with
 //!   the same sequence ids and producer name, so that a topic with deduplication stores them once.
 
 use super::connection::unexpected;
 use super::pool::Pool;
-use super::{Batch, Batcher, Incoming, MessageId, producer_command};
+use super::{Batch, Batcher, Incoming, MessageId, producer_command, server_error};
 use crate::access::{Caller, ServiceUrl};
 use crate::clock;
 use crate::error::ClientError;
@@ -14,8 +14,8 @@ use base::{Rng, TopicName};
 use bytes::{Bytes, BytesMut};
 use std::collections::VecDeque;
 use wire::frame::encode_send_start;
-use wire::pulsar::CommandSend;
 use wire::pulsar::base_command::Command;
+use wire::pulsar::{CommandSend, ServerError};
 
 /// Limits on what waits for a receipt; see [`Producer::is_full`].
 const UNCONFIRMED_MAX: u64 = 5_000;
@@ -32,6 +32,8 @@ struct Pending {
 #[derive(Debug)]
 struct Partition {
     topic: TopicName,
+    /// The producer has been requested, so a reconnect creates it again.
+    is_used: bool,
     /// `None` until the producer is created on the partition's owner.
     node: Option<ServiceUrl>,
     /// `None` until the server has reported the last sequence id.
@@ -77,7 +79,8 @@ impl Producer {
     pub async fn open(url: &ServiceUrl, caller: &Caller, topic: &str, name: Option<&str>) -> Result<Self, ClientError> {
         let mut pool = Pool::open(url, caller).await?;
         let layout = pool.layout(topic, true).await?;
-        let partition = |topic| Partition { topic, node: None, next_sequence: None, pending: VecDeque::new() };
+        let partition =
+            |topic| Partition { topic, is_used: false, node: None, next_sequence: None, pending: VecDeque::new() };
         let partitions: Vec<_> = layout.topics.into_iter().map(partition).collect();
         let mut producer = Self {
             message_bytes_max: pool.any().message_bytes_max as usize,
@@ -95,6 +98,7 @@ impl Producer {
 
     /// Creates the producers of these partitions.
     async fn attach(&mut self, indexes: &[usize]) -> Result<(), ClientError> {
+        indexes.iter().for_each(|index| self.partitions[*index].is_used = true);
         let topics: Vec<&TopicName> = indexes.iter().map(|index| &self.partitions[*index].topic).collect();
         let requests: Vec<_> = self.pool.locate(&topics).await?.into_iter().zip(indexes.iter().copied()).collect();
         let build = |index: &usize, id| {
@@ -111,13 +115,33 @@ impl Producer {
         Ok(())
     }
 
-    /// Connects again after a connection was lost, and resends what is unconfirmed (I1).
+    /// Connects again, follows a redirect to another region, and resends what is unconfirmed (I1).
+    ///
+    /// # Errors
+    /// [`ClientError`], also if the topic was deleted; the call may be repeated.
+    pub async fn reconnect(&mut self) -> Result<(), ClientError> {
+        self.pool.reconnect().await?;
+        // A producer request would create a missing topic. The owner is the first to know of a deletion.
+        let first = &self.partitions[self.first_partition].topic;
+        self.pool.locate(&[first]).await?;
+        let topic = first.partitioned().to_string();
+        if self.pool.layout(&topic, false).await?.was_missing {
+            return Err(server_error(ServerError::TopicNotFound as i32, format!("topic {topic} was deleted")));
+        }
+        self.resend().await
+    }
+
+    /// Like [`Self::reconnect`], but always connects to `url`, and creates the topic if it is missing.
     ///
     /// # Errors
     /// [`ClientError`]; the producer may be reopened again.
     pub async fn reopen(&mut self, url: &ServiceUrl, caller: &Caller) -> Result<(), ClientError> {
         self.pool = Pool::open(url, caller).await?;
-        let used: Vec<_> = (0..self.partitions.len()).filter(|index| self.partitions[*index].node.is_some()).collect();
+        self.resend().await
+    }
+
+    async fn resend(&mut self) -> Result<(), ClientError> {
+        let used: Vec<_> = (0..self.partitions.len()).filter(|index| self.partitions[*index].is_used).collect();
         self.attach(&used).await?;
         for Partition { node, pending, .. } in &self.partitions {
             let Some(node) = node else { continue };
@@ -133,11 +157,11 @@ impl Producer {
         Batcher::new(self.partitions.len(), self.first_partition, messages_max, self.message_bytes_max)
     }
 
-    /// Sends a batch; [`Self::receipt`] reports its receipt.
+    /// Creates the producer of the batch's partition, if there is none yet.
     ///
     /// # Errors
-    /// If the partition rejects the producer, or if the connection is lost; then `reopen` resends the batch.
-    pub async fn send(&mut self, batch: &Batch) -> Result<(), ClientError> {
+    /// If the partition rejects the producer or a connection is lost; then `reconnect` creates the producer.
+    pub async fn prepare(&mut self, batch: &Batch) -> Result<(), ClientError> {
         if self.partitions[batch.partition].node.is_none() {
             // Doubles the number of producers: a short run loads few partitions, and a long one pauses only a few times.
             let total = self.partitions.len();
@@ -146,6 +170,15 @@ impl Producer {
             unattached.truncate(total - unattached.len());
             Box::pin(self.attach(&unattached)).await?;
         }
+        Ok(())
+    }
+
+    /// Sends a batch; [`Self::receipt`] reports its receipt.
+    ///
+    /// # Errors
+    /// If [`Self::prepare`] fails, which drops the batch, or if the connection is lost; then `reconnect` resends it.
+    pub async fn send(&mut self, batch: &Batch) -> Result<(), ClientError> {
+        self.prepare(batch).await?;
         let partition = &mut self.partitions[batch.partition];
         let (Some(node), Some(sequence_id)) = (&partition.node, partition.next_sequence) else {
             return Err(ClientError::Closed);

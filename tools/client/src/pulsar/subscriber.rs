@@ -147,7 +147,17 @@ impl Subscriber {
         let (named, matched) = found.topics.split_at(named);
         consumer.subscribe(named, options.from, Create::TopicAndSubscription).await?;
         consumer.subscribe(matched, options.from, Create::Subscription).await?;
+        consumer.record_start().await?;
         Ok((Self { consumer, patterns, awaited, next_discovery: clock::now() + DISCOVERY_INTERVAL }, found))
+    }
+
+    /// Connects and subscribes again, and follows a redirect to another region.
+    ///
+    /// # Errors
+    /// [`ClientError`], also if a named topic or its subscription was deleted; the call may be repeated.
+    pub async fn reconnect(&mut self) -> Result<(), ClientError> {
+        self.consumer.reconnect().await?;
+        self.discover().await
     }
 
     /// The next message, or `None` if none arrives within `limit`.
@@ -176,14 +186,15 @@ impl Subscriber {
 
     /// Subscribes to new topics. They are read from the start, since all their messages are newer than this consumer.
     async fn discover(&mut self) -> Result<(), ClientError> {
-        let mut topics = Vec::new();
-        for topic in std::mem::take(&mut self.awaited) {
-            match self.consumer.pool.layout(&topic, false).await? {
-                layout if layout.was_missing => self.awaited.push(topic),
+        let (mut topics, mut awaited) = (Vec::new(), Vec::new());
+        for topic in &self.awaited {
+            match self.consumer.pool.layout(topic, false).await? {
+                layout if layout.was_missing => awaited.push(topic.clone()),
                 layout => topics.extend(layout.topics),
             }
         }
         self.consumer.subscribe(&topics, InitialPosition::Earliest, Create::TopicAndSubscription).await?;
+        self.awaited = awaited;
         for pattern in &self.patterns {
             let topics = pattern.list(&mut self.consumer).await?;
             self.consumer.subscribe(&topics, InitialPosition::Earliest, Create::Subscription).await?;

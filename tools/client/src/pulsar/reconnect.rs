@@ -1,0 +1,97 @@
+//! When and for how long a producer or consumer reconnects.
+
+use crate::clock;
+use crate::error::ClientError;
+use crate::notice::Notice;
+use std::time::{Duration, Instant};
+use tokio::time::{sleep, timeout};
+use wire::pulsar::ServerError;
+
+const DELAY_MIN: Duration = Duration::from_millis(50);
+const DELAY_MAX: Duration = Duration::from_secs(1);
+/// A connection that is lost sooner than this, without progress, continues the previous outage. So the timeout also bounds a
+/// server that accepts a client and closes it at once.
+const STABLE_AFTER: Duration = Duration::from_secs(2);
+
+#[derive(Debug)]
+struct Outage {
+    started: Instant,
+    reconnected: Instant,
+    delay: Duration,
+}
+
+/// Retries with exponential backoff, for a bounded time per outage.
+#[derive(Debug)]
+pub struct Reconnector {
+    timeout: Duration,
+    outage: Option<Outage>,
+}
+
+impl Reconnector {
+    /// A `timeout` of zero disables reconnecting.
+    pub fn new(timeout: Duration) -> Self {
+        Self { timeout, outage: None }
+    }
+
+    /// Ends the outage: a receipt or a message has arrived.
+    pub fn record_progress(&mut self) {
+        self.outage = None;
+    }
+
+    /// Whether `error` is a reason to reconnect.
+    pub fn covers(&self, error: &ClientError) -> bool {
+        !self.timeout.is_zero() && is_transient(error)
+    }
+
+    /// Repeats `attempt` until it succeeds, for at most the timeout and at most `limit`.
+    ///
+    /// # Errors
+    /// `cause` if it is final or the time is up; otherwise the final error of an attempt.
+    pub async fn recover(
+        &mut self,
+        cause: ClientError,
+        limit: Option<Duration>,
+        mut attempt: impl AsyncFnMut() -> Result<(), ClientError>,
+    ) -> Result<(), ClientError> {
+        if !self.covers(&cause) {
+            return Err(cause);
+        }
+        let limit = limit.unwrap_or(Duration::MAX);
+        self.outage.take_if(|outage| outage.reconnected.elapsed() >= STABLE_AFTER);
+        let outage = self.outage.get_or_insert_with(|| {
+            Notice::Note(&format!("{cause}; reconnecting for up to {:.0?}", self.timeout.min(limit))).emit();
+            Outage { started: clock::now(), reconnected: clock::now(), delay: DELAY_MIN }
+        });
+        let left = self.timeout.saturating_sub(outage.started.elapsed()).min(limit);
+        let retry = async {
+            loop {
+                sleep(outage.delay).await;
+                outage.delay = (outage.delay * 2).min(DELAY_MAX);
+                match attempt().await {
+                    Err(error) if is_transient(&error) || is_transient_on_reconnect(&error) => (),
+                    outcome => return outcome,
+                }
+            }
+        };
+        timeout(left, Box::pin(retry)).await.map_err(|_| cause)??;
+        outage.reconnected = clock::now();
+        Ok(())
+    }
+}
+
+fn is_transient(error: &ClientError) -> bool {
+    use ClientError::{Closed, Io, Timeout, Unreachable, WriteTimeout};
+    // A lookup reports a topic without an owner as `MetadataError`.
+    let codes = [ServerError::ServiceNotReady, ServerError::MetadataError, ServerError::TooManyRequests];
+    matches!(error, Unreachable { .. } | Io(_) | Closed | Timeout(_) | WriteTimeout(_))
+        || codes.into_iter().any(|code| error.has_code(code))
+}
+
+/// The server may still count the previous connection, recover the topic, or hold producers until the backlog shrinks.
+fn is_transient_on_reconnect(error: &ClientError) -> bool {
+    let codes =
+        [ServerError::ConsumerBusy, ServerError::PersistenceError, ServerError::ProducerBlockedQuotaExceededError];
+    // A producer that an exclusive one has fenced gets `ProducerBusy` too.
+    let is_name_taken = error.has_code(ServerError::ProducerBusy) && error.to_string().contains("already connected");
+    is_name_taken || codes.into_iter().any(|code| error.has_code(code))
+}
