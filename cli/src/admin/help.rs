@@ -1,7 +1,9 @@
 //! Help pages, generated from the command tables.
 
 use super::field::{Field, Presence};
-use super::verbs::{Action, NOUNS, Noun, Permission, Verb, files, first};
+use super::verbs::{Action, NOUNS, Noun, POLICIES, Permission, Verb, files, first};
+
+const WRAP_COLUMN: usize = 96;
 
 pub(super) fn of_nouns() -> String {
     let nouns: String = NOUNS.iter().map(|noun| format!("  {:<21}{}\n", first(noun.names), noun.help)).collect();
@@ -13,24 +15,55 @@ pub(super) fn of_nouns() -> String {
     )
 }
 
+/// The verbs by group, one line each.
 pub(super) fn of_noun(noun: &Noun) -> String {
-    let entry = |verb: &Verb| format!("{}\n    {}", usage(first(noun.names), verb), verb.help);
-    (noun.verbs)().iter().map(entry).collect::<Vec<_>>().join("\n")
+    let (name, verbs) = (first(noun.names), (noun.verbs)());
+    let (policies, others): (Vec<_>, Vec<_>) = verbs.iter().partition(|verb| verb.group == POLICIES);
+    let width = others.iter().map(|verb| first(&verb.names).len()).max().unwrap_or(0);
+    let mut parts = vec![format!("{}.", noun.help), format!("Usage: meridian admin {name} VERB [ARGUMENTS]")];
+    for group in others.chunk_by(|a, b| a.group == b.group) {
+        let lines: String =
+            group.iter().map(|verb| format!("\n  {:<width$}  {}", first(&verb.names), verb.help)).collect();
+        parts.push(format!("{}:{lines}", group[0].group));
+    }
+    let mut names: Vec<&str> = policies.iter().filter_map(|verb| first(&verb.names).strip_prefix("set-")).collect();
+    names.sort_unstable();
+    if !names.is_empty() {
+        parts.push(format!("{POLICIES}:\n{}", wrapped(&names)));
+    }
+    parts.push(format!("`meridian admin {name} VERB --help` shows the options and an example."));
+    parts.join("\n\n")
+}
+
+/// Indented lines of comma-separated words.
+fn wrapped(words: &[&str]) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for word in words {
+        match lines.last_mut().filter(|line| line.len() + word.len() < WRAP_COLUMN) {
+            Some(line) => line.extend([", ", word]),
+            None => lines.push(format!("  {word}")),
+        }
+    }
+    lines.join(",\n")
 }
 
 fn command<'a>(noun: &'a str, words: impl Iterator<Item = &'a str>) -> String {
     ["meridian admin", noun].into_iter().chain(words).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// The usage line of a verb.
-pub(super) fn usage(noun: &str, verb: &Verb) -> String {
-    let arguments = verb.arguments().map(|name| match name {
+/// The placeholders of a verb's positional arguments.
+pub(super) fn arguments(verb: &Verb) -> impl Iterator<Item = String> {
+    verb.arguments().map(|name| match name {
         "ns" => "TENANT/NAMESPACE".to_owned(),
         "subject" => "TOPIC".to_owned(),
         name if verb.needs(name) => name.to_uppercase(),
         name => format!("[{}]", name.to_uppercase()),
-    });
-    let words: Vec<String> = arguments.chain(verb.fields.iter().map(Field::usage)).collect();
+    })
+}
+
+/// The usage line of a verb.
+pub(super) fn usage(noun: &str, verb: &Verb) -> String {
+    let words: Vec<String> = arguments(verb).chain(verb.fields.iter().map(Field::usage)).collect();
     command(noun, std::iter::once(&verb.names).chain(&words).map(String::as_str))
 }
 
@@ -57,6 +90,11 @@ pub(super) fn of_verb(noun: &str, verb: &Verb) -> String {
 }
 
 fn option(field: &Field) -> String {
+    format!("\n  {}{}\n      {}", field.flags.replace(' ', ", "), field.placeholder(), description(field))
+}
+
+/// A flag's help, with its choices and its default.
+pub(super) fn description(field: &Field) -> String {
     let words = field.kind.choices();
     let words = if words.is_empty() { String::new() } else { format!(": {}", words.join(", ")) };
     let need = match field.presence {
@@ -65,7 +103,7 @@ fn option(field: &Field) -> String {
         Presence::Optional | Presence::Default("") => String::new(),
         Presence::Default(text) => format!(" [default: {text}]"),
     };
-    format!("\n  {}{}\n      {}{words}{need}", field.flags.replace(' ', ", "), field.placeholder(), field.help)
+    format!("{}{words}{need}", field.help)
 }
 
 fn permission(who: Permission) -> &'static str {
