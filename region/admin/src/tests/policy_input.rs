@@ -153,7 +153,7 @@ fn an_empty_or_null_body_removes_a_policy_with_a_warning() {
             fixture.ok(Post, &path, "{}");
             assert!(!fixture.get(&path).is_null(), "{path}");
             assert_warned(&mut fixture, (Post, path.clone(), body.to_owned()), "removes the policy");
-            assert!(fixture.get(&path).is_null(), "{path}");
+            assert_eq!(fixture.ok(Get, &path, "").body, "", "{path}");
         }
     }
     assert!(fixture.ok(Post, &format!("{NS}/deduplicationSnapshotInterval"), "").warnings().is_empty());

@@ -115,7 +115,8 @@ async fn a_retention_that_the_old_quota_forbids_is_set_after_the_new_quota() {
 #[test]
 fn the_file_in_the_docs_can_be_applied() {
     let page = include_str!("../../../../../docs/guides/admin-cli.md");
-    let text = page.split("```yaml").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
+    let text = page.split("```").find_map(|block| block.strip_prefix("yaml\n").filter(|it| it.starts_with("version:")));
+    let text = text.unwrap();
     let plan = plan(&read(&FILE, text).unwrap(), &Value::Null, json!(["standalone"]));
     assert!(plan.errors.is_empty() && plan.steps.len() > 5, "{plan:?}");
 }
