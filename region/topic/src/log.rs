@@ -83,7 +83,7 @@ impl TopicLog {
         ledger.keep_after(env.now, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
         Self {
             slot,
-            phase: Phase::Opening(Opening::Record { create }),
+            phase: Phase::Opening(Opening::Record { create, is_partition: env.core.is_existing_partition(&name) }),
             record,
             ledger,
             ledger_fx,
@@ -200,8 +200,13 @@ impl TopicLog {
         }
     }
 
-    /// Creates the records of the topic and its log.
-    pub(crate) fn create_record(&mut self, properties: BTreeMap<String, String>, env: &mut TopicEnv<'_>) {
+    /// Creates the records of the topic and its log; for a partition, only while its partitioned topic exists.
+    pub(crate) fn create_record(
+        &mut self,
+        properties: BTreeMap<String, String>,
+        is_partition: bool,
+        env: &mut TopicEnv<'_>,
+    ) {
         let record = TopicRecord {
             created_ms: env.now.wall_ms,
             incarnation: self.rng.range(1, u64::MAX >> 11),
@@ -211,7 +216,12 @@ impl TopicLog {
         };
         let namespace = tenancy::keys::namespace_key(self.name.namespace());
         self.record.write_at_creation(env.core.clear_topic_tombstone(&self.name));
-        let (id, request) = self.record.create(record, namespace, self.ledger.create_txn());
+        let mut log = self.ledger.create_txn();
+        log.compare.extend(
+            is_partition
+                .then(|| meta_api::Compare::Exists { key: tenancy::keys::partitioned_key(&self.name.partitioned()) }),
+        );
+        let (id, request) = self.record.create(record, namespace, log);
         env.out.effect(api::io::BrokerEffect::Meta { id, request });
     }
 }

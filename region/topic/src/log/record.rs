@@ -225,9 +225,9 @@ impl RecordStore {
                 self.loaded(actual)
             }
             (Awaiting::Create, MetaResponse::Conflict { index: 2, .. }) => RecordEvent::LogExists,
-            (Awaiting::Create, MetaResponse::Conflict { .. }) => {
-                RecordEvent::Retry { reason: "another node owns it now; look it up again".to_owned() }
-            }
+            (Awaiting::Create, MetaResponse::Conflict { .. }) => RecordEvent::Retry {
+                reason: "another node owns it now, or its partitioned topic was deleted; look it up again".to_owned(),
+            },
             (Awaiting::Create | Awaiting::CreateAlone, MetaResponse::Refused { reason }) => {
                 RecordEvent::Rejected { reason }
             }

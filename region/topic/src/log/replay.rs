@@ -38,6 +38,8 @@ const UNSAVED_BYTES_MAX: u64 = 1 << 30;
 pub enum Opening {
     Record {
         create: CreateTopic,
+        /// The name was a partition of a partitioned topic when it was requested.
+        is_partition: bool,
     },
     Log,
     Replay(Replay),

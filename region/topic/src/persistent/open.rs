@@ -98,11 +98,12 @@ impl Topic {
     }
 
     fn handle_record_lost(&mut self, reason: String, env: &mut TopicEnv<'_>) {
-        let Phase::Opening(Opening::Record { create }) = &mut self.log.phase else {
+        let Phase::Opening(Opening::Record { create, is_partition }) = &mut self.log.phase else {
             return self.abort(reason, env);
         };
+        let is_partition = *is_partition;
         match std::mem::replace(create, CreateTopic::Never) {
-            CreateTopic::IfAbsent { properties } => self.log.create_record(properties, env),
+            CreateTopic::IfAbsent { properties } => self.log.create_record(properties, is_partition, env),
             CreateTopic::Never => {
                 let reason = format!("topic {} cannot be opened: {reason}", self.log.name);
                 self.end(ErrorCode::TopicNotFound, reason, env);

@@ -182,6 +182,16 @@ fn a_new_partition_is_served_before_the_watch_delivers_it() {
 }
 
 #[test]
+fn a_node_that_has_not_seen_the_deletion_creates_no_partition() {
+    let mut fixture = setup(partitioned);
+    fixture.send_command(1, partitions(TOPIC));
+    fixture.take_commands(1);
+    fixture.write_unnotified(Write::Delete { key: partitioned_key(&TopicName::parse(TOPIC).unwrap()) });
+    fixture.send_command(1, to_produce(3));
+    assert_eq!(fixture.error_line(1, &["look it up again"]), "error 7 ServiceNotReady");
+}
+
+#[test]
 fn a_partition_of_a_deleted_topic_is_not_recreated_until_the_topic_is() {
     let mut fixture = setup(partitioned);
     fixture.send_command(1, partitions(TOPIC));
