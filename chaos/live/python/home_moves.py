@@ -85,7 +85,7 @@ traffic.finish(until)
 assert not traffic.refused, f"{len(traffic.refused)} were refused"
 assert not traffic.twice(), f"delivered again: {traffic.twice()[:20]} of {traffic.sent}"
 code, _, why = geo("switchover", "north")
-assert code == 1 and "knows no region north" in why, (code, why)
+assert code == 1 and "region north is not registered" in why, (code, why)
 print(f"{traffic.sent} messages, each delivered once")
 traffic.client.close()
 for region in regions.values():

@@ -220,7 +220,7 @@ impl MoveTally {
             }
         }];
         if self.plan.kind != MoveKind::Failover && self.moved > 0 && !self.plan.is_dry_run {
-            parts.push(format!("unavailable for {} ms at the longest", millis(self.longest_pause)));
+            parts.push(format!("unavailable for {} ms at most", millis(self.longest_pause)));
         }
         if self.already_there > 0 {
             parts.push(format!("{} there already", self.already_there));
@@ -237,19 +237,19 @@ fn missing_lines(missing: &PossibleLoss) -> Vec<String> {
     let from = &missing.from;
     let mut lines = vec![match missing.since_ms {
         Some(since) => format!(
-            "There has been no contact with region {from} since {}. What was published or acknowledged there and not sent by then is missing \
-             until {from} is back; none of it is discarded.",
+            "There has been no contact with region {from} since {}. Messages and acknowledgements that were not replicated by then are missing \
+             until {from} is back; they are not discarded.",
             format_time(since)
         ),
         None => format!(
-            "Region {from} does not answer, and the time of the last contact is unknown. What only {from} has is missing until it is back."
+            "Region {from} is unreachable, and the time of the last contact is unknown. Messages that only {from} has are missing until it is back."
         ),
     }];
     let mut topics: Vec<_> = missing.topics.iter().collect();
     topics.sort_by_key(|(_, _, stored_ms)| std::cmp::Reverse(*stored_ms));
     for (topic, up_to, stored_ms) in topics.iter().take(TOPICS_SHOWN) {
         let last = match (up_to, stored_ms) {
-            (Some(up_to), Some(at)) => format!("{up_to}, which came at {}", format_time(*at)),
+            (Some(up_to), Some(at)) => format!("{up_to}, received at {}", format_time(*at)),
             (Some(up_to), None) => up_to.clone(),
             (None, _) => "none".to_owned(),
         };

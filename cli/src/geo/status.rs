@@ -120,7 +120,10 @@ fn address(node: &NodeAddress, security: Security) -> Result<WebUrl, Failure> {
     let url = if security == Security::Tls { node.https_url.as_ref() } else { Some(&node.http_url) };
     let url = url.filter(|url| !url.is_empty()).ok_or_else(|| {
         let port = if security == Security::Tls { "an HTTPS port" } else { "an HTTP port" };
-        Failure::unreachable(format!("node {} serves topics of this region and names no address with {port}", node.id))
+        Failure::unreachable(format!(
+            "node {} serves topics of this region but advertises no address with {port}",
+            node.id
+        ))
     })?;
     WebUrl::parse(url)
 }
@@ -138,7 +141,10 @@ async fn fetch_survey(http: &HttpClient, path: &str) -> Result<GeoStatus, Failur
 fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
     let mut lines = Vec::new();
     if survey.regions.is_empty() {
-        lines.push(format!("region {} knows no other region: see `meridian admin clusters create`", survey.region));
+        lines.push(format!(
+            "region {} has no other region registered: see `meridian admin clusters create`",
+            survey.region
+        ));
     }
     for (name, remote) in &survey.regions {
         lines.extend(of_region(&survey.region, name, remote, survey.taken_at, skipped));
@@ -146,15 +152,15 @@ fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
     }
     let (region, only_here) = (&survey.region, survey.only_here.lag);
     lines.push(match (only_here.messages, is_complete) {
-        (0, true) => format!("If region {region} were gone now, nothing that is replicated would be lost."),
+        (0, true) => format!("If region {region} failed now, no replicated message would be lost."),
         (0, false) => format!("It is not known whether messages would be lost with region {region}."),
         _ => {
-            format!("If region {region} were gone now, {} would be lost: no other region has them.", amount(only_here))
+            format!("If region {region} failed now, {} would be lost: no other region has them.", amount(only_here))
         }
     });
     lines.extend(survey.unknown.first.iter().map(|first| {
         format!(
-            "Not known: the lag of {} not loaded, first {first}. Loading has started: run this again; if a topic stays, \
+            "Lag unknown: {} not loaded, first {first}. Loading has started, so run this again; if a topic does not load, \
              `meridian admin topics stats` shows why.",
             pluralize(survey.unknown.topics(), "topic")
         )
@@ -165,7 +171,7 @@ fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
     }
     match survey.only_here.unreplicated_namespaces {
         0 => (),
-        alone => lines.push(format!("Not counted: {} replicated nowhere.", pluralize(alone, "namespace"))),
+        alone => lines.push(format!("Not counted: {} without replication.", pluralize(alone, "namespace"))),
     }
     lines
 }
@@ -184,7 +190,7 @@ fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, now_ms: u6
             .map(|at| format!(", since {}", format_duration(now_ms.saturating_sub(at))))
             .unwrap_or_default();
         match (&record.phase, &record.to) {
-            (PrimaryPhase::Leaving, Some(to)) => format!("  {name:<width$}  {primary}, leaving for {to}{since}"),
+            (PrimaryPhase::Leaving, Some(to)) => format!("  {name:<width$}  {primary}, moving to {to}{since}"),
             _ => format!("  {name:<width$}  {primary}{since}"),
         }
     };
@@ -231,10 +237,7 @@ fn of_region(own: &str, name: &str, remote: &RemoteStatus, now_ms: u64, skipped:
     let progress = ago(remote.last_progress_at, now_ms);
     if remote.lag.is_zero() {
         if remote.topics > 0 {
-            lines.push(format!(
-                "  behind by nothing in {}, last progress {progress}",
-                pluralize(remote.topics, "topic")
-            ));
+            lines.push(format!("  no lag in {}, last progress {progress}", pluralize(remote.topics, "topic")));
         }
         return lines;
     }
@@ -319,15 +322,15 @@ mod tests {
         assert_eq!(lines[5], "  tenant acme                       12  12.0 KiB  12 s");
         assert_eq!(lines[7], "  persistent://acme/orders/t        12  12.0 KiB  12 s      3.0 s ago");
         assert!(lines[9].contains("12 messages (12.0 KiB, the oldest 12 s old) would be lost"), "{}", lines[9]);
-        assert_eq!(lines[10], "Not counted: 2 namespaces replicated nowhere.");
+        assert_eq!(lines[10], "Not counted: 2 namespaces without replication.");
     }
 
     #[test]
     fn output_is_short_without_lag() {
         let lines = lines(&survey(0, true), 0, true);
         assert_eq!(lines[0], "east -> west: connected, nothing waits");
-        assert_eq!(lines[1], "  behind by nothing in 1 topic, last progress 3.0 s ago");
-        assert_eq!(lines[3], "If region east were gone now, nothing that is replicated would be lost.");
+        assert_eq!(lines[1], "  no lag in 1 topic, last progress 3.0 s ago");
+        assert_eq!(lines[3], "If region east failed now, no replicated message would be lost.");
     }
 
     #[test]
@@ -352,7 +355,7 @@ mod tests {
         ];
         let lines = primary_lines(&primaries.into(), 0, 2, 100_000);
         assert_eq!(lines[1], "  acme/bills   east, since 60 s");
-        assert_eq!(lines[2], "  acme/orders  east, leaving for west, since 60 s");
+        assert_eq!(lines[2], "  acme/orders  east, moving to west, since 60 s");
         assert_eq!(lines[3], "  … and 1 more: see --limit and --page");
         assert!(primary_lines(&Primaries::new(), 0, 9, 0)[0].contains("every region serves"));
     }

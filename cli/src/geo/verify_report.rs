@@ -40,20 +40,20 @@ pub(super) fn print_result(
     })
 }
 
-/// `; 2 subscriptions with the same acknowledgements, 3 entries under way to west`.
+/// `; 2 subscriptions with the same acknowledgements, 3 entries in flight to west`.
 fn subscriptions(acked: Option<&AckCheckResult>) -> String {
     let Some(acked) = acked.filter(|acked| acked.subscriptions > 0) else { return String::new() };
     let in_flight =
-        acked.in_flight.iter().map(|(region, count)| format!(", {} under way to {region}", entries(*count)));
+        acked.in_flight.iter().map(|(region, count)| format!(", {} in flight to {region}", entries(*count)));
     let alone = acked.missing_subscriptions.iter().map(|(name, region)| format!(", {name} not replicated in {region}"));
     let extra = in_flight.chain(alone).collect::<String>();
-    format!("; {} acknowledged alike{extra}", pluralize(acked.subscriptions, "subscription"))
+    format!("; {} with matching acknowledgements{extra}", pluralize(acked.subscriptions, "subscription"))
 }
 
-/// `east: 84 messages in 42 entries up to 7:41, sha256 …, 3 entries under way to west; west: …`.
+/// `east: 84 messages in 42 entries up to 7:41, sha256 …, 3 entries in flight to west; west: …`.
 fn digests(verdict: &LogCheckResult, names: &RegionNames<'_>) -> String {
     if verdict.origins.is_empty() {
-        return "nothing in it".to_owned();
+        return "empty".to_owned();
     }
     let of_origin = |(origin, proof): (&RegionId, &OriginSummary)| {
         let last = proof.last.map(|last| format!(" up to {last}")).unwrap_or_default();
@@ -67,7 +67,7 @@ fn digests(verdict: &LogCheckResult, names: &RegionNames<'_>) -> String {
                 counts.iter().map(|(region, count)| format!(", {} {what} {}", entries(*count), names.of(*region)));
             each.collect::<String>()
         };
-        let (trimmed, in_flight) = (excused(&proof.trimmed, "trimmed in"), excused(&proof.in_flight, "under way to"));
+        let (trimmed, in_flight) = (excused(&proof.trimmed, "trimmed in"), excused(&proof.in_flight, "in flight to"));
         let (messages, entries) = (pluralize(proof.messages, "message"), entries(proof.entries));
         format!("{}: {messages} in {entries}{last}{chain}{trimmed}{in_flight}", names.of(*origin))
     };
@@ -177,7 +177,7 @@ mod tests {
     fn in_flight_entries_are_reported_but_are_no_difference() {
         let verdict = verdict(None);
         let names = RegionNames::of_verdict(&verdict);
-        let text = "east: 84 messages in 42 entries up to 7:41, 3 entries under way to west";
+        let text = "east: 84 messages in 42 entries up to 7:41, 3 entries in flight to west";
         assert_eq!(digests(&verdict, &names), text);
         let topic = TopicName::parse("acme/orders/t").unwrap();
         let value = to_json(&topic, &(verdict.clone(), None), &None, &names);

@@ -54,7 +54,7 @@ def main():
         until("west has the acknowledgements", lambda: has_the_holes(west), PATIENCE)
         operator = Operator([east], f"{folder}/backups")
         code, out, error = run("geo", "verify", *operator.region)
-        assert code == 0 and "1 subscription acknowledged alike" in out, (out, error)
+        assert code == 0 and "1 subscription with matching acknowledgements" in out, (out, error)
 
         operator.backup("--tenant", "acme")
         furnish(east, "copy/orders")

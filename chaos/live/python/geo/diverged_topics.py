@@ -35,7 +35,7 @@ def read(region: Region, name: str, count: int) -> int:
 def expect_reported(region: Region, to: str, text: str) -> None:
     until(f"status reports: {text}", lambda: text in geo(region, "status")[1])
     code, said = geo(region, "status")
-    assert code == 1 and "nothing that is replicated would be lost" not in said, (code, said)
+    assert code == 1 and "no replicated message would be lost" not in said, (code, said)
     for command in ("switchover", "set-primary"):
         code, said = geo(region, command, "--namespace", NAMESPACE, "--to", to)
         assert code == 1 and text in said, (command, code, said)

@@ -72,22 +72,22 @@ fn explain(difference: &Difference, topic: &TopicName, names: &RegionNames<'_>) 
     let origin = names.of(difference.origin);
     let entry = format!("{topic}: entry {position} of origin {origin}");
     let again = format!(
-        "save what only {region} has, then delete the topic there and create it again: the others send what they still have"
+        "save the messages that only {region} has, then delete and recreate the topic there; the other regions resend the messages that they retain"
     );
     match mismatch {
         Mismatch::Missing => (format!("{entry} is missing in region {region}; {other} has it"), again),
         Mismatch::LostAtOrigin => (
             format!("{entry} is missing in region {region}, which published it; {other} has it"),
             format!(
-                "the topic was deleted in {region} and recreated, or {region} runs on an older copy of its disk: \
-                 read in {other} what is still wanted; to realign them, delete the topic in every region"
+                "the topic was deleted in {region} and recreated, or {region} was restored from an older disk snapshot: \
+                 read the messages that you need in {other}; to realign them, delete the topic in every region"
             ),
         ),
         Mismatch::Changed => (
-            format!("{entry} has another content in region {region} than in {other}"),
-            format!("find out by its content which one is right, and look for a bad disk; if it is {other}'s, {again}"),
+            format!("{entry} has different content in regions {region} and {other}"),
+            format!("compare the replicas and check the disks; if the replica in {other} is correct, {again}"),
         ),
-        Mismatch::OutOfOrder => (format!("{entry} is stored after later ones in region {region}"), again),
+        Mismatch::OutOfOrder => (format!("{entry} is stored out of order in region {region}"), again),
     }
 }
 
@@ -106,16 +106,16 @@ fn explain_acked(difference: &AckDifference, topic: &TopicName, names: &RegionNa
                     "{topic}: {entry} is acknowledged in region {other} and not in region {region}, subscription {subscription}{more}"
                 ),
                 format!(
-                    "nothing is lost: consumers in {region} would get it again; to realign them, reset the \
+                    "nothing is lost: consumers in {region} would receive it again; to realign them, reset the \
                      subscription in one region, the others follow"
                 ),
             )
         }
         AckMismatch::Seek => (
             format!(
-                "{topic}: subscription {subscription} follows another seek in region {region} than in region {other}"
+                "{topic}: subscription {subscription} has applied different seeks in regions {region} and {other}"
             ),
-            "reset it once more in the region that is right: the others follow the last one".to_owned(),
+            "reset the subscription again in the region with the correct position; the other regions apply the latest seek".to_owned(),
         ),
     }
 }

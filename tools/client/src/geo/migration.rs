@@ -68,7 +68,9 @@ pub async fn move_all(
     if !topology.known.contains_key(&plan.to) {
         let known: Vec<&str> = topology.known.keys().map(RegionName::as_str).collect();
         let (to, own, known) = (&plan.to, &topology.regions.own, known.join(", "));
-        let reason = format!("region {own} knows no region {to}, only {known}: see `meridian admin clusters create`");
+        let reason = format!(
+            "region {to} is not registered in region {own}, which has {known}: see `meridian admin clusters create`"
+        );
         return Err(Failure::refused(reason));
     }
     let namespaces = namespaces(&topology.regions, scope).await?;

@@ -83,7 +83,7 @@ impl Regions {
     }
 
     pub fn own(&self) -> Result<&HttpClient, Failure> {
-        self.known.get(&self.own).ok_or_else(|| Failure::refused("the first region is gone"))
+        self.known.get(&self.own).ok_or_else(|| Failure::refused("the region of the admin URL is no longer available"))
     }
 
     /// The regions among which a namespace is replicated, this one, and the `others`.
