@@ -37,7 +37,14 @@ pub(super) async fn perform(
         Action::Usage => return super::usage::print(api, &request, form).await,
         Action::Stats => return super::stats::print(api, &request, form).await,
         Action::Nodes if form == OutputFormat::Table => return show::lines(&nodes::table(&api.send(&request).await?)),
-        Action::Send | Action::SendSchema | Action::Nodes => api.send(&request).await?,
+        Action::Send | Action::Nodes => api.send(&request).await?,
+        Action::SendSchema => match api.send(&request).await? {
+            // The API nests the number: `{"version": {"version": 0}}`.
+            nested if nested["version"].is_object() && form == OutputFormat::Table && term::is_terminal() => {
+                nested["version"].clone()
+            }
+            response => response,
+        },
         Action::Pick(key) => api.send(&request).await?[key].clone(),
         Action::Switch(on) => api.send(&Request { body: Some(json!(on)), ..request }).await?,
         Action::WriteTenant => tenants::write(api, request).await?,

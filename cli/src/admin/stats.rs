@@ -29,7 +29,7 @@ fn summary(stats: &Value, request: &Request) -> Vec<String> {
     partitions.sort_by_key(|row| row[0].parse::<u32>().ok());
     let mut lines = show::columns(&totals(stats));
     for (headers, rows) in [
-        ("SUBSCRIPTION TYPE CONSUMERS BACKLOG UNACKED MSG/S BYTES/S NOTES", subscriptions.collect()),
+        ("SUBSCRIPTION TYPE CONSUMERS BACKLOG-ENTRIES UNACKED MSG/S BYTES/S NOTES", subscriptions.collect()),
         ("PRODUCER MSG/S BYTES/S ADDRESS CLIENT", producers.collect()),
         ("REGION CONNECTED BACKLOG DELAY OUT-MSG/S IN-MSG/S", links.collect()),
         ("PARTITION IN-MSG/S OUT-MSG/S STORAGE BACKLOG", partitions),
@@ -39,7 +39,7 @@ fn summary(stats: &Value, request: &Request) -> Vec<String> {
             lines.extend(show::columns(&[vec![headers.split(' ').map(str::to_owned).collect()], rows].concat()));
         }
     }
-    lines.extend([String::new(), "Add --full for every value.".to_owned()]);
+    lines.extend([String::new(), "A batch of messages is one entry. Add --full for every value.".to_owned()]);
     lines
 }
 
@@ -159,8 +159,8 @@ Out      1235 msg/s, 0 B/s (0 messages since the topic was loaded)
 Storage  20.0 MiB
 Backlog  0 B
 
-SUBSCRIPTION  TYPE    CONSUMERS  BACKLOG  UNACKED  MSG/S  BYTES/S  NOTES
-billing       Shared  2          602      5        <0.1   0 B      3 delayed, replicated
+SUBSCRIPTION  TYPE    CONSUMERS  BACKLOG-ENTRIES  UNACKED  MSG/S  BYTES/S  NOTES
+billing       Shared  2          602              5        <0.1   0 B      3 delayed, replicated
 
 PRODUCER  MSG/S  BYTES/S  ADDRESS         CLIENT
 till-7    12     0 B      10.0.0.7:41000  -
@@ -168,7 +168,7 @@ till-7    12     0 B      10.0.0.7:41000  -
 REGION  CONNECTED  BACKLOG  DELAY  OUT-MSG/S  IN-MSG/S
 west    no         9        4 s    0          0
 
-Add --full for every value.";
+A batch of messages is one entry. Add --full for every value.";
         assert_eq!(summary(&stats, &Request::default()).join("\n"), expected);
     }
 
