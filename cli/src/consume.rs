@@ -183,8 +183,8 @@ async fn print_messages(
             }
         };
         reconnector.record_progress();
-        if printer.print(&message).is_err() {
-            return Ok(()); // Standard output is closed.
+        if let Err(error) = printer.print(&message) {
+            return term::ignore_closed_pipe(error);
         }
         (printed, limit) = (printed + 1, timeout);
         if !args.no_ack

@@ -4,6 +4,7 @@ mod job;
 mod source;
 
 use crate::template::Template;
+use client::notice::Notice;
 use client::pulsar::{Producer, full_topic};
 use client::runtime::block_on;
 use exit::Failure;
@@ -14,6 +15,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 use term::flags::ServiceArgs;
 use term::format::OutputArgs;
+use term::pluralize;
 use wire::pulsar::KeyValue;
 
 #[derive(Debug, clap::Args)]
@@ -101,6 +103,11 @@ pub(crate) fn run(args: &ProduceArgs) -> Result<(), Failure> {
 }
 
 async fn produce(args: &ProduceArgs) -> Result<(), Failure> {
+    for (flag, is_given) in [("--count", args.count.is_some()), ("--message", args.message.is_some())] {
+        if args.lines && is_given {
+            Notice::Note(&format!("{flag} is ignored with --lines, which sends every line of standard input")).emit();
+        }
+    }
     let (fields, stream) = (args.fields()?, Stream::open(args)?);
     let (topic, access) = (full_topic(&args.topic), args.service.access()?);
     let producer = Producer::open(&access.service, &access.caller, &topic, args.producer_name.as_deref()).await?;
@@ -109,8 +116,7 @@ async fn produce(args: &ProduceArgs) -> Result<(), Failure> {
     }
     let mut job = Job::new(args, fields, producer);
     job.run(stream).await?;
-    term::print_lossy(&summary(args, &topic, &job));
-    Ok(())
+    term::output(&summary(args, &topic, &job)).map_err(|failure| failure.hint(&job.describe_stop()))
 }
 
 fn summary(args: &ProduceArgs, topic: &str, job: &Job<'_>) -> String {
@@ -120,14 +126,19 @@ fn summary(args: &ProduceArgs, topic: &str, job: &Job<'_>) -> String {
         let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
         let summary = json!({
             "topic": topic, "producer": job.producer.name(), "confirmed": confirmed, "ms": ms,
-            "firstMessageId": first, "lastMessageId": last,
+            "firstMessageId": first, "lastMessageId": last, "duplicates": job.duplicates,
         });
         return summary.to_string();
     }
     let place = format!("durable on {topic} ({:.1} ms)", took.as_secs_f64() * 1e3);
-    match first.zip(last) {
-        Some((id, _)) if confirmed == 1 => format!("1 message is {place}, id {id}"),
-        Some((first, last)) => format!("{confirmed} messages are {place}, first id {first}, last id {last}"),
+    let stored = confirmed - job.duplicates;
+    let text = match first.zip(last) {
+        Some((id, _)) if stored == 1 => format!("1 message is {place}, id {id}"),
+        Some((first, last)) => format!("{stored} messages are {place}, first id {first}, last id {last}"),
         None => format!("0 messages are {place}"),
+    };
+    match job.duplicates {
+        0 => text,
+        count => format!("{text}; deduplication dropped {}", pluralize(count, "duplicate")),
     }
 }

@@ -41,6 +41,8 @@ pub(super) struct Job<'a> {
     reconnector: Reconnector,
     batcher: Batcher,
     progress: Option<Progress>,
+    /// How much of the input is queued, and its size, in messages or bytes.
+    position: (u64, u64),
     pub(super) started: Instant,
     /// Messages handed to the batcher.
     queued: u64,
@@ -49,7 +51,9 @@ pub(super) struct Job<'a> {
     /// The line numbers, or message numbers, that have no receipt.
     outstanding: BTreeSet<u64>,
     pub(super) confirmed: u64,
-    /// The number and id of the first and the last confirmed message, in input order.
+    /// Confirmed messages that deduplication dropped.
+    pub(super) duplicates: u64,
+    /// The number and id of the first and the last stored message, in input order.
     pub(super) ends: Option<[(u64, MessageId); 2]>,
 }
 
@@ -63,11 +67,13 @@ impl<'a> Job<'a> {
             producer,
             reconnector: Reconnector::new(args.reconnect_timeout),
             progress: None,
+            position: (0, 0),
             started: clock::now(),
             queued: 0,
             lines: 0,
             outstanding: BTreeSet::new(),
             confirmed: 0,
+            duplicates: 0,
             ends: None,
         }
     }
@@ -99,7 +105,7 @@ impl<'a> Job<'a> {
         done.map_err(|failure| failure.hint(&self.describe_stop()))
     }
 
-    fn describe_stop(&self) -> String {
+    pub(super) fn describe_stop(&self) -> String {
         let unit = if self.lines > 0 && !self.args.whole { "line" } else { "message" };
         let mut text = format!("Sent {}", pluralize(self.confirmed, "message"));
         if let Some(first) = self.outstanding.first() {
@@ -115,8 +121,7 @@ impl<'a> Job<'a> {
         let count = self.args.count.unwrap_or(1);
         self.progress = (count > 1 && !self.args.ids).then(|| Progress::bar("produce"));
         for number in 1..=count {
-            self.send(number, None).await?;
-            self.show_progress(number, count);
+            self.send(number, None, (number, count)).await?;
         }
         Ok(())
     }
@@ -141,9 +146,8 @@ impl<'a> Job<'a> {
                 };
                 bytes += payload.len() as u64 + 1;
                 if !payload.is_empty() || self.args.keep_empty || self.args.whole {
-                    self.send(self.lines, Some(payload)).await?;
+                    self.send(self.lines, Some(payload), (bytes, size.unwrap_or(0))).await?;
                 }
-                self.show_progress(bytes, size.unwrap_or(0));
             }
         }
         if let skipped @ 1.. = self.lines - self.queued {
@@ -186,7 +190,7 @@ impl<'a> Job<'a> {
     }
 
     /// Sends one message, once it is due. Without a payload, the template is used.
-    async fn send(&mut self, number: u64, payload: Option<Vec<u8>>) -> Result<(), Failure> {
+    async fn send(&mut self, number: u64, payload: Option<Vec<u8>>, position: (u64, u64)) -> Result<(), Failure> {
         self.outstanding.insert(number);
         if self.args.rate > 0.0 && self.queued.is_multiple_of(self.args.batch.into()) {
             self.flush().await?;
@@ -196,7 +200,7 @@ impl<'a> Job<'a> {
                 self.handle_receipt(received).await?;
             }
         }
-        self.queued += 1;
+        (self.queued, self.position) = (self.queued + 1, position);
         let mut fill = |template: &Template| template.fill(self.queued, clock::wall_ms(), &mut self.rng);
         let payload = payload.unwrap_or_else(|| fill(&self.fields.message).into_bytes()).into();
         let (key, properties) = (self.fields.key.as_ref().map(fill), self.fields.properties.clone());
@@ -255,27 +259,34 @@ impl<'a> Job<'a> {
         for (number, id) in receipt.messages() {
             self.outstanding.remove(&number);
             self.confirmed += 1;
+            if id.is_duplicate() {
+                self.duplicates += 1;
+                continue;
+            }
             let [first, last] = self.ends.get_or_insert([(number, id); 2]);
             if number < first.0 {
                 *first = (number, id);
             } else if number > last.0 {
                 *last = (number, id);
             }
-            if self.args.ids && self.args.output.is_json() {
-                term::output(&json!({ "n": number, "messageId": id.to_string() }).to_string())?;
-            } else if self.args.ids {
-                term::output(&format!("{number} {id}"))?;
-            }
         }
-        self.describe_progress();
+        self.show_progress();
+        for (number, id) in receipt.messages().filter(|_| self.args.ids) {
+            term::output(&match (self.args.output.is_json(), id.is_duplicate()) {
+                (true, false) => json!({ "n": number, "messageId": id.to_string() }).to_string(),
+                (true, true) => json!({ "n": number, "messageId": null, "duplicate": true }).to_string(),
+                (false, false) => format!("{number} {id}"),
+                (false, true) => format!("{number} duplicate"),
+            })?;
+        }
         Ok(())
     }
 
-    fn show_progress(&self, done: u64, total: u64) {
-        self.progress.iter().for_each(|progress| progress.update(done, total));
-    }
-
-    fn describe_progress(&self) {
-        self.progress.iter().for_each(|progress| progress.describe(format_args!("{} sent", self.confirmed)));
+    /// The bar shows the confirmed share of the queued input.
+    fn show_progress(&self) {
+        let (Some(progress), (queued, total)) = (&self.progress, self.position) else { return };
+        let done = u128::from(queued) * u128::from(self.confirmed) / u128::from(self.queued.max(1));
+        progress.describe(format_args!("{} sent", self.confirmed));
+        progress.update(u64::try_from(done).unwrap_or(total), total);
     }
 }

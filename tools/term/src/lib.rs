@@ -47,11 +47,18 @@ pub fn print_lossy(text: &str) {
 /// # Errors
 /// If the write fails otherwise, e.g. on a full disk.
 pub fn output(text: &str) -> Result<(), Failure> {
-    match line(text) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
-            Err(Failure::io("cannot write to standard output", error))
-        }
-        _ => Ok(()),
+    line(text).or_else(ignore_closed_pipe)
+}
+
+/// Classifies an error of [`line`].
+///
+/// # Errors
+/// Unless the reader has closed the pipe.
+pub fn ignore_closed_pipe(error: io::Error) -> Result<(), Failure> {
+    if error.kind() == io::ErrorKind::BrokenPipe {
+        Ok(())
+    } else {
+        Err(Failure::io("cannot write to standard output", error))
     }
 }
 

@@ -5,6 +5,7 @@ import os
 import pty
 import re
 import select
+import signal
 import subprocess
 import sys
 import termios
@@ -130,6 +131,63 @@ def check_several_topics():
     assert "not a regular expression" in cli("consume", "--pattern", "eu-(", code=2).stderr.decode()
 
 
+def check_recreated_topic():
+    cli("produce", "again", "-m", "older")
+    watchers = [Terminal("consume", "--pattern", "aga.*", "-n", 3, *flags) for flags in ((), ("-s", "durable"))]
+    for watcher in watchers:
+        watcher.expect("waiting for new messages")
+    cli("produce", "again", "-m", "first life")
+    for watcher in watchers:
+        watcher.expect("first life")
+    cli("admin", "topics", "delete", "again", "--force", server=ADMIN_URL)
+    # Once this is printed, the consumers have listed the namespace again.
+    cli("produce", "agate", "-m", "other topic")
+    for watcher in watchers:
+        watcher.expect("other topic")
+    assert PREFIX + "again" not in cluster.http("GET", ADMIN)
+    cli("produce", "again", "-m", "second life")
+    for watcher in watchers:
+        watcher.expect("second life")
+        watcher.finish()
+
+    # The topic is recreated before the consumers notice that it was deleted.
+    watchers = [Terminal("consume", "--pattern", "again", "-n", 1, *flags) for flags in ((), ("-s", "durable"))]
+    for watcher in watchers:
+        watcher.expect("waiting for new messages")
+        watcher.process.send_signal(signal.SIGSTOP)
+    cli("admin", "topics", "delete", "again", "--force", server=ADMIN_URL)
+    cli("produce", "again", "-m", "third life")
+    for watcher in watchers:
+        watcher.process.send_signal(signal.SIGCONT)
+        assert "third life" in watcher.finish()
+
+
+def check_chunks(client):
+    for kind, compression in (("exclusive", pulsar.CompressionType.NONE), ("shared", pulsar.CompressionType.LZ4)):
+        topic, large = f"chunks-{kind}", os.urandom(2 * MESSAGE_BYTES_MAX + 1)
+        producer = client.create_producer(topic, chunking_enabled=True, compression_type=compression)
+        for payload in (large, b"small"):
+            producer.send(payload)
+        for payload, backlog in ((large, 1), (b"small", 0)):
+            out = cli("consume", topic, "-s", "s", "-t", kind, "--from", "earliest", "-n", 1, "-o", "raw").stdout
+            assert out == payload + b"\n", len(out)
+            assert stats(topic)["subscriptions"]["s"]["msgBacklog"] == backlog
+
+
+def check_write_errors():
+    for words in (("produce", "full", "--ids"), ("produce", "full"), ("consume", "full", "--from", "earliest", "-n", "2")):
+        with open("/dev/full", "wb") as full:
+            command = [BINARY, *words, *SERVICE]
+            done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=full, stderr=subprocess.PIPE, timeout=120)
+        assert done.returncode != 0 and b"No space left on device" in done.stderr, done
+    assert stats("full")["subscriptions"]["meridian-cli"]["msgBacklog"] == 2
+    reader, writer = os.pipe()
+    os.close(reader)
+    done = subprocess.run([BINARY, "consume", "full", *SERVICE], stdout=writer, stderr=subprocess.PIPE, timeout=120)
+    os.close(writer)
+    assert (done.returncode, done.stderr) == (0, b""), done
+
+
 def check_input():
     expected = []
     for name, (content, payloads) in FILES.items():
@@ -147,6 +205,9 @@ def check_input():
     expected += [FILES["bom.jsonl"][0], b"", b"flag"]
     out = cli("consume", "files", "--from", "earliest", "-n", len(expected), "-o", "raw").stdout
     assert out == b"".join(payload + b"\n" for payload in expected), out
+
+    ignored = cli("produce", "ignored", "--lines", "-n", 2, stdin=b"a\nb\nc\n")
+    assert b"--count is ignored" in ignored.stderr and ignored.stdout.startswith(b"3 messages"), ignored
 
     error = cli("produce", "long", "--batch", 10, stdin=b"a\nb\n" + b"x" * (MESSAGE_BYTES_MAX + 1) + b"\nc\n", code=1).stderr
     assert b"line 3 of standard input" in error and b"Sent 2 messages" in error, error
@@ -202,7 +263,14 @@ def check_terminal():
 
     bar = r" \[[=> ]+\] +\d+%"
     assert re.search("produce" + bar, Terminal("produce", "look", "-n", 3, "--rate", 10).finish())
+    for percent, sent in re.findall(r"(\d+)%  (\d) sent", Terminal("produce", "look", "-n", 4).finish()):
+        assert int(percent) <= 25 * int(sent), (percent, sent)
     assert not cli("produce", "look", "-n", 3, "--rate", 10).stderr
+    schema = FOLDER / "schema.json"
+    schema.write_text('{"type": "STRING", "schema": "", "properties": {}}')
+    upload = ("admin", "schemas", "upload", "typed", "--filename", schema)
+    assert Terminal(*upload, server=ADMIN_URL).finish().split() == ["version", "0"]
+    assert cli(*upload, server=ADMIN_URL).stdout.split() == [b"version.version", b"0"]
     backups = FOLDER / "backups"
     assert re.search("backup" + bar, Terminal("backup", "--to", backups, "--tenant", "public", server=ADMIN_URL).finish())
     assert re.search("restore" + bar, Terminal("restore", "--from", backups, "--verify", server=ADMIN_URL).finish())
@@ -212,8 +280,11 @@ try:
     check_terminal()
     official_client = cluster.client()
     check_partitions(official_client)
+    check_chunks(official_client)
     official_client.close()
     check_several_topics()
+    check_recreated_topic()
+    check_write_errors()
     check_input()
     check_scripts()
 finally:

@@ -138,6 +138,23 @@ def check_start_position(cluster):
     assert consumer.lines() == ["1", "2"]
 
 
+def check_duplicate(cluster):
+    """Another producer of the same name uses the next sequence id while the first is disconnected."""
+    words = (cluster.url(), "produce", "twice", "--producer-name", "p")
+    producer = Command(*words, "--lines", "--ids")
+    producer.process.stdin.write(b"a\n")
+    producer.wait_for("a receipt", len)
+    producer.process.send_signal(signal.SIGSTOP)
+    cluster.owner(PREFIX + "twice").http("PUT", f"{ADMIN}/twice/unload")
+    Command(*words, "-m", "b").finish(0)
+    producer.process.send_signal(signal.SIGCONT)
+    producer.process.stdin.write(b"b\n")
+    producer.process.stdin.close()
+    producer.finish(0)
+    _, second, summary = producer.lines()
+    assert second == "2 duplicate" and summary.startswith("1 message is") and summary.endswith("1 duplicate"), producer.lines()
+
+
 def check_unload_and_kill(cluster):
     url, partitions = cluster.url(), [f"moving-partition-{index}" for index in range(3)]
     cluster.http("PUT", f"{ADMIN}/moving/partitions", len(partitions))
@@ -200,6 +217,7 @@ try:
     nodes.http("POST", "/admin/v2/namespaces/public/default/deduplication", True)
     check_final_errors(nodes)
     check_start_position(nodes)
+    check_duplicate(nodes)
     check_unload_and_kill(nodes)
     regions = joined(sys.argv[1])
     check_switchover_and_timeout(**regions)

@@ -1,5 +1,6 @@
 //! A Pulsar consumer of any number of topics and partitions: flow permits, message delivery and acknowledgements.
 
+use super::chunks::Reassembler;
 use super::message::{ack_id, unpack_entry};
 use super::pool::Pool;
 use super::{Incoming, MessageId, Received, server_error};
@@ -7,6 +8,7 @@ use crate::access::{Caller, ServiceUrl};
 use crate::error::ClientError;
 use base::TopicName;
 use std::collections::{BTreeMap, VecDeque};
+use wire::payload::PayloadView;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
@@ -50,6 +52,8 @@ struct Partition {
     last_received: Option<MessageId>,
     /// The last acknowledged message, and the number of messages that follow it in its batch.
     last_acked: Option<(MessageId, u32)>,
+    /// Cleared by the first chunk, since a cumulative acknowledgement could cover the chunks of an incomplete message.
+    acks_cumulatively: bool,
 }
 
 #[derive(Debug)]
@@ -60,6 +64,7 @@ pub struct Consumer {
     indexes: BTreeMap<TopicName, usize>,
     /// The rest of the entry that was received last.
     ready: VecDeque<Received>,
+    chunks: Reassembler,
     /// If the server closes the consumer of one topic, the others continue.
     pub(super) survives_close: bool,
 }
@@ -92,6 +97,7 @@ impl Consumer {
             partitions: Vec::new(),
             indexes: BTreeMap::new(),
             ready: VecDeque::new(),
+            chunks: Reassembler::default(),
             survives_close: false,
         })
     }
@@ -115,9 +121,12 @@ impl Consumer {
                     taken: 0,
                     last_received: None,
                     last_acked: None,
+                    acks_cumulatively: matches!(self.options.kind, SubType::Exclusive | SubType::Failover),
                 });
             }
             if self.partitions[index].node.is_none() {
+                // The topic may have been deleted and recreated since the last request.
+                self.partitions[index].from = from;
                 wanted.insert(index, topic);
             }
         }
@@ -173,7 +182,8 @@ impl Consumer {
         }
         let (persistent, others): (Vec<_>, Vec<_>) = self.indexes.keys().cloned().partition(TopicName::is_persistent);
         let create = if self.options.durable { Create::Nothing } else { Create::Subscription };
-        self.subscribe(&persistent, self.options.from, create).await?;
+        // Each partition has a subscription or a position to resume at, unless it is read from its start.
+        self.subscribe(&persistent, InitialPosition::Earliest, create).await?;
         self.subscribe(&others, self.options.from, Create::TopicAndSubscription).await?;
         let Some(gone) = self.partitions.iter().find(|partition| partition.node.is_none()) else { return Ok(()) };
         let reason = format!("topic {} or its subscription {} no longer exists", gone.topic, self.options.subscription);
@@ -207,9 +217,18 @@ impl Consumer {
                 Incoming::Message { consumer_id, id, redeliveries, ack_set, body } => {
                     let index = consumer_id as usize;
                     let Some(partition) = self.partitions.get_mut(index) else { continue };
-                    self.ready = unpack_entry(&partition.topic, &id, redeliveries, &ack_set, &body)?.into();
-                    partition.last_received = Some(MessageId::of_entry(&id, &partition.topic));
-                    partition.taken += self.ready.len() as u32;
+                    let (id, view) = (MessageId::of_entry(&id, &partition.topic), PayloadView::parse(&body)?);
+                    let whole = if view.metadata.num_chunks_from_msg() > 1 {
+                        partition.acks_cumulatively = false;
+                        self.chunks.push(&partition.topic, id, view)?
+                    } else {
+                        Some((view, Vec::new()))
+                    };
+                    if let Some((view, chunks)) = whole {
+                        self.ready = unpack_entry(&partition.topic, id, redeliveries, &ack_set, view, chunks)?.into();
+                    }
+                    partition.last_received = Some(id);
+                    partition.taken += self.ready.len().max(1) as u32;
                     if partition.taken >= self.permits() / 2 {
                         self.return_permits(index).await?;
                     }
@@ -238,7 +257,8 @@ impl Consumer {
         if message.following > 0 {
             return Ok(());
         }
-        self.send(index, ack_command(self.options.kind, index, ack_id(message.id, 0), None)).await
+        let ids = message.earlier_chunks.iter().chain([&message.id]).map(|id| ack_id(*id, 0)).collect();
+        self.send(index, ack_command(&self.partitions[index], index, ids, None)).await
     }
 
     /// Waits until all acknowledgements are durable and the subscription is free for the next consumer.
@@ -248,16 +268,16 @@ impl Consumer {
     pub async fn close(mut self) -> Result<(), ClientError> {
         self.pool.drop_messages();
         let (mut acks, mut closes) = (Vec::new(), Vec::new());
-        for (index, Partition { topic, node, last_acked, .. }) in self.partitions.into_iter().enumerate() {
+        for (index, Partition { topic, node, last_acked, .. }) in self.partitions.iter().enumerate() {
             let Some(node) = node else { continue };
             if let Some((id, following)) = last_acked.filter(|_| self.options.durable && topic.is_persistent()) {
                 acks.push((node.clone(), (index, ack_id(id, following))));
             }
-            closes.push((node, index as u64));
+            closes.push((node.clone(), index as u64));
         }
         // The last acknowledgement is repeated with a request id; its response covers the earlier ones too.
         let ack = |(index, id): &(usize, MessageIdData), request_id| {
-            ack_command(self.options.kind, *index, id.clone(), Some(request_id))
+            ack_command(&self.partitions[*index], *index, vec![id.clone()], Some(request_id))
         };
         for response in self.pool.call_all(&acks, ack).await? {
             if let Command::AckResponse(response) = response?
@@ -301,8 +321,12 @@ fn subscribe_command(
     subscribe.into()
 }
 
-fn ack_command(kind: SubType, index: usize, id: MessageIdData, request_id: Option<u64>) -> BaseCommand {
-    let is_ordered = matches!(kind, SubType::Exclusive | SubType::Failover);
-    let ack_type = if is_ordered { AckType::Cumulative } else { AckType::Individual } as i32;
-    CommandAck { consumer_id: index as u64, ack_type, message_id: vec![id], request_id, ..CommandAck::default() }.into()
+fn ack_command(
+    partition: &Partition,
+    index: usize,
+    message_id: Vec<MessageIdData>,
+    request_id: Option<u64>,
+) -> BaseCommand {
+    let ack_type = if partition.acks_cumulatively { AckType::Cumulative } else { AckType::Individual } as i32;
+    CommandAck { consumer_id: index as u64, ack_type, message_id, request_id, ..CommandAck::default() }.into()
 }

@@ -1,8 +1,10 @@
 //! Received messages and message ids.
 
+use super::chunks;
 use crate::error::ClientError;
 use base::TopicName;
 use bytes::Bytes;
+use entry::compression::{DECOMPRESSED_BYTES_MAX, decompress_within};
 use std::fmt;
 use wire::payload::{BatchView, PayloadView};
 use wire::pulsar::{KeyValue, MessageIdData};
@@ -19,6 +21,11 @@ pub struct MessageId {
 impl MessageId {
     pub(super) fn of_entry(id: &MessageIdData, topic: &TopicName) -> Self {
         Self { ledger: id.ledger_id, entry: id.entry_id, partition: topic.partition(), batch_index: None }
+    }
+
+    /// Whether this is the id in the receipt of a message that deduplication dropped.
+    pub fn is_duplicate(&self) -> bool {
+        (self.ledger, self.entry) == (u64::MAX, u64::MAX)
     }
 }
 
@@ -46,22 +53,25 @@ pub struct Received {
     pub payload: Bytes,
     /// The number of later messages in its batch; 0 if all of them are acknowledged already.
     pub(super) following: u32,
+    /// The other entries of a chunked message; `id` is that of its last chunk.
+    pub(super) earlier_chunks: Vec<MessageId>,
 }
 
 /// The messages of an entry that are not acknowledged yet.
 pub(super) fn unpack_entry(
     topic: &TopicName,
-    id: &MessageIdData,
+    id: MessageId,
     redeliveries: u32,
     ack_set: &[i64],
-    body: &Bytes,
+    view: PayloadView,
+    earlier_chunks: Vec<MessageId>,
 ) -> Result<Vec<Received>, ClientError> {
-    let PayloadView { metadata, payload, .. } = PayloadView::parse(body)?;
+    let PayloadView { metadata, payload, .. } = view;
     if !metadata.encryption_keys.is_empty() {
         return Err(ClientError::Unsupported("reading encrypted messages".to_owned()));
     }
-    let id = MessageId::of_entry(id, topic);
-    let payload = entry::compression::decompress(metadata.compression(), &payload, metadata.uncompressed_size())
+    let limit = if earlier_chunks.is_empty() { DECOMPRESSED_BYTES_MAX } else { chunks::BYTES_MAX };
+    let payload = decompress_within(metadata.compression(), &payload, metadata.uncompressed_size(), limit)
         .map_err(|reason| ClientError::Misbehaved(format!("message {id} of {topic} cannot be read: {reason}")))?;
     let whole = Received {
         topic: topic.clone(),
@@ -75,6 +85,7 @@ pub(super) fn unpack_entry(
         replicated_from: metadata.replicated_from,
         payload,
         following: 0,
+        earlier_chunks,
     };
     let Some(count) = metadata.num_messages_in_batch else { return Ok(vec![whole]) };
     let count = u32::try_from(count).unwrap_or(0);
@@ -125,7 +136,9 @@ mod tests {
         let mut batch = Batch::default();
         (0..70).for_each(|_| batch.push(None, Vec::new(), Bytes::new()));
         let id = MessageIdData { ledger_id: 7, entry_id: 41, ..MessageIdData::default() };
-        unpack_entry(&TopicName::parse("t-partition-2").unwrap(), &id, 0, ack_set, &batch.body("p", 0)).unwrap()
+        let (topic, view) =
+            (TopicName::parse("t-partition-2").unwrap(), PayloadView::parse(&batch.body("p", 0)).unwrap());
+        unpack_entry(&topic, MessageId::of_entry(&id, &topic), 0, ack_set, view, Vec::new()).unwrap()
     }
 
     #[test]

@@ -4,11 +4,12 @@
 //! routes messages to partitions, and [`Subscriber`] resolves topic names and patterns for a consumer. A single task drives
 //! each: there is no background work, no shared state and no automatic resend; the caller reconnects, with a [`Reconnector`].
 //!
-//! **Out of scope**  Encryption, chunking, schemas, publishing with compression: this is not a client library.
+//! **Out of scope**  Encryption, schemas, publishing with compression or chunking: this is not a client library.
 //!
 //! **Tests**  `chaos/live/python/cli/produce_consume.py`, `chaos/live/python/cli/reconnect.py`.
 
 mod batch;
+mod chunks;
 mod connection;
 mod consumer;
 mod message;
