@@ -84,7 +84,7 @@ fn explain(difference: &Difference, topic: &TopicName, names: &RegionNames<'_>) 
             ),
         ),
         Mismatch::Changed => (
-            format!("{entry} has different content in regions {region} and {other}"),
+            format!("{entry} has different content in region {region} than in {other}"),
             format!("compare the replicas and check the disks; if the replica in {other} is correct, {again}"),
         ),
         Mismatch::OutOfOrder => (format!("{entry} is stored out of order in region {region}"), again),
@@ -113,7 +113,7 @@ fn explain_acked(difference: &AckDifference, topic: &TopicName, names: &RegionNa
         }
         AckMismatch::Seek => (
             format!(
-                "{topic}: subscription {subscription} has applied different seeks in regions {region} and {other}"
+                "{topic}: subscription {subscription} has applied a different seek in region {region} than in region {other}"
             ),
             "reset the subscription again in the region with the correct position; the other regions apply the latest seek".to_owned(),
         ),
