@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { decode, textOfFile } from "../src/lib/decode.js";
 import { canEncode, encode, template } from "../src/lib/encode.js";
+import { parseMessageId } from "../src/lib/frames.js";
+import { parseExact, stringifyExact } from "../src/lib/json.js";
 import { POLICIES, formatField, policyBody } from "../src/lib/policies.js";
-import { parseMessageId } from "../src/lib/tail.js";
 import { COUNT, DURATION, SIZE, formatQuantity, parseQuantity } from "../src/lib/units.js";
 
 const record = (fields) => ({
@@ -64,7 +65,8 @@ test("a value that does not match is rejected with its path", () => {
     assert.throws(publish("{"), /not valid JSON/);
   }
   const big = '{"id": 9007199254740993, "lines": []}';
-  assert.throws(() => encode(big, "schema", schemaOf("AVRO", definition)), /in quotes/);
+  assert.equal(encoded(big, schemaOf("AVRO", definition)).toString("hex"), "828080808080802000");
+  assert.throws(() => encoded('{"id": 1e18, "lines": []}', schemaOf("AVRO", definition)), /exponent/);
   assert.deepEqual(encode(big, "schema", schemaOf("JSON", definition)), { payload: big });
 });
 
@@ -98,7 +100,7 @@ test("saving a policy keeps the fields that the form does not show", () => {
   };
   const texts = policy.fields.map((field) => formatField(field, current));
   assert.deepEqual(texts, ["5,000", "unlimited", "1 min"]);
-  assert.deepEqual(policyBody(policy, texts, current), current);
+  assert.deepEqual(policyBody(policy, texts, current, current), current);
 });
 
 test("a WebSocket message id is decoded", () => {
@@ -114,4 +116,50 @@ test("a schema file can have a byte order mark", () => {
   const utf16 = Buffer.from("\ufeff{é}", "utf16le");
   for (const bytes of [Buffer.from("\ufeff{é}"), utf16, Buffer.from(utf16).swap16()])
     assert.equal(textOfFile(bytes), "{é}");
+});
+
+test("saving a policy changes only the edited fields, and keeps the others exactly", () => {
+  const [retention, , quota] = POLICIES.Storage;
+  const shown = { retentionTimeInMinutes: 60, retentionSizeInMB: 1 };
+  assert.deepEqual(policyBody(retention, ["2 h", "1 MiB"], shown, { ...shown, retentionSizeInMB: 9 }), {
+    retentionTimeInMinutes: 120,
+    retentionSizeInMB: 9,
+  });
+  const stored = parseExact('{"limitSize": 9223372036854775807, "policy": "producer_request_hold"}');
+  const size = formatField(quota.fields[0], stored);
+  assert.equal(size, "9,223,372,036,854,775,807 B");
+  assert.equal(
+    stringifyExact(policyBody(quota, [size, "reject producers"], stored, stored)),
+    '{"policy":"producer_exception","limitSize":9223372036854775807}',
+  );
+});
+
+test("M could mean months, so it is not a duration", () => {
+  for (const text of ["1 M", "1M", "1M 2d"]) assert.throws(() => parseQuantity(text, DURATION), /ambiguous/);
+  for (const text of ["1m", "1 MIN", "1 Minute"]) assert.equal(parseQuantity(text, DURATION), 60_000);
+  assert.equal(parseQuantity("1 M", SIZE), 2 ** 20);
+});
+
+test("only large integers become bigints", () => {
+  const text = String.raw`["\"9007199254740993",-9007199254740993,0.12345678901234566,1e+30,7]`;
+  assert.deepEqual(parseExact(text), ['"9007199254740993', -9007199254740993n, 0.12345678901234566, 1e30, 7]);
+  assert.equal(stringifyExact(parseExact(text)), text);
+});
+
+test("an integer takes the long branch of a union, and Avro's JSON form names a branch", () => {
+  const hex = (text, type) => encoded(text, schemaOf("AVRO", type)).toString("hex");
+  for (const other of ["double", "string"]) {
+    for (const text of ["9007199254740993", '{"long": 9007199254740993}', '{"long": "9007199254740993"}'])
+      assert.equal(hex(text, ["null", other, "long"]), "048280808080808020");
+  }
+  assert.equal(hex('"7"', ["null", "long", "string"]), "040237");
+  for (const text of ["2.5", '{"double": 2.5}']) assert.equal(hex(text, ["long", "double"]), "020000000000000440");
+  assert.equal(hex('{"double": 2}', ["long", "double"]), "020000000000000040");
+  assert.equal(hex("9007199254740993", "double"), "0000000000004043");
+  for (const text of ['{"n": 1}', '{"a.b.R": {"n": 1}}'])
+    assert.equal(hex(text, ["null", record({ n: "int" })]), "0202");
+  const withDefault = { ...record({}), fields: [{ name: "n", type: ["float", "long"], default: 0 }] };
+  assert.equal(hex("{}", withDefault), "0000000000");
+  assert.throws(() => hex('{"long": "x"}', ["null", "long", "string"]), /expected long/);
+  assert.throws(() => encode('{"long": 1}', "schema", schemaOf("JSON", ["null", "long"])), /expected long/);
 });

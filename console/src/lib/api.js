@@ -1,5 +1,6 @@
 // HTTP requests. All go to the page's origin, which forwards those for other nodes.
 /** @import { Gap, Nodes } from "./types.js" */
+import { parseExact, stringifyExact } from "./json.js";
 import { sessionStore } from "./kept.js";
 
 export const CONSOLE = "admin/v2/meridian/console";
@@ -24,7 +25,7 @@ export class ApiError extends Error {
 /** @param {unknown} error */
 export const reasonOf = (error) => (error instanceof Error ? error.message : String(error));
 
-/** @typedef {{ method?: string, body?: unknown, timeMs?: number }} Options */
+/** With `isExact`, large integers in the response are bigints. @typedef {{ method?: string, body?: unknown, timeMs?: number, isExact?: boolean }} Options */
 
 /** @param {string} path @param {Options} options */
 async function send(path, { method = "GET", body, timeMs }) {
@@ -34,7 +35,7 @@ async function send(path, { method = "GET", body, timeMs }) {
     const response = await fetch(`../${path}`, {
       method,
       headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
-      body: body === undefined ? undefined : JSON.stringify(body),
+      body: body === undefined ? undefined : stringifyExact(body),
       redirect: "manual",
       cache: "no-store",
       signal: AbortSignal.timeout(timeMs ?? (method === "GET" ? READ_MS_MAX : CHANGE_MS_MAX)),
@@ -47,10 +48,10 @@ async function send(path, { method = "GET", body, timeMs }) {
   }
 }
 
-/** @param {string} text */
-function parse(text) {
+/** @param {string} text @param {boolean} [isExact] */
+function parse(text, isExact) {
   try {
-    return JSON.parse(text);
+    return isExact ? parseExact(text) : JSON.parse(text);
   } catch {
     return null;
   }
@@ -68,7 +69,7 @@ export async function request(path, options = {}) {
     if (other && !path.startsWith("ui/")) return request(`ui/api/nodes/${other.id}/${path}`, options);
     throw new ApiError(503, "The request was redirected: try again, or reload the page.");
   }
-  const body = parse(text);
+  const body = parse(text, options.isExact);
   // A gateway error without a reason comes from a proxy that cannot reach the server.
   const isOffline = status >= 502 && !body?.reason;
   server.dispatchEvent(new Event(isOffline ? "offline" : "online"));

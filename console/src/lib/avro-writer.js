@@ -1,4 +1,4 @@
-// Avro's binary encoding of a JSON value. It accepts values as `avro.js` displays them; a union takes the first branch that fits.
+// Avro's binary encoding of a JSON value. It accepts values as `avro.js` displays them, and unions also in Avro's JSON form.
 import { collect } from "./avro.js";
 
 const DEPTH_MAX = 100;
@@ -41,9 +41,12 @@ const block = (items) => (items.length ? [long(items.length), items, 0] : 0);
 /** @param {unknown} value */
 const isObject = (value) => typeof value === "object" && value !== null && !Array.isArray(value);
 
+/** @param {unknown} value */
+const isInteger = (value) => typeof value === "bigint" || Number.isSafeInteger(value);
+
 /** @param {any} type @param {any} value */
 function integerOf({ logicalType }, value) {
-  if (Number.isSafeInteger(value) || (typeof value === "string" && /^-?\d+$/.test(value))) return BigInt(value);
+  if (isInteger(value) || (typeof value === "string" && /^-?\d+$/.test(value))) return BigInt(value);
   const unit = TIME_UNITS.get(logicalType);
   const time = typeof value === "string" && /^\d{4}-\d\d-\d\d/.test(value) ? Date.parse(value) : NaN;
   if (!unit || Number.isNaN(time)) return undefined;
@@ -82,8 +85,8 @@ function scalar(type, value) {
     }
     case "float":
     case "double":
-      return typeof value === "number"
-        ? new Uint8Array((type.type === "float" ? Float32Array : Float64Array).of(value).buffer)
+      return typeof value === "number" || typeof value === "bigint"
+        ? new Uint8Array((type.type === "float" ? Float32Array : Float64Array).of(Number(value)).buffer)
         : undefined;
     case "string":
       return typeof value === "string" ? prefixed(UTF8.encode(value)) : undefined;
@@ -100,16 +103,38 @@ function scalar(type, value) {
 /** Whether a JSON schema allows the value. Clients differ in how they write bytes and logical types as JSON. @param {any} type @param {any} value */
 function fitsAsJson(type, value) {
   if (type.logicalType || type.type === "bytes" || type.type === "fixed") return value !== null;
-  if (type.type === "long") return Number.isInteger(value);
+  if (type.type === "long") return isInteger(value) || Number.isInteger(value);
   return !(type.type === "int" && typeof value === "string") && scalar(type, value) !== undefined;
 }
 
 /** @param {any} type @param {unknown} value */
 function expected(type, value) {
   if (type.type === "enum") return `one of ${type.symbols.join(", ")}`;
-  if (type.type === "long" && Number.isInteger(value)) return "a long, in quotes if it has more than 15 digits";
+  if (type.type === "long" && Number.isInteger(value)) return "a long, without a decimal point or an exponent";
   const isBinary = !type.logicalType && (type.type === "bytes" || type.type === "fixed");
   return isBinary ? `${type.size ?? "any"} bytes in hexadecimal, such as "0x01ff"` : (type.logicalType ?? type.type);
+}
+
+/**
+ * The branches of a union in the order to try them. An integer prefers `int` and `long`, which do not round it, and text
+ * prefers `string` unless it can be bytes or a symbol.
+ * @param {any[]} branches @param {unknown} value
+ */
+function branchOrder(branches, value) {
+  const isText = typeof value === "string" && !/^0x/.test(value) && !branches.some((type) => type.symbols);
+  /** @param {any} type */
+  const isPreferred = ({ type, logicalType }) =>
+    isInteger(value) ? type === "int" || type === "long" : isText && type === "string" && !logicalType;
+  return [...branches.keys()].sort((a, b) => Number(isPreferred(branches[b])) - Number(isPreferred(branches[a])));
+}
+
+/** Avro's JSON form of a union, `{"long": 1}`, as a list of at most one branch and its value. @param {{ type: any, space: string }[]} branches @param {any} value @returns {[number, unknown][]} */
+function namedBranch(branches, value) {
+  const [name, ...others] = isObject(value) ? Object.keys(value) : [];
+  const index = branches.findIndex(({ type, space }) =>
+    type.name ? [type.name, `${space}.${type.name}`].includes(name) : type.type === name,
+  );
+  return index < 0 || others.length ? [] : [[index, value[name]]];
 }
 
 /**
@@ -118,8 +143,8 @@ function expected(type, value) {
  */
 export function writeAvro(schema, root, { checkOnly } = {}) {
   const resolve = resolver(schema);
-  /** @param {any} written @param {string} outerSpace @param {any} value @param {string[]} path @returns {Chunk} */
-  function write(written, outerSpace, value, path) {
+  /** @param {any} written @param {string} outerSpace @param {any} value @param {string[]} path @param {boolean} [isDefault] @returns {Chunk} */
+  function write(written, outerSpace, value, path, isDefault) {
     const { type, space } = resolve(written, outerSpace);
     const fail = (/** @type {string} */ reason) => new Error(path.length ? `${path.join(".")}: ${reason}` : reason);
     if (path.length > DEPTH_MAX) throw new Error("it is nested too deeply");
@@ -127,11 +152,19 @@ export function writeAvro(schema, root, { checkOnly } = {}) {
     const child = (type, value, key) => write(type, space, value, [...path, String(key)]);
     if (Array.isArray(type)) {
       let failure;
-      // A quoted number is a string if the union has one.
-      const exact = typeof value === "string" && !/^0x/.test(value) ? type.indexOf("string") : -1;
-      for (const index of exact < 0 || type.some((one) => resolve(one, space).type.symbols) ? type.keys() : [exact]) {
+      const branches = type.map((one) => resolve(one, space));
+      const order = isDefault
+        ? [...type.keys()]
+        : branchOrder(
+            branches.map((one) => one.type),
+            value,
+          );
+      /** @type {[number, unknown][]} */
+      const attempts = order.map((index) => [index, value]);
+      // A JSON payload is sent as typed, and its consumers do not expect Avro's form.
+      for (const [index, inner] of checkOnly ? attempts : [...attempts, ...namedBranch(branches, value)]) {
         try {
-          return [long(index), write(type[index], space, value, path)];
+          return [long(index), write(type[index], space, inner, path, isDefault)];
         } catch (error) {
           if (type[index] !== "null" || !failure) failure = error;
         }
@@ -151,7 +184,7 @@ export function writeAvro(schema, root, { checkOnly } = {}) {
       return fields.map((field) => {
         if (Object.hasOwn(value, field.name)) return child(field.type, value[field.name], field.name);
         if (!("default" in field) && ![field.type].flat().includes("null")) throw fail(`missing field “${field.name}”`);
-        return child(field.type, field.default ?? null, field.name);
+        return write(field.type, space, field.default ?? null, [...path, field.name], true);
       });
     }
     const bytes = checkOnly ? (fitsAsJson(type, value) ? [] : undefined) : scalar(type, value);

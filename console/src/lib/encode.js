@@ -2,6 +2,7 @@
 /** @import { Schema } from "./types.js" */
 import { parseAvro } from "./avro.js";
 import { exampleOf, writeAvro } from "./avro-writer.js";
+import { parseExact } from "./json.js";
 
 /** @param {Uint8Array} bytes */
 export const base64Of = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
@@ -52,7 +53,7 @@ export function template({ type, data }) {
 /** @param {string} text @returns {unknown} */
 function parseJson(text) {
   try {
-    return JSON.parse(text);
+    return parseExact(text);
   } catch (error) {
     throw new Error(`The value is not valid JSON: ${/** @type {Error} */ (error).message}`, { cause: error });
   }

@@ -250,7 +250,8 @@ export const POLICIES = {
 export function formatField({ key, choices, scale = COUNT, step = 1, off }, policyValue) {
   const value = key ? policyValue?.[key] : policyValue;
   if (choices) return choices.find(([choice]) => choice === value)?.[1] ?? String(value);
-  return off && (!(value >= 0) || off.includes(value)) ? off[0] : formatQuantity(value * step, scale);
+  if (off && (!(value >= 0) || off.includes(value))) return off[0];
+  return formatQuantity(typeof value === "bigint" ? value * BigInt(step) : value * step, scale);
 }
 
 /** @param {PolicyField} field @param {string} text */
@@ -264,8 +265,15 @@ function parseField({ label, choices, scale = COUNT, step, off }, text) {
   }
 }
 
-/** The request body for the texts of a form. Fields that the form lacks keep their `current` value. @param {Policy} policy @param {string[]} texts @param {any} current */
-export function policyBody({ fields, toBody = (value) => value }, texts, current) {
-  const values = fields.map((field, index) => [field.key, parseField(field, texts[index])]);
+/**
+ * The request body for the texts of a form that was filled from `shown`. All fields but the edited ones keep their `current` value.
+ * @param {Policy} policy @param {string[]} texts @param {any} shown @param {any} current
+ */
+export function policyBody({ fields, toBody = (value) => value }, texts, shown, current) {
+  const values = fields.map((field, index) => {
+    const isEdited = texts[index].trim() !== formatField(field, shown);
+    const kept = isEdited ? undefined : field.key ? current?.[field.key] : current;
+    return [field.key, kept ?? parseField(field, texts[index])];
+  });
   return toBody(fields[0].key ? { ...current, ...Object.fromEntries(values) } : values[0][1]);
 }

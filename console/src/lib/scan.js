@@ -63,8 +63,8 @@ function rowsOf({ id, publishTime, producer, schemaVersion, sealed, messages }, 
   }));
 }
 
-/** @param {string} a @param {string} b */
-function isBefore(a, b) {
+/** Compares two `ledger:entry` positions. @param {string} a @param {string} b */
+export function isBefore(a, b) {
   const [[ledgerA, entryA], [ledgerB, entryB]] = [a, b].map((id) => id.split(":").map(Number));
   return ledgerA < ledgerB || (ledgerA === ledgerB && entryA < entryB);
 }

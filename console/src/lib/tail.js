@@ -1,68 +1,36 @@
 // Live tail over a WebSocket reader. The reader's cursor is non-durable, and the server follows partitions between nodes.
 /** @import { Schema } from "./types.js" */
 /** @import { MessageRow } from "./scan.js" */
-import { request, reasonOf } from "./api.js";
-import { bytesOf, decode } from "./decode.js";
+/** @import { Received } from "./frames.js" */
+import { ApiError, request, reasonOf } from "./api.js";
+import { UNKNOWN_VERSION, parseFrame, rowOf } from "./frames.js";
 import { sessionStore } from "./kept.js";
+import { Lag } from "./lag.js";
 import { topicPath } from "./names.js";
-import { schemasOf } from "./scan.js";
+import { readEntries, schemasOf } from "./scan.js";
 
 export const BUFFER_MAX = 500;
-/** Above these rates per second the tail disconnects briefly and skips ahead, so it never builds a backlog. */
+/** Above this lag or these rates the tail disconnects briefly and skips ahead, so it never builds a backlog. */
+const LAG_MS_MAX = 10_000;
 const MESSAGES_PER_SECOND_MAX = 2_000;
 const BYTES_PER_SECOND_MAX = 16 << 20;
 const RECONNECT_MS = 1_000;
 const SCHEMA_REFRESH_MS = 5_000;
-/** 64 KiB in Base64, like the limit for browsing. */
-const PAYLOAD_CHARS_MAX = 87_380;
+/** Avro values are decoded in batches, at most this often. */
+const DECODE_EVERY_MS = 500;
+/** Limits for looking up the schema versions of one batch. */
+const [LOOKUP_PARTITIONS_MAX, LOOKUP_ENTRIES_MAX] = [6, 200];
 
-/** Decodes a MessageIdData, whose fields are all varints. @param {string} base64 */
-export function parseMessageId(base64) {
-  const numbers = [0n];
-  let shift = 0n;
-  for (const byte of bytesOf(base64)) {
-    numbers[numbers.length - 1] |= BigInt(byte & 0x7f) << shift;
-    shift = byte < 0x80 ? 0n : shift + 7n;
-    if (byte < 0x80) numbers.push(0n);
-  }
-  /** @param {number} field */
-  const read = (field) => {
-    const at = numbers.findIndex((tag, at) => at % 2 === 0 && tag === BigInt(field << 3));
-    return at < 0 ? -1 : Number(BigInt.asIntN(64, numbers[at + 1]));
-  };
-  return { position: `${read(1)}:${read(2)}`, partition: read(3), index: read(4) };
-}
-
-/** A frame does not name its schema version, so the newest version that can decode it is used. @param {any} frame @param {Schema[]} schemas @returns {MessageRow} */
-function rowOf(frame, schemas) {
-  const { position, partition, index } = parseMessageId(frame.messageId);
-  const id = index < 0 ? position : `${position}:${index}`;
-  const row = { id, partition: partition < 0 ? undefined : partition, publishTime: Date.parse(frame.publishTime) };
-  const obstacle =
-    frame.error ?? (frame.encryptionContext ? "it is encrypted" : frame.chunk && "it is a chunk of a large message");
-  if (obstacle) return { ...row, text: "", note: `The value cannot be shown: ${obstacle}.` };
-  /** @type {string} */
-  const payload = frame.payload ?? "";
-  const size = (payload.length / 4) * 3 - payload.slice(-2).replace(/[^=]/g, "").length;
-  const message = {
-    key: frame.key ?? null,
-    properties: frame.properties,
-    eventTime: Date.parse(frame.eventTime) || null,
-    size,
-  };
-  const value = { size, payload: payload.slice(0, PAYLOAD_CHARS_MAX) };
-  for (const schema of payload.length > PAYLOAD_CHARS_MAX ? [] : schemas.toReversed()) {
-    const decoded = decode(value, schema);
-    if (!decoded.note) return { ...row, message, schema, ...decoded };
-  }
-  return { ...row, message, ...decode(value, schemas.at(-1)) };
-}
+/** Avro can decode to wrong values with another version than the writer's. @param {Schema} schema */
+const needsExactVersion = ({ type }) => type === "AVRO" || type === "KEY_VALUE";
 
 export class Tail {
   /** The newest messages that match the filter, oldest first. @type {MessageRow[]} */
   rows = [];
   received = 0;
   isConnected = false;
+  isDeleted = false;
+  lag = new Lag();
   /** Why messages may be missing. */
   warning = "";
   /** Why the tail is not connected. */
@@ -72,6 +40,11 @@ export class Tail {
   /** @type {Schema[]} */
   #schemas = [];
   #schemasAt = 0;
+  /** @type {number | undefined} */
+  #partitions;
+  /** Messages that wait for a list of schema versions that is newer than they are. @type {Received[]} */
+  #pending = [];
+  #isDecoding = false;
   /** @type {WebSocket | undefined} */
   #socket;
   #timer = 0;
@@ -87,8 +60,9 @@ export class Tail {
   async connect() {
     try {
       await this.#loadSchemas();
+      await this.#checkTopic();
     } catch (error) {
-      this.error = reasonOf(error);
+      this.#fail(error);
       return this.#reconnect();
     }
     if (this.#isStopped) return;
@@ -111,6 +85,27 @@ export class Tail {
     this.#disconnect();
   }
 
+  /** A reader creates a missing topic, so this precedes every attempt to read. @throws if the topic does not exist */
+  async #checkTopic() {
+    const { partitions } = await request(`admin/v2/${topicPath(this.topic)}/partitions`);
+    if (this.isDeleted || partitions !== (this.#partitions ?? partitions)) {
+      this.warning = "The topic was recreated or repartitioned, so the tail has restarted. Messages may be missing.";
+    }
+    [this.#partitions, this.isDeleted] = [partitions, false];
+  }
+
+  /** @param {unknown} error */
+  #fail(error) {
+    const isMissing = error instanceof ApiError && error.status === 404;
+    this.error = isMissing ? "The topic no longer exists. The tail restarts if it is created again." : reasonOf(error);
+    if (isMissing) [this.isDeleted, this.warning] = [true, ""];
+  }
+
+  /** @param {MessageRow} row */
+  #partOf({ partition }) {
+    return this.#partitions ? `${this.topic}-partition-${partition}` : this.topic;
+  }
+
   async #loadSchemas() {
     this.#schemasAt = performance.now();
     this.#schemas = await schemasOf(this.topic);
@@ -119,23 +114,76 @@ export class Tail {
   #disconnect() {
     if (this.#socket) this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
     this.#socket?.close();
+    [this.isConnected, this.lag] = [false, new Lag()];
   }
 
   #reconnect() {
     if (!this.#isStopped) this.#timer = setTimeout(() => this.connect(), this.error ? 3 * RECONNECT_MS : RECONNECT_MS);
   }
 
+  /** @param {MessageRow} row */
+  #add(row) {
+    this.received++;
+    if (this.filter(row) && this.rows.push(row) > BUFFER_MAX) this.rows.shift();
+  }
+
+  /** A producer can register a version at any time, so the versions are read after the messages have arrived. */
+  async #decodePending() {
+    this.#isDecoding = true;
+    while (this.#pending.length && !this.#isStopped) {
+      const batch = this.#pending.splice(0);
+      const schemas = await this.#loadSchemas().then(
+        () => this.#schemas,
+        () => undefined,
+      );
+      const rows = batch.map((one) => rowOf(one, schemas));
+      const unknown = schemas ? batch.filter((_, at) => rows[at].note === UNKNOWN_VERSION) : [];
+      const versions = await this.#storedVersions(unknown);
+      batch.forEach((one, at) => {
+        const schema = schemas?.find(({ version }) => version === versions.get(one));
+        this.#add(schema ? rowOf(one, [schema]) : rows[at]);
+      });
+      await new Promise((resolve) => setTimeout(resolve, DECODE_EVERY_MS));
+    }
+    this.#isDecoding = false;
+  }
+
+  /** Reads the schema versions of the newest of these messages from the topic. @param {Received[]} messages */
+  async #storedVersions(messages) {
+    /** @type {Map<Received, number | null | undefined>} */
+    const versions = new Map();
+    /** @param {string} part */
+    const lookUp = async (part) => {
+      const own = messages.filter(({ row }) => this.#partOf(row) === part);
+      const [ledger, entry] = own[own.length - 1].position.split(":").map(Number);
+      const [firstLedger, firstEntry] = own[0].position.split(":").map(Number);
+      const limit = Math.min(LOOKUP_ENTRIES_MAX, ledger === firstLedger ? entry + 1 - firstEntry : Infinity);
+      const { entries } = await readEntries(part, null, `limit=${limit}&before=${ledger}:${entry + 1}`);
+      for (const one of own) versions.set(one, entries.find(({ id }) => id === one.position)?.schemaVersion);
+    };
+    const parts = [...new Set(messages.map(({ row }) => this.#partOf(row)))];
+    await Promise.allSettled(parts.slice(0, LOOKUP_PARTITIONS_MAX).map(lookUp));
+    return versions;
+  }
+
   /** @param {string} data */
   #receive(data) {
     const [frame, now] = [JSON.parse(data), performance.now()];
-    const row = rowOf(frame, this.#schemas);
-    this.received++;
-    if (this.filter(row) && this.rows.push(row) > BUFFER_MAX) this.rows.shift();
-    // A failed refresh keeps the known versions.
-    if (now - this.#schemasAt > SCHEMA_REFRESH_MS) this.#loadSchemas().catch(() => {});
+    const received = parseFrame(frame);
+    if (this.#isDecoding || this.#schemas.some(needsExactVersion)) {
+      this.#pending.push(received);
+      if (!this.#isDecoding) this.#decodePending();
+    } else {
+      this.#add(rowOf(received, this.#schemas));
+      // A failed refresh keeps the known versions.
+      if (now - this.#schemasAt > SCHEMA_REFRESH_MS) this.#loadSchemas().catch(() => {});
+    }
+    this.lag.record(this.#partOf(received.row), received.position);
     if (now - this.#window.start > 1_000) this.#window = { start: now, messages: 0, bytes: 0 };
     this.#window.bytes += data.length;
-    if (++this.#window.messages < MESSAGES_PER_SECOND_MAX && this.#window.bytes < BYTES_PER_SECOND_MAX) {
+    const isWithinRates =
+      ++this.#window.messages < MESSAGES_PER_SECOND_MAX && this.#window.bytes < BYTES_PER_SECOND_MAX;
+    if (isWithinRates && this.lag.ms < LAG_MS_MAX) {
       return this.#socket?.send(JSON.stringify({ messageId: frame.messageId }));
     }
     this.warning = "Messages arrived faster than the console can show them, so some were skipped.";
@@ -146,14 +194,19 @@ export class Tail {
   /** @param {string} reason */
   async #onClose(reason) {
     const wasConnected = this.isConnected;
-    this.isConnected = false;
+    this.#disconnect();
     if (wasConnected) {
       this.warning = `The connection was interrupted${reason && ` (${reason})`}, so messages may be missing.`;
     } else {
       // Browsers hide why a handshake failed. The same read over HTTP returns the server's reason.
-      const blocked = () =>
-        "The WebSocket connection failed. If there is a proxy, it must forward WebSocket requests for /ws/.";
-      this.error = await request(`topics/${topicPath(this.topic)}?from=latest&max=1&wait=1`).then(blocked, reasonOf);
+      try {
+        await this.#checkTopic();
+        await request(`topics/${topicPath(this.topic)}?from=latest&max=1&wait=1`);
+        this.error =
+          "The WebSocket connection failed. If there is a proxy, it must forward WebSocket requests for /ws/.";
+      } catch (error) {
+        this.#fail(error);
+      }
     }
     this.#reconnect();
   }

@@ -29,8 +29,9 @@ export const SIZE = {
 /** @type {Scale} */
 export const COUNT = { example: "a whole number", units: [["", 1, /^$/]] };
 
-/** Uses the largest unit that divides the value, or leaves a half. @param {number} value @param {Scale} scale */
+/** Uses the largest unit that divides the value, or leaves a half. @param {number | bigint} value @param {Scale} scale */
 export function formatQuantity(value, { units }) {
+  if (typeof value === "bigint") return `${value.toLocaleString("en-US")} ${units.at(-1)?.[0]}`.trim();
   const [unit, factor] = (value && units.find(([, factor]) => value >= factor && (value * 2) % factor === 0)) || [
     "",
     1,
@@ -45,6 +46,9 @@ export function formatQuantity(value, { units }) {
 export function parseQuantity(text, scale, step = 1) {
   const plain = text.trim().toLowerCase();
   if (plain === "0") return 0;
+  if (scale === DURATION && /\d\s*M(?![a-zA-Z])/.test(text)) {
+    throw new Error(`“${text}” is ambiguous: write min for minutes, or months as days, such as 30 d.`);
+  }
   let total = 0;
   const rest = plain.replace(/((?:[1-9]\d{0,2}(?:,\d{3})+|\d+)(?:\.\d+)?)\s*([a-z]*)\s*/gy, (_, number, unit) => {
     const factor = scale.units.find(([, , pattern]) => pattern.test(unit))?.[1] ?? NaN;

@@ -11,16 +11,24 @@ import { Field, FormDialog, VERBATIM, useDialog } from "../parts/dialog.js";
 
 /** `scope` preselects a tenant or `tenant/namespace`. @typedef {{ caller: Caller, scope?: string }} CreateProps */
 
-/** A select whose options are loaded. @param {string} label @param {() => Promise<string[]>} load @param {unknown[]} dependencies @param {string} preferred */
-function useChoice(label, load, dependencies, preferred) {
+/**
+ * A select whose options are loaded. If the `preferred` option is missing, the first is selected, or none if the page `isAbout` it.
+ * @param {string} label @param {() => Promise<string[]>} load @param {unknown[]} dependencies @param {string} preferred @param {boolean} isAbout
+ */
+function useChoice(label, load, dependencies, preferred, isAbout) {
   const { data: options, error } = useLoad(load, dependencies);
   const [chosen, choose] = useState(preferred);
-  const value = options?.includes(chosen) ? chosen : options?.at(0);
+  const isMissing = isAbout && chosen === preferred && options?.includes(chosen) === false;
+  const value = isMissing ? undefined : options?.includes(chosen) ? chosen : options?.at(0);
   const field = html`
     <${Field} label=${label}>
-      <select value=${value} onChange=${withValue(choose)}>${options?.map((one) => html`<option value=${one}>${one}</option>`)}</select>
+      <select value=${value ?? ""} onChange=${withValue(choose)}>
+        ${isMissing && html`<option value="" disabled>Select…</option>`}
+        ${options?.map((one) => html`<option value=${one}>${one}</option>`)}
+      </select>
     <//>`;
-  return { value, field, error, isEmpty: options?.length === 0 };
+  const missing = isMissing ? `${label} “${preferred}” does not exist. Create it first, or select another.` : undefined;
+  return { value, field, error: error ?? missing, isEmpty: !isMissing && options?.length === 0 };
 }
 
 /** @param {CreateProps} props */
@@ -30,6 +38,7 @@ const useTenant = ({ caller, scope }) =>
     async () => (caller.isOperator ? request("admin/v2/tenants") : caller.tenants),
     [],
     scope?.split("/")[0] || "public",
+    Boolean(scope),
   );
 
 /** @param {FormData} fields */
@@ -50,7 +59,9 @@ function CreateTopic(props) {
     const names = tenant.value ? await request(`admin/v2/namespaces${scopePath(tenant.value)}`) : [];
     return names.map((name) => name.split("/")[1]);
   };
-  const namespace = useChoice("Namespace", list, [tenant.value], props.scope?.split("/")[1] ?? "default");
+  const [pageTenant, pageNamespace] = props.scope?.split("/") ?? [];
+  const isAbout = Boolean(pageNamespace) && tenant.value === pageTenant;
+  const namespace = useChoice("Namespace", list, [tenant.value], pageNamespace ?? "default", isAbout);
   /** @param {FormData} fields */
   const run = async (fields) => {
     const name = `${fields.has("persistent") ? "" : "non-"}persistent://${tenant.value}/${namespace.value}/${nameIn(fields)}`;

@@ -55,7 +55,11 @@ function useScan(parts, query) {
 /** @param {{ query: URLSearchParams, subscriptions: string[], restart: () => void }} props */
 function Filters({ query, subscriptions, restart }) {
   const submit = withFields((fields) => {
-    const values = FIELDS.map((field) => [field, String(fields.get(field)).trim()]);
+    const values = FIELDS.map((field) => {
+      const text = String(fields.get(field));
+      // Spaces are part of a key, a value or a subscription's name.
+      return [field, field === "property" ? text.trim() : text];
+    });
     if (values.every(([field, value]) => value === (query.get(field) ?? ""))) restart();
     else amend(Object.fromEntries(values));
   });

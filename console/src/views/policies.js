@@ -13,11 +13,14 @@ import { Field, FormDialog, VERBATIM, useDialog } from "../parts/dialog.js";
 import { Table } from "../parts/table.js";
 
 /** `source` is the level that sets the effective `value`. @typedef {{ policy: Policy, path: string, method: string, value: any, source: string }} Row */
-/** @typedef {{ row: Row, name: string, onClose: () => void }} ActionProps */
+/** @typedef {{ row: Row, name: string, load: () => Promise<Row[]>, onClose: () => void }} ActionProps */
 
 const ALL = Object.values(POLICIES).flat();
 /** @type {Record<string, string>} */
 const SOURCES = { TOPIC: "topic", NAMESPACE: "namespace", BROKER: "region" };
+
+/** Limits are 64-bit integers. @param {string} path */
+const read = (path) => request(path, { isExact: true });
 
 /** @param {string} base @param {string} segment @param {Policy} policy */
 const pathOf = (base, segment, { quota }) => `${base}/${segment}${quota ? `?backlogQuotaType=${quota}` : ""}`;
@@ -28,7 +31,7 @@ const pathOf = (base, segment, { quota }) => `${base}/${segment}${quota ? `?back
  */
 async function loadNamespace(namespace, region, defaults) {
   const base = `admin/v2/namespaces${scopePath(namespace)}`;
-  const record = await request(base);
+  const record = await read(base);
   const rows = ALL.map(async (policy) => {
     if (!policy.namespace) return [];
     const {
@@ -40,7 +43,7 @@ async function loadNamespace(namespace, region, defaults) {
     const own = quota || isPerRegion ? record[key]?.[quota ?? region] : record[key];
     const isOwn = own !== undefined && own !== null && own !== unset;
     if (!isOwn && !defaults.has(policy)) {
-      const applied = await request(`${base}/${quota ? "backlogQuotaMap" : segment}?applied=true`);
+      const applied = await read(`${base}/${quota ? "backlogQuotaMap" : segment}?applied=true`);
       defaults.set(policy, quota ? applied[quota] : applied);
     }
     // Unlike a topic, a namespace takes the compaction threshold with PUT.
@@ -56,9 +59,9 @@ async function loadTopic(topic) {
   const [base, name] = [`admin/v2/${topicPath(topic)}`, splitTopic(topic)];
   // The effective policies report one source for both backlog quotas, so each level's own quotas are read too.
   const [applied, topicQuotas, namespaceQuotas] = await Promise.all([
-    request(`${base}/policies?applied=true`),
-    request(`${base}/backlogQuotaMap`),
-    request(`admin/v2/namespaces${scopePath(`${name?.tenant}/${name?.namespace}`)}/backlogQuotaMap`),
+    read(`${base}/policies?applied=true`),
+    read(`${base}/backlogQuotaMap`),
+    read(`admin/v2/namespaces${scopePath(`${name?.tenant}/${name?.namespace}`)}/backlogQuotaMap`),
   ]);
   return ALL.flatMap((policy) => {
     if (!policy.topic) return [];
@@ -100,10 +103,13 @@ const dataWarning = ({ deletesData }) =>
   html`<${Notice} tone="warn">The change applies immediately. A lower limit can delete stored messages.<//>`;
 
 /** @param {ActionProps} props */
-function Edit({ row: { policy, path, method, value }, name, onClose }) {
+function Edit({ row: { policy, path, method, value }, name, load, onClose }) {
   /** @param {FormData} fields */
-  const run = async (fields) =>
-    void (await request(path, { method, body: policyBody(policy, fields.getAll("field").map(String), value) }));
+  const run = async (fields) => {
+    // The API replaces the whole policy, which may have changed since the page was loaded.
+    const current = (await load()).find((row) => row.policy === policy)?.value;
+    await request(path, { method, body: policyBody(policy, fields.getAll("field").map(String), value, current) });
+  };
   return html`
     <${FormDialog} title="${policy.title} of ${name}" verb="Save" run=${run} onClose=${onClose}>
       <p>${policy.about}</p>
@@ -136,7 +142,7 @@ function Policies({ level, name, load }) {
   const { dialog, open } = useDialog(loaded.reload);
   /** @param {Row} row @param {string} verb @param {Function} Action */
   const button = (row, verb, Action) =>
-    html`<button aria-label="${verb} ${row.policy.title}" onClick=${() => open(Action, { row, name })}>${verb}</button>`;
+    html`<button aria-label="${verb} ${row.policy.title}" onClick=${() => open(Action, { row, name, load })}>${verb}</button>`;
   /** @param {string} section @returns {Column<Row>[]} */
   const columns = (section) => [
     {

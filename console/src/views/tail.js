@@ -3,6 +3,7 @@
 /** @import { MessageRow } from "../lib/scan.js" */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { count, counted } from "../lib/format.js";
+import { UNKNOWN_VERSION } from "../lib/frames.js";
 import { html, withValue } from "../lib/html.js";
 import { BUFFER_MAX, Tail } from "../lib/tail.js";
 import { Notice, state } from "../parts/bits.js";
@@ -10,6 +11,14 @@ import { VERBATIM } from "../parts/dialog.js";
 import { ExportMessages, MessageTable } from "./messages.js";
 
 const REDRAW_MS = 250;
+const LIVE_LAG_MS_MAX = 2_000;
+
+/** @param {Tail} tail @returns {["good" | "warn" | "bad", string]} */
+function statusOf({ isDeleted, isConnected, lag }) {
+  if (isDeleted) return ["bad", "Stopped"];
+  if (!isConnected) return ["warn", "Connecting…"];
+  return lag.ms < LIVE_LAG_MS_MAX ? ["good", "Live"] : ["warn", `At least ${Math.floor(lag.ms / 1_000)} s behind`];
+}
 
 /** @param {string} search @returns {(row: MessageRow) => boolean} */
 const containing = (search) => (row) =>
@@ -25,7 +34,7 @@ export function LiveTail({ topic, parts }) {
   useEffect(() => {
     tail.connect();
     const timer = setInterval(
-      () => redraw(String([tail.received, tail.isConnected, tail.warning, tail.error])),
+      () => redraw(String([tail.received, statusOf(tail), tail.warning, tail.error])),
       REDRAW_MS,
     );
     return () => (clearInterval(timer), tail.stop());
@@ -40,9 +49,7 @@ export function LiveTail({ topic, parts }) {
   };
   const status = paused
     ? state("idle", `Paused, ${count(tail.received - paused.received)} new`)
-    : tail.isConnected
-      ? state("good", "Live")
-      : state("warn", "Connecting…");
+    : state(...statusOf(tail));
   return html`
     <header>
       <span role="status">${status}</span>
@@ -54,6 +61,7 @@ export function LiveTail({ topic, parts }) {
     </header>
     ${tail.error && html`<${Notice} tone="bad">${tail.error}<//>`}
     ${tail.warning && html`<${Notice} tone="warn">${tail.warning}<//>`}
+    ${rows.some((row) => row.note === UNKNOWN_VERSION) && html`<${Notice} tone="warn">${UNKNOWN_VERSION}<//>`}
     <${MessageTable} rows=${rows} parts=${parts} subscriptions=${[]} empty=${tail.error ? "" : "Waiting for new messages…"} />
     <footer>
       <span class="dim">${counted(tail.received, "message")} received. The newest ${BUFFER_MAX} are kept.</span>

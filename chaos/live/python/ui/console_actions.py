@@ -108,6 +108,11 @@ def check_create(page, setup):
     submit(page, "Create", {"Namespace name": "shop"})
     expect(page.get_by_role("heading", level=1)).to_have_text("acme/shop")
     assert setup.get(f"{NAMESPACE}/replication") == ["east"]
+    go(page, "namespace", name="acme/missing")
+    press(page, "Create topic…")
+    expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("“missing” does not exist")
+    expect(page.get_by_role("dialog").get_by_role("button", name="Create")).to_be_disabled()
+    dismiss(page)
     for name, partitions in ((ODD_NAME, 0), ("events", PARTITIONS)):
         go(page, "namespace", name="acme/shop")
         press(page, "Create topic…")
@@ -162,6 +167,10 @@ def check_publish_and_search(page, setup):
         expect(page.locator("td.value")).to_have_text([f"event {number}"])
         found_in.add(page.locator("tbody td").nth(1).inner_text())
     assert len(found_in) == 2, found_in
+    producer.send(b"spaces", partition_key=" c1 ")
+    page.get_by_label("Key", exact=True).fill(" c1 ")
+    press(page, "Search")
+    expect(page.locator("td.value")).to_have_text(["spaces"])
 
 
 def check_tail(page, setup):
@@ -213,6 +222,30 @@ def check_tail(page, setup):
     submit(page, "Publish", {"Value": "not stored"}, result="no message ID")
     dismiss(page)
     expect(page.locator("td.value")).to_have_text(["not stored"])
+
+
+def check_tail_of_changing_topic(page, setup):
+    """Two schema versions fit the same bytes, and then the topic is deleted and created again."""
+    path = admin_path("prices")
+    setup.node.http("PUT", f"{path}/partitions", 2)
+    status = page.locator("header [role=status]")
+    producers = []
+    for names in (("price", "qty"), ("qty", "price")):
+        definition = {"type": "record", "name": "Price", "fields": [{"name": name, "type": "int"} for name in names]}
+        producers.append(setup.client.create_producer(full("prices"), schema=schema.AvroSchema(None, definition)))
+    open_topic(page, "prices", "tail")
+    expect(status).to_have_text("Live")
+    with page.expect_response(lambda response: response.url.endswith("/lastMessageId") and response.ok) as probe:
+        for producer in producers:
+            producer.send({"price": 100, "qty": 2}, partition_key="k")
+            producer.close()
+    assert probe.value.json()["entryId"] in (0, 1)
+    expect(page.locator("td.value")).to_have_text(['{"qty":2,"price":100}', '{"price":100,"qty":2}'])
+    setup.node.http("DELETE", f"{path}/partitions?force=true")
+    expect(status).to_have_text("Stopped")
+    setup.node.http("PUT", f"{path}/partitions", 3)
+    expect(status).to_have_text("Live")
+    expect(page.locator("main")).to_contain_text("The topic was recreated")
 
 
 def check_schemas(page, setup):
@@ -281,7 +314,21 @@ def check_schemas(page, setup):
 
 
 def check_policies(page, setup):
+    quota = {"limitSize": 2**63 - 1, "policy": "producer_request_hold"}
+    setup.node.http("POST", f"{NAMESPACE}/backlogQuota", quota)
     go(page, "namespace", name="acme/shop", tab="policies")
+    press(page, "Edit Backlog size quota")
+    page.get_by_label("When exceeded").select_option("reject producers")
+    submit(page, "Save", {})
+    stored = setup.get(f"{NAMESPACE}/backlogQuotaMap")["destination_storage"]
+    assert (stored["limitSize"], stored["policy"]) == (2**63 - 1, "producer_exception")
+    press(page, "Reset Backlog size quota")
+    submit(page, "Reset", {})
+    expect(page.get_by_role("button", name="Reset Backlog size quota")).to_have_count(0)
+    press(page, "Edit Retention")
+    setup.node.http("POST", f"{NAMESPACE}/retention", {"retentionTimeInMinutes": 1, "retentionSizeInMB": 9})
+    submit(page, "Save", {"Time": "1 h"})
+    assert setup.get(f"{NAMESPACE}/retention") == {"retentionTimeInMinutes": 60, "retentionSizeInMB": 9}
     press(page, "Edit Retention")
     submit(page, "Save", {"Time": "7", "Size": "1.5 GB"}, error="is not a duration")
     screenshot(page, "policy-edit")
@@ -398,6 +445,7 @@ def main():
                 check_create,
                 check_publish_and_search,
                 check_tail,
+                check_tail_of_changing_topic,
                 check_schemas,
                 check_policies,
                 check_every_policy,
