@@ -32,7 +32,7 @@ code, [moved], why = geo("switchover", "--to", "east", "--namespace", NAMESPACE)
 assert code == 0, (moved, why)
 until("messages flow", lambda: len(traffic.acked) > 400)
 code, [refused], why = geo("failover", "--to", "west", "--namespace", NAMESPACE)
-assert code == 1 and refused["outcome"] == "stays" and "east, is not lost" in why and "--accept-loss" in why, (refused, why)
+assert code == 1 and refused["outcome"] == "stays" and "east is still reachable" in why and "--accept-loss" in why, (refused, why)
 
 east.kill()
 killed = time.monotonic()

@@ -187,7 +187,7 @@ fn availability(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<Find
             || "is moving to another region".to_owned(),
             |primary| format!("has the primary region {primary}"),
         );
-        let cause = format!("its namespace {location}, and nothing of it is delivered here");
+        let cause = format!("its namespace {location}, so no messages are delivered here");
         return Some(
             Problem
                 .of("elsewhere", cause)

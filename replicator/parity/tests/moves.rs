@@ -343,7 +343,7 @@ fn a_failover_that_is_known_to_lose_something_is_refused_unless_that_is_accepted
     let mut world = World::new(Some("east"));
     world.region("east").drain.behind = [(name("west"), Backlog { messages: 12, bytes: 900 })].into();
     let blocker = rejected(world.run("ann", plan(MoveKind::Failover, "west")));
-    assert!(blocker.to_string().contains("region east, is not lost: it answers, and has 12 messages"), "{blocker}");
+    assert!(blocker.to_string().contains("region east is still reachable, and has 12 messages"), "{blocker}");
     world.region("east").is_dead = true;
     (world.region("west").received, world.region("north").received) = (received(41), received(43));
     let blocker = rejected(world.run("ann", plan(MoveKind::Failover, "west")));

@@ -95,8 +95,8 @@ fn describe_role(by: &str) -> String {
 impl fmt::Display for MoveBlocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotReplicated { to } => write!(f, "it is not replicated to region {to}, which has nothing of it"),
-            Self::SingleRegion { primary } => write!(f, "it is replicated nowhere: only region {primary} has it"),
+            Self::NotReplicated { to } => write!(f, "it is not replicated to region {to}"),
+            Self::SingleRegion { primary } => write!(f, "it is not replicated: only region {primary} has it"),
             Self::Unreachable { region, reason, is_primary: true } => {
                 write!(f, "its primary region {region} does not answer: {reason}")
             }
@@ -112,7 +112,7 @@ impl fmt::Display for MoveBlocker {
                 }
             }
             Self::PrimaryAlive { primary, to, backlog } => {
-                write!(f, "its primary, region {primary}, is not lost: it answers")?;
+                write!(f, "its primary region {primary} is still reachable")?;
                 match backlog.messages {
                     0 => Ok(()),
                     messages => {
@@ -126,7 +126,7 @@ impl fmt::Display for MoveBlocker {
                 }
             }
             Self::Behind { to, other, topics, first } => {
-                write!(f, "region {to} lacks what region {other} has of {}, first {first}", pluralize(*topics, "topic"))
+                write!(f, "region {to} is behind region {other} in {}, first {first}", pluralize(*topics, "topic"))
             }
             Self::Unacked { primary, unacked: 0, waits_for } => {
                 write!(f, "region {primary} did not drain in time")?;
@@ -146,7 +146,7 @@ impl fmt::Display for MoveBlocker {
                 write!(f, "{} would not be the same in region {to}, first {first}", pluralize(*topics, "topic"))
             }
             Self::Mismatch { what } => write!(f, "the regions differ: {what}"),
-            Self::Rejected { region, reason } => write!(f, "region {region} says: {reason}"),
+            Self::Rejected { region, reason } => write!(f, "region {region} rejected the request: {reason}"),
         }
     }
 }
