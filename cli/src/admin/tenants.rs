@@ -8,7 +8,7 @@ use client::admin::request::Request;
 use client::admin::value;
 use client::admin::value::{Kind, scalar, suggestion};
 use client::http::encode;
-use client::secret::write_secret;
+use client::secret::overwrite_secret;
 use exit::Failure;
 use serde_json::{Value, json};
 
@@ -66,7 +66,7 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
     if let Some(file) = request.local["token-file"].as_str() {
         // Without a newline, which some clients would send as part of the token.
         let left = format!("tenant {tenant} and its namespace were created; continue with `meridian token create`");
-        write_secret(file.as_ref(), scalar(&team["token"]).as_bytes()).map_err(|failure| failure.hint(&left))?;
+        overwrite_secret(file.as_ref(), scalar(&team["token"]).as_bytes()).map_err(|failure| failure.hint(&left))?;
         team = json!({ "namespace": team["namespace"], "role": team["role"], "tokenFile": file });
     }
     Ok(team)

@@ -6,7 +6,7 @@
 use super::args::ConnectionsArgs;
 use super::harness::Harness;
 use super::process::measure_usage;
-use super::report::{Latencies, emit_report, machine, mib, to_f64};
+use super::report::{Latencies, emit_report, machine, mib, seconds_json, to_f64};
 use super::sides::Target;
 use client::clock;
 use client::error::ClientError;
@@ -39,7 +39,7 @@ pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
     let memory = used.map_or_else(String::new, |used| format!("  server {:.0} MiB", mib(used.rss_bytes)));
     let rate = to_f64(args.count) / took.as_secs_f64();
     let line = format!("{count} connections, {rate:.0} per second: {}{memory}", latencies.line());
-    let settings = json!({ "count": args.count, "rate": args.rate, "hold_s": args.hold.as_secs_f64() });
+    let settings = json!({ "count": args.count, "rate": args.rate, "hold_s": seconds_json(args.hold) });
     let report = json!({
         "scenario": "connections", "settings": settings, "seconds": took.as_secs_f64(), "latency": latencies.json(),
         "server": used.map(|used| json!({ "cpu_s": used.cpu_s, "rss_bytes": used.rss_bytes })), "machine": machine(),

@@ -2,7 +2,7 @@
 
 use super::args::GeoArgs;
 use super::harness::Harness;
-use super::report::{Latencies, emit_report, machine};
+use super::report::{Latencies, emit_report, machine, seconds_json};
 use super::sides::Target;
 use bytes::Bytes;
 use client::access::ServiceUrl;
@@ -46,7 +46,7 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
     };
     let (published, (delivered, lag)) = harness.block_on(async { tokio::try_join!(publishing, reading) })?;
     let settings =
-        json!({ "rate": args.rate, "message_bytes": args.message_size, "seconds": args.seconds.as_secs_f64() });
+        json!({ "rate": args.rate, "message_bytes": args.message_size, "seconds": seconds_json(args.seconds) });
     let report = json!({
         "scenario": "geo", "settings": settings, "published": published, "delivered": delivered,
         "lag": lag.json(), "machine": machine(),

@@ -6,7 +6,7 @@
 
 use super::args::{BLOCK_BYTES_MAX, ConsumerLoad};
 use super::process::UsageDelta;
-use super::report::{Latencies, mb_per_s, to_f64};
+use super::report::{Latencies, mb_per_s, seconds_json, to_f64};
 use super::sides::Target;
 use base::Rng;
 use bytes::{Bytes, BytesMut};
@@ -100,11 +100,9 @@ impl Load {
     }
 
     pub(super) fn json(self) -> Value {
-        let whole = self.duration.subsec_nanos() == 0;
-        let seconds = if whole { json!(self.duration.as_secs()) } else { json!(self.duration.as_secs_f64()) };
         json!({
             "connections": self.connections, "message_bytes": self.message_bytes, "batch": self.batch,
-            "window": self.window, "seconds": seconds, "rate": self.rate,
+            "window": self.window, "seconds": seconds_json(self.duration), "rate": self.rate,
         })
     }
 }

@@ -71,6 +71,11 @@ pub(super) fn to_f64(count: u64) -> f64 {
     count as f64
 }
 
+/// A duration setting in seconds: an integer if it is whole, as in released versions.
+pub(super) fn seconds_json(duration: Duration) -> Value {
+    if duration.subsec_nanos() == 0 { duration.as_secs().into() } else { duration.as_secs_f64().into() }
+}
+
 /// Decimal megabytes per second.
 pub(super) fn mb_per_s(bytes: u64, took: Duration) -> f64 {
     to_f64(bytes) / 1e6 / took.as_secs_f64().max(1e-9)

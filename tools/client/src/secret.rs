@@ -28,6 +28,16 @@ pub fn write_secret(path: &Path, content: &[u8]) -> Result<(), Failure> {
         .map_err(|error| Failure::io(format!("cannot write {}", path.display()), error))
 }
 
+/// Like [`write_secret`], but also restricts the permissions of an existing file.
+pub fn overwrite_secret(path: &Path, content: &[u8]) -> Result<(), Failure> {
+    use std::os::unix::fs::PermissionsExt;
+    if path.is_file() {
+        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))
+            .map_err(|error| Failure::io(format!("cannot restrict the permissions of {}", path.display()), error))?;
+    }
+    write_secret(path, content)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -75,6 +75,7 @@ def check_files(region: Region) -> None:
     Path("nbsp.yaml").write_text("version:\u00a01\ntenants: {}\n", encoding="utf-8")
     assert "line 1, column 9 has a no-break space" in admin(region, "apply nbsp.yaml", 78)
     assert "no tenant 'acme'" in admin(region, "namespaces grant-permission acme/orders -r app -a produce", 1)
+    Path("acme.jwt").touch(0o644)
     shown = admin(region, f"tenants create acme --token-file acme.jwt --secret-key {SECRET}")
     token = Path("acme.jwt").read_text()
     assert token not in shown and Path("acme.jwt").stat().st_mode & 0o777 == 0o600, shown
