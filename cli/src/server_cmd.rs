@@ -91,7 +91,7 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     if !ignored.is_empty() {
         tracing::warn!(
             keys = ignored.join(" "),
-            "ignoring {} of --broker-conf",
+            "ignored {} of --broker-conf",
             term::pluralize(ignored.len(), "unsupported key")
         );
     }
