@@ -63,7 +63,7 @@ def test_a_token_that_ends_in_mid_stream_is_replaced_and_nothing_is_lost(secured
 
 
 def test_a_token_that_ended_opens_nothing_more(secured):
-    client = client_of(secured, token(secured, "admin", seconds=1))
+    client = client_of(secured, token(secured, "admin", seconds=4))
     producer = client.create_producer(f"{TOPIC}-ended", send_timeout_millis=1000)
     producer.send(b"x")
 
