@@ -58,8 +58,8 @@ def test_many_producers_and_consumers_share_a_connection(client, topic):
 
 def test_a_closed_client_leaves_nobody_behind(broker, topic):
     client = broker.client()
-    client.subscribe(topic, "s")
-    client.create_producer(topic)
+    # Keep the objects: the client does not wait for the close of those that were garbage-collected.
+    _handles = client.subscribe(topic, "s"), client.create_producer(topic)
     client.close()
     stats = broker.of(topic, "/stats")
     assert stats["publishers"] == [] and stats["subscriptions"]["s"]["consumers"] == []
