@@ -24,6 +24,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("admin/policies_without_effect.py", 4),
     // Stats on a terminal, schema and token files, the root path, and clients of a deleted partitioned topic.
     waiting("admin/first_use.py", 4),
+    // A forced deletion under a connected producer leaves no partition, and the recreated topic loses nothing.
+    busy("admin/forced_deletion.py", 20),
     // The Go admin client and the calls of Terraform and KEDA work.
     waiting("go_admin.py", 5),
     // A team has its quota over three nodes slows no other and can be suspended.
