@@ -144,7 +144,7 @@ impl Appender {
             NextLedgerId::Allocated(ledger) => {
                 if let Tail::None = self.tail {
                     // Without a key (I4) or enough bookies the adds wait; every later input retries.
-                    let cipher = cx.keys.as_ref().and_then(|keys| keys.cipher(&cx.key, ledger, keys.current_params()?));
+                    let cipher = cx.new_cipher(ledger);
                     if cx.keys.is_some() && cipher.is_none() {
                         return;
                     }

@@ -5,9 +5,9 @@
 //! **Out of scope**  The state of any procedure.
 
 use crate::{ManagedEffect, ManagedOptions};
-use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng};
+use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng};
 use bytes::Bytes;
-use crypt::LogKeys;
+use crypt::{KeyParams, LedgerCipher, LogKeys};
 use ledger::{
     LedgerEffect, LedgerMetadata, LedgerWriter, MetadataOutcome, Placement, ReaderOptions, RecoveryOptions,
     ReplicationConfig, RequestIds, VersionedMetadata, WriterOptions, Zones,
@@ -109,6 +109,26 @@ impl Context {
             seeded: self.options.seeded.ledger,
         };
         LedgerWriter::new(self.machine_ids(), ledger, metadata, options, self.placement())
+    }
+
+    /// The cipher of a new ledger; `None` if the log has no keys or they have no version.
+    pub(crate) fn new_cipher(&self, ledger: LedgerId) -> Option<LedgerCipher> {
+        self.keys.as_ref().and_then(|keys| keys.cipher(&self.key, ledger, keys.current_params()?))
+    }
+
+    /// Decrypts entries of a ledger, if it has a key.
+    pub(crate) fn decrypt(
+        &self,
+        ledger: LedgerId,
+        key: Option<KeyParams>,
+        stored: Vec<(EntryId, EntryData)>,
+    ) -> Result<Vec<(EntryId, EntryData)>, String> {
+        let Some(params) = key else { return Ok(stored) };
+        let cipher = self.keys.as_ref().and_then(|keys| keys.cipher(&self.key, ledger, params));
+        let cipher = cipher
+            .ok_or_else(|| format!("it is encrypted under key version {}, which is not there", params.version))?;
+        let plain = stored.into_iter().map(|(entry, data)| cipher.decrypt(entry, &data).map(|data| (entry, data)));
+        plain.collect::<Result<_, _>>().map_err(|error| error.to_string())
     }
 
     pub(crate) fn reader_options(&self) -> ReaderOptions {

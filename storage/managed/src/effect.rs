@@ -1,6 +1,6 @@
 //! Effects and events of a managed ledger.
 
-use crate::{CursorError, DeleteError, OpenError, ReadError};
+use crate::{AttachmentError, AttachmentResponse, CursorError, DeleteError, OpenError, ReadError};
 use base::{EntryData, LogRecord, NodeId, Position, RequestId};
 use bytes::Bytes;
 use meta_api::MetaRequest;
@@ -67,6 +67,11 @@ pub enum ManagedEvent {
     /// The checkpoint with this `ctx` is durable.
     Checkpointed {
         ctx: u64,
+    },
+    /// The result of the attachment request with this `ctx`.
+    Attachment {
+        ctx: u64,
+        result: Result<AttachmentResponse, AttachmentError>,
     },
     /// Everything before `first` was trimmed and can no longer be read.
     Trimmed {

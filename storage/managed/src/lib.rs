@@ -6,8 +6,8 @@
 //!
 //! **Reading order**  `machine` (routing), then its components: `open` → `recover` → `replay`; `append`; `read_path` → `cache`,
 //! `reads` → `readers`, `blocks`; `cursors` → `cursor`, `range_set`, `cursor_set`, `cursor_record`, `pending_ops`, `cursor_log` →
-//! `roll`, `summary`, `annotation`; `trimmer` → `trim`; `deletion`, `removal`; `store` → `record`, `pages`. All of them use `chain`
-//! and `context`.
+//! `roll`, `summary`, `annotation`; `trimmer` → `trim`; `attachments`; `deletion`, `removal`; `store` → `record`, `pages`. All of
+//! them use `chain` and `context`.
 //!
 //! **Out of scope**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), log ownership (`cluster`), the meaning of
 //! entries (`broker`).
@@ -15,6 +15,8 @@
 mod ack_set;
 mod annotation;
 mod append;
+mod attachment_request;
+mod attachments;
 mod blocks;
 mod cache;
 mod chain;
@@ -52,6 +54,10 @@ mod trimmer;
 
 pub use ack_set::{ACK_SET_WORDS_MAX, AckSet};
 pub use append::Appender;
+pub use attachment_request::{
+    AttachmentError, AttachmentRequest, AttachmentResponse, SET_LEDGERS_MAX, SET_STATE_BYTES_MAX, SetCommit,
+    UNCOMMITTED_LEDGERS_MAX,
+};
 pub use chain::{Chain, LedgerInfo};
 pub use context::Context;
 pub use cursor::{Cursor, CursorKind};
@@ -65,7 +71,9 @@ pub use machine::internal_stats::LedgerActivity;
 pub use offsets::{IndexSearch, IndexStep, entries_around_time};
 pub use options::{CheckpointRule, ManagedOptions, OpenMode, Retention};
 pub use read_path::ReadPath;
+pub use record::attached::{AttachedLedger, AttachedSet, SetName};
 pub use record::pages::{PAGES_PREFIX, log_of_page};
 pub use record::{CreateTxn, LedgerRecord, LedgerStart, ManagedRecord};
 pub use seeded::{Seeded, SeededBug};
 pub use store::RecordStore;
+pub use trimmer::TrimHolder;

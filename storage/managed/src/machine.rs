@@ -11,13 +11,14 @@
 //! - I3  when fenced, every pending add and cursor operation completes as unknown, exactly once.
 //!
 //! **Out of scope**  The components, which own the state: `chain`, `store`, `append`, `read_path`, `cursors`, `trimmer`,
-//! `deletion`; opening (`open`) and removal (`removal`). The owner's requests by subject:
-//! `machine/{accessors,adds,cursors,keys,maintenance,metering}`.
+//! `attachments`, `deletion`; opening (`open`) and removal (`removal`). The owner's requests by subject:
+//! `machine/{accessors,adds,attachments,cursors,keys,maintenance,metering}`.
 //!
 //! **Tests**  `machine/tests`: seeded crashes between any two effects against a reference model, takeovers, seeded bugs.
 
 mod accessors;
 mod adds;
+mod attachments;
 mod cursors;
 pub(crate) mod internal_stats;
 mod keys;
@@ -28,6 +29,7 @@ mod phase;
 mod tests;
 
 use crate::append::Appender;
+use crate::attachments::Attachments;
 use crate::chain::Chain;
 use crate::context::{Context, Fx, encode_json, is_due, metadata_outcome};
 use crate::cursor_log::LogOutcome;
@@ -39,6 +41,7 @@ use crate::record::{CreateTxn, ManagedRecord};
 use crate::store::{RecordStore, StoreOutcome};
 use crate::trimmer::Trimmer;
 use crate::{ManagedEffect, ManagedEvent, ManagedOptions, OpenError, OpenMode};
+use attachments::with_attachments;
 use base::{LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use meta_api::{Compare, MetaResponse, Write};
 use phase::Phase;
@@ -59,6 +62,8 @@ pub struct ManagedLedger {
     cursors: Cursors,
     trimmer: Trimmer,
     deletions: LedgerDeletions,
+    /// `None` until the first request, and again when the log is idle or no longer open.
+    attachments: Option<Box<Attachments>>,
 }
 
 impl ManagedLedger {
@@ -87,6 +92,7 @@ impl ManagedLedger {
             cursors: Cursors::new(),
             trimmer: Trimmer::new(),
             deletions: LedgerDeletions::default(),
+            attachments: None,
         }
     }
 
@@ -140,6 +146,10 @@ impl ManagedLedger {
 
     /// Routes a metadata response to the ledger state machine that requested it.
     fn route_meta(&mut self, now: Now, id: RequestId, response: MetaResponse, fx: &mut Fx) {
+        if self.attachments.as_ref().is_some_and(|attachments| attachments.owns(id)) {
+            let outcome = metadata_outcome(response);
+            return with_attachments(self, now, fx, |attachments, env| attachments.handle_meta(id, outcome, env));
+        }
         let (read_path, env) = self.read_env(now, fx);
         read_path.handle_meta(id, &response, env);
         let outcome = metadata_outcome(response);
@@ -159,6 +169,9 @@ impl ManagedLedger {
                 self.finish_open(now, outcome, fx);
             }
             Phase::Open | Phase::Closing { .. } | Phase::Deleting(_) => match response {
+                _ if self.attachments.as_ref().is_some_and(|attachments| attachments.owns(response.id())) => {
+                    with_attachments(self, now, fx, |attachments, env| attachments.handle_bookie(from, response, env));
+                }
                 BookieResponse::Added { .. } => self.handle_added(now, from, &response, fx),
                 BookieResponse::Read { .. } => {
                     self.read_path.evict_consumed_blocks(self.cursors.set(), &self.chain);
@@ -187,6 +200,7 @@ impl ManagedLedger {
     pub fn handle_ledger_id(&mut self, now: Now, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
         if self.phase.is_running() && !self.appender.handle_ledger_id(id, ledger, &self.chain, &mut self.cx, fx) {
             self.cursors.log.handle_ledger_id(id, ledger);
+            with_attachments(self, now, fx, |attachments, env| attachments.handle_ledger_id(id, ledger, env));
         }
         self.settle(now, fx);
     }
@@ -199,7 +213,8 @@ impl ManagedLedger {
             Phase::Open | Phase::Closing { .. } | Phase::Deleting(_) => {
                 let writers = earliest(self.appender.next_deadline(), self.cursors.log.next_deadline());
                 let others = earliest(self.read_path.next_deadline(), self.deletions.next_deadline());
-                earliest(earliest(writers, others), self.trimmer.due())
+                let attachments = self.attachments.as_ref().and_then(|attachments| attachments.next_deadline());
+                earliest(earliest(writers, others), earliest(self.trimmer.due(), attachments))
             }
         };
         earliest(own, self.store.next_deadline())
@@ -226,6 +241,7 @@ impl ManagedLedger {
                     let (read_path, env) = self.read_env(now, fx);
                     read_path.on_deadline(env);
                 }
+                with_attachments(self, now, fx, Attachments::on_deadline);
                 self.deletions.on_deadline(now, &self.cx, fx);
                 self.trimmer.recheck_if_due(now);
             }
@@ -284,6 +300,7 @@ impl ManagedLedger {
                 let checkpoint = self.cursors.log.checkpoint().cloned();
                 fx.push(ManagedEffect::Event(ManagedEvent::Opened { checkpoint }));
                 self.deletions.start_all(now, deletions, &mut self.cx, fx);
+                self.store.discard_uncommitted();
                 self.trimmer.recheck();
             }
         }
@@ -324,6 +341,7 @@ impl ManagedLedger {
             fx.push(ManagedEffect::Event(ManagedEvent::AddsUnknown { ctxs }));
         }
         self.cursors.stop(state, fx);
+        self.attachments = None;
         self.read_path.stop(&self.chain, fx);
     }
 }
@@ -331,7 +349,9 @@ impl ManagedLedger {
 fn open_error(outcome: &StoreOutcome, cx: &Context) -> OpenError {
     let name = cx.key.clone();
     match outcome {
-        StoreOutcome::Refused { reason } => OpenError::Metadata { name, reason: reason.clone() },
+        StoreOutcome::Refused { reason } | StoreOutcome::AttachedRefused { reason, .. } => {
+            OpenError::Metadata { name, reason: reason.clone() }
+        }
         StoreOutcome::Superseded | StoreOutcome::Done { .. } | StoreOutcome::Postponed => {
             OpenError::Superseded { name }
         }

@@ -87,16 +87,6 @@ impl Fetch {
     fn covers(&self, rank: u64) -> bool {
         (self.first_rank..self.end_rank).contains(&rank)
     }
-
-    /// Decrypts the fetched entries, if the ledger is encrypted.
-    fn decrypt(&self, stored: Vec<(EntryId, EntryData)>, cx: &Context) -> Result<Vec<(EntryId, EntryData)>, String> {
-        let Some(params) = self.key else { return Ok(stored) };
-        let cipher = cx.keys.as_ref().and_then(|keys| keys.cipher(&cx.key, self.ledger, params));
-        let cipher = cipher
-            .ok_or_else(|| format!("it is encrypted under key version {}, which is not there", params.version))?;
-        let plain = stored.into_iter().map(|(entry, data)| cipher.decrypt(entry, &data).map(|data| (entry, data)));
-        plain.collect::<Result<_, _>>().map_err(|error| error.to_string())
-    }
 }
 
 /// The parts of the managed ledger that the read path needs.
@@ -233,7 +223,10 @@ impl Reads {
             let found = self.fetches.iter().position(|fetch| fetch.ledger == ledger && fetch.sent == Some(id));
             let Some(index) = found else { continue };
             let fetch = self.fetches.swap_remove(index);
-            match result.map_err(|error| error.to_string()).and_then(|stored| fetch.decrypt(stored, scope.cx)) {
+            match result
+                .map_err(|error| error.to_string())
+                .and_then(|stored| scope.cx.decrypt(ledger, fetch.key, stored))
+            {
                 Ok(entries) => self.take_block(&fetch, entries, scope),
                 Err(error) => self.retry(fetch, &error, scope),
             }

@@ -5,10 +5,14 @@
 //! - I2  a record with an encrypted ledger is unreadable to versions without encryption, which would deliver ciphertext as
 //!   messages and drop the key parameters on their first write.
 //! - I3  a record with pages is unreadable to versions without paging, which would lose the paged ledgers.
+//! - I4  a record with a compacted set is unreadable to versions without attached ledgers, which would lose its messages. They
+//!   drop the other sets, which can be rebuilt.
 
+pub(crate) mod attached;
 pub(crate) mod pages;
 
 use crate::context::encode_json;
+use crate::record::attached::{Attached, AttachedLedger, AttachedSet, SetName};
 use crate::record::pages::Pages;
 use base::{Epoch, LedgerId, NodeId, Position};
 use bytes::Bytes;
@@ -120,6 +124,9 @@ pub struct ManagedRecord {
     /// Whether every owner so far has metered the log; versions without metering drop this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub metered: bool,
+    /// The ledgers beside the chain; never empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) attached: Option<Box<Attached>>,
 }
 
 fn is_zero(number: &u64) -> bool {
@@ -199,6 +206,18 @@ struct Paged<P, R> {
 
 const PAGED_NOTICE: &str = "not damaged but a paged ledger list: run a newer Meridian";
 
+/// How a record with a compacted set is stored (I4). Older versions fail on the epoch, as above.
+#[derive(Serialize, Deserialize)]
+struct Compacted<P, R> {
+    compacted: bool,
+    #[serde(skip_deserializing)]
+    epoch: &'static str,
+    pages: Option<P>,
+    record: R,
+}
+
+const COMPACTED_NOTICE: &str = "not damaged but compacted (data format 6): run a newer Meridian";
+
 /// The conditions and write that create a managed ledger within a larger transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreateTxn {
@@ -229,6 +248,7 @@ impl ManagedRecord {
             trimmed: Position::EARLIEST,
             next_index: 0,
             metered: true,
+            attached: None,
         }
     }
 
@@ -239,6 +259,11 @@ impl ManagedRecord {
 
     pub(crate) fn encode(&self) -> Bytes {
         let starts = Starts::pack(&self.ledgers);
+        if self.attached(SetName::Compacted).is_some() {
+            let record =
+                Compacted { compacted: true, epoch: COMPACTED_NOTICE, pages: self.pages.as_ref(), record: self }; // I4
+            return encode_json(&WithStarts { record, starts });
+        }
         if let Some(pages) = &self.pages {
             let record = Paged { pages, epoch: PAGED_NOTICE, record: self }; // I3
             return encode_json(&WithStarts { record, starts });
@@ -260,6 +285,9 @@ impl ManagedRecord {
         let record = if bytes.starts_with(br#"{"pages":"#) {
             serde_json::from_slice(bytes)
                 .map(|stored: Paged<_, Self>| Self { pages: Some(stored.pages), ..stored.record })
+        } else if bytes.starts_with(br#"{"compacted":"#) {
+            serde_json::from_slice(bytes)
+                .map(|stored: Compacted<_, Self>| Self { pages: stored.pages, ..stored.record })
         } else if bytes.starts_with(br#"{"epoch":""#) {
             serde_json::from_slice(bytes).map(|stored: Encrypted<Self>| stored.encrypted)
         } else {
@@ -281,9 +309,32 @@ impl ManagedRecord {
         Ok(record)
     }
 
-    /// Whether a stored record has this ledger in its chain, not counting its pages.
+    /// Whether a stored record has this ledger in its chain or attached, not counting its pages.
     pub fn lists(stored: &[u8], ledger: LedgerId) -> bool {
-        Self::decode(stored).is_ok_and(|record| record.ledgers.iter().any(|known| known.id == ledger))
+        Self::decode(stored).is_ok_and(|record| {
+            record.ledgers.iter().any(|known| known.id == ledger)
+                || record.attached_replicas().any(|(id, _)| id == ledger)
+        })
+    }
+
+    /// A committed set of attached ledgers.
+    pub fn attached(&self, set: SetName) -> Option<&AttachedSet> {
+        self.attached.as_ref()?.sets.get(&set)
+    }
+
+    /// The ledgers of all committed sets.
+    pub fn attached_ledgers(&self) -> impl Iterator<Item = &AttachedLedger> {
+        self.attached.iter().flat_map(|attached| attached.sets.values()).flat_map(|set| &set.ledgers)
+    }
+
+    /// The size of all committed sets before encryption.
+    pub fn attached_bytes(&self) -> u64 {
+        self.attached_ledgers().map(|ledger| ledger.bytes).sum()
+    }
+
+    /// Every attached ledger, committed or not, with its bookies.
+    pub(crate) fn attached_replicas(&self) -> impl Iterator<Item = (LedgerId, &[NodeId])> {
+        self.attached.iter().flat_map(|attached| attached.replicas())
     }
 
     /// The key parameters of a ledger of the chain.

@@ -36,9 +36,11 @@ impl Removal {
             }
             Change::Remove => std::mem::take(&mut self.to_delete),
             Change::Trim { .. } => trimmer.finish(),
-            Change::TakeOver | Change::EndLedger { .. } | Change::SwitchCursorLedger | Change::DropNextCursorLedger => {
-                Vec::new()
-            }
+            Change::TakeOver
+            | Change::Attached(_)
+            | Change::EndLedger { .. }
+            | Change::SwitchCursorLedger
+            | Change::DropNextCursorLedger => Vec::new(),
         }
     }
 

@@ -12,13 +12,16 @@
 //!   serial, proves that it committed. The takeover is the exception: before it, no epoch is ours alone.
 //! - I4  every transaction carries the owner's guard, right after the record's version: a node that no longer owns the log
 //!   can change nothing.
-//! - I5  a new ledger that a full metadata store rejects is retried later and delays no other change, so trimming continues.
+//! - I5  a new ledger that a full metadata store rejects is retried later and delays no other change, so trimming continues. A
+//!   rejected change of attached ledgers fails alone.
 //!
 //! **Out of scope**  How the procedures react to the changes.
 //!
 //! **Tests**  `machine` property tests (unavailable metadata, takeover at every step).
 
 use crate::context::{Context, Fx, META_PAUSE, META_TIMEOUT, encode_json};
+use crate::deletion::LedgerReplicas;
+use crate::record::attached::{AttachedChange, AttachedSet, SetName};
 use crate::record::pages::Pages;
 use crate::record::{LedgerRecord, LedgerStart, ManagedRecord};
 use crate::{ManagedEffect, SeededBug};
@@ -55,6 +58,8 @@ pub(crate) enum Change {
     DropNextCursorLedger,
     /// Removes the oldest ledgers, up to and including `last`.
     Trim { last: Position, next_index: Option<u64> },
+    /// Changes the attached ledgers.
+    Attached(AttachedChange),
     /// Removes the record and all its ledgers.
     Remove,
 }
@@ -62,14 +67,16 @@ pub(crate) enum Change {
 /// The outcome of a transaction.
 #[derive(Debug)]
 pub(crate) enum StoreOutcome {
-    /// Durable; new ledger records have this version.
-    Done { changes: Vec<Change>, version: u64 },
+    /// Durable; new ledger records have this version. `released` are the attached ledgers that are no longer listed.
+    Done { changes: Vec<Change>, version: u64, released: Vec<LedgerReplicas> },
     /// The record belongs to another owner, or is gone.
     Superseded,
     /// The store rejected the transaction permanently.
     Refused { reason: String },
     /// A new ledger was refused and will be requested again; the other changes are queued again (I5).
     Postponed,
+    /// These changes were refused; the others are queued again (I5).
+    AttachedRefused { changes: Vec<AttachedChange>, reason: String },
 }
 
 /// A new ledger that the metadata store has refused.
@@ -86,6 +93,7 @@ struct Transaction {
     changes: Vec<Change>,
     proposed: ManagedRecord,
     removes: Removes,
+    released: Vec<LedgerReplicas>,
     request: MetaRequest,
     /// Whether condition 1 is the owner's guard.
     guarded: bool,
@@ -153,10 +161,16 @@ impl RecordStore {
             }
             apply_change(change, cx, &mut proposed, &mut compare, &mut writes);
         }
+        let is_listed = |ledger| proposed.attached_replicas().any(|(id, _)| id == ledger);
+        let released = self.record.attached_replicas().filter(|(ledger, _)| !is_listed(*ledger));
+        let released: Vec<_> = released.map(|(ledger, bookies)| (ledger, bookies.to_vec())).collect();
+        released.iter().for_each(|(ledger, _)| delete_ledger(*ledger, &mut writes));
+        let creates =
+            |change| starts_ledger(change) || matches!(change, Change::Attached(AttachedChange::Create { .. }));
+        if removes == Removes::Nothing && cx.options.is_tenant_data && changes.iter().any(creates) {
+            compare.push(Compare::growth());
+        }
         if removes == Removes::Nothing && changes.iter().any(starts_ledger) {
-            if cx.options.is_tenant_data {
-                compare.push(Compare::growth());
-            }
             self.page_out(cx, &mut proposed, &mut writes);
         }
         let key = cx.key.clone();
@@ -166,7 +180,8 @@ impl RecordStore {
         });
         let request = MetaRequest::Txn { compare, writes };
         let guarded = cx.options.guard.is_some();
-        let mut transaction = Transaction { changes, proposed, removes, request, guarded, sent: None, due: now.mono };
+        let mut transaction =
+            Transaction { changes, proposed, removes, released, request, guarded, sent: None, due: now.mono };
         transaction.send(now, cx, fx);
         self.in_flight = Some(Box::new(transaction));
     }
@@ -200,6 +215,9 @@ impl RecordStore {
             MetaResponse::Conflict { index, .. } => {
                 Some(StoreOutcome::Refused { reason: format!("condition {index} failed: a fresh ledger id is in use") })
             }
+            MetaResponse::Refused { reason } if transaction.changes.iter().any(grows_attached) => {
+                Some(StoreOutcome::AttachedRefused { changes: self.refuse_attached(), reason: reason.clone() })
+            }
             MetaResponse::Refused { reason } if transaction.changes.iter().any(starts_ledger) => {
                 self.postpone(now, reason.clone());
                 Some(StoreOutcome::Postponed)
@@ -212,6 +230,27 @@ impl RecordStore {
                 (transaction.sent, transaction.due) = (None, now.mono + META_PAUSE);
                 None
             }
+        }
+    }
+
+    /// Takes the changes that add attached ledgers or state out of a refused transaction (I5).
+    fn refuse_attached(&mut self) -> Vec<AttachedChange> {
+        let changes = self.in_flight.take().map(|transaction| transaction.changes).unwrap_or_default();
+        let (refused, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(grows_attached);
+        self.queued.splice(..0, others);
+        self.record.serial += 1; // As in `postpone`.
+        refused
+            .into_iter()
+            .filter_map(|change| if let Change::Attached(change) = change { Some(change) } else { None })
+            .collect()
+    }
+
+    /// Queues the removal of all uncommitted attached ledgers, if there are any or their creation is in flight.
+    pub(crate) fn discard_uncommitted(&mut self) {
+        self.queued.retain(|change| !matches!(change, Change::Attached(AttachedChange::Create { .. })));
+        let record = self.in_flight.as_ref().map_or(&self.record, |transaction| &transaction.proposed);
+        if record.attached.as_ref().is_some_and(|attached| !attached.uncommitted.is_empty()) {
+            self.change(Change::Attached(AttachedChange::DiscardAll));
         }
     }
 
@@ -239,7 +278,7 @@ impl RecordStore {
         (self.record, self.removes) = (transaction.proposed, transaction.removes);
         self.version = Some(version);
         self.postponed.take_if(|_| transaction.changes.iter().any(starts_ledger));
-        StoreOutcome::Done { changes: transaction.changes, version }
+        StoreOutcome::Done { changes: transaction.changes, version, released: transaction.released }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -269,6 +308,11 @@ impl RecordStore {
     /// The record as last committed.
     pub fn record(&self) -> &ManagedRecord {
         &self.record
+    }
+
+    /// A set of attached ledgers as last committed.
+    pub fn attached(&self, set: SetName) -> Option<&AttachedSet> {
+        self.record.attached(set)
     }
 
     /// The epoch under which this owner holds the log.
@@ -327,6 +371,10 @@ impl Transaction {
 
 fn starts_ledger(change: &Change) -> bool {
     matches!(change, Change::StartLedger { .. })
+}
+
+fn grows_attached(change: &Change) -> bool {
+    matches!(change, Change::Attached(change) if change.may_grow())
 }
 
 /// Removes the ledgers up to and including `last`, and the pages that become empty.
@@ -405,7 +453,12 @@ fn apply_change(
             proposed.trimmed = proposed.trimmed.max(*last);
             proposed.next_index = next_index.unwrap_or(proposed.next_index);
         }
+        Change::Attached(change) => {
+            proposed.attached.get_or_insert_default().apply(change, compare, writes);
+            proposed.attached.take_if(|attached| attached.is_empty());
+        }
         Change::Remove => {
+            proposed.attached = None;
             trim_ledgers(LedgerId(u64::MAX), cx, proposed, writes);
             let cursors = proposed.cursor_ledger.iter().chain(proposed.cursor_ledger_next.iter());
             cursors.for_each(|ledger| delete_ledger(*ledger, writes));

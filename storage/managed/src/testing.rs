@@ -4,6 +4,10 @@
 //! [`Storage::drive`] runs one log to quiescence; tests that reorder, drop or delay responses take them one by one from
 //! [`Storage::execute`].
 
+mod fixture;
+
+pub use fixture::Fixture;
+
 use crate::{ManagedEffect, ManagedEvent, ManagedLedger};
 use base::{Effects, EntryId, LedgerId, NodeId, Now, RegionId, RequestId};
 use meta_api::{Admission, MetaRequest, MetaResponse, MetaState};
@@ -43,6 +47,10 @@ pub struct Storage {
     meta: MetaState,
     /// The size limits of the metadata store.
     pub admission: Admission,
+    /// Whether the bookies reject adds as if their disks were full.
+    pub is_full: bool,
+    /// Read requests to bookies so far.
+    pub reads: u64,
     last_ledger: u64,
 }
 
@@ -50,7 +58,14 @@ impl Storage {
     /// `bookies` nodes, numbered from 1.
     pub fn new(bookies: u32) -> Self {
         let bookies = (1..=u64::from(bookies)).map(|node| (NodeId(node), Bookie::default())).collect();
-        Self { bookies, meta: MetaState::new(), admission: Admission::default(), last_ledger: 0 }
+        Self {
+            bookies,
+            meta: MetaState::new(),
+            admission: Admission::default(),
+            is_full: false,
+            reads: 0,
+            last_ledger: 0,
+        }
     }
 
     /// The bookies, to pass to [`ManagedLedger::open`].
@@ -82,7 +97,14 @@ impl Storage {
                 self.last_ledger += 1;
                 StorageResponse::LedgerId { id, ledger: LedgerId::compose(RegionId(1), self.last_ledger) }
             }
+            ManagedEffect::Bookie { to, request: BookieRequest::Add { id, ledger, entry, recovery: false, .. } }
+                if self.is_full =>
+            {
+                let response = BookieResponse::Added { id, ledger, entry, outcome: AddOutcome::ReadOnly };
+                StorageResponse::Bookie { from: to, response }
+            }
             ManagedEffect::Bookie { to, request } => {
+                self.reads += u64::from(matches!(request, BookieRequest::Read { .. }));
                 let response = self.bookies.entry(to).or_default().handle(request);
                 StorageResponse::Bookie { from: to, response }
             }

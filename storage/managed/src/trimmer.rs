@@ -18,6 +18,16 @@ use crate::{CheckpointRule, ManagedOptions, SeededBug};
 use base::{Mono, Now, Position, earliest};
 use std::time::Duration;
 
+/// A component of the owner that holds back trimming until it has processed the entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TrimHolder {
+    Usage,
+    Compaction,
+    Keys,
+    Delay,
+    Transactions,
+}
+
 /// Decides when and how far a log is trimmed.
 #[derive(Debug)]
 pub(crate) struct Trimmer {
@@ -28,16 +38,27 @@ pub(crate) struct Trimmer {
     in_flight: Option<Box<[LedgerReplicas]>>,
     /// The owner has not yet metered the entries after this position, so they must not be trimmed.
     kept_after: Position,
+    /// The same for the other holders, which few logs have.
+    holds: Box<[(TrimHolder, Position)]>,
 }
 
 impl Trimmer {
     pub(crate) fn new() -> Self {
-        Self { recheck: false, due: None, in_flight: None, kept_after: Position::LATEST }
+        Self { recheck: false, due: None, in_flight: None, kept_after: Position::LATEST, holds: Box::default() }
     }
 
     /// Prevents trimming after `position`. Returns whether that is a change.
-    pub(crate) fn keep_after(&mut self, position: Position) -> bool {
-        std::mem::replace(&mut self.kept_after, position) != position
+    pub(crate) fn hold(&mut self, holder: TrimHolder, position: Position) -> bool {
+        let held = match self.holds.iter_mut().find(|(known, _)| *known == holder) {
+            Some((_, held)) => held,
+            None if holder == TrimHolder::Usage => &mut self.kept_after,
+            None if position == Position::LATEST => return false,
+            None => {
+                self.holds = self.holds.iter().copied().chain([(holder, position)]).collect();
+                return true;
+            }
+        };
+        std::mem::replace(held, position) != position
     }
 
     // ---- scheduling ----
@@ -127,8 +148,9 @@ impl Trimmer {
             CheckpointRule::Unused => None,
             CheckpointRule::Required => Some(cursors.log.checkpoint_floor()),
         };
-        let unmetered = Some(self.kept_after).filter(|kept| *kept != Position::LATEST);
-        match unacked.into_iter().chain(checkpoint).chain(unmetered).min() {
+        let held =
+            self.holds.iter().map(|(_, held)| *held).chain([self.kept_after]).filter(|kept| *kept != Position::LATEST);
+        match unacked.into_iter().chain(checkpoint).chain(held).min() {
             Some(floor) => Floor::After(floor),
             None => Floor::Nothing,
         }

@@ -19,7 +19,10 @@ impl ManagedLedger {
 
     /// A key version that some ledger needs but that is missing, making it unreadable. Open, trim and delete need no key.
     pub fn missing_key(&self) -> Option<KeyVersion> {
-        let mut versions = self.store.record().all_ledgers().filter_map(|ledger| Some(ledger.key?.version));
+        let record = self.store.record();
+        let keys =
+            record.all_ledgers().map(|ledger| ledger.key).chain(record.attached_ledgers().map(|ledger| ledger.key));
+        let mut versions = keys.filter_map(|key| Some(key?.version));
         versions.find(|version| !self.cx.keys.as_ref().is_some_and(|keys| keys.has(*version)))
     }
 }

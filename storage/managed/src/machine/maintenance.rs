@@ -1,6 +1,8 @@
 //! Log maintenance: trimming, rollover, close and delete, and the handling of metadata commits.
 
+use super::attachments::with_attachments;
 use super::{ManagedLedger, Phase};
+use crate::attachments::Attachments;
 use crate::context::Fx;
 use crate::removal::Removal;
 use crate::store::{Change, StoreOutcome};
@@ -34,6 +36,7 @@ impl ManagedLedger {
             self.handle_writer(now, events, fx);
             let outcomes = self.cursors.log.set_available(now, &mut self.store, &self.cx, fx);
             self.handle_log(now, outcomes, fx);
+            with_attachments(self, now, fx, Attachments::set_available);
         }
         self.settle(now, fx);
     }
@@ -43,6 +46,7 @@ impl ManagedLedger {
         self.appender.shrink();
         self.cursors.log.shrink();
         self.read_path.shrink();
+        self.attachments.take_if(|attachments| attachments.is_idle());
     }
 
     /// Closes the current ledger, if there is one, so that all of it can be trimmed.
@@ -106,10 +110,21 @@ impl ManagedLedger {
 
     pub(super) fn handle_stored(&mut self, now: Now, outcome: StoreOutcome, fx: &mut Fx) {
         match (outcome, &self.phase) {
-            (StoreOutcome::Done { changes, version }, _) => {
+            (StoreOutcome::Done { changes, version, released }, _) => {
                 changes.into_iter().for_each(|change| self.handle_change(now, change, version, fx));
+                for (ledger, bookies) in released {
+                    self.attachments.iter_mut().for_each(|attachments| attachments.handle_released(ledger, fx));
+                    self.deletions.start(now, ledger, bookies, &mut self.cx, fx);
+                }
             }
-            (StoreOutcome::Postponed, Phase::Deleting(_)) => self.store.clear_queued(),
+            (StoreOutcome::Postponed | StoreOutcome::AttachedRefused { .. }, Phase::Deleting(_)) => {
+                self.store.clear_queued()
+            }
+            (StoreOutcome::AttachedRefused { changes, reason }, _) => {
+                with_attachments(self, now, fx, |attachments, env| {
+                    changes.into_iter().for_each(|change| attachments.handle_change(change, Err(&reason), env));
+                })
+            }
             (StoreOutcome::Postponed, _) => (),
             (StoreOutcome::Superseded, Phase::Deleting(_)) => {
                 self.phase.finish_delete(Err(DeleteError::Superseded), fx)
@@ -151,6 +166,9 @@ impl ManagedLedger {
                 self.handle_log(now, outcomes, fx);
             }
             Change::Trim { .. } => self.deletions.start_all(now, self.trimmer.finish(), &mut self.cx, fx),
+            Change::Attached(change) => {
+                with_attachments(self, now, fx, |attachments, env| attachments.handle_change(change, Ok(version), env));
+            }
             Change::TakeOver | Change::DropNextCursorLedger | Change::Remove => (),
         }
     }
@@ -161,6 +179,7 @@ impl ManagedLedger {
     pub fn begin_close(&mut self, fx: &mut Fx) {
         if self.is_open() {
             self.read_path.stop(&self.chain, fx);
+            self.attachments = None;
             self.phase = Phase::Closing { close_requested: false };
         }
     }
@@ -171,6 +190,7 @@ impl ManagedLedger {
         match self.phase {
             Phase::Open | Phase::Closing { .. } => {
                 self.phase = Phase::Closing { close_requested: true };
+                self.store.discard_uncommitted();
                 self.settle(now, fx);
             }
             Phase::Opening(_) | Phase::Stopped(_) => self.phase.finish_close(fx),

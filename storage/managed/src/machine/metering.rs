@@ -2,15 +2,16 @@
 //! acknowledgements that they count.
 
 use super::ManagedLedger;
+use crate::TrimHolder;
 use crate::context::Fx;
 use crate::store::Change;
 use base::{LedgerId, Now, Position};
 use std::time::Duration;
 
 impl ManagedLedger {
-    /// Prevents trimming after `position`, until the next call.
-    pub fn keep_after(&mut self, now: Now, position: Position, fx: &mut Fx) {
-        if self.trimmer.keep_after(position) {
+    /// Prevents trimming after `position`, until this holder's next call; [`Position::LATEST`] releases the hold. Not durable.
+    pub fn hold_trim(&mut self, now: Now, holder: TrimHolder, position: Position, fx: &mut Fx) {
+        if self.trimmer.hold(holder, position) {
             self.trim_now(now, fx);
         }
     }

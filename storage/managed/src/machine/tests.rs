@@ -1,6 +1,7 @@
 //! Managed ledger tests. `log` and `cursors` test one behaviour each; `crash` runs the seeded `world` against `model`.
 
 mod annotations;
+mod attachments;
 mod capacity;
 mod checks;
 mod crash;

@@ -31,11 +31,11 @@ fn an_annotation_is_as_durable_as_its_ack_across_summaries_and_snapshots() {
 #[test]
 fn unmetered_entries_are_not_trimmed() {
     let mut rig = TestLog::new(options());
-    rig.log.keep_after(rig.now, Position::EARLIEST, &mut rig.fx);
+    rig.log.hold_trim(rig.now, crate::TrimHolder::Usage, Position::EARLIEST, &mut rig.fx);
     let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..10));
     rig.ack_up_to(id, positions[9]).unwrap();
     assert_eq!(rig.log.chain().entries(), 10);
-    rig.log.keep_after(rig.now, positions[5], &mut rig.fx);
+    rig.log.hold_trim(rig.now, crate::TrimHolder::Usage, positions[5], &mut rig.fx);
     rig.drive();
     assert_eq!(rig.log.chain().first(), positions[4]);
 }

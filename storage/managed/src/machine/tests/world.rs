@@ -188,7 +188,7 @@ impl World {
             ManagedEvent::CursorDone { ctx, result: Ok(()) } | ManagedEvent::Checkpointed { ctx } => {
                 return owner.history.as_mut().map_or(Ok(()), |history| history.record_completion(ctx));
             }
-            ManagedEvent::CursorDone { .. } => (),
+            ManagedEvent::CursorDone { .. } | ManagedEvent::Attachment { .. } => (),
             ManagedEvent::Trimmed { .. } => return self.check_gone(id),
             ManagedEvent::Deleted { .. } => return Err("unexpected Deleted event".to_owned()),
         }
@@ -315,6 +315,7 @@ fn kind(event: &ManagedEvent) -> &'static str {
         ManagedEvent::CursorDone { result: Ok(()), .. } => "cursor done",
         ManagedEvent::CursorDone { result: Err(_), .. } => "cursor refused or unknown",
         ManagedEvent::Checkpointed { .. } => "checkpointed",
+        ManagedEvent::Attachment { .. } => "attachment",
         ManagedEvent::Trimmed { .. } => "trimmed",
         ManagedEvent::Deleted { .. } => "deleted",
         ManagedEvent::Closed => "closed",
