@@ -16,10 +16,16 @@
 //!
 //! **Tests**  `machine` property tests (crash at every step, acks never lost).
 
+mod outcome;
+mod phase;
+
+pub(crate) use outcome::LogOutcome;
+
 use crate::context::{Context, Fx, relay_all};
 use crate::cursor_record::CursorOp;
 use crate::cursor_set::CursorSet;
 use crate::durable_mark::DurableMark;
+use crate::owner_records::PURGE_DELAY;
 use crate::pending_ops::{CommitGroup, PendingOps, Waiter};
 use crate::roll::{RECORD, Roll, RollTarget, SNAPSHOT, SnapshotLedger};
 use crate::store::RecordStore;
@@ -28,35 +34,8 @@ use crate::{Checkpoint, CursorId, SeededBug};
 use base::{Effects, EntryData, LedgerId, Mono, NodeId, Now, Position, RequestId, earliest};
 use bytes::Bytes;
 use ledger::{LedgerMetadata, LedgerWriter, MetadataOutcome, VersionedMetadata, WriterEffects, WriterEvent};
+use phase::{OpenLedger, Phase};
 use wire::bookie::BookieResponse;
-
-/// A result that the cursor log reports to the managed ledger.
-#[derive(Debug)]
-pub(crate) enum LogOutcome {
-    Durable(CommitGroup),
-    /// Another owner has fenced the cursor ledger.
-    Fenced,
-    /// This ledger is no longer referenced; its replicas can be deleted.
-    Discard {
-        ledger: LedgerId,
-        bookies: Vec<NodeId>,
-    },
-    Closed,
-}
-
-#[derive(Debug)]
-enum Phase {
-    Absent,
-    Sealed { ledger: LedgerId, bookies: Vec<NodeId> },
-    Open(Box<OpenLedger>),
-    Closing(Box<OpenLedger>),
-}
-
-#[derive(Debug)]
-struct OpenLedger {
-    writer: LedgerWriter,
-    group: Option<CommitGroup>,
-}
 
 /// The durable state of the cursors.
 #[derive(Debug)]
@@ -72,6 +51,10 @@ pub(crate) struct CursorLog {
     roll_bytes: u64,
     /// The last snapshot has the packed form. It is replaced as soon as no cursor needs that, so that a rollback works again.
     is_packed: bool,
+    /// The queued operations change owner records.
+    has_owner_ops: bool,
+    /// `purge_at` has passed.
+    is_purge_due: bool,
 }
 
 impl CursorLog {
@@ -86,6 +69,8 @@ impl CursorLog {
             written_bytes: 0,
             roll_bytes: 0,
             is_packed: false,
+            has_owner_ops: false,
+            is_purge_due: false,
         }
     }
 
@@ -101,6 +86,12 @@ impl CursorLog {
     /// Queues operations on one cursor, already applied in memory, for the next record.
     pub(crate) fn submit(&mut self, cursor: CursorId, ops: &[CursorOp], waiter: Waiter) {
         self.pending.push(cursor, ops, waiter);
+    }
+
+    /// Like `submit`, for changes of owner records.
+    pub(crate) fn submit_owner(&mut self, ops: &[CursorOp], waiter: Waiter) {
+        self.has_owner_ops = true;
+        self.pending.push_owner(ops, waiter);
     }
 
     /// Makes a no-op wait for all operations submitted before it. Returns false if there is nothing to wait for.
@@ -173,6 +164,7 @@ impl CursorLog {
         let plain_max = cx.options.cursor_plain_max;
         let needs_roll = match &self.phase {
             Phase::Absent | Phase::Sealed { .. } => !self.pending.is_empty(),
+            Phase::Open(_) if std::mem::take(&mut self.is_purge_due) => true,
             Phase::Open(_) => grown || (self.is_packed && cursors.larger_than(plain_max).next().is_none()),
             Phase::Closing(_) => false,
         };
@@ -203,6 +195,9 @@ impl CursorLog {
         self.seal_checkpoint(self.pending.checkpoint());
         let Phase::Open(writing) = &mut self.phase else { return Vec::new() };
         let (record, group) = self.pending.take_record(self.checkpoint.as_ref(), cursors);
+        if std::mem::take(&mut self.has_owner_ops) {
+            writing.purge_at = cursors.owner_records(b"").next().is_none().then(|| now.mono + PURGE_DELAY);
+        }
         let entry = writing.writer.last_added().next();
         let is_due = last_summary_entry(entry, cx.options.summary_every) == Some(entry);
         let head = if is_due { summary(cursors, self.checkpoint.as_ref()) } else { Some(Bytes::new()) };
@@ -236,6 +231,7 @@ impl CursorLog {
         let checkpoint = self.checkpoint.as_ref().map(|checkpoint| checkpoint.position);
         self.seal_checkpoint(checkpoint);
         let group = CommitGroup { waiters: self.pending.take_waiters(), marks: cursors.seal_all(), checkpoint };
+        self.has_owner_ops = false;
         self.is_packed = cursors.larger_than(cx.options.cursor_plain_max).next().is_some();
         let events = match &mut self.roll {
             Some(roll) => roll.fill(now, group, cursors, self.checkpoint.as_ref(), cx, store, fx),
@@ -255,7 +251,7 @@ impl CursorLog {
         let Some(roll) = &mut self.roll else { return };
         let writer = cx.writer(ledger, VersionedMetadata { metadata, version });
         if let Phase::Absent = self.phase {
-            self.phase = Phase::Open(Box::new(OpenLedger { writer, group: None }));
+            self.phase = Phase::Open(OpenLedger::new(writer));
             (self.written_bytes, self.roll_bytes) = (0, 0);
             self.roll = None;
         } else {
@@ -268,8 +264,7 @@ impl CursorLog {
         let Some(SnapshotLedger { writer, group, bytes }) = self.roll.take().and_then(|roll| roll.finish()) else {
             panic!("CursorLog I3: a switch ends a roll")
         };
-        let writing = Box::new(OpenLedger { writer, group: None });
-        let old = std::mem::replace(&mut self.phase, Phase::Open(writing));
+        let old = std::mem::replace(&mut self.phase, Phase::Open(OpenLedger::new(writer)));
         // The next roll waits until the log has doubled, so that a large snapshot is not rewritten constantly.
         (self.written_bytes, self.roll_bytes) = (bytes, bytes * 2);
         let mut outcomes = Vec::new();
@@ -404,7 +399,9 @@ impl CursorLog {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let writing = match &self.phase {
-            Phase::Open(writing) | Phase::Closing(writing) => writing.writer.next_deadline(),
+            Phase::Open(writing) | Phase::Closing(writing) => {
+                earliest(writing.writer.next_deadline(), writing.purge_at)
+            }
             Phase::Absent | Phase::Sealed { .. } => None,
         };
         earliest(writing, self.roll.as_ref().and_then(|roll| roll.writer()?.next_deadline()))
@@ -417,6 +414,9 @@ impl CursorLog {
         cx: &Context,
         fx: &mut Fx,
     ) -> Vec<LogOutcome> {
+        if let Phase::Open(writing) | Phase::Closing(writing) = &mut self.phase {
+            self.is_purge_due |= writing.purge_at.take_if(|at| *at <= now.mono).is_some();
+        }
         self.with_all_writers(now, store, cx, fx, |writer, now, fx| writer.on_deadline(now, fx))
     }
 

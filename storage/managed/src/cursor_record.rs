@@ -15,7 +15,7 @@ mod packed;
 
 pub(crate) use packed::pack;
 
-use crate::{AckSet, Checkpoint};
+use crate::{AckSet, Checkpoint, RecordChange};
 use base::{EntryId, LedgerId, Position};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -63,6 +63,7 @@ pub(crate) enum CursorOp {
         id: u64,
     },
     Checkpoint(Checkpoint),
+    Owner(RecordChange),
 }
 
 const CREATE: u8 = 1;
@@ -74,6 +75,8 @@ const PROPERTIES: u8 = 6;
 const DELETE: u8 = 7;
 const CHECKPOINT: u8 = 8;
 const PACKED: u8 = 9;
+const OWNER_PUT: u8 = 10;
+const OWNER_REMOVE: u8 = 11;
 
 /// An error decoding a record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -189,6 +192,15 @@ fn put_op(out: &mut Vec<u8>, op: &CursorOp) {
             put_position(out, checkpoint.position);
             put_bytes(out, &checkpoint.bytes);
         }
+        CursorOp::Owner(RecordChange::Put { key, value }) => {
+            out.push(OWNER_PUT);
+            put_bytes(out, key);
+            put_bytes(out, value);
+        }
+        CursorOp::Owner(RecordChange::Remove { prefix }) => {
+            out.push(OWNER_REMOVE);
+            put_bytes(out, prefix);
+        }
     }
 }
 
@@ -229,9 +241,14 @@ fn put_properties(out: &mut Vec<u8>, properties: &BTreeMap<String, String>) {
 
 fn take_op(rest: &mut &[u8]) -> Result<CursorOp, RecordError> {
     let tag = take(rest, 1, "tag")?[0];
-    if tag == CHECKPOINT {
-        let position = take_position(rest)?;
-        return Ok(CursorOp::Checkpoint(Checkpoint { position, bytes: Bytes::copy_from_slice(take_bytes(rest)?) }));
+    let copy = |rest: &mut &[u8]| take_bytes(rest).map(Bytes::copy_from_slice);
+    match tag {
+        CHECKPOINT => {
+            return Ok(CursorOp::Checkpoint(Checkpoint { position: take_position(rest)?, bytes: copy(rest)? }));
+        }
+        OWNER_PUT => return Ok(CursorOp::Owner(RecordChange::Put { key: copy(rest)?, value: copy(rest)? })),
+        OWNER_REMOVE => return Ok(CursorOp::Owner(RecordChange::Remove { prefix: copy(rest)? })),
+        _ => (),
     }
     let id = take_varint(rest)?;
     Ok(match tag {
@@ -334,6 +351,8 @@ mod tests {
             (any::<u64>(), position()).prop_map(|(id, to)| CursorOp::Reset { id, to }),
             (any::<u64>(), properties).prop_map(|(id, properties)| CursorOp::Properties { id, properties }),
             any::<u64>().prop_map(|id| CursorOp::Delete { id }),
+            (".{0,4}", ".{0,4}")
+                .prop_map(|(key, value)| CursorOp::Owner(RecordChange::Put { key: key.into(), value: value.into() })),
             (position(), Just(Bytes::from_static(b"state")))
                 .prop_map(|(position, bytes)| CursorOp::Checkpoint(Checkpoint { position, bytes })),
         ]
@@ -365,7 +384,7 @@ mod tests {
 
         #[test]
         fn garbage_behind_a_valid_checksum_neither_panics_nor_takes_memory(
-            tag in 0..=PACKED, fields in proptest::collection::vec(prop_oneof![any::<u8>(), 0..16_u8], 0..64),
+            tag in 0..=OWNER_REMOVE, fields in proptest::collection::vec(prop_oneof![any::<u8>(), 0..16_u8], 0..64),
         ) {
             let body = [&[tag][..], &fields].concat();
             let mut bytes = vec![VERSION];

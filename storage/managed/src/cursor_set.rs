@@ -11,8 +11,10 @@ use crate::annotation::{ANNOTATION_CURSOR, Annotation};
 use crate::chain::Chain;
 use crate::cursor_index::CursorIndex;
 use crate::cursor_record::CursorOp;
-use crate::{Cursor, CursorId, CursorKind};
+use crate::owner_records::OwnerRecords;
+use crate::{Cursor, CursorId, CursorKind, RecordChange};
 use base::Position;
+use bytes::Bytes;
 
 #[derive(Debug)]
 pub(crate) struct CursorSet {
@@ -22,11 +24,12 @@ pub(crate) struct CursorSet {
     /// `None` while there has been one cursor at most and none was removed, as in most logs.
     by_position: Option<Box<CursorIndex>>,
     annotation: Option<Box<Annotation>>,
+    records: Option<Box<OwnerRecords>>,
 }
 
 impl CursorSet {
     pub(crate) fn new() -> Self {
-        Self { cursors: Vec::new(), next_id: 1, by_position: None, annotation: None }
+        Self { cursors: Vec::new(), next_id: 1, by_position: None, annotation: None, records: None }
     }
 
     /// A fresh id.
@@ -91,10 +94,16 @@ impl CursorSet {
         self.annotation.as_deref()
     }
 
+    pub(crate) fn owner_records<'a>(&'a self, prefix: &'a [u8]) -> impl Iterator<Item = (&'a Bytes, &'a Bytes)> {
+        self.records.iter().flat_map(move |records| records.with_prefix(prefix))
+    }
+
     /// The operations that rebuild all durable state, except the acknowledgements of [`Self::larger_than`].
     pub(crate) fn snapshot(&self, items_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
         let cursors = self.durable().flat_map(move |(id, cursor)| cursor.snapshot(id.0, items_max));
-        cursors.chain(self.annotation().map(Annotation::snapshot))
+        let put = |(key, value): (&Bytes, &Bytes)| RecordChange::Put { key: key.clone(), value: value.clone() };
+        let records = self.owner_records(b"").map(put).map(CursorOp::Owner);
+        cursors.chain(self.annotation().map(Annotation::snapshot)).chain(records)
     }
 
     /// The durable cursors with more than `items` ranges and partly acknowledged batches.
@@ -143,6 +152,7 @@ impl CursorSet {
             CursorOp::Properties { id, properties } => self.change(*id, |c| c.set_properties(properties.clone())),
             CursorOp::Delete { id } => self.remove(CursorId(*id)),
             CursorOp::Checkpoint(_) => (),
+            CursorOp::Owner(change) => self.records.get_or_insert_default().apply(change),
         }
     }
 

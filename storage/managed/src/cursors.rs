@@ -16,14 +16,18 @@ use crate::pending_ops::{CommitGroup, Waiter};
 use crate::store::RecordStore;
 use crate::{
     ACK_SET_WORDS_MAX, AckSet, Cursor, CursorError, CursorId, CursorKind, ManagedEffect, ManagedEvent, ManagedOptions,
+    RecordChange,
 };
 use base::{EntryId, LedgerId, Now, Position};
+use bytes::Bytes;
 use std::collections::BTreeMap;
 
 /// Longest cursor name, in bytes.
 const NAME_BYTES_MAX: usize = 4 << 10;
 /// Operations are rejected once this many bytes are queued, so that the next record fits in one entry.
 const RECORD_BYTES_MAX: usize = 1 << 20;
+/// One write of owner records, in bytes.
+const OWNER_WRITE_BYTES_MAX: usize = 2 << 20;
 /// All properties of one cursor, in bytes.
 const PROPERTIES_BYTES_MAX: usize = 64 << 10;
 /// The number of a cursor's ranges that are encoded to estimate the size of all of them.
@@ -85,6 +89,11 @@ impl Cursors {
     /// The annotation that the next owner would recover.
     pub fn durable_annotation(&self) -> Option<&str> {
         self.set.annotation().map(Annotation::durable).filter(|text| !text.is_empty())
+    }
+
+    /// The owner records whose keys start with `prefix`, in key order, including changes that are not durable yet.
+    pub fn owner_records<'a>(&'a self, prefix: &'a [u8]) -> impl Iterator<Item = (&'a Bytes, &'a Bytes)> {
+        self.set.owner_records(prefix)
     }
 
     /// The cursor ledger, if it is closed.
@@ -258,6 +267,23 @@ impl Cursors {
             return Applied::Done;
         }
         Applied::Queued
+    }
+
+    /// Validates changes of owner records, applies them in memory, and queues them for the next record.
+    pub(crate) fn write_owner_records(
+        &mut self,
+        changes: Vec<RecordChange>,
+        ctx: u64,
+        chain: &Chain,
+        options: &ManagedOptions,
+    ) -> Result<(), CursorError> {
+        assert!(!changes.is_empty(), "a write of owner records changes something");
+        self.check_room(options)?;
+        check_size("a write of owner records", changes.iter().map(RecordChange::bytes).sum(), OWNER_WRITE_BYTES_MAX)?;
+        let ops: Vec<CursorOp> = changes.into_iter().map(CursorOp::Owner).collect();
+        ops.iter().for_each(|op| self.set.apply(chain, op));
+        self.log.submit_owner(&ops, Waiter::Cursor(ctx));
+        Ok(())
     }
 
     /// Advances all cursors past trimmed ledgers.

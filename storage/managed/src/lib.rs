@@ -6,7 +6,7 @@
 //!
 //! **Reading order**  `machine` (routing), then its components: `open` → `recover` → `replay`; `append`; `read_path` → `cache`,
 //! `reads` → `readers`, `blocks`; `cursors` → `cursor`, `range_set`, `cursor_set`, `cursor_record`, `pending_ops`, `cursor_log` →
-//! `roll`, `summary`, `annotation`; `trimmer` → `trim`; `deletion`, `removal`; `store` → `record`, `pages`. All of them use `chain`
+//! `roll`, `summary`, `annotation`, `owner_records`; `trimmer` → `trim`; `deletion`, `removal`; `store` → `record`, `pages`. All of them use `chain`
 //! and `context`.
 //!
 //! **Out of scope**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), log ownership (`cluster`), the meaning of
@@ -33,6 +33,7 @@ mod machine;
 mod offsets;
 mod open;
 mod options;
+mod owner_records;
 mod pending_ops;
 mod range_set;
 mod read_path;
@@ -64,6 +65,7 @@ pub use machine::ManagedLedger;
 pub use machine::internal_stats::LedgerActivity;
 pub use offsets::{IndexSearch, IndexStep, entries_around_time};
 pub use options::{CheckpointRule, ManagedOptions, OpenMode, Retention};
+pub use owner_records::RecordChange;
 pub use read_path::ReadPath;
 pub use record::pages::{PAGES_PREFIX, log_of_page};
 pub use record::{CreateTxn, LedgerRecord, LedgerStart, ManagedRecord};

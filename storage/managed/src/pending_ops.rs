@@ -68,6 +68,12 @@ impl PendingOps {
         self.waiters.push(waiter);
     }
 
+    /// Adds changes of owner records. Coalesced operations may follow them, but in the same atomic record.
+    pub(crate) fn push_owner(&mut self, ops: &[CursorOp], waiter: Waiter) {
+        ops.iter().for_each(|op| self.record.push(op));
+        self.waiters.push(waiter);
+    }
+
     /// Writes the cursor's coalesced operations, because an operation follows that must come after them.
     fn write_latest(&mut self, cursor: CursorId) {
         let Some(Latest { mark, properties }) = self.latest.remove(&cursor) else { return };

@@ -159,7 +159,8 @@ impl Replay {
                     | CursorOp::Partial { .. }
                     | CursorOp::Reset { .. }
                     | CursorOp::Properties { .. }
-                    | CursorOp::Delete { .. } => (),
+                    | CursorOp::Delete { .. }
+                    | CursorOp::Owner(_) => (),
                 }
                 self.cursors.apply(&self.chain, &op);
             }

@@ -4,7 +4,7 @@ use super::ManagedLedger;
 use crate::context::Fx;
 use crate::cursors::{Applied, CheckedOps, cursor_done};
 use crate::pending_ops::Waiter;
-use crate::{AckSet, CHECKPOINT_BYTES_MAX, Checkpoint, CursorId};
+use crate::{AckSet, CHECKPOINT_BYTES_MAX, Checkpoint, CursorError, CursorId, RecordChange};
 use base::{Now, Position};
 use std::collections::BTreeMap;
 
@@ -92,6 +92,27 @@ impl ManagedLedger {
         let result =
             self.phase.check_open().and_then(|()| self.cursors.ops_properties(id, properties, &self.cx.options));
         self.finish_op(now, id, result, ctx, fx);
+    }
+
+    /// Changes owner records atomically. The changes are visible at once, and durable at `CursorDone { ctx }`, which is no
+    /// earlier than all previous cursor operations.
+    ///
+    /// # Errors
+    /// [`CursorError`]: nothing changed and no event follows.
+    ///
+    /// # Panics
+    /// If `changes` is empty.
+    pub fn write_owner_records(
+        &mut self,
+        now: Now,
+        changes: Vec<RecordChange>,
+        ctx: u64,
+        fx: &mut Fx,
+    ) -> Result<(), CursorError> {
+        self.phase.check_open()?;
+        self.cursors.write_owner_records(changes, ctx, &self.chain, &self.cx.options)?;
+        self.settle(now, fx);
+        Ok(())
     }
 
     /// Saves opaque state of the owner; `Checkpointed { ctx }` when durable. When a newer checkpoint comes before an

@@ -12,6 +12,7 @@ mod log;
 mod memory;
 mod model;
 mod offsets;
+mod owner_records;
 mod paging;
 mod users;
 mod world;
