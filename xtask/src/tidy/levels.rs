@@ -20,6 +20,7 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["wire", "auth", "crypt"]),
     (Kind::Pure, &["entry", "tenancy", "ledger", "bookie", "meta-api"]),
     (Kind::Pure, &["cursors", "link", "parity", "managed", "membership", "schemas", "selector"]),
+    (Kind::Pure, &["runs"]),
     (Kind::Pure, &["api"]),
     (Kind::Pure, &["pulsar-protocol", "http-protocol"]),
     (Kind::Pure, &["context"]),
