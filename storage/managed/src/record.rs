@@ -5,7 +5,7 @@
 //! - I2  a record with an encrypted ledger is unreadable to versions without encryption, which would deliver ciphertext as
 //!   messages and drop the key parameters on their first write.
 //! - I3  a record with pages is unreadable to versions without paging, which would lose the paged ledgers.
-//! - I4  a record with a compacted set is unreadable to versions without attached ledgers, which would lose its messages. They
+//! - I4  a record with a required set is unreadable to versions without attached ledgers, which would lose it. They
 //!   drop the other sets, which can be rebuilt.
 
 pub(crate) mod attached;
@@ -206,17 +206,17 @@ struct Paged<P, R> {
 
 const PAGED_NOTICE: &str = "not damaged but a paged ledger list: run a newer Meridian";
 
-/// How a record with a compacted set is stored (I4). Older versions fail on the epoch, as above.
+/// How a record with a required set is stored (I4). Older versions fail on the epoch, as above.
 #[derive(Serialize, Deserialize)]
-struct Compacted<P, R> {
-    compacted: bool,
+struct Required<P, R> {
+    format: u32,
     #[serde(skip_deserializing)]
     epoch: &'static str,
     pages: Option<P>,
     record: R,
 }
 
-const COMPACTED_NOTICE: &str = "not damaged but compacted (data format 6): run a newer Meridian";
+const REQUIRED_NOTICE: &str = "not damaged but compacted or rescheduled (data format 6): run a newer Meridian";
 
 /// The conditions and write that create a managed ledger within a larger transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -259,9 +259,8 @@ impl ManagedRecord {
 
     pub(crate) fn encode(&self) -> Bytes {
         let starts = Starts::pack(&self.ledgers);
-        if self.attached(SetName::Compacted).is_some() {
-            let record =
-                Compacted { compacted: true, epoch: COMPACTED_NOTICE, pages: self.pages.as_ref(), record: self }; // I4
+        if self.attached.as_ref().is_some_and(|attached| attached.sets.keys().any(|set| set.is_required())) {
+            let record = Required { format: 6, epoch: REQUIRED_NOTICE, pages: self.pages.as_ref(), record: self }; // I4
             return encode_json(&WithStarts { record, starts });
         }
         if let Some(pages) = &self.pages {
@@ -285,9 +284,8 @@ impl ManagedRecord {
         let record = if bytes.starts_with(br#"{"pages":"#) {
             serde_json::from_slice(bytes)
                 .map(|stored: Paged<_, Self>| Self { pages: Some(stored.pages), ..stored.record })
-        } else if bytes.starts_with(br#"{"compacted":"#) {
-            serde_json::from_slice(bytes)
-                .map(|stored: Compacted<_, Self>| Self { pages: stored.pages, ..stored.record })
+        } else if bytes.starts_with(br#"{"format":"#) {
+            serde_json::from_slice(bytes).map(|stored: Required<_, Self>| Self { pages: stored.pages, ..stored.record })
         } else if bytes.starts_with(br#"{"epoch":""#) {
             serde_json::from_slice(bytes).map(|stored: Encrypted<Self>| stored.encrypted)
         } else {

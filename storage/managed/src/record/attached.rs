@@ -16,15 +16,22 @@ use std::collections::BTreeMap;
 
 /// The name of a set of attached ledgers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "snake_case")]
 pub enum SetName {
     Compacted,
     Keys,
     Delay,
+    /// Cancellations and new delivery times, which cannot be rebuilt from the log.
+    DelayEdits,
 }
 
 impl SetName {
-    pub const ALL: [Self; 3] = [Self::Compacted, Self::Keys, Self::Delay];
+    pub const ALL: [Self; 4] = [Self::Compacted, Self::Keys, Self::Delay, Self::DelayEdits];
+
+    /// Whether its loss would lose or expose messages, so that older versions must refuse the log.
+    pub(crate) fn is_required(self) -> bool {
+        matches!(self, Self::Compacted | Self::DelayEdits)
+    }
 }
 
 /// An attached ledger.
