@@ -106,7 +106,7 @@ impl AttachedWriter {
                 if let BookieResponse::Added { outcome: AddOutcome::ReadOnly, .. } = response {
                     self.full.insert(from);
                     let writable = cx.bookies.iter().filter(|bookie| !self.full.contains(bookie)).count();
-                    if writable < usize::from(self.writer.metadata().replication.ack_quorum()) {
+                    if writable < self.writer.metadata().replication.ack_quorum() as usize {
                         return failed("the disks of the bookies are full");
                     }
                 }
