@@ -28,6 +28,11 @@ impl<T> LazyBox<T> {
     pub fn if_used(&mut self) -> Option<&mut T> {
         self.0.as_deref_mut()
     }
+
+    /// Like [`Self::if_used`], for reading. Cheaper than dereferencing an unused box.
+    pub fn as_used(&self) -> Option<&T> {
+        self.0.as_deref()
+    }
 }
 
 impl<T: Untouched> Deref for LazyBox<T> {

@@ -25,6 +25,7 @@ mod kind {
     /// The content of an admin request or response.
     pub(super) const CONTENT: u8 = 8;
     pub(super) const QUOTA_USAGE: u8 = 9;
+    pub(super) const TXN_MESSAGES: u8 = 10;
 }
 
 /// Largest head, in bytes: a region's name and a reason, or a list of bundles.
@@ -50,6 +51,8 @@ pub enum ClusterFrame {
     AdminRequest { incarnation: u64, id: u64, content: Bytes },
     /// The response, with the incarnation and id of the request.
     AdminResponse { incarnation: u64, id: u64, content: Bytes },
+    /// Messages between transaction coordinators and topics. Sent only to nodes that read data format 6.
+    TxnMessages { content: Bytes },
 }
 
 /// How much traffic one bundle carries.
@@ -129,6 +132,7 @@ pub fn encode(frame: &ClusterFrame, out: &mut Vec<Bytes>) {
         ClusterFrame::AdminResponse { incarnation, id, content } => {
             encode_admin(kind::ADMIN_RESPONSE, *incarnation, *id, content, out)
         }
+        ClusterFrame::TxnMessages { content } => encode_admin(kind::TXN_MESSAGES, 0, 0, content, out),
     }
 }
 
@@ -155,12 +159,13 @@ pub fn decode(bytes: &Bytes) -> Result<ClusterFrame, PeerFrameError> {
         peer::expect_empty(&rest)?;
         return peer::finish(frame, &opened);
     }
-    if matches!(kind, kind::ADMIN_REQUEST | kind::ADMIN_RESPONSE) {
+    if matches!(kind, kind::ADMIN_REQUEST | kind::ADMIN_RESPONSE | kind::TXN_MESSAGES) {
         let (incarnation, id) = (opened.fields.try_get_u64()?, opened.fields.try_get_u64()?);
         peer::finish((), &opened)?;
         let content = take_content(&rest)?;
         return Ok(match kind {
             kind::ADMIN_REQUEST => ClusterFrame::AdminRequest { incarnation, id, content },
+            kind::TXN_MESSAGES => ClusterFrame::TxnMessages { content },
             _ => ClusterFrame::AdminResponse { incarnation, id, content },
         });
     }
@@ -264,7 +269,7 @@ mod tests {
         BundleUnits { namespace, lower, upper: lower + 1, units: 7 }
     }
 
-    fn all() -> [ClusterFrame; 8] {
+    fn all() -> [ClusterFrame; 9] {
         [
             ClusterFrame::RegionUp { region: west() },
             ClusterFrame::RegionDown { region: west(), reason: "the link is cut".to_owned() },
@@ -276,6 +281,7 @@ mod tests {
             ClusterFrame::Load { units: 70, read_only: true, bundles: vec![bundle(1), bundle(2)] },
             ClusterFrame::AdminRequest { incarnation: 4, id: 8, content: Bytes::from_static(b"{\"topic\":1}") },
             ClusterFrame::AdminResponse { incarnation: 4, id: u64::MAX, content: Bytes::new() },
+            ClusterFrame::TxnMessages { content: Bytes::from_static(b"[]") },
         ]
     }
 

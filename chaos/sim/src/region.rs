@@ -73,6 +73,7 @@ impl Region {
                 let record = NodeRecord {
                     cookie: node.0,
                     data_format: options.data_format(),
+                    newest_format: Some(entry::DATA_FORMAT_NEWEST),
                     pulsar_url: url_of(&region.name, node),
                     http_url: format!("http://{}-{}:8080", region.name, node.0),
                     ..NodeRecord::default()

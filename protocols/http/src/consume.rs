@@ -434,6 +434,7 @@ impl Subscriber {
                     consumer_id: consumer as u64,
                     request_id: None,
                     acked,
+                    txn: None,
                 })));
             }
             fx.push(HandlerAction::Consumed { consumer_id: consumer as u64, bytes });
@@ -484,7 +485,7 @@ impl Subscriber {
 
 fn acknowledge(consumer_id: u64, ids: Vec<AckedId>, fx: &mut Effects<HandlerAction>) {
     let acked = AckedIds::Individual(ids);
-    fx.push(HandlerAction::Request(ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked })));
+    fx.push(HandlerAction::Request(ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked, txn: None })));
 }
 
 /// Requests redelivery of entries.

@@ -243,6 +243,7 @@ impl<T> Publisher<T> {
             highest_sequence_id: None,
             format: entry::EntryFormat::Pulsar,
             body,
+            txn: None,
         })));
     }
 

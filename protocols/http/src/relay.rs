@@ -52,7 +52,14 @@ impl Relay {
             ClientRequest::Authenticate(credentials) => emit(connect(*credentials).into()),
             ClientRequest::Pong => emit(commands::pong()),
             request if !self.is_connected => self.queued.push(request),
-            ClientRequest::Publish(PublishRequest { producer_id, sequence_id, highest_sequence_id, format, body }) => {
+            ClientRequest::Publish(PublishRequest {
+                producer_id,
+                sequence_id,
+                highest_sequence_id,
+                format,
+                body,
+                ..
+            }) => {
                 let send = CommandSend { producer_id, sequence_id, highest_sequence_id, ..CommandSend::default() };
                 encode_send(&send, &entry::tagged::tag(format, 1, &body), out);
             }
@@ -114,6 +121,7 @@ impl Relay {
             | ClientRequest::WatchLayout { .. }
             | ClientRequest::CloseLayout { .. }
             | ClientRequest::GetSchema(_)
+| ClientRequest::Txn(_)
             | ClientRequest::RegisterSchema { .. } => (),
         }
     }
@@ -151,7 +159,8 @@ impl Relay {
                 Some(ids) => {
                     let (consumer_id, request_id) = (done.request_id, Some(done.request_id));
                     out.push(encode_command(
-                        &ack(AckRequest { consumer_id, request_id, acked: AckedIds::Individual(ids) }).into(),
+                        &ack(AckRequest { consumer_id, request_id, acked: AckedIds::Individual(ids), txn: None })
+                            .into(),
                     ));
                     return None;
                 }

@@ -88,6 +88,7 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::WatchLayout { .. }
         | ClientRequest::CloseLayout { .. }
         | ClientRequest::GetSchema(_)
+        | ClientRequest::Txn(_)
         | ClientRequest::RegisterSchema { .. } => None,
     }
 }

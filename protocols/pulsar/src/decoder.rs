@@ -117,6 +117,7 @@ pub fn publish(command: &CommandSend, payload: Option<Bytes>) -> PublishRequest 
         highest_sequence_id: command.highest_sequence_id,
         format,
         body,
+        txn: None,
     }
 }
 
@@ -192,7 +193,7 @@ pub fn ack(command: CommandAck) -> Result<AckRequest, Option<ClientEvent>> {
         // A cumulative ack of zero or several ids succeeds and changes nothing, as in Pulsar.
         (AckType::Cumulative, _) => AckedIds::Individual(Vec::new()),
     };
-    Ok(AckRequest { consumer_id: command.consumer_id, request_id: command.request_id, acked })
+    Ok(AckRequest { consumer_id: command.consumer_id, request_id: command.request_id, acked, txn: None })
 }
 
 fn acked_id(id: MessageIdData) -> AckedId {

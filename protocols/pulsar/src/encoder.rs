@@ -57,6 +57,10 @@ pub(crate) fn server_error(code: ErrorCode) -> ServerError {
         ErrorCode::Terminated => ServerError::TopicTerminatedError,
         ErrorCode::TooMany => ServerError::TooManyRequests,
         ErrorCode::IncompatibleSchema => ServerError::IncompatibleSchema,
+        ErrorCode::CoordinatorNotFound => ServerError::TransactionCoordinatorNotFound,
+        ErrorCode::TxnNotFound => ServerError::TransactionNotFound,
+        ErrorCode::InvalidTxnStatus => ServerError::InvalidTxnStatus,
+        ErrorCode::TxnConflict => ServerError::TransactionConflict,
         ErrorCode::Failed => ServerError::UnknownError,
     }
 }

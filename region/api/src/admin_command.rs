@@ -2,11 +2,14 @@
 //!
 //! Used by the admin REST API and the CLI; independent of HTTP. The caller has already authorized the command.
 
+use crate::delayed::{DelayedOp, DelayedPage};
 use crate::insight::{DispatchStatus, MessageTrace};
+use crate::key_lookup::KeyValue;
 use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
 pub use crate::position::{MessageIdView, StartAt};
 use crate::stats::{BacklogAgeScope, BalanceCounts, InternalStats, TopicMetrics, TopicStats};
 use crate::throttling::Throttling;
+use crate::txn::{COORDINATORS, CoordinatorOp, CoordinatorStats, ParticipantStats, TxnInfo};
 use base::{NamespaceName, OwnerId, Position, RegionName, SubscriptionName, TenantName, TopicName};
 use bytes::Bytes;
 use parity::{AckCheckRequest, AckCheckResponse, DigestPage, DigestRequest, TopicLink};
@@ -206,10 +209,18 @@ pub enum TopicOp {
     Heard,
     /// Rejects all further messages; replies with the last position.
     Terminate,
-    /// Hides messages superseded by a later one with the same key from `read_compacted` consumers.
+    /// Starts a compaction.
     Compact,
     /// Status of the last compaction.
     Compaction,
+    /// The latest message with this key.
+    GetKey {
+        key: Vec<u8>,
+    },
+    Delayed(DelayedOp),
+    /// The transactions that are open on the topic.
+    Transactions,
+    Coordinator(CoordinatorOp),
 }
 
 /// Whether an operation overrides its preconditions.
@@ -275,6 +286,12 @@ pub enum AdminReply {
     Compaction(CompactionStatus),
     Dispatching(Box<DispatchStatus>),
     Journey(Box<MessageTrace>),
+    /// `None`: the topic has no message with the key.
+    Key(Option<Box<KeyValue>>),
+    Delayed(Box<DelayedPage>),
+    Participant(Box<ParticipantStats>),
+    Coordinator(Box<CoordinatorStats>),
+    Transactions(Vec<TxnInfo>),
     #[serde(skip)]
     BrokerStats(Box<BrokerStats>),
     #[serde(skip)]
@@ -348,6 +365,8 @@ pub struct BrokerStats {
     pub audit: membership::AuditStats,
     pub primaries: PrimaryStats,
     pub balance: BalanceCounts,
+    /// The transaction coordinators that run on this node, by id.
+    pub coordinators: [Option<CoordinatorStats>; COORDINATORS],
 }
 
 /// Stats of namespaces with a primary region, and of redirected clients.

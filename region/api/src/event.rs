@@ -56,6 +56,14 @@ pub enum ErrorCode {
     TooMany,
     /// The schema is incompatible with the topic's.
     IncompatibleSchema,
+    /// Retriable: the transaction coordinator does not run on this node now.
+    CoordinatorNotFound,
+    /// The transaction is unknown, or another role's.
+    TxnNotFound,
+    /// The transaction's status does not allow the request.
+    InvalidTxnStatus,
+    /// Another transaction has acknowledged the message.
+    TxnConflict,
     /// None of the above.
     Failed,
 }
@@ -214,6 +222,7 @@ pub enum ClientEvent {
         request_id: u64,
         outcome: Result<u64, BrokerError>,
     },
+    Txn(Box<crate::txn::TxnResponse>),
 }
 
 /// How a topic is divided.

@@ -154,6 +154,9 @@ pub enum BrokerInput {
         issuer: String,
         fetched: FetchedKeys,
     },
+    JobDone(crate::job::JobDone),
+    /// Transaction messages that another node sent with [`BrokerEffect::TxnMessages`].
+    TxnMessages(Bytes),
 }
 
 /// All effects of a broker.
@@ -181,6 +184,13 @@ pub enum BrokerEffect {
     /// Fetch this issuer's token signing keys; always gets a response, even on failure.
     FetchKeys {
         issuer: String,
+    },
+    /// Run this in the pool; the result returns as [`BrokerInput::JobDone`].
+    Job(crate::job::Job),
+    /// Transaction messages for the broker of another node; they may be lost.
+    TxnMessages {
+        to: NodeId,
+        content: Bytes,
     },
     /// An alarm for the operator; logged as a warning and counted.
     Alarm {

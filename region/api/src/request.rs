@@ -10,7 +10,7 @@
 use crate::admin_command::{Force, StartAt};
 use crate::client::{Durability, KeySharedSpec, SubType};
 use crate::client_library::ClientLibrary;
-use base::{Domain, NamespaceName, Position};
+use base::{Domain, NamespaceName, Position, TxnId};
 use bytes::Bytes;
 use entry::EntryFormat;
 use std::collections::BTreeMap;
@@ -99,6 +99,7 @@ pub enum ClientRequest {
         topic: String,
         schema: Box<Schema>,
     },
+    Txn(Box<crate::txn::TxnRequest>),
 }
 
 /// Authenticates a connection and negotiates its protocol version.
@@ -229,6 +230,7 @@ pub struct PublishRequest {
     pub format: EntryFormat,
     /// The messages, encoded in `format`.
     pub body: Bytes,
+    pub txn: Option<TxnId>,
 }
 
 /// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which relays HTTP clients
@@ -292,6 +294,7 @@ pub struct AckRequest {
     /// `None`: the client wants no response.
     pub request_id: Option<u64>,
     pub acked: AckedIds,
+    pub txn: Option<TxnId>,
 }
 
 /// Acknowledges messages of a subscription without a consumer.

@@ -25,6 +25,7 @@ use crate::session::env::SessionEnv;
 use crate::session::table::Sessions;
 use crate::topics::Topics;
 use crate::topics::deleting_namespaces::DeletingNamespaces;
+use crate::txn_routing::TxnRouting;
 use crate::usage::sweep::Sweeper;
 use api::admin_command::{BrokerStats, PrimaryStats};
 use api::io::{BrokerEffect, BrokerInput};
@@ -58,6 +59,7 @@ pub struct Broker {
     pub(crate) primaries: PrimaryState,
     pub(crate) maintenance: Maintenance,
     sweeper: Sweeper,
+    txn_routing: TxnRouting,
 }
 
 impl Broker {
@@ -81,6 +83,7 @@ impl Broker {
             primaries: PrimaryState::default(),
             maintenance: Maintenance::default(),
             sweeper: Sweeper::default(),
+            txn_routing: TxnRouting::default(),
             topics: Topics::new(region, rng),
         }
     }
@@ -117,6 +120,10 @@ impl Broker {
             BrokerInput::MetaEvents(events) => self.handle_meta_events(now, events),
             BrokerInput::Region(event) => self.handle_region(now, event),
             BrokerInput::Admin { id, command } => self.handle_admin(now, id, command),
+            BrokerInput::JobDone(done) => {
+                self.router(now).with_persistent(done.owner, |topic, env| topic.handle_job_done(done, env));
+            }
+            BrokerInput::TxnMessages(content) => crate::txn_routing::receive(&content, &mut self.router(now)),
             BrokerInput::Keys { issuer, fetched } => {
                 self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
             }
@@ -236,6 +243,7 @@ impl Broker {
             if events.is_empty() && self.topics.touched.is_empty() {
                 self.router(now).with_bundles(Bundles::release);
                 if self.topics.touched.is_empty() {
+                    self.txn_routing.flush(&mut self.out);
                     return self.topics.flush_usage(now, &self.core, &mut self.out);
                 }
             }
@@ -266,6 +274,7 @@ impl Broker {
             TopicEvent::LinkStarted { slot, number } => self.topics.links.add_sender(slot, number),
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
+            TopicEvent::Txn(message) => self.txn_routing.route(*message, &mut router!(self, now)),
             TopicEvent::ReplicaIsNew { topic, region } => {
                 crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }
@@ -325,6 +334,7 @@ impl Broker {
                 ..self.primaries.stats(&self.core)
             },
             balance: self.bundles.counts,
+            coordinators: Default::default(),
         }
     }
 

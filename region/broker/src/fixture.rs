@@ -289,6 +289,8 @@ impl TestBroker {
             BrokerEffect::Admin { reply, .. } => self.replies.push(reply),
             BrokerEffect::Region { to, frame, .. } => self.sent.push((to, frame)),
             BrokerEffect::Alarm { text } => self.alarms.push(text),
+            BrokerEffect::Job(job) => self.inbox.push_back(BrokerInput::JobDone(job.run())),
+            BrokerEffect::TxnMessages { to, .. } => panic!("there is no node {to}"),
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
             BrokerEffect::Log(record) => self.debug_log.push(*record),
             BrokerEffect::Spans(spans) => panic!("spans I1: tracing is off, but got {spans:?}"),

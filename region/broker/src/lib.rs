@@ -44,6 +44,7 @@ mod tenant_classes;
 #[cfg(test)]
 mod topic_tests;
 mod topics;
+mod txn_routing;
 mod usage;
 
 pub use crate::usage::reports::USAGE_KEY;

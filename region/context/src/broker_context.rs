@@ -261,6 +261,11 @@ impl BrokerContext {
         FormatSet::of_data_format(versions.fold(self.options.data_format, u32::min))
     }
 
+    /// Whether every node of the region can read transactions, compacted logs and indexes.
+    pub fn is_format_6_enabled(&self) -> bool {
+        self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(6))
+    }
+
     /// # Errors
     /// The reason why this region may not store an entry of this format.
     #[inline]

@@ -50,6 +50,8 @@ pub enum TopicEvent {
     ReplicaIsNew { topic: base::TopicName, region: RegionName },
     /// A topic was deleted whose consumers may have seen ids up to this claim.
     ClaimedTopicDeleted { topic: base::TopicName, claim: cursors::IdClaim },
+    /// For a transaction's coordinator or one of its topics, on any node.
+    Txn(Box<api::txn::TxnMessage>),
 }
 
 /// How events are delivered to a client.

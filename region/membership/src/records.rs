@@ -44,6 +44,9 @@ pub struct NodeRecord {
     /// The node's data format, if its operator has raised it. Older versions drop the field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_format: Option<u32>,
+    /// The newest data format that the node's binary reads. Versions before format 6 drop the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub newest_format: Option<u32>,
 }
 
 impl NodeRecord {

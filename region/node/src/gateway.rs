@@ -300,6 +300,7 @@ impl Gateway {
             | ClusterFrame::Load { .. }
             | ClusterFrame::QuotaUsage { .. }
             | ClusterFrame::AdminRequest { .. }
+            | ClusterFrame::TxnMessages { .. }
             | ClusterFrame::AdminResponse { .. } => (),
         }
     }

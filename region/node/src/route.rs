@@ -108,6 +108,8 @@ pub enum Input {
         issuer: String,
         fetched: FetchedKeys,
     },
+    /// The result of [`Output::Job`].
+    JobDone(api::job::JobDone),
     /// A frame from the broker or the admin API of another node of the region.
     ClusterFrame {
         from: NodeId,
@@ -160,6 +162,8 @@ pub enum Output {
     FetchKeys {
         issuer: String,
     },
+    /// Run this off the node's thread.
+    Job(api::job::Job),
     /// An alarm for the operator.
     Alarm {
         text: String,
@@ -302,6 +306,7 @@ impl Node {
             Input::Http { id, request } => {
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
+            Input::JobDone(done) => self.send_to_broker(now, BrokerInput::JobDone(done)),
             Input::Keys { issuer, fetched } => self.send_to_broker(now, BrokerInput::Keys { issuer, fetched }),
             Input::PeerRequest { from, request } => {
                 self.with_bookie(|bookie, fx| bookie.handle_request(now, from, request, fx));
@@ -428,6 +433,10 @@ impl Node {
             }
             BrokerEffect::Admin { id, reply } => {
                 self.with_admin(|admin, core, fx| admin.handle_broker(now, id, reply, core, fx));
+            }
+            BrokerEffect::Job(job) => out.push(Output::Job(job)),
+            BrokerEffect::TxnMessages { to, content } => {
+                out.push(Output::ClusterFrame { to, frame: ClusterFrame::TxnMessages { content } });
             }
             BrokerEffect::FetchKeys { issuer } => out.push(Output::FetchKeys { issuer }),
             BrokerEffect::Alarm { text } => out.push(Output::Alarm { text }),

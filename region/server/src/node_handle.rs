@@ -85,6 +85,13 @@ impl NodeHandle {
         self.inputs.is_closed()
     }
 
+    /// Runs a job on a blocking thread of the pool, and sends its result to the node.
+    pub(crate) fn run_job(&self, job: api::job::Job, pool: &tokio::runtime::Handle) {
+        let inputs = self.inputs.clone();
+        // An error means that the process is exiting.
+        pool.spawn_blocking(move || drop(inputs.blocking_send(ShardInput::Node(node::Input::JobDone(job.run())))));
+    }
+
     /// Waits for channel capacity, which applies backpressure to the sender.
     pub(crate) async fn send(&self, input: ShardInput) -> Result<(), NodeGone> {
         self.inputs.send(input).await.map_err(|_| NodeGone)

@@ -332,6 +332,7 @@ impl Shard {
                     }
                 }
             }
+            Output::Job(job) => self.executors.node.run_job(job, &self.executors.pool),
             Output::FetchKeys { issuer } => self.executors.issuers.refresh(&issuer),
             Output::Alarm { text } => tracing::warn!("{text}"),
             Output::Log(record) => crate::debug_log::write(&record),

@@ -69,19 +69,6 @@ pub(crate) fn skip_acked(read_from: Position, id: CursorId, env: &Env<'_>) -> Po
     cursor.acked_through(read_from).map_or(read_from, Position::next)
 }
 
-impl Unacked {
-    /// The part that compaction has left; `None` if it hides the whole entry.
-    pub(super) fn compacted(self, position: Position, env: &Env<'_>) -> Option<Self> {
-        let Some(hidden) = env.compaction_cursor.and_then(|id| cursor(env, id)) else { return Some(self) };
-        if hidden.is_acked(position) {
-            return None;
-        }
-        let Some(shown) = hidden.batch_ack(position) else { return Some(self) };
-        let both = if self.left.is_empty() { shown.clone() } else { shown.intersect(&AckSet::from_wire(&self.left)) };
-        (!both.is_empty()).then(|| Self { messages: both.unacked(), left: both.to_wire() })
-    }
-}
-
 impl DispatchCtx<'_> {
     /// Whether I1 allows sending to this consumer.
     pub(super) fn can_take(&self, env: &Env<'_>, key: ConsumerKey) -> bool {

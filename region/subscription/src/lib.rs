@@ -32,6 +32,7 @@ mod analysis;
 pub mod backlog;
 mod capacity;
 mod chunks;
+mod compacted_reads;
 mod consumer;
 mod cursor_ops;
 mod deliver;

@@ -171,6 +171,9 @@ impl Fixture {
             outflow: &mut Default::default(),
             regions: &self.regions,
             compaction_cursor: None,
+            compacted: &mut Default::default(),
+            delays: &mut Default::default(),
+            txns: &mut Default::default(),
             partition: self.partition,
             traced: None,
         };

@@ -52,6 +52,8 @@ pub enum TopicCall {
         id: AdminId,
         op: TopicOp,
     },
+    /// A message from a transaction's coordinator, or for it.
+    Txn(Box<api::txn::TxnMessage>),
     /// A remote region opens a replication link for this topic.
     LinkOpen {
         from: RegionName,
@@ -67,7 +69,11 @@ impl TopicCall {
         match self {
             Self::Produce(spec) => Some(ClientHandle::Producer(spec.key)),
             Self::Subscribe(spec) => Some(ClientHandle::Consumer(spec.consumer.key)),
-            Self::AckFor { .. } | Self::LastMessage { .. } | Self::Admin { .. } | Self::LinkOpen { .. } => None,
+            Self::AckFor { .. }
+            | Self::LastMessage { .. }
+            | Self::Admin { .. }
+            | Self::Txn(_)
+            | Self::LinkOpen { .. } => None,
         }
     }
 
@@ -91,6 +97,12 @@ impl TopicCall {
             Self::Admin { id, .. } => {
                 let reply = AdminReply::Failed(AdminFailure::new(failure_kind(code), reason));
                 out.effect(BrokerEffect::Admin { id, reply });
+            }
+            // After any other error the sender repeats the message.
+            Self::Txn(message) => {
+                if let Some(reply) = message.refused(reason).filter(|_| code == ErrorCode::TopicNotFound) {
+                    out.notify(TopicEvent::Txn(Box::new(reply)));
+                }
             }
             Self::LinkOpen { from, link, .. } => {
                 // After a final rejection, the other region stops retaining entries for this one.

@@ -168,6 +168,7 @@ impl Clients {
                 TopicCall::AckFor { .. }
                 | TopicCall::LastMessage { .. }
                 | TopicCall::Admin { .. }
+                | TopicCall::Txn(_)
                 | TopicCall::LinkOpen { .. } => (),
             }
         }

@@ -18,6 +18,7 @@ mod key_index;
 use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
 use crate::compaction::key_index::KeyIndex;
+use crate::log::completion::Completion;
 use crate::log::{COMPACTION_CURSOR, TopicLog};
 use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, CompactionStatus, FailureKind, MessageIdView};
@@ -118,6 +119,16 @@ impl Compaction {
         self.state.outcome = log.ledger.cursor(cursor).and_then(|cursor| CompactionResult::of(cursor.properties()));
         log.apply_retention(env);
     }
+
+    pub(crate) fn get_key(&mut self, id: AdminId, _key: Vec<u8>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        fail(env.out, id, FailureKind::NotAllowed, format!("topic {} has no key index", log.name));
+    }
+
+    /// Handles a completion if it is this component's, and then takes it.
+    pub(crate) fn complete(&mut self, _done: &mut Option<Completion>, _log: &mut TopicLog, _env: &mut TopicEnv<'_>) {}
+
+    /// The topic is gone: fails the requests that wait.
+    pub(crate) fn end(&mut self, _reason: &str, _env: &mut TopicEnv<'_>) {}
 
     pub(crate) fn admin_compact(&mut self, id: AdminId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         if self.state.run.is_some() {

@@ -2,6 +2,7 @@
 //!
 //! It calls no component. Where it cannot continue, it returns the reason to its caller.
 
+pub(crate) mod completion;
 mod cursor_replies;
 pub mod dedup;
 mod dispatch_rates;
@@ -52,6 +53,9 @@ pub struct TopicLog {
     pub(crate) dedup_expiry: Option<Mono>,
     /// The cursor that hides superseded messages from consumers with `readCompacted`.
     pub compaction_cursor: Option<CursorId>,
+    pub compacted: LazyBox<compacted::CompactedLog>,
+    pub delays: LazyBox<delay::DelayIndex>,
+    pub txns: LazyBox<txn::participant::Participant>,
     pub(crate) requests: StorageRequests,
     pub(crate) cursor_replies: CursorReplies,
     pub meters: TopicMeters,
@@ -93,6 +97,9 @@ impl TopicLog {
             is_terminating: false,
             dedup_expiry: None,
             compaction_cursor: None,
+            compacted: LazyBox::default(),
+            delays: LazyBox::default(),
+            txns: LazyBox::default(),
             requests: StorageRequests::default(),
             cursor_replies: CursorReplies::default(),
             meters: TopicMeters::default(),
@@ -110,6 +117,13 @@ impl TopicLog {
             Some(last) => MessageIdView { position: last.position, partition, batch_index: last.batch_index },
             None => MessageIdView { position: Position::EARLIEST, partition, batch_index: -1 },
         }
+    }
+
+    /// The last entry that may be read: no transaction is open at or before it.
+    pub fn stable_position(&self) -> Position {
+        let chain = self.ledger.chain();
+        let unstable = self.txns.as_used().and_then(txn::participant::Participant::first_unstable);
+        unstable.map_or_else(|| chain.last_confirmed(), |first| chain.previous(first))
     }
 
     /// Whether a restart would find the topic terminated.

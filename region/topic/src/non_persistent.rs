@@ -155,6 +155,10 @@ impl NonPersistentTopic {
                 env.out.emit(conn, api::event::ClientEvent::Success { request_id });
             }
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
+            TopicCall::Txn(_) => {
+                let reason = format!("topic {} is non-persistent, and transactions need a persistent one", self.name);
+                call.reject(ErrorCode::TopicNotFound, &reason, env.out);
+            }
             TopicCall::LastMessage { .. } | TopicCall::LinkOpen { .. } => {
                 let reason = format!("topic {} is non-persistent and has no log", self.name);
                 call.reject(ErrorCode::NotAllowed, &reason, env.out);

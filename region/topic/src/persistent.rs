@@ -12,6 +12,7 @@
 mod admin_routing;
 mod close;
 mod encryption;
+mod features;
 mod inactivity;
 mod inputs;
 mod open;
@@ -36,6 +37,10 @@ pub struct Topic {
     pub log: TopicLog,
     pub subs: Subscriptions,
     pub compaction: Compaction,
+    pub transactions: crate::transactions::Transactions,
+    pub compacted: crate::compacted_log::CompactedReads,
+    pub delayed: crate::delayed::Delayed,
+    pub coordinator: crate::coordinator::CoordinatorHost,
     pub account: Box<Account>,
     pub replication: Replication,
     checkpointing: Checkpointing,

@@ -139,6 +139,9 @@ impl Subscriptions {
             outflow: &mut log.outflow,
             regions: &env.core.region_names,
             compaction_cursor: log.compaction_cursor,
+            compacted: &mut log.compacted,
+            delays: &mut log.delays,
+            txns: &mut log.txns,
             partition,
             traced: env.core.options.traces.then(|| (&log.name, sub.name().clone())),
         };

@@ -4,8 +4,10 @@ use wire::stored::EntryFormat;
 
 /// The data format that a node writes until its operator raises it. Its entries are readable by every earlier version.
 pub const DATA_FORMAT_DEFAULT: u32 = 4;
-/// The newest data format of this build.
+/// The highest data format that an operator can set.
 pub const DATA_FORMAT_MAX: u32 = 5;
+/// The newest data format of this build. It needs no setting: only topics that use its features have its structures.
+pub const DATA_FORMAT_NEWEST: u32 = 6;
 
 /// The formats other than Pulsar's, each with the first data format that may store it.
 const INTRODUCED: [(EntryFormat, u32); 1] = [(EntryFormat::Plain, 5)];

@@ -192,6 +192,10 @@ impl World {
                     self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
                 }
             }
+            Output::Job(job) => {
+                let input = Box::new(Input::JobDone(job.run()));
+                self.queue.schedule(self.now, Event::Input { host: index, boot, input });
+            }
             // No issuer is configured here.
             Output::FetchKeys { issuer } => {
                 let fetched = Err(auth::IssuerError::Unreachable("no issuer in the simulation".to_owned()));

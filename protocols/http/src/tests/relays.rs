@@ -82,6 +82,7 @@ fn a_message_arrives_as_it_was_sent() {
         highest_sequence_id: None,
         format: Default::default(),
         body: sent.body,
+        txn: None,
     };
     relay.encode_request(ClientRequest::Publish(publish), &mut out);
     assert!(matches!(written_commands(&mut out)[..], [Command::Send(_)]));
@@ -112,7 +113,10 @@ fn a_relay_is_not_done_until_all_requests_are_sent() {
     let (mut relay, mut out) = (Relay::default(), Vec::new());
     let ids = vec![AckedId { position: at(1), ack_set: Vec::new() }];
     let acked = AckedIds::Individual(ids.clone());
-    relay.encode_request(ClientRequest::Ack(AckRequest { consumer_id: 0, request_id: None, acked }), &mut out);
+    relay.encode_request(
+        ClientRequest::Ack(AckRequest { consumer_id: 0, request_id: None, acked, txn: None }),
+        &mut out,
+    );
     assert!(!relay.is_done(), "it waits for the other node to let the client in");
     receive(&mut relay, commands::connected("x", 21, 1 << 20, FeatureFlags::default()), &mut out);
     assert!(relay.is_done() && matches!(written_commands(&mut out)[..], [Command::Ack(_)]));

@@ -473,6 +473,7 @@ impl Fixture {
                     self.broker.handle(self.now, BrokerInput::Bookie { from, response });
                 }
             }
+            BrokerEffect::Job(job) => self.broker.handle(self.now, BrokerInput::JobDone(job.run())),
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
             // The response repeats this warning in a header.
             BrokerEffect::Alarm { text } if text.contains("accepted a schema that Apache Pulsar refuses") => (),

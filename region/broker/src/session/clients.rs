@@ -210,6 +210,9 @@ impl Clients {
                 env.on_register_schema(conn, request_id, &topic, *schema)
             }
 
+            Request::Txn(request) => {
+                env.router.out.reject(conn, request.request_id, (ErrorCode::NotAllowed, String::new()))
+            }
             Request::RenewCredentials(credentials) => auth.on_auth_response(conn, credentials, rechecks, env),
             Request::Ping => env.router.out.emit(conn, ClientEvent::Pong),
             Request::Pong => (),

@@ -35,6 +35,7 @@ fn publish(broker: &mut TestBroker, conn: u64, format: EntryFormat, body: Bytes)
             highest_sequence_id: None,
             format,
             body,
+            txn: None,
         }),
     ] {
         broker.handle(BrokerInput::Client(ClientInput::Request { conn: ConnId(conn), request }));

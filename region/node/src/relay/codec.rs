@@ -74,9 +74,13 @@ fn take_items<T, C: FromIterator<T>>(input: &mut &[u8], take: fn(&mut &[u8]) -> 
 
 /// Implements [`Field`] for structs, from their fields in wire order.
 macro_rules! records {
-    ($($type:ty { $($field:ident),* })*) => {$(
+    ($($type:ty { $($field:ident),* $(; $local:ident)? })*) => {$(
         impl $crate::relay::codec::Field for $type {
             fn encode(&self, out: &mut Vec<u8>) -> CodecResult<()> {
+                // An optional field after the semicolon cannot be relayed.
+                $(if self.$local.is_some() {
+                    return Err($crate::relay::codec::CodecError::Unsupported);
+                })?
                 $crate::relay::codec::put_prefixed(out, |out| {
                     $(self.$field.encode(out)?;)*
                     Ok(())
@@ -85,7 +89,7 @@ macro_rules! records {
 
             fn decode(input: &mut &[u8]) -> CodecResult<Self> {
                 let fields = &mut $crate::relay::codec::take_prefixed(input)?;
-                Ok(Self { $($field: Field::decode(fields)?),* })
+                Ok(Self { $($field: Field::decode(fields)?,)* $($local: None)? })
             }
         }
     )*};

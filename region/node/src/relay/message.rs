@@ -135,12 +135,12 @@ records! {
     CreateProducer {
         request_id, producer_id, topic, name, epoch, access, topic_epoch, metadata, schema, initial_subscription, encrypted
     }
-    PublishRequest { producer_id, sequence_id, highest_sequence_id, format, body }
+    PublishRequest { producer_id, sequence_id, highest_sequence_id, format, body; txn }
     SubscribeRequest {
         request_id, consumer_id, topic, subscription, sub_type, durability, consumer_name, priority_level, key_shared, epoch,
         metadata, start, properties, replicated, schema, read_compacted, create_topic
     }
-    AckRequest { consumer_id, request_id, acked }
+    AckRequest { consumer_id, request_id, acked; txn }
     AckSubscriptionRequest { request_id, topic, subscription, ids }
     RedeliverRequest { consumer_id, positions, epoch }
     OrderedNackRequest { consumer_id, failed, returned }

@@ -39,7 +39,14 @@ fn remote(conn: u64) -> RemoteId {
 
 fn publish(sequence_id: u64, bytes: usize) -> ClientRequest {
     let (format, body) = (wire::stored::EntryFormat::Plain, vec![7; bytes].into());
-    ClientRequest::Publish(PublishRequest { producer_id: 0, sequence_id, highest_sequence_id: None, format, body })
+    ClientRequest::Publish(PublishRequest {
+        producer_id: 0,
+        sequence_id,
+        highest_sequence_id: None,
+        format,
+        body,
+        txn: None,
+    })
 }
 
 fn entry(bytes: usize) -> ClientEvent {

@@ -50,6 +50,9 @@ impl Node {
                     self.with_admin(|admin, core, fx| admin.handle_peer_response(now, from, id, &content, core, fx));
                 }
             }
+            ClusterFrame::TxnMessages { content } => {
+                self.send_to_broker(now, api::io::BrokerInput::TxnMessages(content))
+            }
             frame => self.with_gateway(|gateway, effects| gateway.handle_node_frame(from, frame, effects)),
         }
     }

@@ -202,6 +202,7 @@ impl ClusterStartup {
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
             record.version = Some(membership::VERSION.to_owned());
+            record.newest_format = Some(entry::DATA_FORMAT_NEWEST);
             record.data_format = Some(config.data_format).filter(|format| *format > entry::DATA_FORMAT_DEFAULT);
         });
         let record = record.await?;

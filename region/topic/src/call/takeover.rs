@@ -64,6 +64,7 @@ impl PendingTakeovers {
             | TopicCall::AckFor { .. }
             | TopicCall::LastMessage { .. }
             | TopicCall::Admin { .. }
+            | TopicCall::Txn(_)
             | TopicCall::LinkOpen { .. } => None,
         })
     }

@@ -54,6 +54,10 @@ impl NonPersistentTopic {
             | TopicOp::Digest(_)
             | TopicOp::Acked(_)
             | TopicOp::Terminate
+            | TopicOp::GetKey { .. }
+            | TopicOp::Delayed(_)
+            | TopicOp::Transactions
+            | TopicOp::Coordinator(_)
             | TopicOp::Compact
             | TopicOp::Compaction => {
                 self.reject_unsupported(id, "it keeps no messages, and this operation needs stored ones", env)

@@ -81,6 +81,10 @@ impl Topic {
             }
             TopicOp::Heard => reply(env.out, id, AdminReply::Heard(origin_watermarks(path.log, env))),
             TopicOp::Terminate => admin.admin_terminate(id, path.log, path.publishing, env),
+            TopicOp::GetKey { key } => compaction.get_key(id, key, path.log, env),
+            TopicOp::Delayed(op) => self.delayed.handle_admin(id, op, path, env),
+            TopicOp::Transactions => self.transactions.admin_stats(id, path, env),
+            TopicOp::Coordinator(op) => self.coordinator.handle_admin(id, op, path, env),
             TopicOp::Compact => compaction.admin_compact(id, path.log, env),
             TopicOp::Compaction => reply(env.out, id, AdminReply::Compaction(compaction.status())),
         }

@@ -44,6 +44,7 @@ impl Topic {
             call.reject(code, &reason, env.out);
         }
         self.admin.fail_all(&reason, env.out);
+        self.end_features(&reason, env);
         self.log.cursor_replies.fail_all(&reason, env.out);
         for creating in
             std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)

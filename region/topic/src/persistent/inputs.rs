@@ -161,6 +161,10 @@ impl Topic {
             TopicCall::LastMessage { key, request_id, subscription } => {
                 self.compaction.send_last_message(key, request_id, &subscription, &self.log, &self.subs, env);
             }
+            TopicCall::Txn(message) if message.is_for_coordinator() => {
+                self.coordinator.handle_message(*message, &mut data_path!(self), env)
+            }
+            TopicCall::Txn(message) => self.transactions.handle_message(*message, &mut data_path!(self), env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => {
                 self.replication.handle_link_open(from, link, origin, &mut self.log, &mut self.subs, env)

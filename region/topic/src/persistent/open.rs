@@ -45,6 +45,10 @@ impl Topic {
             log: TopicLog::open(slot, name, create, rng, env),
             subs: Subscriptions::default(),
             compaction: Compaction::default(),
+            transactions: Default::default(),
+            compacted: Default::default(),
+            delayed: Default::default(),
+            coordinator: Default::default(),
             account: Box::default(),
             replication: Replication::default(),
             checkpointing: Checkpointing::default(),
@@ -165,6 +169,7 @@ impl Topic {
         if load.options != self.log.settings.subscription_options() {
             self.subs.apply_subscription_options(&mut self.log, env);
         }
+        self.open_features(env);
         self.publishing.queue.apply_durability(&self.log, env);
         self.checkpointing.init_dedup(&mut self.log, &self.subs, &self.replication, env);
         self.replication.replicated.refresh_all_replicated(&self.log, &mut self.subs, env);

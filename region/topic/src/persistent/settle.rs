@@ -9,6 +9,7 @@ use crate::admin::respond_found;
 use crate::call::takeover::ConnSet;
 use crate::data_path::data_path;
 use crate::log::Phase;
+use crate::log::completion::Completion;
 use crate::log::replay::Opening;
 use crate::subscriptions::time_search::SearchPurpose;
 use crate::{Topic, TopicEnv};
@@ -60,6 +61,7 @@ impl Topic {
                     continue;
                 }
                 if self.log.is_ready() {
+                    self.settle_features(env);
                     self.replication.replicated.settle_id_claims(
                         &mut self.log,
                         &mut self.subs,
@@ -194,8 +196,11 @@ impl Topic {
         {
             return;
         }
-        if let (Some(id), Some(result)) = (self.log.requests.take_read(read), result) {
+        let Some(result) = result else { return };
+        if let Some(id) = self.log.requests.take_read(read) {
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_read_done(read, result, sub_env));
+        } else {
+            self.complete_feature(Completion::Read { read, result }, env);
         }
     }
 
@@ -214,6 +219,8 @@ impl Topic {
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_cursor_done(ctx, result, sub_env));
         } else if !self.log.cursor_replies.complete(ctx, &result, env.out)
             && !self.compaction.handle_compaction_done(ctx, &result, &mut self.log, env)
+            && let Some(Completion::Cursor { result, .. }) =
+                self.complete_feature(Completion::Cursor { ctx, result }, env)
         {
             self.replication.handle_link_cursor_done(ctx, &result, &mut self.log, &mut self.subs, env);
         }
@@ -249,7 +256,7 @@ impl Topic {
             next,
             earliest(self.replication.links.next_deadline(), self.replication.replicated.drain_deadline(&self.subs)),
         );
-        next = earliest(next, self.admin.next_deadline());
+        next = earliest(next, earliest(self.admin.next_deadline(), self.features_deadline()));
         next = earliest(next, earliest(self.publishing.queue.next_deadline(), self.stats_requests.next_deadline()));
 
         next =
@@ -288,6 +295,7 @@ impl Topic {
         self.stats_requests.continue_collecting(&mut data_path!(self), &self.compaction, env);
         self.stats_requests.expire_age_requests(now, &self.log, env);
         self.publishing.on_dedup_deadline(&mut self.log, env);
+        self.on_features_deadline(env);
         self.compaction.on_compaction_deadline(&mut self.log, env);
         self.admin.on_truncation_deadline(
             &mut self.log,

@@ -48,6 +48,7 @@ fn publish(fixture: &mut TestBroker, conn: u64, sequence_id: u64, text: &str) ->
         highest_sequence_id: None,
         format: Default::default(),
         body: body(text),
+        txn: None,
     };
     request(fixture, conn, ClientRequest::Publish(publish))
 }
@@ -95,8 +96,11 @@ fn a_message_is_stored_delivered_and_acknowledged_without_a_pulsar_frame() {
     let sent = entries(request(&mut fixture, 2, ClientRequest::Flow { consumer_id: 9, messages: 10 }));
     assert_eq!((sent.len(), sent[0].position, &sent[0].body), (1, position, &body("hello")));
     let acked = AckedIds::Individual(vec![AckedId { position, ack_set: Vec::new() }]);
-    let events =
-        request(&mut fixture, 2, ClientRequest::Ack(AckRequest { consumer_id: 9, request_id: Some(5), acked }));
+    let events = request(
+        &mut fixture,
+        2,
+        ClientRequest::Ack(AckRequest { consumer_id: 9, request_id: Some(5), acked, txn: None }),
+    );
     assert_eq!(events, [ClientEvent::Acked { consumer_id: 9, request_id: 5, outcome: Ok(()) }]);
 }
 

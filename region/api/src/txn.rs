@@ -1,0 +1,230 @@
+//! Transactions: requests of clients, messages between coordinators and topics, and admin operations.
+
+use crate::event::BrokerError;
+use base::{Position, SubscriptionName, TopicName, TxnId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// Coordinators in every region.
+pub const COORDINATORS: usize = 4;
+
+/// The partitioned topic whose partitions are the coordinators. Clients look it up to find them.
+pub const COORDINATOR_TOPIC: &str = "persistent://pulsar/system/transaction_coordinator_assign";
+
+/// The topic whose owner runs this coordinator; `None` if there is no such coordinator.
+pub fn coordinator_topic(coordinator: u64) -> Option<TopicName> {
+    let name = (coordinator < COORDINATORS as u64).then(|| format!("{COORDINATOR_TOPIC}-partition-{coordinator}"))?;
+    TopicName::parse(&name).ok()
+}
+
+/// The coordinator that lives in this topic, if any.
+pub fn coordinator_of(topic: &TopicName) -> Option<u64> {
+    let index = u64::from(topic.partition().filter(|_| topic.tenant().as_str() == "pulsar")?);
+    (coordinator_topic(index)? == *topic).then_some(index)
+}
+
+/// How a transaction ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Outcome {
+    Commit,
+    Abort,
+}
+
+/// What a transaction does on a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Access {
+    Publish,
+    /// On any of its subscriptions.
+    Acknowledge,
+}
+
+/// A client's request to a coordinator.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TxnRequest {
+    pub request_id: u64,
+    /// `Connect` and `Begin` use only its coordinator.
+    pub txn: TxnId,
+    pub action: TxnAction,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TxnAction {
+    /// Succeeds once the coordinator is ready on this node.
+    Connect,
+    Begin {
+        timeout_ms: u64,
+    },
+    /// The transaction is going to publish to these topics.
+    AddTopics(Vec<String>),
+    /// It is going to acknowledge on these topics and subscriptions.
+    AddSubscriptions(Vec<(String, String)>),
+    /// `None`: the client named an outcome that does not exist.
+    End(Option<Outcome>),
+}
+
+/// The kind of a [`TxnAction`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TxnActionKind {
+    Connect,
+    Begin,
+    AddTopics,
+    AddSubscriptions,
+    End,
+}
+
+impl TxnAction {
+    pub fn kind(&self) -> TxnActionKind {
+        match self {
+            Self::Connect => TxnActionKind::Connect,
+            Self::Begin { .. } => TxnActionKind::Begin,
+            Self::AddTopics(_) => TxnActionKind::AddTopics,
+            Self::AddSubscriptions(_) => TxnActionKind::AddSubscriptions,
+            Self::End(_) => TxnActionKind::End,
+        }
+    }
+}
+
+/// The response to a [`TxnRequest`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TxnResponse {
+    pub request_id: u64,
+    pub kind: TxnActionKind,
+    /// After `Begin`, the new transaction.
+    pub txn: TxnId,
+    pub result: Result<(), BrokerError>,
+}
+
+/// A one-way message between a transaction's coordinator and one of its topics. It may be lost, repeated or reordered.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TxnMessage {
+    pub txn: TxnId,
+    /// The participant.
+    pub topic: TopicName,
+    pub signal: Signal,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Signal {
+    /// To the topic: accept this kind of access under the transaction.
+    Register(Registration),
+    /// To the coordinator: the registration is durable, or was refused for this reason.
+    Registered { access: Access, refusal: Option<String> },
+    /// To the topic: the durable decision.
+    End(Outcome),
+    /// To the coordinator: the topic has durably applied the decision, or does not know the transaction.
+    Ended,
+    /// To the coordinator: reply with `End` unless the transaction is open.
+    Resolve,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Registration {
+    pub access: Access,
+    /// The role that began the transaction; `None` without authentication.
+    pub owner: Option<String>,
+    /// When the coordinator aborts it, in Unix milliseconds.
+    pub deadline_ms: u64,
+}
+
+impl TxnMessage {
+    pub fn is_for_coordinator(&self) -> bool {
+        !matches!(self.signal, Signal::Register(_) | Signal::End(_))
+    }
+
+    /// The topic whose owner gets the message.
+    pub fn destination(&self) -> Option<TopicName> {
+        if self.is_for_coordinator() { coordinator_topic(self.txn.coordinator) } else { Some(self.topic.clone()) }
+    }
+
+    /// The reply of a topic that does not exist or cannot take part in transactions.
+    pub fn refused(self, reason: &str) -> Option<Self> {
+        let signal = match &self.signal {
+            Signal::Register(wanted) => Signal::Registered { access: wanted.access, refusal: Some(reason.to_owned()) },
+            Signal::End(_) => Signal::Ended,
+            Signal::Registered { .. } | Signal::Ended | Signal::Resolve => return None,
+        };
+        Some(Self { signal, ..self })
+    }
+}
+
+/// An admin operation on a [`coordinator_topic`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CoordinatorOp {
+    /// Replies with `AdminReply::Coordinator`.
+    Stats,
+    /// Replies with `AdminReply::Transactions`: the unfinished ones of at least this age, oldest first.
+    List { older_than_ms: u64, limit: u32 },
+    /// Replies with `AdminReply::Transactions` of one element.
+    Describe(TxnId),
+    /// Replies with `AdminReply::Done` once every topic has aborted it.
+    Abort(TxnId),
+}
+
+/// A coordinator's figures. The totals count since it was loaded on this node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CoordinatorStats {
+    /// The sequence number of the newest transaction.
+    pub last_sequence: u64,
+    /// Every transaction up to this sequence number is finished.
+    pub low_watermark: u64,
+    pub unfinished: u64,
+    /// Age of the oldest unfinished transaction.
+    pub oldest_age_ms: u64,
+    pub created_total: u64,
+    pub committed_total: u64,
+    pub aborted_total: u64,
+    /// Part of `aborted_total`.
+    pub timed_out_total: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TxnStatus {
+    Open,
+    Committing,
+    Aborting,
+    Committed,
+    Aborted,
+}
+
+/// A transaction as its coordinator knows it. Of a finished one only the id and status are known.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TxnInfo {
+    pub txn: TxnId,
+    pub status: TxnStatus,
+    pub owner: Option<String>,
+    /// Unix milliseconds.
+    pub opened_ms: u64,
+    pub deadline_ms: u64,
+    pub produced: BTreeSet<TopicName>,
+    pub acked: BTreeSet<(TopicName, SubscriptionName)>,
+}
+
+/// The transactions of one topic: the reply to `TopicOp::Transactions`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ParticipantStats {
+    /// The last position that consumers may read.
+    pub stable: Position,
+    pub open: Vec<OpenTxn>,
+    /// Aborted transactions whose entries are still in the log.
+    pub aborted: u64,
+}
+
+/// A transaction that is open on a topic.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenTxn {
+    pub txn: TxnId,
+    pub owner: Option<String>,
+    pub deadline_ms: u64,
+    /// Its first entry, or after a restart a lower bound of it.
+    pub first: Option<Position>,
+    pub acks: Vec<PendingAcks>,
+}
+
+/// What an open transaction has acknowledged on one subscription.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PendingAcks {
+    pub subscription: SubscriptionName,
+    pub cumulative: Option<Position>,
+    /// The first 1,000.
+    pub individual: Vec<Position>,
+}

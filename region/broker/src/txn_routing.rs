@@ -1,0 +1,71 @@
+//! Carries messages between transaction coordinators and topics to the node that owns their destination.
+//!
+//! A message is dropped if its destination has no owner or has moved. Its sender repeats it.
+
+use crate::router::TopicRouter;
+use api::io::BrokerEffect;
+use api::txn::TxnMessage;
+use base::NodeId;
+use context::outbox::Outbox;
+use membership::Owner;
+use std::collections::BTreeMap;
+use topic::call::TopicCall;
+use topic::log::replay::CreateTopic;
+
+/// Messages in one frame between nodes.
+const FRAME_MESSAGES_MAX: usize = 256;
+
+/// The messages for other nodes that arose in the current step.
+#[derive(Debug, Default)]
+pub(crate) struct TxnRouting {
+    outgoing: BTreeMap<NodeId, Vec<TxnMessage>>,
+}
+
+impl TxnRouting {
+    pub(crate) fn route(&mut self, message: TxnMessage, router: &mut TopicRouter<'_>) {
+        let Some(to) = message.destination() else { return };
+        if router.core.directory.namespace(to.namespace()).is_none() {
+            let reason = format!("namespace {} does not exist", to.namespace());
+            return TopicCall::Txn(Box::new(message)).reject(api::event::ErrorCode::TopicNotFound, &reason, router.out);
+        }
+        match router.core.owner_of(&to) {
+            Owner::Local { .. } => deliver(message, router),
+            Owner::Remote(node) if router.core.is_format_6_enabled() => {
+                self.outgoing.entry(node).or_default().push(message)
+            }
+            Owner::Remote(_) => (),
+            Owner::Unowned => {
+                if let Some(bundle) = router.core.bundle_of(&to) {
+                    router.with_bundles(|bundles, env| bundles.assign(&bundle, env));
+                }
+            }
+        }
+    }
+
+    pub(crate) fn flush(&mut self, out: &mut Outbox) {
+        while let Some((to, messages)) = self.outgoing.pop_first() {
+            for frame in messages.chunks(FRAME_MESSAGES_MAX) {
+                // Names and numbers always serialise.
+                let content = serde_json::to_vec(frame).unwrap_or_default().into();
+                out.effect(BrokerEffect::TxnMessages { to, content });
+            }
+        }
+    }
+}
+
+/// Delivers the messages of a frame from another node.
+pub(crate) fn receive(content: &[u8], router: &mut TopicRouter<'_>) {
+    for message in serde_json::from_slice::<Vec<TxnMessage>>(content).unwrap_or_default() {
+        deliver(message, router);
+    }
+}
+
+fn deliver(message: TxnMessage, router: &mut TopicRouter<'_>) {
+    let Some(to) = message.destination() else { return };
+    // A coordinator that was deleted starts empty, and aborts what topics still know of it.
+    let create = match message.is_for_coordinator() {
+        true => CreateTopic::IfAbsent { properties: BTreeMap::new() },
+        false => CreateTopic::Never,
+    };
+    router.call(&to, create, TopicCall::Txn(Box::new(message)));
+}

@@ -1,0 +1,3 @@
+//! Transactions: the coordinator and the participant.
+
+pub mod participant;

@@ -1,0 +1,1 @@
+//! The index of the latest message of each key.

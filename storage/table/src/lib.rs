@@ -1,0 +1,1 @@
+//! Keyed state on a log, with snapshots.
