@@ -52,14 +52,8 @@ impl Relay {
             ClientRequest::Authenticate(credentials) => emit(connect(*credentials).into()),
             ClientRequest::Pong => emit(commands::pong()),
             request if !self.is_connected => self.queued.push(request),
-            ClientRequest::Publish(PublishRequest {
-                producer_id,
-                sequence_id,
-                highest_sequence_id,
-                format,
-                body,
-                ..
-            }) => {
+            ClientRequest::Publish(request) => {
+                let PublishRequest { producer_id, sequence_id, highest_sequence_id, format, body, .. } = request;
                 let send = CommandSend { producer_id, sequence_id, highest_sequence_id, ..CommandSend::default() };
                 encode_send(&send, &entry::tagged::tag(format, 1, &body), out);
             }
@@ -105,24 +99,7 @@ impl Relay {
                 emit(CommandUnsubscribe { consumer_id, request_id, force: Some(force == Force::Yes) }.into());
             }
             // Lookups happen before relaying, and sessions do not use the other requests.
-            ClientRequest::GetPartitions { .. }
-            | ClientRequest::Lookup { .. }
-            | ClientRequest::ListTopics(_)
-            | ClientRequest::Seek(_)
-            | ClientRequest::OrderedNack(_)
-            | ClientRequest::GetLastMessageId { .. }
-            | ClientRequest::GetConsumerStats { .. }
-            | ClientRequest::Connect(_)
-            | ClientRequest::RenewCredentials(_)
-            | ClientRequest::Ping
-            | ClientRequest::ListNamespace(_)
-            | ClientRequest::WatchTopics(_)
-            | ClientRequest::CloseWatcher { .. }
-            | ClientRequest::WatchLayout { .. }
-            | ClientRequest::CloseLayout { .. }
-            | ClientRequest::GetSchema(_)
-| ClientRequest::Txn(_)
-            | ClientRequest::RegisterSchema { .. } => (),
+            _ => (),
         }
     }
 
@@ -158,10 +135,8 @@ impl Relay {
             Command::Success(done) => match self.acks.remove(&done.request_id) {
                 Some(ids) => {
                     let (consumer_id, request_id) = (done.request_id, Some(done.request_id));
-                    out.push(encode_command(
-                        &ack(AckRequest { consumer_id, request_id, acked: AckedIds::Individual(ids), txn: None })
-                            .into(),
-                    ));
+                    let request = AckRequest { consumer_id, request_id, acked: AckedIds::Individual(ids), txn: None };
+                    out.push(encode_command(&ack(request).into()));
                     return None;
                 }
                 None => ClientEvent::Success { request_id: done.request_id },

@@ -95,18 +95,24 @@ fn status_of(code: ErrorCode) -> u16 {
         ErrorCode::Invalid | ErrorCode::Checksum => 400,
         ErrorCode::Unauthenticated => 401,
         ErrorCode::Unauthorized => 403,
-        ErrorCode::TopicNotFound | ErrorCode::SubscriptionNotFound | ErrorCode::ConsumerNotFound | ErrorCode::TxnNotFound => 404,
+        ErrorCode::TopicNotFound
+        | ErrorCode::SubscriptionNotFound
+        | ErrorCode::ConsumerNotFound
+        | ErrorCode::TxnNotFound => 404,
         ErrorCode::ProducerBusy
         | ErrorCode::ProducerFenced
         | ErrorCode::ConsumerBusy
         | ErrorCode::HashRangeConflict
         | ErrorCode::IncompatibleSchema
-        | ErrorCode::InvalidTxnStatus | ErrorCode::TxnConflict | ErrorCode::Terminated => 409,
+        | ErrorCode::InvalidTxnStatus
+        | ErrorCode::TxnConflict
+        | ErrorCode::Terminated => 409,
         ErrorCode::NotAllowed | ErrorCode::InvalidName => 412,
         ErrorCode::TooMany => 429,
         ErrorCode::Failed => 500,
         ErrorCode::NotReady
-        | ErrorCode::NodeUnavailable | ErrorCode::CoordinatorNotFound
+        | ErrorCode::NodeUnavailable
+        | ErrorCode::CoordinatorNotFound
         | ErrorCode::Storage
         | ErrorCode::BacklogQuotaHold
         | ErrorCode::BacklogQuotaExceeded => 503,

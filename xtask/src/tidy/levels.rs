@@ -17,12 +17,13 @@ enum Kind {
 /// The crates by level, lowest first. A crate depends only on crates of strictly lower levels.
 const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["base"]),
-    (Kind::Pure, &["wire", "auth", "crypt"]),
+    (Kind::Pure, &["wire", "auth", "crypt", "table"]),
     (Kind::Pure, &["entry", "tenancy", "ledger", "bookie", "meta-api"]),
     (Kind::Pure, &["cursors", "link", "parity", "managed", "membership", "schemas", "selector"]),
     (Kind::Pure, &["runs"]),
     (Kind::Pure, &["api"]),
-    (Kind::Pure, &["pulsar-protocol", "http-protocol"]),
+    (Kind::Pure, &["pulsar-protocol", "http-protocol", "compacted", "delay", "txn"]),
+    (Kind::Pure, &["keys"]),
     (Kind::Pure, &["context"]),
     (Kind::Pure, &["subscription"]),
     (Kind::Pure, &["topic"]),

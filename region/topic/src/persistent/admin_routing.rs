@@ -6,7 +6,7 @@ use crate::admin::{
     set_properties,
 };
 use crate::call::reply::{fail, reply};
-use crate::data_path::data_path;
+use crate::data_path::{DataPath, data_path};
 use crate::log::COMPACTION_CURSOR;
 use crate::stats::drain_status::{drain_status, origin_watermarks};
 use crate::{Topic, TopicEnv};
@@ -64,12 +64,8 @@ impl Topic {
             TopicOp::FirstAt { publish_time_ms } => admin_first_at(id, publish_time_ms, path.log, path.subs, env),
             TopicOp::LastMessageId => reply(env.out, id, AdminReply::MessageId(path.log.last_message_id())),
             TopicOp::Log(op) => {
-                admin.handle_log_op(
-                    id,
-                    op,
-                    (path.log, path.subs, compaction, account, path.replication, checkpointing),
-                    env,
-                );
+                let DataPath { log, subs, replication, .. } = path;
+                admin.handle_log_op(id, op, (log, subs, compaction, account, replication, checkpointing), env);
             }
             TopicOp::Digest(request) => admin.admin_digest(id, request, path.log, env),
             TopicOp::Acked(request) => {
