@@ -286,6 +286,7 @@ impl Health {
             ManagedEvent::Fenced { reason } => Err(reason),
             ManagedEvent::AddsUnknown { .. }
             | ManagedEvent::CursorDone { .. }
+            | ManagedEvent::Attachment { .. }
             | ManagedEvent::Checkpointed { .. }
             | ManagedEvent::Trimmed { .. }
             | ManagedEvent::Deleted { .. }

@@ -84,7 +84,7 @@ impl TopicLog {
             &mut ledger_fx,
         );
         ledger.context_mut().set_zones(env.core.zones_of(name.namespace()));
-        ledger.keep_after(env.now, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
+        ledger.hold_trim(env.now, managed::TrimHolder::Usage, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
         Self {
             slot,
             phase: Phase::Opening(Opening::Record { create, is_partition: env.core.is_existing_partition(&name) }),

@@ -18,7 +18,7 @@ use crate::log::{Phase, TopicLog};
 use api::io::BrokerEffect;
 use api::usage::Amount;
 use base::{EntryId, Epoch, LedgerId, Mono, Position, earliest};
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadError, ReadId, TrimHolder};
 use meta_api::{MetaResponse, Write};
 use std::time::Duration;
 use subscription::outflow::{LogAccess, OutflowRecord, OutflowTotals, Span};
@@ -177,7 +177,7 @@ impl Account {
             log.outflow.may_owe = oldest.is_some();
             kept = oldest.map_or(kept, |oldest| kept.min(oldest.previous()));
         }
-        log.ledger.keep_after(env.now, kept, &mut log.ledger_fx); // I1
+        log.ledger.hold_trim(env.now, TrimHolder::Usage, kept, &mut log.ledger_fx); // I1
         let delete_by = self.work.as_ref().and_then(|work| work.delete_by);
         if delete_by.is_some_and(|by| by <= env.now.mono || self.is_counted(log)) {
             self.keeps_mark = !self.is_counted(log); // I2
@@ -291,7 +291,10 @@ impl Account {
     fn log_summary(&self, outflow: Option<OutflowTotals>, log: &TopicLog) -> LogSummary {
         let stored = match log.phase {
             Phase::Deleting => Amount::default(),
-            _ => Amount(log.ledger.chain().entries(), log.ledger.chain().bytes()),
+            _ => Amount(
+                log.ledger.chain().entries(),
+                log.ledger.chain().bytes() + log.ledger.store().record().attached_bytes(),
+            ),
         };
         let sealed = log.ledger.cursors().sealed_ledger().filter(|_| !log.outflow.may_owe);
         let tail = log.ledger.chain().bytes_of(self.pending.position.ledger);

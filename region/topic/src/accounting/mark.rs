@@ -94,7 +94,7 @@ impl UsageMark {
         });
         log.ledgers.iter().all(|ledger| ledger.closed_ms.is_some())
             && self.position == last
-            && self.stored.1 == log.plain_bytes()
+            && self.stored.1 == log.plain_bytes() + log.attached_bytes()
             && (self.sealed == log.cursor_ledger || last == Position::EARLIEST)
     }
 }

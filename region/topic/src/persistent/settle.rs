@@ -140,6 +140,9 @@ impl Topic {
             ManagedEvent::Fenced { reason } => self.abort(format!("the log was taken over: {reason}"), env),
             ManagedEvent::ReadDone { read, result } => self.handle_read(read, result, env),
             ManagedEvent::CursorDone { ctx, result } => self.handle_cursor_done(ctx, result, env),
+            ManagedEvent::Attachment { ctx, result } => {
+                self.complete_feature(Completion::Attachment { ctx, result }, env);
+            }
             ManagedEvent::Checkpointed { ctx } => self.checkpointing.handle_done(ctx),
             ManagedEvent::Trimmed { .. } => {
                 self.replication.replicated.trim_origin_index(&mut self.log, &self.subs, &self.replication.links)
