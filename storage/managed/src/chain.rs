@@ -1,7 +1,7 @@
 //! The ledger chain, viewed as one sequence of entries.
 //!
 //! Every entry has a *rank*: its index in the sequence since this owner opened the log. Trimming never renumbers ranks, so they
-//! serve as cache keys, and all position arithmetic uses them.
+//! serve as cache keys, and all position arithmetic uses them. Freeing a ledger raises the ranks before it, and keeps those after.
 //!
 //! **Invariants**
 //! - I1  ledger ids strictly ascend; ranks are dense: a ledger starts where the previous one ends.
@@ -64,6 +64,8 @@ pub struct Chain {
     trimmed: Position,
     trimmed_ranks: u64,
     trimmed_bytes: u64,
+    /// The last entry of any freed ledger.
+    freed: Position,
     /// The index of the message after `last`; 0 while it is unknown.
     next_index: u64,
 }
@@ -72,8 +74,15 @@ impl Chain {
     /// Builds the chain from a metadata record whose ledgers are all closed.
     pub(crate) fn new(record: &ManagedRecord) -> Self {
         let trimmed = record.trimmed;
-        let mut chain =
-            Self { links: VecDeque::new(), last: trimmed, trimmed, trimmed_ranks: 0, trimmed_bytes: 0, next_index: 0 };
+        let mut chain = Self {
+            links: VecDeque::new(),
+            last: trimmed,
+            trimmed,
+            trimmed_ranks: 0,
+            trimmed_bytes: 0,
+            freed: record.freed,
+            next_index: 0,
+        };
         for ledger in record.all_ledgers() {
             chain.push(LedgerInfo {
                 ledger: ledger.id,
@@ -147,10 +156,30 @@ impl Chain {
         }
     }
 
-    /// The last entry that is no longer readable. While a trim waits for its commit, it is ahead of
-    /// [`crate::RecordStore::trimmed_up_to`].
+    /// Removes these ledgers, given in ascending order, from the middle. Returns the first rank that keeps its entry.
+    pub(crate) fn free(&mut self, ledgers: &[LedgerId]) -> u64 {
+        let (mut entries, mut bytes, mut kept_from) = (0, 0, 0);
+        for link in self.links.iter_mut().rev() {
+            if ledgers.binary_search(&link.info.ledger).is_ok() {
+                (self.freed, kept_from) = (self.freed.max(link.last()), kept_from.max(link.end_rank()));
+                (entries, bytes) = (entries + link.info.entries, bytes + link.info.bytes);
+            } else {
+                (link.start_rank, link.start_bytes) = (link.start_rank + entries, link.start_bytes + bytes); // I1
+            }
+        }
+        self.links.retain(|link| ledgers.binary_search(&link.info.ledger).is_err());
+        kept_from
+    }
+
+    /// The last entry that is no longer readable; after ledgers were freed, some earlier ones still are. While a trim waits for its
+    /// commit, it is ahead of [`crate::RecordStore::trimmed_up_to`].
     pub fn dropped_up_to(&self) -> Position {
-        self.trimmed
+        self.trimmed.max(self.freed)
+    }
+
+    /// Whether this position is before the first readable entry or in a freed ledger.
+    pub fn is_dropped(&self, position: Position) -> bool {
+        position < self.first() || (position <= self.freed && self.info(position.ledger).is_none())
     }
 
     // ---- whole chain ----

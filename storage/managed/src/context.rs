@@ -4,7 +4,7 @@
 //!
 //! **Out of scope**  The state of any procedure.
 
-use crate::{ManagedEffect, ManagedOptions};
+use crate::{FreeRule, ManagedEffect, ManagedOptions};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng};
 use bytes::Bytes;
 use crypt::{KeyParams, LedgerCipher, LogKeys};
@@ -37,6 +37,9 @@ pub struct Context {
     pub(crate) zones: Zones,
     /// `None`: new ledgers are not encrypted.
     pub(crate) keys: Option<Arc<LogKeys>>,
+    pub(crate) free_rule: FreeRule,
+    /// Whether the owner expects millions of holes, and snapshots may use bitmaps.
+    pub(crate) has_dense_holes: bool,
     owner: OwnerId,
     /// Ids for requests that do not come from a ledger state machine; machine number 0.
     ids: RequestIds,
@@ -49,7 +52,19 @@ impl Context {
         key.shrink_to_fit();
         let rng = Rng::new(owner.0).fork(&key);
         let ids = RequestIds::new(owner, 0);
-        Self { key, options, bookies, zones: Zones::default(), keys: None, owner, ids, machines: 0, rng }
+        Self {
+            key,
+            options,
+            bookies,
+            zones: Zones::default(),
+            keys: None,
+            free_rule: FreeRule::Never,
+            has_dense_holes: false,
+            owner,
+            ids,
+            machines: 0,
+            rng,
+        }
     }
 
     /// Changes the options. They stay shared with other logs when that changes nothing.
@@ -69,6 +84,21 @@ impl Context {
     /// Sets the bookies' zones, which apply to placement from the next [`crate::ManagedLedger::set_bookies`] on.
     pub fn set_zones(&mut self, zones: Zones) {
         self.zones = zones;
+    }
+
+    /// Sets the age at which a fully consumed current ledger is rolled over, from the next [`crate::ManagedLedger::trim_now`] on.
+    pub fn set_consumed_age(&mut self, age: Duration) {
+        self.set_options(|options| options.consumed_age_min = age);
+    }
+
+    /// Sets the rule from the next [`crate::ManagedLedger::trim_now`] on. Returns whether that is a change.
+    pub fn set_free_rule(&mut self, rule: FreeRule) -> bool {
+        std::mem::replace(&mut self.free_rule, rule) != rule
+    }
+
+    /// Lets snapshots store cursors with very many holes as bitmaps, which versions before data format 6 cannot read.
+    pub fn allow_dense_holes(&mut self) {
+        self.has_dense_holes = true;
     }
 
     /// Lets a test reach the limit of holes with few entries.

@@ -4,7 +4,8 @@
 //! - I1  nothing at or below the mark-delete is kept as a range or a partial batch.
 //! - I2  the entry after the mark-delete is not fully acknowledged; otherwise the mark-delete would advance.
 //! - I3  no entry is both fully and partly acknowledged; a partial batch has unacknowledged messages.
-//! - I4  `acked_entries` counts the entries of all ranges, `ranges` the ranges, `partial_words` the words of all partial batches.
+//! - I4  `acked_entries` counts the entries of all ranges, `ranges` the ranges, `weight` their size, and `partial_words` the
+//!   words of all partial batches.
 //!
 //! **Out of scope**  Request validation (`machine/cursors`), durability (`cursor_log`), read positions (the owner).
 //!
@@ -41,6 +42,7 @@ pub struct Cursor {
     acked: BTreeMap<LedgerId, RangeSet>,
     acked_entries: u64,
     ranges: usize,
+    weight: usize,
     partial: BTreeMap<Position, AckSet>,
     partial_words: usize,
     properties: BTreeMap<String, String>,
@@ -61,6 +63,7 @@ impl Cursor {
             acked: BTreeMap::new(),
             acked_entries: 0,
             ranges: 0,
+            weight: 0,
             partial: BTreeMap::new(),
             partial_words: 0,
             properties,
@@ -84,7 +87,8 @@ impl Cursor {
 
     /// Whether the whole entry is acknowledged.
     pub fn is_acked(&self, position: Position) -> bool {
-        position <= self.mark_delete || self.acked_through(position).is_some()
+        position <= self.mark_delete
+            || self.acked.get(&position.ledger).is_some_and(|set| set.contains(position.entry.0))
     }
 
     /// The unacknowledged messages of a partly acknowledged batch; `None` if none or all of it is acknowledged.
@@ -111,6 +115,11 @@ impl Cursor {
     /// per 64 messages.
     pub fn holes(&self) -> usize {
         self.item_count() + self.partial_words
+    }
+
+    /// Like [`Self::holes`], but ranges that are stored as a bitmap count one per 128 entries. This bounds the memory.
+    pub fn weight(&self) -> usize {
+        self.weight + self.partial.len() + self.partial_words
     }
 
     /// The last entry that is wholly or partly acknowledged, or the mark-delete.
@@ -145,7 +154,7 @@ impl Cursor {
         let Range { start: from, end } = page;
         let ranges = self.acked.range(from.ledger..).flat_map(move |(&ledger, set)| {
             let floor = if ledger == from.ledger { from.entry.0 } else { 0 };
-            set.iter_from(floor).map(move |(first, last)| (ledger, first.max(floor), last))
+            set.iter_from(floor).map(move |(first, last)| (ledger, first, last))
         });
         ranges.take_while(move |(ledger, first, _)| Position::new(*ledger, *first) < end)
     }
@@ -158,7 +167,7 @@ impl Cursor {
 
     /// The last entry of the acknowledged range that contains `position`; a reader continues after it.
     pub fn acked_through(&self, position: Position) -> Option<Position> {
-        let (_, end) = self.acked.get(&position.ledger)?.range_of(position.entry.0)?;
+        let end = self.acked.get(&position.ledger)?.end_of_range(position.entry.0)?;
         Some(Position::new(position.ledger, end))
     }
 
@@ -187,16 +196,51 @@ impl Cursor {
         if ledger < self.mark_delete.ledger || start > end {
             return;
         }
+        self.change_set(ledger, |set| set.insert(start, end));
+        self.remove_partial(ledger, start, end);
+        self.advance(chain);
+    }
+
+    /// Restores the bitmap of a snapshot, whose partly acknowledged batches follow it.
+    pub(crate) fn ack_words(&mut self, chain: &Chain, ledger: LedgerId, first: usize, words: &[u64]) {
+        let (mark, entries) = (self.mark_delete, chain.info(ledger).map_or(0, |info| info.entries));
+        if ledger < mark.ledger || first.saturating_add(words.len()) as u64 > entries.div_ceil(64) {
+            return;
+        }
+        self.change_set(ledger, |set| {
+            set.insert_words(first, words);
+            set.remove_up_to(if ledger == mark.ledger { mark.entry.0 } else { -1 });
+        });
+        self.advance(chain);
+    }
+
+    /// Drops the acknowledgements of freed ledgers.
+    pub(crate) fn forget_ledgers(&mut self, ledgers: &[LedgerId], chain: &Chain) {
+        for ledger in ledgers {
+            self.change_set(*ledger, |set| *set = RangeSet::default());
+            self.remove_partial(*ledger, 0, i64::MAX);
+        }
+        self.advance(chain);
+    }
+
+    /// Changes the acknowledged entries of one ledger (I4).
+    fn change_set(&mut self, ledger: LedgerId, change: impl FnOnce(&mut RangeSet)) {
         let set = self.acked.entry(ledger).or_default();
-        let (entries, ranges) = (set.entry_count(), set.range_count());
-        set.insert(start, end);
-        self.acked_entries += set.entry_count() - entries;
+        let (entries, ranges, weight) = (set.entry_count(), set.range_count(), set.weight());
+        change(set);
+        self.acked_entries = self.acked_entries + set.entry_count() - entries;
         self.ranges = self.ranges + set.range_count() - ranges;
+        self.weight = self.weight + set.weight() - weight;
+        if set.range_count() == 0 {
+            self.acked.remove(&ledger);
+        }
+    }
+
+    fn remove_partial(&mut self, ledger: LedgerId, start: i64, end: i64) {
         let (from, to) = (Position::new(ledger, start), Position::new(ledger, end));
         while let Some(whole) = self.partial.range(from..=to).next().map(|(position, _)| *position) {
             self.partial_words -= self.partial.remove(&whole).map_or(0, |left| left.words().len());
         }
-        self.advance(chain);
     }
 
     /// Acknowledges everything up to `position`.
@@ -224,7 +268,7 @@ impl Cursor {
     pub(crate) fn reset(&mut self, to: Position) {
         self.acked.clear();
         self.partial.clear();
-        (self.acked_entries, self.ranges, self.partial_words, self.mark_delete) = (0, 0, 0, to);
+        (self.acked_entries, self.ranges, self.weight, self.partial_words, self.mark_delete) = (0, 0, 0, 0, to);
         self.durable.lower(to);
     }
 
@@ -256,20 +300,11 @@ impl Cursor {
     fn move_mark(&mut self, to: Position) {
         assert!(to > self.mark_delete, "Cursor I1: the mark-delete moves forward");
         self.mark_delete = to;
-        while let Some(mut first) = self.acked.first_entry().filter(|first| *first.key() <= to.ledger) {
-            let is_passed = *first.key() < to.ledger;
-            let set = first.get_mut();
-            self.acked_entries -= set.entry_count();
-            self.ranges -= set.range_count();
-            if !is_passed {
-                set.remove_up_to(to.entry.0);
-                self.acked_entries += set.entry_count();
-                self.ranges += set.range_count();
-                if set.range_count() > 0 {
-                    break;
-                }
-            }
-            first.remove();
+        while let Some(ledger) = self.acked.keys().next().copied().filter(|first| *first < to.ledger) {
+            self.change_set(ledger, |set| *set = RangeSet::default());
+        }
+        if self.acked.contains_key(&to.ledger) {
+            self.change_set(to.ledger, |set| set.remove_up_to(to.entry.0));
         }
         if self.partial.first_key_value().is_some_and(|(position, _)| *position <= to) {
             let beyond = self.partial.split_off(&to.next());
@@ -283,6 +318,17 @@ impl Cursor {
     /// The number of ranges and partial batches beyond the mark-delete.
     pub(crate) fn item_count(&self) -> usize {
         self.ranges + self.partial.len()
+    }
+
+    /// The acknowledged entries beyond the mark-delete, by ledger.
+    pub(crate) fn acked_sets(&self) -> impl Iterator<Item = (LedgerId, &RangeSet)> + '_ {
+        self.acked.iter().map(|(ledger, set)| (*ledger, set))
+    }
+
+    /// Whether the ledger that ends at `last` is wholly acknowledged and does not hold the mark-delete.
+    pub(crate) fn has_passed(&self, last: Position) -> bool {
+        last.ledger < self.mark_delete.ledger
+            || self.acked.get(&last.ledger).is_some_and(|set| set.entry_count() == last.entry.count())
     }
 
     /// The position up to which the cursor needs no entries, even after a crash.

@@ -2,7 +2,7 @@
 //!
 //! One entry holds one record: version (1 byte), CRC32C of the rest (4 bytes, little-endian), operations. An operation is a tag
 //! byte and its fields; numbers are LEB128, entry ids are stored plus one (−1 becomes 0), and strings are length-prefixed.
-//! Snapshots of large cursors use one more operation: `packed`.
+//! Snapshots of large cursors use two more operations: `packed` and `bitmap`.
 //!
 //! **Invariants**
 //! - I1  a record with any corrupt byte is rejected, never partly applied.
@@ -11,6 +11,7 @@
 //!
 //! **Tests**  golden bytes, and property tests of round trips and corruption, below.
 
+mod bitmap;
 mod packed;
 
 pub(crate) use packed::pack;
@@ -45,6 +46,13 @@ pub(crate) enum CursorOp {
         start: i64,
         end: i64,
     },
+    /// The entries with a bit in `words` are acknowledged; bit 0 of the first word is entry `64 * first`. Only in snapshots.
+    Bitmap {
+        id: u64,
+        ledger: LedgerId,
+        first: usize,
+        words: Vec<u64>,
+    },
     /// At most these messages of the entry are still unacknowledged.
     Partial {
         id: u64,
@@ -77,6 +85,7 @@ const CHECKPOINT: u8 = 8;
 const PACKED: u8 = 9;
 const OWNER_PUT: u8 = 10;
 const OWNER_REMOVE: u8 = 11;
+const BITMAP: u8 = 12;
 
 /// An error decoding a record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -172,6 +181,7 @@ fn put_op(out: &mut Vec<u8>, op: &CursorOp) {
             put_entry(out, *start);
             put_varint(out, end.abs_diff(*start));
         }
+        CursorOp::Bitmap { id, ledger, first, words } => bitmap::put(out, *id, *ledger, *first, words),
         CursorOp::Partial { id, position, left } => {
             put_head(out, PARTIAL, *id);
             put_position(out, *position);
@@ -263,6 +273,7 @@ fn take_op(rest: &mut &[u8]) -> Result<CursorOp, RecordError> {
             let length = i64::try_from(take_varint(rest)?).map_err(|_| RecordError::Field("range"))?;
             CursorOp::Ack { id, ledger, start, end: start.checked_add(length).ok_or(RecordError::Field("range"))? }
         }
+        BITMAP => bitmap::take(id, rest)?,
         PARTIAL => {
             let position = take_position(rest)?;
             let words = take_length(rest, 8)?;
@@ -384,7 +395,7 @@ mod tests {
 
         #[test]
         fn garbage_behind_a_valid_checksum_neither_panics_nor_takes_memory(
-            tag in 0..=OWNER_REMOVE, fields in proptest::collection::vec(prop_oneof![any::<u8>(), 0..16_u8], 0..64),
+            tag in 0..=BITMAP, fields in proptest::collection::vec(prop_oneof![any::<u8>(), 0..16_u8], 0..64),
         ) {
             let body = [&[tag][..], &fields].concat();
             let mut bytes = vec![VERSION];

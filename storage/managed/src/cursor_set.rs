@@ -13,7 +13,7 @@ use crate::cursor_index::CursorIndex;
 use crate::cursor_record::CursorOp;
 use crate::owner_records::OwnerRecords;
 use crate::{Cursor, CursorId, CursorKind, RecordChange};
-use base::Position;
+use base::{LedgerId, Position};
 use bytes::Bytes;
 
 #[derive(Debug)]
@@ -144,6 +144,9 @@ impl CursorSet {
                 self.change(*id, |cursor| cursor.ack_up_to(chain, chain.clamp(*position)));
             }
             CursorOp::Ack { id, ledger, start, end } => self.change(*id, |c| c.ack(chain, *ledger, *start, *end)),
+            CursorOp::Bitmap { id, ledger, first, words } => {
+                self.change(*id, |c| c.ack_words(chain, *ledger, *first, words))
+            }
             CursorOp::Partial { id, position, left } => self.change(*id, |c| c.ack_partly(chain, *position, left)),
             CursorOp::Reset { id, to } => self.change(*id, |cursor| cursor.reset(chain.clamp(*to))),
             CursorOp::Properties { id, properties } if *id == ANNOTATION_CURSOR.0 => {
@@ -172,6 +175,13 @@ impl CursorSet {
     pub(crate) fn skip_trimmed(&mut self, chain: &Chain) {
         for id in self.iter().map(|(id, _)| id).collect::<Vec<_>>() {
             self.update(id, |cursor| cursor.skip_trimmed(chain));
+        }
+    }
+
+    /// Drops the acknowledgements of freed ledgers.
+    pub(crate) fn forget_ledgers(&mut self, ledgers: &[LedgerId], chain: &Chain) {
+        for id in self.iter().map(|(id, _)| id).collect::<Vec<_>>() {
+            self.update(id, |cursor| cursor.forget_ledgers(ledgers, chain));
         }
     }
 

@@ -7,6 +7,7 @@
 //! **Tests**  `machine/tests/cursors.rs`, `machine/tests/annotations.rs`.
 
 use crate::annotation::{ANNOTATION_CURSOR, Annotation};
+use crate::barrier::Barrier;
 use crate::chain::Chain;
 use crate::context::{Context, Fx};
 use crate::cursor_log::{CursorLog, LogOutcome};
@@ -54,11 +55,12 @@ pub struct Cursors {
     pub(crate) log: CursorLog,
     /// Cursor records are held back until the owner supplies its annotation.
     holds_records: bool,
+    pub(crate) barrier: Barrier,
 }
 
 impl Cursors {
     pub(crate) fn new() -> Self {
-        Self { set: CursorSet::new(), log: CursorLog::absent(), holds_records: false }
+        Self { set: CursorSet::new(), log: CursorLog::absent(), holds_records: false, barrier: Barrier::Idle }
     }
 
     /// Adopts the state that the open has recovered.
@@ -96,6 +98,11 @@ impl Cursors {
         self.set.owner_records(prefix)
     }
 
+    /// Whether ledgers wait only for [`crate::FreeRule::Paused`] to end. They stay the same until then.
+    pub fn has_freeable_ledgers(&self) -> bool {
+        self.barrier == Barrier::Passed
+    }
+
     /// The cursor ledger, if it is closed.
     pub fn sealed_ledger(&self) -> Option<LedgerId> {
         self.log.sealed_ledger()
@@ -110,7 +117,7 @@ impl Cursors {
     pub fn range_bytes(&self, id: CursorId, options: &ManagedOptions) -> u64 {
         let Some(cursor) = self.get(id).filter(|cursor| cursor.range_count() > 0) else { return 0 };
         if cursor.item_count() > options.cursor_plain_max {
-            return PACKED_RANGE_BYTES * cursor.range_count() as u64;
+            return (PACKED_RANGE_BYTES * cursor.range_count() as u64).min(16 * cursor.weight() as u64);
         }
         let mut record = RecordWriter::default();
         for (ledger, start, end) in cursor.individually_acked().take(RANGES_SAMPLED_MAX) {
@@ -260,6 +267,9 @@ impl Cursors {
         if volatile {
             return Applied::Done;
         }
+        if ops.iter().any(|op| matches!(op, CursorOp::Create { .. } | CursorOp::Reset { .. })) {
+            self.barrier.invalidate();
+        }
         if !ops.is_empty() {
             self.log.submit(id, ops, Waiter::Cursor(ctx));
         } else if !self.log.attach(Waiter::Cursor(ctx)) {
@@ -291,7 +301,17 @@ impl Cursors {
         self.set.skip_trimmed(chain);
     }
 
+    /// Drops the acknowledgements of freed ledgers.
+    pub(crate) fn forget_ledgers(&mut self, ledgers: &[LedgerId], chain: &Chain) {
+        self.set.forget_ledgers(ledgers, chain);
+    }
+
     // ---- persistence ----
+
+    /// Places the barrier after all operations so far.
+    pub(crate) fn raise_barrier(&mut self) {
+        self.barrier = if self.log.attach(Waiter::Barrier) { Barrier::Pending } else { Barrier::Passed };
+    }
 
     pub(crate) fn hold_records(&mut self) {
         self.holds_records = true;
@@ -319,6 +339,7 @@ impl Cursors {
                 Waiter::Cursor(ctx) => fx.push(cursor_done(ctx, Ok(()))),
                 Waiter::Checkpoint(ctx) => fx.push(ManagedEffect::Event(ManagedEvent::Checkpointed { ctx })),
                 Waiter::Annotation => (),
+                Waiter::Barrier => self.barrier.handle_durable(),
             }
         }
     }

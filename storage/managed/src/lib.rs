@@ -6,8 +6,8 @@
 //!
 //! **Reading order**  `machine` (routing), then its components: `open` → `recover` → `replay`; `append`; `read_path` → `cache`,
 //! `reads` → `readers`, `blocks`; `cursors` → `cursor`, `range_set`, `cursor_set`, `cursor_record`, `pending_ops`, `cursor_log` →
-//! `roll`, `summary`, `annotation`, `owner_records`; `trimmer` → `trim`; `attachments`; `deletion`, `removal`; `store` → `record`, `pages`. All of them use `chain`
-//! and `context`.
+//! `roll`, `summary`, `annotation`, `owner_records`; `trimmer` → `trim`, `freeing` → `barrier`; `attachments`; `deletion`, `removal`;
+//! `store` → `record`, `pages`. All of them use `chain` and `context`.
 //!
 //! **Out of scope**  The quorum protocol of one ledger (`ledger`), disks (`bookie`), log ownership (`cluster`), the meaning of
 //! entries (`broker`).
@@ -17,6 +17,7 @@ mod annotation;
 mod append;
 mod attachment_request;
 mod attachments;
+mod barrier;
 mod blocks;
 mod cache;
 mod chain;
@@ -31,6 +32,7 @@ mod deletion;
 mod durable_mark;
 mod effect;
 mod error;
+mod freeing;
 mod machine;
 mod offsets;
 mod open;
@@ -70,7 +72,7 @@ pub use error::{AddRejected, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
 pub use machine::internal_stats::LedgerActivity;
 pub use offsets::{IndexSearch, IndexStep, entries_around_time};
-pub use options::{CheckpointRule, ManagedOptions, OpenMode, Retention};
+pub use options::{CheckpointRule, FreeRule, ManagedOptions, OpenMode, Retention};
 pub use owner_records::RecordChange;
 pub use read_path::ReadPath;
 pub use record::attached::{AttachedLedger, AttachedSet, SetName};

@@ -263,7 +263,10 @@ impl ManagedLedger {
             self.handle_log(now, outcomes, fx);
         }
         match &mut self.phase {
-            Phase::Open => self.trim(now, fx),
+            Phase::Open => {
+                self.trim(now, fx);
+                self.trimmer.free(now, &self.chain, &mut self.cursors, &mut self.store, &self.cx);
+            }
             Phase::Closing { close_requested: true } => self.advance_close(now, fx),
             Phase::Deleting(removal) => {
                 if removal.advance(&self.chain, &mut self.store, &mut self.trimmer, &self.deletions) {

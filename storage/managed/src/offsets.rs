@@ -28,6 +28,8 @@ pub struct IndexSearch {
     index: u64,
     /// `low` and `high`; set by the first step.
     bounds: Option<(Bound, Bound)>,
+    /// The entry at the rank of `high`, because freeing a ledger renumbers ranks; `None` at the end of the log.
+    high_at: Option<Position>,
     reads: u32,
 }
 
@@ -81,7 +83,7 @@ pub fn entries_around_time(chain: &Chain, record: &ManagedRecord, time_ms: u64) 
 
 impl IndexSearch {
     pub fn new(index: u64) -> Self {
-        Self { index, bounds: None, reads: 0 }
+        Self { index, bounds: None, high_at: None, reads: 0 }
     }
 
     /// Advances the search with the entries that its last step asked for; none at first.
@@ -89,6 +91,7 @@ impl IndexSearch {
         let index = self.index;
         let (low, high) =
             self.bounds.get_or_insert_with(|| ledger_bounds(chain, record, |start| Some(start.index() <= index)));
+        high.rank = self.high_at.map_or(high.rank, |position| chain.rank_from(position));
         for entry in entries.iter().filter(|entry| chain.contains(entry.position)) {
             let Ok(head) = StoredHead::decode(&entry.data.head) else { return IndexStep::Absent };
             let rank = chain.rank_from(entry.position);
@@ -107,7 +110,7 @@ impl IndexSearch {
         if low.rank >= high.rank {
             return IndexStep::Absent;
         }
-        self.reads += 1;
+        (self.reads, self.high_at) = (self.reads + 1, chain.at(high.rank));
         let (rank, entries) = match (self.reads, interpolate(*low, *high, index)) {
             (1, Some(rank)) => (rank, 1),
             (2, Some(rank)) => {

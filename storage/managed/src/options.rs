@@ -38,6 +38,17 @@ pub enum CheckpointRule {
     Required,
 }
 
+/// Whether ledgers in the middle of the chain are freed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FreeRule {
+    /// Only the oldest ledgers are trimmed.
+    Never,
+    /// A ledger is freed once every durable cursor has acknowledged all of it.
+    Acknowledged,
+    /// Such ledgers are found ([`crate::Cursors::has_freeable_ledgers`]), but kept until the rule is `Acknowledged`.
+    Paused,
+}
+
 /// What `open` does if the managed ledger does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {

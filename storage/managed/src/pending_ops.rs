@@ -20,6 +20,7 @@ pub(crate) enum Waiter {
     Checkpoint(u64),
     /// An annotation, which needs no completion event.
     Annotation,
+    Barrier,
 }
 
 /// The operations that one durable record completes.

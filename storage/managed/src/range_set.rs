@@ -1,120 +1,163 @@
-//! The acknowledged ranges of one ledger, in sorted pages: 16 bytes per range, and a cost per change that does not depend on
-//! how many there are beyond a binary search.
+//! The acknowledged entries of one ledger, as a list of ranges or, where that is smaller, as a bitmap.
 //!
 //! **Invariants**
-//! - I1  ranges are inclusive, ascending and never adjacent; no page is empty or longer than [`PAGE_RANGES`].
-//! - I2  `ranges` and `entries` count what the pages hold.
+//! - I1  a list of at least [`DENSE_RANGES_MIN`] ranges is no larger than their bitmap; a bitmap is at most [`SLACK`] times as
+//!   large as their list.
 
-use std::collections::VecDeque;
+mod dense;
+mod sparse;
 
-const PAGE_RANGES: usize = if cfg!(test) { 4 } else { 256 };
+use dense::Bitmap;
+use sparse::RangeList;
 
-/// A set of entry ids, which are below `i64::MAX`.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct RangeSet {
-    pages: VecDeque<Vec<(i64, i64)>>,
-    ranges: usize,
-    entries: u64,
+/// A shorter list is kept even if a bitmap would be smaller.
+const DENSE_RANGES_MIN: usize = if cfg!(test) { 3 } else { 32 };
+/// The size of a range of the list, in words of the bitmap.
+const RANGE_WORDS: usize = 2;
+/// Keeps a set from alternating between the two forms.
+const SLACK: usize = 4;
+
+/// A set of entry ids, which are at least 0 and below `i64::MAX`.
+#[derive(Clone, Debug)]
+pub(crate) enum RangeSet {
+    Sparse(RangeList),
+    Dense(Bitmap),
 }
 
-fn length((start, end): (i64, i64)) -> u64 {
-    end.abs_diff(start) + 1
+impl Default for RangeSet {
+    fn default() -> Self {
+        Self::Sparse(RangeList::default())
+    }
 }
 
 impl RangeSet {
-    /// The page and index of the first range that ends at or after `entry`; past the last page if there is none.
-    fn locate(&self, entry: i64) -> (usize, usize) {
-        let page = self.pages.partition_point(|page| page.last().is_some_and(|(_, end)| *end < entry));
-        (page, self.pages.get(page).map_or(0, |page| page.partition_point(|(_, end)| *end < entry)))
-    }
-
     /// Adds `start..=end`.
     pub(crate) fn insert(&mut self, start: i64, end: i64) {
-        let (page, index) = self.locate(start - 1);
-        let mut merged = (start, end);
-        let (mut next, mut from) = (page, index);
-        while let Some(ranges) = self.pages.get_mut(next) {
-            let to = from + ranges[from..].partition_point(|(first, _)| *first <= end + 1);
-            let continues = to == ranges.len();
-            for touched in ranges.drain(from..to) {
-                merged = (merged.0.min(touched.0), merged.1.max(touched.1));
-                self.ranges -= 1;
-                self.entries -= length(touched);
-            }
-            if next > page && ranges.is_empty() {
-                self.pages.remove(next);
-            } else {
-                next += 1;
-            }
-            from = 0;
-            if !continues {
-                break;
-            }
+        if matches!(self, Self::Dense(bitmap) if !fits(bitmap.words_with(start, end), bitmap.range_count())) {
+            self.make_sparse();
         }
-        self.insert_disjoint(page, index, merged);
+        match self {
+            Self::Sparse(list) => list.insert(start, end),
+            Self::Dense(bitmap) => bitmap.insert(start, end),
+        }
+        self.choose_form();
     }
 
-    /// Inserts a range that touches no other.
-    fn insert_disjoint(&mut self, page: usize, index: usize, range: (i64, i64)) {
-        self.ranges += 1;
-        self.entries += length(range);
-        let Some(ranges) = self.pages.get_mut(page) else {
-            match self.pages.back_mut().filter(|last| last.len() < PAGE_RANGES) {
-                Some(last) => last.push(range),
-                None => self.pages.push_back(vec![range]),
-            }
-            return;
-        };
-        ranges.insert(index, range);
-        let upper = (ranges.len() > PAGE_RANGES).then(|| ranges.split_off(PAGE_RANGES / 2));
-        if ranges.len() * 3 < ranges.capacity() {
-            ranges.shrink_to(ranges.len() * 2);
+    /// Adds the entries of `words`, in which bit 0 of the first is entry `64 * first`.
+    pub(crate) fn insert_words(&mut self, first: usize, words: &[u64]) {
+        self.make_dense();
+        if let Self::Dense(bitmap) = self {
+            (first..).zip(words).for_each(|(index, word)| bitmap.insert_word(index, *word));
         }
-        if let Some(upper) = upper {
-            self.pages.insert(page + 1, upper);
-        }
+        self.choose_form();
     }
 
     /// Removes every entry at or below `entry`.
     pub(crate) fn remove_up_to(&mut self, entry: i64) {
-        self.entries -= self.count_up_to(entry);
-        let (page, index) = self.locate(entry + 1);
-        self.ranges -= self.pages.drain(..page).map(|page| page.len()).sum::<usize>() + index;
-        if let Some(first) = self.pages.front_mut() {
-            first.drain(..index);
-            first[0].0 = first[0].0.max(entry + 1);
+        match self {
+            Self::Sparse(list) => list.remove_up_to(entry),
+            Self::Dense(bitmap) => bitmap.remove_up_to(entry),
+        }
+        self.choose_form();
+    }
+
+    /// I1
+    fn choose_form(&mut self) {
+        match self {
+            Self::Sparse(list) if list.range_count() >= DENSE_RANGES_MIN => {
+                if list.span() / 64 + 2 < (RANGE_WORDS * list.range_count()) as u64 {
+                    self.make_dense();
+                }
+            }
+            Self::Dense(bitmap) if !fits(bitmap.words().len(), bitmap.range_count()) => self.make_sparse(),
+            Self::Sparse(_) | Self::Dense(_) => (),
         }
     }
 
-    /// The range that holds `entry`.
-    pub(crate) fn range_of(&self, entry: i64) -> Option<(i64, i64)> {
-        let (page, index) = self.locate(entry);
-        self.pages.get(page)?.get(index).copied().filter(|(start, _)| *start <= entry)
+    fn make_dense(&mut self) {
+        let Self::Sparse(list) = self else { return };
+        let mut bitmap = Bitmap::default();
+        list.iter_from(0).for_each(|(start, end)| bitmap.insert(start, end));
+        *self = Self::Dense(bitmap);
     }
 
-    /// The ranges that end at or after `entry`, ascending.
+    fn make_sparse(&mut self) {
+        let mut list = RangeList::default();
+        self.iter_from(0).for_each(|(start, end)| list.insert(start, end));
+        *self = Self::Sparse(list);
+    }
+
+    pub(crate) fn contains(&self, entry: i64) -> bool {
+        match self {
+            Self::Sparse(list) => list.range_of(entry).is_some(),
+            Self::Dense(bitmap) => bitmap.contains(entry),
+        }
+    }
+
+    /// The last entry of the range that holds `entry`.
+    pub(crate) fn end_of_range(&self, entry: i64) -> Option<i64> {
+        match self {
+            Self::Sparse(list) => list.range_of(entry).map(|(_, end)| end),
+            Self::Dense(bitmap) => bitmap.contains(entry).then(|| bitmap.next_absent(entry) - 1),
+        }
+    }
+
+    /// The ranges in ascending order, without their parts before `entry`.
     pub(crate) fn iter_from(&self, entry: i64) -> impl Iterator<Item = (i64, i64)> + '_ {
-        let (page, index) = self.locate(entry);
-        self.pages.range(page..).flatten().skip(index).copied()
+        let (list, bitmap) = match self {
+            Self::Sparse(list) => (Some(list.iter_from(entry).map(move |(start, end)| (start.max(entry), end))), None),
+            Self::Dense(bitmap) => (None, Some(bitmap.iter_from(entry))),
+        };
+        list.into_iter().flatten().chain(bitmap.into_iter().flatten())
     }
 
     /// How many entries are at or below `entry`.
     pub(crate) fn count_up_to(&self, entry: i64) -> u64 {
-        let below = self.pages.iter().flatten().take_while(|(start, _)| *start <= entry);
-        below.map(|&(start, end)| length((start, end.min(entry)))).sum()
+        match self {
+            Self::Sparse(list) => list.count_up_to(entry),
+            Self::Dense(bitmap) => bitmap.count_up_to(entry),
+        }
     }
 
     pub(crate) fn last(&self) -> Option<i64> {
-        self.pages.back()?.last().map(|(_, end)| *end)
+        match self {
+            Self::Sparse(list) => list.last(),
+            Self::Dense(bitmap) => bitmap.last(),
+        }
     }
 
     pub(crate) fn range_count(&self) -> usize {
-        self.ranges
+        match self {
+            Self::Sparse(list) => list.range_count(),
+            Self::Dense(bitmap) => bitmap.range_count(),
+        }
     }
 
     pub(crate) fn entry_count(&self) -> u64 {
-        self.entries
+        match self {
+            Self::Sparse(list) => list.entry_count(),
+            Self::Dense(bitmap) => bitmap.entry_count(),
+        }
     }
+
+    /// Its size in memory, in ranges of a list.
+    pub(crate) fn weight(&self) -> usize {
+        match self {
+            Self::Sparse(list) => list.range_count(),
+            Self::Dense(bitmap) => bitmap.words().len().div_ceil(RANGE_WORDS),
+        }
+    }
+
+    /// The index of the first word and the words, if the set is a bitmap.
+    pub(crate) fn words(&self) -> Option<(usize, impl Iterator<Item = u64> + '_)> {
+        let Self::Dense(bitmap) = self else { return None };
+        Some((bitmap.first_word(), bitmap.words().iter().copied()))
+    }
+}
+
+/// Whether a bitmap of this many words is worth keeping.
+fn fits(words: usize, ranges: usize) -> bool {
+    words <= SLACK * RANGE_WORDS * ranges
 }
 
 #[cfg(test)]
@@ -125,27 +168,39 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_agrees_with_an_interval_set(ops in proptest::collection::vec((0i64..300, 0u8..60), 0..200)) {
+        fn both_forms_agree_with_an_interval_set(ops in proptest::collection::vec((0i64..400, 0u8..60), 0..120)) {
             let (mut set, mut model) = (RangeSet::default(), IntervalSet::new());
             for (start, kind) in ops {
                 if kind == 0 {
-                    set.remove_up_to(start / 2);
-                    model.remove_up_to(start / 2);
+                    set.remove_up_to(start - 1);
+                    model.remove_up_to(start - 1);
                 } else {
-                    let end = start + if kind == 1 { 70 } else { i64::from(kind % 2) };
+                    let start = if kind == 2 { start * 20 } else { start };
+                    let end = start + if kind == 1 { 200 } else { i64::from(kind % 2) };
                     set.insert(start, end);
                     model.insert(start, end);
                 }
-                prop_assert!(set.iter_from(0).eq(model.iter()), "I1: {set:?}");
-                prop_assert!(set.pages.iter().all(|page| (1..=PAGE_RANGES).contains(&page.len())), "I1: {set:?}");
-                prop_assert_eq!((set.range_count(), set.entry_count()), (model.range_count(), model.count()), "I2");
+                prop_assert!(set.iter_from(0).eq(model.iter()), "{set:?}");
+                prop_assert!(set.weight() <= SLACK * set.range_count(), "I1: {set:?}");
+                prop_assert_eq!((set.range_count(), set.entry_count()), (model.range_count(), model.count()));
                 prop_assert_eq!(set.last(), model.iter().next_back().map(|(_, end)| end));
             }
-            for entry in (0..380).step_by(7) {
-                prop_assert_eq!(set.range_of(entry), model.range_of(entry));
-                prop_assert_eq!(set.count_up_to(entry), model.count_within(0, entry));
-                prop_assert!(set.iter_from(entry).eq(model.iter().filter(|(_, end)| *end >= entry)));
+            for entry in (-1..640).step_by(7) {
+                prop_assert_eq!(set.contains(entry), model.range_of(entry).is_some());
+                prop_assert_eq!(set.end_of_range(entry), model.range_of(entry).map(|(_, end)| end));
+                prop_assert_eq!(set.count_up_to(entry), model.iter().map(|(a, b)| (a..=b.min(entry)).count() as u64).sum::<u64>());
+                let rest = model.iter().filter(|(_, end)| *end >= entry).map(|(start, end)| (start.max(entry), end));
+                prop_assert!(set.iter_from(entry).eq(rest));
             }
         }
+    }
+
+    #[test]
+    fn alternating_entries_take_a_bit_each_and_a_filled_set_one_range() {
+        let mut set = RangeSet::default();
+        (0..12_800).step_by(2).for_each(|entry| set.insert(entry, entry));
+        assert_eq!((set.range_count(), set.weight()), (6_400, 100));
+        (1..12_800).step_by(2).for_each(|entry| set.insert(entry, entry));
+        assert_eq!((set.range_count(), set.weight()), (1, 1));
     }
 }

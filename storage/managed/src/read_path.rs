@@ -9,7 +9,7 @@ use crate::cache::EntryCache;
 use crate::chain::Chain;
 use crate::context::{Context, Fx};
 use crate::cursor_set::CursorSet;
-use crate::reads::{ReadScope, Reads};
+use crate::reads::{ReadLimits, ReadScope, Reads};
 use crate::record::ManagedRecord;
 use crate::{Entry, Read, ReadCounts};
 use base::{Mono, NodeId, Now, Position, RequestId};
@@ -49,14 +49,14 @@ impl ReadPath {
     }
 
     /// Reads entries at or after `from`, from memory if possible.
-    pub(crate) fn read(&mut self, from: Position, entries_max: u32, bytes_max: u64, env: ReadEnv<'_>) -> Read {
+    pub(crate) fn read(&mut self, from: Position, limits: ReadLimits, env: ReadEnv<'_>) -> Read {
         let rank = env.chain.rank_from(from);
         if rank >= env.chain.end_rank() {
             return Read::AtTail;
         }
-        let read = match self.cache.get(rank, entries_max, bytes_max) {
+        let read = match self.cache.get(rank, limits.entries_max, limits.bytes_max) {
             Some(entries) => Read::Ready(entries),
-            None => self.reads.read(rank, entries_max, bytes_max, &mut env.with_cache(&self.cache)),
+            None => self.reads.read(rank, limits, &mut env.with_cache(&self.cache)),
         };
         if let Read::Ready(entries) = &read {
             self.hits.0 += entries.len() as u64;
@@ -82,6 +82,17 @@ impl ReadPath {
     /// Called after the oldest ledgers were trimmed.
     pub(crate) fn handle_trimmed(&mut self, env: ReadEnv<'_>) {
         self.reads.handle_trimmed(&mut env.with_cache(&self.cache));
+    }
+
+    /// The positions of the pending reads, for [`Self::handle_freed`].
+    pub(crate) fn pending_positions(&self, chain: &Chain) -> Vec<Position> {
+        self.reads.pending_positions(chain)
+    }
+
+    /// Called after ledgers were freed, which has renumbered the ranks before `kept_from`.
+    pub(crate) fn handle_freed(&mut self, kept_from: u64, pending: &[Position], env: ReadEnv<'_>) {
+        self.cache.evict_before(kept_from, 0);
+        self.reads.handle_freed(kept_from, pending, &mut env.with_cache(&self.cache));
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {

@@ -8,7 +8,7 @@
 //!
 //! **Invariants**
 //! - I1  every pending read is covered by a fetch, or waits for one of the fetches to end.
-//! - I2  fetches ≤ [`FETCHES_MAX`]; pending reads ≤ `pending_requests_max`.
+//! - I2  block fetches ≤ [`FETCHES_MAX`], sparse ones ≤ [`SPARSE_FETCHES_MAX`]; pending reads ≤ `pending_requests_max`.
 //! - I3  only confirmed entries are fetched.
 //!
 //! **Out of scope**  Choosing the replica (`ledger`), the tail (`cache`), block eviction by budget (`read_path`).
@@ -27,10 +27,13 @@ use base::{EntryData, EntryId, LedgerId, Mono, NodeId, Now, Position, RequestId}
 use crypt::KeyParams;
 use ledger::ReaderEvent;
 use meta_api::MetaResponse;
+use std::ops::Range;
 use wire::bookie::BookieResponse;
 
 /// Blocks being fetched at once.
 const FETCHES_MAX: usize = 8;
+/// Sparse reads being fetched at once.
+const SPARSE_FETCHES_MAX: usize = 128;
 /// A fetch requests at most one entry per this many bytes, so that a block of tiny entries stays small too.
 const ENTRY_BYTES_MIN: u64 = 160;
 /// Minimum entries per fetch while read-ahead is suspended.
@@ -57,12 +60,20 @@ impl ReadAhead {
     }
 }
 
+/// The size and kind of a read.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ReadLimits {
+    pub(crate) entries_max: u32,
+    pub(crate) bytes_max: u64,
+    /// Random access: no block is fetched or cached.
+    pub(crate) is_sparse: bool,
+}
+
 #[derive(Debug)]
 struct PendingRead {
     id: ReadId,
     rank: u64,
-    entries_max: u32,
-    bytes_max: u64,
+    limits: ReadLimits,
 }
 
 #[derive(Debug)]
@@ -81,9 +92,16 @@ struct Fetch {
     ahead: Option<ReadAhead>,
     /// The expected size, if the range was chosen to fit the byte limit.
     expected_bytes: Option<u64>,
+    is_sparse: bool,
 }
 
 impl Fetch {
+    fn new(ledger: LedgerId, ranks: Range<u64>, bytes_max: u64, is_sparse: bool, record: &ManagedRecord) -> Self {
+        let (key, first_rank, end_rank) = (record.key_of(ledger), ranks.start, ranks.end);
+        let (sent, attempts, ahead, expected_bytes) = (None, 0, None, None);
+        Self { ledger, key, first_rank, end_rank, bytes_max, sent, attempts, ahead, expected_bytes, is_sparse }
+    }
+
     fn covers(&self, rank: u64) -> bool {
         (self.first_rank..self.end_rank).contains(&rank)
     }
@@ -116,9 +134,9 @@ pub(crate) struct Reads {
 
 impl Reads {
     /// Reads from this rank on; it is in the log and not in the tail ring.
-    pub(crate) fn read(&mut self, rank: u64, entries_max: u32, bytes_max: u64, scope: &mut ReadScope<'_>) -> Read {
-        if let Some(read) = self.blocks.get(rank, entries_max, bytes_max) {
-            if read.past_middle {
+    pub(crate) fn read(&mut self, rank: u64, limits: ReadLimits, scope: &mut ReadScope<'_>) -> Read {
+        if let Some(read) = self.blocks.get(rank, limits.entries_max, limits.bytes_max) {
+            if read.past_middle && !limits.is_sparse {
                 self.read_ahead(ReadAhead::after(&read.entries, read.block_end), rank, scope);
             }
             return Read::Ready(read.entries);
@@ -129,8 +147,12 @@ impl Reads {
         }
         let id = ReadId(self.next_id);
         self.next_id += 1;
-        self.pending.push(PendingRead { id, rank, entries_max, bytes_max });
-        self.fetch(rank, entries_max, bytes_max, scope);
+        self.pending.push(PendingRead { id, rank, limits });
+        if !limits.is_sparse {
+            self.fetch(rank, limits.entries_max, limits.bytes_max, scope);
+        } else if self.fetches.len() - self.block_fetches() < SPARSE_FETCHES_MAX {
+            self.fetch_sparse(rank, limits, scope);
+        }
         self.advance(scope);
         Read::Pending(id)
     }
@@ -147,12 +169,14 @@ impl Reads {
             let gap = self.blocks.gap_within(rank, wanted);
             let Some((gap, held)) = gap.filter(|(gap, _)| *gap >= from && !scope.cache.holds(*gap)) else { break };
             self.fetch_sized(gap, scope);
-            let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.covers(gap)) else { break };
+            let Some(fetch) = self.fetches.iter_mut().find(|fetch| fetch.covers(gap) && !fetch.is_sparse) else {
+                break;
+            };
             fetch.ahead = Some(ahead);
             let Some(expected) = fetch.expected_bytes else { break };
             (rank, wanted) = (fetch.end_rank, wanted.saturating_sub(held + expected));
             // Reserve half of the fetches for pending reads.
-            if wanted == 0 || self.fetches.len() >= FETCHES_MAX / 2 {
+            if wanted == 0 || self.block_fetches() >= FETCHES_MAX / 2 {
                 break;
             }
         }
@@ -172,7 +196,7 @@ impl Reads {
     /// Adds a fetch for this rank unless one covers it: a whole block if the cache can keep it, else only the requested part.
     fn fetch(&mut self, rank: u64, entries_max: u32, bytes_max: u64, scope: &ReadScope<'_>) {
         let covered = self.fetches.iter().any(|fetch| fetch.covers(rank));
-        if covered || self.fetches.len() >= FETCHES_MAX {
+        if covered || self.block_fetches() >= FETCHES_MAX {
             // I2
             return;
         }
@@ -190,17 +214,24 @@ impl Reads {
         let end_rank = ledger_end.min(rank.saturating_add((bytes_max / ENTRY_BYTES_MIN).max(1).min(entries_max)));
         let coming = self.fetches.iter().map(|fetch| fetch.first_rank).filter(|first| *first > rank);
         let end_rank = coming.chain(self.blocks.next_after(rank)).fold(end_rank, u64::min);
-        self.fetches.push(Fetch {
-            ledger,
-            key: scope.record.key_of(ledger),
-            first_rank: rank,
-            end_rank,
-            bytes_max,
-            sent: None,
-            attempts: 0,
-            ahead: None,
-            expected_bytes: None,
-        });
+        self.fetches.push(Fetch::new(ledger, rank..end_rank, bytes_max, false, scope.record));
+    }
+
+    /// Adds a fetch of only the requested entries; false if another fetch covers them.
+    fn fetch_sparse(&mut self, rank: u64, limits: ReadLimits, scope: &ReadScope<'_>) -> bool {
+        let is_covered = self.fetches.iter().any(|fetch| fetch.covers(rank));
+        let Some((ledger, _, end)) = (!is_covered).then(|| scope.chain.ledger_ranks(rank)).flatten() else {
+            return false;
+        };
+        let ranks = rank..end.min(rank + u64::from(limits.entries_max.max(1)));
+        let bytes_max = limits.bytes_max.clamp(1, u64::from(scope.cx.options.read_block_bytes));
+        self.fetches.push(Fetch::new(ledger, ranks, bytes_max, true, scope.record));
+        self.readers.enable_parking();
+        true
+    }
+
+    fn block_fetches(&self) -> usize {
+        self.fetches.iter().filter(|fetch| !fetch.is_sparse).count()
     }
 
     /// Sends the fetches whose readers are ready.
@@ -241,7 +272,6 @@ impl Reads {
         let entries: Vec<Entry> = entries.into_iter().map(entry).collect();
         self.fetched.0 += entries.len() as u64;
         self.fetched.1 += entries.iter().map(|entry| entry.data.len() as u64).sum::<u64>();
-        self.entry_bytes = entries.iter().map(cost).sum::<u64>() / entries.len().max(1) as u64;
         let (first, end) = (fetch.first_rank, fetch.first_rank + entries.len() as u64);
         let (mut ahead, mut taken_to) = (fetch.ahead, first);
         self.pending.retain(|pending| {
@@ -249,7 +279,7 @@ impl Reads {
                 return true;
             }
             let start = usize::try_from(pending.rank - first).unwrap_or(0);
-            let result = take_within(entries[start..].iter(), pending.entries_max, pending.bytes_max);
+            let result = take_within(entries[start..].iter(), pending.limits.entries_max, pending.limits.bytes_max);
             taken_to = taken_to.max(pending.rank + result.len() as u64);
             if (start + result.len()) * 2 >= entries.len() {
                 ahead = Some(ReadAhead::after(&result, end));
@@ -257,6 +287,10 @@ impl Reads {
             scope.fx.push(read_done(pending.id, Ok(result)));
             false
         });
+        if fetch.is_sparse {
+            return;
+        }
+        self.entry_bytes = entries.iter().map(cost).sum::<u64>() / entries.len().max(1) as u64;
         self.blocks.insert(first, entries);
         if taken_to > first {
             self.blocks.record_read(taken_to);
@@ -302,9 +336,14 @@ impl Reads {
             !ended
         });
         self.fetches.retain(|fetch| fetch.sent.is_some() || scope.chain.at(fetch.first_rank).is_some());
+        let mut sparse = self.fetches.len() - self.block_fetches();
         for index in 0..self.pending.len() {
-            let PendingRead { rank, entries_max, bytes_max, .. } = self.pending[index];
-            self.fetch(rank, entries_max, bytes_max, scope);
+            let PendingRead { rank, limits, .. } = self.pending[index];
+            if !limits.is_sparse {
+                self.fetch(rank, limits.entries_max, limits.bytes_max, scope);
+            } else if sparse < SPARSE_FETCHES_MAX {
+                sparse += usize::from(self.fetch_sparse(rank, limits, scope));
+            }
         }
         self.advance(scope);
         if self.fetches.is_empty() {
@@ -317,6 +356,18 @@ impl Reads {
     /// Called after the oldest ledgers were trimmed.
     pub(crate) fn handle_trimmed(&mut self, scope: &mut ReadScope<'_>) {
         self.blocks.evict_before(scope.chain.start_rank());
+        self.refetch(scope);
+    }
+
+    pub(crate) fn pending_positions(&self, chain: &Chain) -> Vec<Position> {
+        self.pending.iter().map(|pending| chain.at(pending.rank).unwrap_or(Position::LATEST)).collect()
+    }
+
+    /// Called after ledgers were freed: the ranks before `kept_from` have changed, and the pending reads are at `positions`.
+    pub(crate) fn handle_freed(&mut self, kept_from: u64, positions: &[Position], scope: &mut ReadScope<'_>) {
+        self.blocks.evict_before(kept_from);
+        self.fetches.retain(|fetch| fetch.first_rank >= kept_from);
+        self.pending.iter_mut().zip(positions).for_each(|(pending, at)| pending.rank = scope.chain.rank_from(*at));
         self.refetch(scope);
     }
 

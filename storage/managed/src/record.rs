@@ -118,6 +118,9 @@ pub struct ManagedRecord {
     pub cursor_ledger_next: Option<LedgerId>,
     /// The last entry ever trimmed, so that positions never restart.
     pub trimmed: Position,
+    /// The last entry of any ledger that was freed in the middle of the chain. Older versions drop it.
+    #[serde(default = "earliest", skip_serializing_if = "is_earliest")]
+    pub freed: Position,
     /// The next message index at the last trim, so that indexes never restart; 0 if unknown. Older versions drop it.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub next_index: u64,
@@ -127,6 +130,14 @@ pub struct ManagedRecord {
     /// The ledgers beside the chain; never empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) attached: Option<Box<Attached>>,
+}
+
+fn earliest() -> Position {
+    Position::EARLIEST
+}
+
+fn is_earliest(position: &Position) -> bool {
+    *position == Position::EARLIEST
 }
 
 fn is_zero(number: &u64) -> bool {
@@ -246,6 +257,7 @@ impl ManagedRecord {
             cursor_ledger: None,
             cursor_ledger_next: None,
             trimmed: Position::EARLIEST,
+            freed: Position::EARLIEST,
             next_index: 0,
             metered: true,
             attached: None,

@@ -35,7 +35,7 @@ impl Removal {
                 Vec::new()
             }
             Change::Remove => std::mem::take(&mut self.to_delete),
-            Change::Trim { .. } => trimmer.finish(),
+            Change::Trim { .. } | Change::Free { .. } => trimmer.finish(),
             Change::TakeOver
             | Change::Attached(_)
             | Change::EndLedger { .. }

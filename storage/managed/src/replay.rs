@@ -156,6 +156,7 @@ impl Replay {
                     CursorOp::Create { .. }
                     | CursorOp::MarkDelete { .. }
                     | CursorOp::Ack { .. }
+                    | CursorOp::Bitmap { .. }
                     | CursorOp::Partial { .. }
                     | CursorOp::Reset { .. }
                     | CursorOp::Properties { .. }

@@ -29,6 +29,8 @@ pub(crate) const SNAPSHOT: u64 = 1;
 const SNAPSHOT_RECORD_BYTES: usize = 256 << 10;
 /// Record size for the packed form, smaller so that replaying one record stays a short step.
 const PACKED_RECORD_BYTES: usize = 64 << 10;
+/// Bitmaps are used only above this multiple of `cursor_plain_max`; fewer ranges are packed within a few milliseconds.
+const BITMAP_FACTOR: usize = 3;
 
 /// The field of the metadata record that the new ledger goes into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -220,7 +222,8 @@ fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, cx: &Context) 
         }
     }
     for (id, cursor) in cursors.larger_than(cx.options.cursor_plain_max) {
-        pack(id.0, cursor, |op| {
+        let uses_bitmaps = cx.has_dense_holes && cursor.range_count() > BITMAP_FACTOR * cx.options.cursor_plain_max;
+        pack(id.0, cursor, uses_bitmaps, |op| {
             record.push_encoded(op);
             if record.len() >= PACKED_RECORD_BYTES {
                 records.push(record.finish());

@@ -58,6 +58,8 @@ pub(crate) enum Change {
     DropNextCursorLedger,
     /// Removes the oldest ledgers, up to and including `last`.
     Trim { last: Position, next_index: Option<u64> },
+    /// Removes these ledgers, given in ascending order, from the middle of the chain; `last` is the end of the last one.
+    Free { ledgers: Vec<LedgerId>, last: Position },
     /// Changes the attached ledgers.
     Attached(AttachedChange),
     /// Removes the record and all its ledgers.
@@ -385,6 +387,20 @@ fn trim_ledgers(last: LedgerId, cx: &Context, proposed: &mut ManagedRecord, writ
     proposed.pages.take_if(|pages| pages.is_empty());
 }
 
+fn free_ledgers(
+    ledgers: &[LedgerId],
+    last: Position,
+    cx: &Context,
+    proposed: &mut ManagedRecord,
+    writes: &mut Vec<Write>,
+) {
+    ledgers.iter().for_each(|ledger| delete_ledger(*ledger, writes));
+    proposed.ledgers.retain(|ledger| ledgers.binary_search(&ledger.id).is_err());
+    proposed.pages.iter_mut().for_each(|pages| pages.remove(&cx.key, ledgers, writes));
+    proposed.pages.take_if(|pages| pages.is_empty());
+    proposed.freed = proposed.freed.max(last);
+}
+
 fn put_ledger(ledger: LedgerId, metadata: &LedgerMetadata, compare: &mut Vec<Compare>, writes: &mut Vec<Write>) {
     let key = ledger.key();
     compare.push(Compare::Absent { key: key.clone() });
@@ -453,6 +469,7 @@ fn apply_change(
             proposed.trimmed = proposed.trimmed.max(*last);
             proposed.next_index = next_index.unwrap_or(proposed.next_index);
         }
+        Change::Free { ledgers, last } => free_ledgers(ledgers, *last, cx, proposed, writes),
         Change::Attached(change) => {
             proposed.attached.get_or_insert_default().apply(change, compare, writes);
             proposed.attached.take_if(|attached| attached.is_empty());

@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - I1  a ledger is trimmed only when it is closed, every durable cursor has durably passed all of it, the checkpoint (when
 //!   one is required) covers it, and it is outside the retention.
-//! - I2  ledgers are trimmed oldest first.
+//! - I2  ledgers are trimmed oldest first; `freeing` is the exception.
 //!
 //! **Out of scope**  Executing the plan (`trimmer`, `machine/maintenance`), deleting replicas (`deletion`).
 //!
@@ -15,7 +15,7 @@ use base::{Mono, Now, Position, earliest};
 use std::time::Duration;
 
 /// Maximum ledgers trimmed in one transaction.
-const LEDGERS_MAX: usize = 256;
+pub(crate) const LEDGERS_MAX: usize = 256;
 
 /// The limit that cursors, checkpoints and metering put on trimming.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +100,12 @@ fn plan_current(plan: &mut TrimPlan, newest: LedgerInfo, due: Mono, now: Now) {
 
 /// `None` if no retention keeps a ledger that was closed at `closed_ms` and has `left_bytes` after it. Otherwise `Some`, with the
 /// time until the next check if a time limit applies.
-fn retained(retentions: &[Retention], left_bytes: u64, closed_ms: u64, now: Now) -> Option<Option<Duration>> {
+pub(crate) fn retained(
+    retentions: &[Retention],
+    left_bytes: u64,
+    closed_ms: u64,
+    now: Now,
+) -> Option<Option<Duration>> {
     let kept = retentions.iter().filter_map(|retention| retained_for(*retention, left_bytes, closed_ms, now));
     kept.reduce(|left, right| left.into_iter().chain(right).min())
 }

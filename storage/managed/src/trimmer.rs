@@ -8,13 +8,14 @@
 //! **Tests**  `machine/tests/log.rs`, and the `machine` property tests.
 
 use crate::chain::Chain;
-use crate::context::is_due;
+use crate::context::{Context, is_due};
 use crate::cursors::Cursors;
 use crate::deletion::LedgerReplicas;
+use crate::freeing::Freeing;
 use crate::pending_ops::CommitGroup;
 use crate::store::{Change, RecordStore};
 use crate::trim::{Floor, TrimPlan, plan};
-use crate::{CheckpointRule, ManagedOptions, SeededBug};
+use crate::{CheckpointRule, FreeRule, ManagedOptions, SeededBug};
 use base::{Mono, Now, Position, earliest};
 use std::time::Duration;
 
@@ -38,37 +39,49 @@ pub(crate) struct Trimmer {
     in_flight: Option<Box<[LedgerReplicas]>>,
     /// The owner has not yet metered the entries after this position, so they must not be trimmed.
     kept_after: Position,
-    /// The same for the other holders, which few logs have.
-    holds: Box<[(TrimHolder, Position)]>,
+    rare: Option<Box<RareState>>,
+}
+
+/// The state that few logs have.
+#[derive(Debug, Default)]
+struct RareState {
+    /// Like `kept_after`, for the other holders.
+    holds: Vec<(TrimHolder, Position)>,
+    freeing: Option<Freeing>,
 }
 
 impl Trimmer {
     pub(crate) fn new() -> Self {
-        Self { recheck: false, due: None, in_flight: None, kept_after: Position::LATEST, holds: Box::default() }
+        Self { recheck: false, due: None, in_flight: None, kept_after: Position::LATEST, rare: None }
     }
 
     /// Prevents trimming after `position`. Returns whether that is a change.
     pub(crate) fn hold(&mut self, holder: TrimHolder, position: Position) -> bool {
-        let held = match self.holds.iter_mut().find(|(known, _)| *known == holder) {
-            Some((_, held)) => held,
-            None if holder == TrimHolder::Usage => &mut self.kept_after,
-            None if position == Position::LATEST => return false,
-            None => {
-                self.holds = self.holds.iter().copied().chain([(holder, position)]).collect();
-                return true;
-            }
-        };
-        std::mem::replace(held, position) != position
+        if holder == TrimHolder::Usage {
+            return std::mem::replace(&mut self.kept_after, position) != position;
+        }
+        if self.rare.is_none() && position == Position::LATEST {
+            return false;
+        }
+        let holds = &mut self.rare.get_or_insert_default().holds;
+        let before = holds.extract_if(.., |(known, _)| *known == holder).next();
+        holds.push((holder, position));
+        before.map_or(Position::LATEST, |(_, held)| held) != position
     }
 
     // ---- scheduling ----
 
     pub(crate) fn recheck(&mut self) {
         self.recheck = true;
+        self.freeing().into_iter().for_each(Freeing::recheck);
+    }
+
+    fn freeing(&mut self) -> Option<&mut Freeing> {
+        self.rare.as_mut()?.freeing.as_mut()
     }
 
     pub(crate) fn due(&self) -> Option<Mono> {
-        self.due
+        earliest(self.due, self.rare.as_ref().and_then(|rare| rare.freeing.as_ref()?.due()))
     }
 
     pub(crate) fn recheck_if_due(&mut self, now: Now) {
@@ -79,6 +92,7 @@ impl Trimmer {
 
     /// Schedules a trim check if these newly durable operations may have freed a ledger.
     pub(crate) fn recheck_after(&mut self, group: &CommitGroup, chain: &Chain) {
+        self.freeing().into_iter().for_each(Freeing::recheck);
         let oldest = chain.ledgers().next().and_then(|oldest| chain.last_of(oldest.ledger));
         let frees = |mark: Position| oldest.is_some_and(|end| mark >= end);
         let marks = group.marks.iter().map(|(_, mark)| *mark);
@@ -144,16 +158,17 @@ impl Trimmer {
         } else {
             cursors.set().floor()
         };
+        unacked.into_iter().chain(self.held(cursors, options)).min().map_or(Floor::Nothing, Floor::After)
+    }
+
+    /// The position after which the checkpoint or a holder needs all entries.
+    fn held(&self, cursors: &Cursors, options: &ManagedOptions) -> Option<Position> {
         let checkpoint = match options.checkpoint {
             CheckpointRule::Unused => None,
             CheckpointRule::Required => Some(cursors.log.checkpoint_floor()),
         };
-        let held =
-            self.holds.iter().map(|(_, held)| *held).chain([self.kept_after]).filter(|kept| *kept != Position::LATEST);
-        match unacked.into_iter().chain(checkpoint).chain(held).min() {
-            Some(floor) => Floor::After(floor),
-            None => Floor::Nothing,
-        }
+        let holds = self.rare.iter().flat_map(|rare| &rare.holds).map(|(_, held)| *held).chain([self.kept_after]);
+        holds.filter(|held| *held != Position::LATEST).chain(checkpoint).min()
     }
 
     // ---- committing ----
@@ -165,9 +180,37 @@ impl Trimmer {
         store.change(Change::Trim { last, next_index: chain.next_index() });
     }
 
+    /// Queues the removal of ledgers in the middle of the chain, if the rule allows it and some are ready.
+    pub(crate) fn free(
+        &mut self,
+        now: Now,
+        chain: &Chain,
+        cursors: &mut Cursors,
+        store: &mut RecordStore,
+        cx: &Context,
+    ) {
+        if cx.free_rule == FreeRule::Never {
+            return self.stop_freeing();
+        }
+        let (held, is_busy) = (self.held(cursors, &cx.options).unwrap_or(Position::LATEST), self.in_flight.is_some());
+        let freeing = self.rare.get_or_insert_default().freeing.get_or_insert_default();
+        if is_busy {
+            return freeing.postpone(now); // I1
+        }
+        let ledgers = freeing.advance(now, held, chain, cursors, cx);
+        let Some(last) = ledgers.last().and_then(|ledger| chain.last_of(*ledger)) else { return };
+        let rows = ledgers.iter().filter_map(|ledger| store.record().ledger(*ledger));
+        self.in_flight = Some(rows.map(|ledger| (ledger.id, ledger.bookies.to_vec())).collect());
+        store.change(Change::Free { ledgers, last });
+    }
+
+    pub(crate) fn stop_freeing(&mut self) {
+        self.rare.iter_mut().for_each(|rare| rare.freeing = None);
+    }
+
     /// Ends a committed trim. Returns the ledgers whose replicas can now be deleted.
     pub(crate) fn finish(&mut self) -> Vec<LedgerReplicas> {
-        self.recheck = true;
+        self.recheck();
         self.take_in_flight()
     }
 

@@ -27,7 +27,8 @@ pub(crate) fn apply(tenant: &TenantName, router: &mut TopicRouter<'_>) {
                 topic.enforce_storage_quota(env);
                 age = CONSUMED_AGE_WHEN_FULL;
             }
-            topic.log.ledger.set_consumed_age(env.now, age, &mut topic.log.ledger_fx);
+            topic.log.ledger.context_mut().set_consumed_age(age);
+            topic.log.ledger.trim_now(env.now, &mut topic.log.ledger_fx);
         },
     );
 }

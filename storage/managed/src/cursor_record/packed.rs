@@ -7,7 +7,7 @@
 //! Versions up to 8d82549 cannot read it, so it is written only for cursors that they cannot hold
 //! (`ManagedOptions::cursor_plain_max`).
 
-use super::{CursorOp, PACKED, RecordError, put_bytes, put_head, put_varint, take_bytes, take_varint};
+use super::{CursorOp, PACKED, RecordError, bitmap, put_bytes, put_head, put_op, put_varint, take_bytes, take_varint};
 use crate::{AckSet, Cursor};
 use base::{LedgerId, Position};
 
@@ -15,10 +15,18 @@ use base::{LedgerId, Position};
 const ITEMS_BYTES: usize = 16 << 10;
 
 /// Encodes the ranges and partly acknowledged batches of a cursor, and passes each finished operation to `emit`.
-pub(crate) fn pack(id: u64, cursor: &Cursor, emit: impl FnMut(&[u8])) {
+pub(crate) fn pack(id: u64, cursor: &Cursor, uses_bitmaps: bool, emit: impl FnMut(&[u8])) {
     let mut packer = Packer { id, ledger: LedgerId(0), last: 0, items: Vec::new(), emit };
-    for (ledger, start, end) in cursor.individually_acked() {
-        packer.push(ledger, start, end, end.abs_diff(start) << 1);
+    for (ledger, set) in cursor.acked_sets() {
+        let Some((first, words)) = set.words().filter(|_| uses_bitmaps) else {
+            set.iter_from(0).for_each(|(start, end)| packer.push(ledger, start, end, end.abs_diff(start) << 1));
+            continue;
+        };
+        for op in bitmap::split(id, ledger, first, &words.collect::<Vec<_>>()) {
+            let mut encoded = Vec::new();
+            put_op(&mut encoded, &op);
+            (packer.emit)(&encoded);
+        }
     }
     packer.flush();
     for (Position { ledger, entry }, left) in cursor.batch_acks() {

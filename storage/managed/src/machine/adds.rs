@@ -2,6 +2,7 @@
 
 use super::{ManagedLedger, Phase};
 use crate::context::Fx;
+use crate::reads::ReadLimits;
 use crate::store::Change;
 use crate::{AddRejected, Entry, ManagedEffect, ManagedEvent, Read};
 use base::{EntryData, Now, Position};
@@ -59,7 +60,16 @@ impl ManagedLedger {
             return Read::Busy;
         }
         let (read_path, env) = self.read_env(now, fx);
-        read_path.read(from, entries_max, bytes_max, env)
+        read_path.read(from, ReadLimits { entries_max, bytes_max, is_sparse: false }, env)
+    }
+
+    /// Like [`Self::read`], for random access: a cache miss fetches only the requested entries and does not cache them.
+    pub fn read_sparse(&mut self, now: Now, from: Position, entries_max: u32, bytes_max: u64, fx: &mut Fx) -> Read {
+        if !self.is_open() {
+            return Read::Busy;
+        }
+        let (read_path, env) = self.read_env(now, fx);
+        read_path.read(from, ReadLimits { entries_max, bytes_max, is_sparse: true }, env)
     }
 
     /// Evicts tail entries that every cursor has acknowledged, keeping `kept_bytes` for new readers.

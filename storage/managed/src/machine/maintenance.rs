@@ -166,6 +166,20 @@ impl ManagedLedger {
                 self.handle_log(now, outcomes, fx);
             }
             Change::Trim { .. } => self.deletions.start_all(now, self.trimmer.finish(), &mut self.cx, fx),
+            Change::Free { ledgers, last } => {
+                self.cx.log(
+                    last.ledger,
+                    format_args!("{} acknowledged ledgers freed, up to this one", ledgers.len()),
+                    fx,
+                );
+                let pending = self.read_path.pending_positions(&self.chain);
+                let kept_from = self.chain.free(&ledgers);
+                self.cursors.forget_ledgers(&ledgers, &self.chain);
+                let (read_path, env) = self.read_env(now, fx);
+                read_path.handle_freed(kept_from, &pending, env);
+                self.deletions.start_all(now, self.trimmer.finish(), &mut self.cx, fx);
+                fx.push(ManagedEffect::Event(ManagedEvent::Trimmed { first: self.chain.first() }));
+            }
             Change::Attached(change) => {
                 with_attachments(self, now, fx, |attachments, env| attachments.handle_change(change, Ok(version), env));
             }
@@ -180,6 +194,7 @@ impl ManagedLedger {
         if self.is_open() {
             self.read_path.stop(&self.chain, fx);
             self.attachments = None;
+            self.trimmer.stop_freeing();
             self.phase = Phase::Closing { close_requested: false };
         }
     }
@@ -227,6 +242,7 @@ impl ManagedLedger {
         to_delete.extend(self.trimmer.take_in_flight());
         self.fail_pending("deleted", fx);
         self.store.clear_queued();
+        self.trimmer.stop_freeing();
         self.phase = Phase::Deleting(Removal::new(to_delete));
         self.settle(now, fx);
     }

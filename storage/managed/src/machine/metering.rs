@@ -6,7 +6,6 @@ use crate::TrimHolder;
 use crate::context::Fx;
 use crate::store::Change;
 use base::{LedgerId, Now, Position};
-use std::time::Duration;
 
 impl ManagedLedger {
     /// Prevents trimming after `position`, until this holder's next call; [`Position::LATEST`] releases the hold. Not durable.
@@ -14,12 +13,6 @@ impl ManagedLedger {
         if self.trimmer.hold(holder, position) {
             self.trim_now(now, fx);
         }
-    }
-
-    /// Sets the age at which a fully consumed current ledger is rolled over.
-    pub fn set_consumed_age(&mut self, now: Now, age: Duration, fx: &mut Fx) {
-        self.cx.set_options(|options| options.consumed_age_min = age);
-        self.trim_now(now, fx);
     }
 
     /// Sets the exact size of a closed ledger. Recovery reads only the tail and therefore estimates it.

@@ -7,6 +7,7 @@ mod checks;
 mod crash;
 mod cursors;
 mod fixture;
+mod freeing;
 mod holes;
 mod keys;
 mod log;

@@ -1,6 +1,7 @@
 //! LRU cache of a managed ledger's ledger readers, created on demand.
 //!
-//! The open ledger is read with its writer's metadata; for all others the metadata is fetched.
+//! The open ledger is read with its writer's metadata; for all others the metadata is fetched. A log with random reads parks
+//! evicted readers instead of dropping them, so that it fetches the metadata of a ledger only once.
 //!
 //! **Invariants**
 //! - I1  idle readers ≤ [`READERS_MAX`]; the least recently used is evicted first.
@@ -12,10 +13,13 @@ use crate::reads::ReadScope;
 use base::{Effects, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
 use ledger::{LedgerReader, ReaderEvent, VersionedMetadata};
 use meta_api::MetaResponse;
+use std::collections::BTreeMap;
 use wire::bookie::BookieResponse;
 
 /// Ledgers that are read at once.
 const READERS_MAX: usize = 4;
+/// Maximum parked readers.
+const PARKED_MAX: usize = 4096;
 
 /// A reader that is ready or waiting for its metadata.
 #[derive(Debug)]
@@ -62,7 +66,13 @@ struct Reader {
 pub(crate) struct Readers {
     readers: Vec<Reader>,
     clock: u64,
+    /// `None` while parking is disabled.
+    parked: Option<Box<Parked>>,
 }
+
+/// Idle readers, which need no responses or timeouts.
+#[derive(Debug, Default)]
+struct Parked(BTreeMap<LedgerId, Box<ReadyReader>>);
 
 impl Readers {
     /// The reader of this ledger, created if necessary.
@@ -81,9 +91,10 @@ impl Readers {
             }
             None => {
                 self.evict_idle();
-                let state = match written.cloned() {
-                    Some(metadata) => ready(ledger, metadata, scope),
-                    None => {
+                let state = match (written.cloned(), self.parked.as_mut().and_then(|parked| parked.0.remove(&ledger))) {
+                    (Some(metadata), _) => ready(ledger, metadata, scope),
+                    (None, Some(parked)) => ReaderState::Ready(parked),
+                    (None, None) => {
                         let id = scope.cx.request_id();
                         scope.fx.push(get(id, ledger.key()));
                         ReaderState::Loading { id: Some(id), due: scope.now.mono + META_TIMEOUT }
@@ -103,7 +114,21 @@ impl Readers {
             // I1
             let idle = self.readers.iter().enumerate().filter(|(_, reader)| reader.is_idle());
             let Some(index) = idle.min_by_key(|(_, reader)| reader.last_used).map(|(index, _)| index) else { return };
-            self.readers.swap_remove(index);
+            let reader = self.readers.swap_remove(index);
+            self.park(reader);
+        }
+    }
+
+    pub(crate) fn enable_parking(&mut self) {
+        self.parked.get_or_insert_default();
+    }
+
+    fn park(&mut self, reader: Reader) {
+        if let (true, Some(parked), ReaderState::Ready(ready)) = (reader.is_idle(), &mut self.parked, reader.state) {
+            if parked.0.len() >= PARKED_MAX {
+                parked.0.pop_first();
+            }
+            parked.0.insert(reader.ledger, ready);
         }
     }
 
@@ -115,12 +140,16 @@ impl Readers {
     pub(crate) fn shrink(&mut self) {
         self.readers.retain(|reader| !reader.is_idle());
         self.readers.shrink_to_fit();
+        self.parked = None;
     }
 
     /// Keeps only the most recently used reader; called when no fetch is in flight.
     pub(crate) fn keep_newest(&mut self) {
         let newest = self.readers.iter().map(|reader| reader.last_used).max();
-        self.readers.retain(|reader| Some(reader.last_used) == newest);
+        while let Some(index) = self.readers.iter().position(|reader| Some(reader.last_used) != newest) {
+            let reader = self.readers.swap_remove(index);
+            self.park(reader);
+        }
     }
 
     pub(crate) fn handle_bookie(

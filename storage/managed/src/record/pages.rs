@@ -96,6 +96,24 @@ impl Pages {
         }
     }
 
+    /// Removes these ledgers, given in ascending order.
+    pub(crate) fn remove(&mut self, log: &str, ledgers: &[LedgerId], writes: &mut Vec<Write>) {
+        for ledger in ledgers {
+            let Some((index, page)) = self.find(*ledger).and_then(|(at, _)| Some((at, self.loaded.remove(at)?))) else {
+                continue;
+            };
+            self.subtract(&page);
+            let rest: Page = page.iter().filter(|row| ledgers.binary_search(&row.id).is_err()).cloned().collect();
+            if last_id(&rest) != last_id(&page) {
+                writes.push(Write::Delete { key: page_key(log, &page) });
+            }
+            if !rest.is_empty() {
+                self.write(log, &rest, writes);
+                self.loaded.insert(index, rest);
+            }
+        }
+    }
+
     fn write(&mut self, log: &str, page: &[LedgerRecord], writes: &mut Vec<Write>) {
         self.ledgers += page.len() as u64;
         self.bytes += page.iter().map(LedgerRecord::plain_bytes).sum::<u64>();

@@ -71,7 +71,7 @@ fn the_packed_bytes_do_not_change() {
     rig.ack(id, &with_holes(&positions)).unwrap();
     rig.ack(id, &[(positions[6], None)]).unwrap();
     let (cursor, mut record, mut items) = (rig.log.cursor(id).unwrap(), RecordWriter::default(), Vec::new());
-    pack(0, cursor, |op| {
+    pack(0, cursor, false, |op| {
         record.push_encoded(op);
         items.push(op.to_vec());
     });
