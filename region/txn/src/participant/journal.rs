@@ -1,0 +1,116 @@
+//! Writes the participant's record changes in order, and releases the notices that wait for them.
+//!
+//! **Invariants**
+//! - I1  a notice is released only when every change queued before it is durable.
+//! - I2  the changes of one [`Journal::push`] are written atomically.
+
+use api::client::ConsumerKey;
+use api::txn::{Access, Outcome};
+use base::{Effects, Mono, Now, Position, TxnId};
+use managed::{ManagedEffect, ManagedLedger, RecordChange};
+use std::collections::VecDeque;
+use std::time::Duration;
+
+/// A write takes no further push once it has this size.
+const WRITE_BYTES: usize = 256 << 10;
+/// How long to wait after the log was busy.
+const BUSY_WAIT: Duration = Duration::from_millis(100);
+
+/// Something that has become durable, for the topic to report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Notice {
+    Registered { txn: TxnId, access: Access },
+    /// With `first`, the transaction's first entry, the stable position may have advanced.
+    Ended { txn: TxnId, outcome: Outcome, first: Option<Position> },
+    Acked { consumer: ConsumerKey, request_id: u64 },
+}
+
+/// Pushes are numbered from 1.
+#[derive(Debug, Default)]
+pub(super) struct Journal {
+    queued: VecDeque<Vec<RecordChange>>,
+    pushed: u64,
+    durable: u64,
+    /// The context of each write in flight, and its last push.
+    writing: VecDeque<(u64, u64)>,
+    notices: VecDeque<(u64, Notice)>,
+    retry_at: Option<Mono>,
+}
+
+impl Journal {
+    /// Queues changes, and returns the number of the push.
+    pub(super) fn push(&mut self, changes: Vec<RecordChange>) -> u64 {
+        if !changes.is_empty() {
+            self.queued.push_back(changes);
+            self.pushed += 1;
+        }
+        self.pushed
+    }
+
+    pub(super) fn notify(&mut self, notice: Notice) {
+        self.notices.push_back((self.pushed, notice));
+    }
+
+    pub(super) fn is_durable(&self, push: u64) -> bool {
+        push <= self.durable
+    }
+
+    /// The number of notices that wait for storage.
+    pub(super) fn waiting(&self) -> usize {
+        self.notices.len()
+    }
+
+    /// Whether the log has refused changes, which wait here.
+    pub(super) fn is_blocked(&self) -> bool {
+        self.retry_at.is_some()
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.retry_at
+    }
+
+    pub(super) fn write(
+        &mut self,
+        now: Now,
+        ledger: &mut ManagedLedger,
+        mut next_ctx: impl FnMut() -> u64,
+        fx: &mut Effects<ManagedEffect>,
+    ) {
+        self.retry_at.take_if(|at| *at <= now.mono);
+        while self.retry_at.is_none() && !self.queued.is_empty() {
+            let (mut changes, mut bytes, mut pushes) = (Vec::new(), 0, 0);
+            while let Some(push) = self.queued.get(pushes).filter(|_| bytes < WRITE_BYTES) {
+                bytes += push.iter().map(size).sum::<usize>();
+                changes.extend_from_slice(push); // I2
+                pushes += 1;
+            }
+            let ctx = next_ctx();
+            if ledger.write_owner_records(now, changes, ctx, fx).is_ok() {
+                self.queued.drain(..pushes);
+                self.writing.push_back((ctx, self.pushed - self.queued.len() as u64));
+            } else {
+                self.retry_at = Some(now.mono + BUSY_WAIT);
+            }
+        }
+    }
+
+    /// Handles a durable write; false if it is not ours.
+    pub(super) fn handle_durable(&mut self, ctx: u64) -> bool {
+        self.writing.pop_front_if(|(own, _)| *own == ctx).map(|(_, push)| self.durable = push).is_some()
+    }
+
+    pub(super) fn pop_notice(&mut self) -> Option<Notice> {
+        self.notices.pop_front_if(|(push, _)| *push <= self.durable).map(|(_, notice)| notice) // I1
+    }
+
+    pub(super) fn take_waiting(&mut self) -> impl Iterator<Item = Notice> + '_ {
+        self.notices.drain(..).map(|(_, notice)| notice)
+    }
+}
+
+fn size(change: &RecordChange) -> usize {
+    match change {
+        RecordChange::Put { key, value } => key.len() + value.len(),
+        RecordChange::Remove { prefix } => prefix.len(),
+    }
+}

@@ -1,0 +1,130 @@
+//! The participant's durable state, as owner records of the topic's log. Numbers are big-endian.
+//!
+//! | key | value |
+//! |---|---|
+//! | `ta` position | a block of aborted entries |
+//! | `tl` | the last entry of any finished transaction; makes older versions refuse the log until that entry is trimmed |
+//! | `to` id `e` position | a block of the entries of an open transaction |
+//! | `to` id `k` number | acknowledgements of the transaction: a cursor and its individual acks |
+//! | `to` id `u` cursor | the same, for its cumulative ack |
+//! | `to` id `P`, `to` id `A` | its registration to publish or acknowledge: deadline, last entry at the time, owner |
+//! | `tp` | the position up to which the entries of open transactions are in blocks |
+
+use super::acks::TxnAck;
+use super::positions::Block;
+use api::txn::{Access, Registration};
+use base::{LedgerId, Position, TxnId};
+use bytes::{Buf, BufMut, Bytes};
+use managed::{AckSet, CursorId, RecordChange};
+
+pub(super) const PREFIX: &[u8] = b"t";
+const ABORTED: &[u8] = b"ta";
+const LAST: &[u8] = b"tl";
+const OPEN: &[u8] = b"to";
+const PROGRESS: &[u8] = b"tp";
+
+/// A decoded record. Of one transaction, registrations sort first.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Record {
+    Aborted(Block),
+    Last(Position),
+    Progress(Position),
+    Registered { txn: TxnId, registration: Registration, after: Position },
+    Entries { txn: TxnId, block: Block },
+    /// `number` distinguishes the records of individual acks.
+    Acks { txn: TxnId, number: u64, cursor: CursorId, acks: Vec<TxnAck> },
+}
+
+impl Record {
+    pub(super) fn put(self) -> RecordChange {
+        let (key, value): (Vec<u8>, Bytes) = match self {
+            Self::Aborted((key, bytes)) => (with_position(ABORTED.to_vec(), key), bytes),
+            Self::Last(position) => (LAST.to_vec(), with_position(Vec::new(), position).into()),
+            Self::Progress(position) => (PROGRESS.to_vec(), with_position(Vec::new(), position).into()),
+            Self::Registered { txn, registration: Registration { access, owner, deadline_ms }, after } => {
+                let mut value = with_position(deadline_ms.to_be_bytes().to_vec(), after);
+                value.put_u8(owner.is_some().into());
+                value.put_slice(owner.unwrap_or_default().as_bytes());
+                (txn_key(txn, if access == Access::Publish { b"P" } else { b"A" }), value.into())
+            }
+            Self::Entries { txn, block: (key, bytes) } => (with_position(txn_key(txn, b"e"), key), bytes),
+            Self::Acks { txn, number, cursor, acks } => {
+                let is_cumulative = acks.iter().any(|ack| ack.is_cumulative);
+                let mut key = txn_key(txn, if is_cumulative { b"u" } else { b"k" });
+                key.put_u64(if is_cumulative { cursor.0 } else { number });
+                (key, acks.iter().fold(cursor.0.to_be_bytes().to_vec(), with_ack).into())
+            }
+        };
+        RecordChange::Put { key: key.into(), value }
+    }
+
+    /// `None` if the record is damaged or of a newer version.
+    pub(super) fn decode(key: &[u8], bytes: &Bytes) -> Option<Self> {
+        let ((kind, mut key), mut value) = (key.split_at_checked(2)?, &bytes[..]);
+        let (key, value) = (&mut key, &mut value);
+        let txn = match kind {
+            ABORTED => return Some(Self::Aborted((take_position(key)?, bytes.clone()))),
+            LAST => return take_position(value).map(Self::Last),
+            PROGRESS => return take_position(value).map(Self::Progress),
+            OPEN => TxnId { coordinator: key.try_get_u64().ok()?, sequence: key.try_get_u64().ok()? },
+            _ => return None,
+        };
+        Some(match key.try_get_u8().ok()? {
+            kind @ (b'P' | b'A') => {
+                let access = if kind == b'P' { Access::Publish } else { Access::Acknowledge };
+                let (deadline_ms, after) = (value.try_get_u64().ok()?, take_position(value)?);
+                let owner = (value.try_get_u8().ok()? == 1).then_some(String::from_utf8(value.to_vec()).ok()?);
+                Self::Registered { txn, registration: Registration { access, owner, deadline_ms }, after }
+            }
+            b'e' => Self::Entries { txn, block: (take_position(key)?, bytes.clone()) },
+            kind @ (b'k' | b'u') => {
+                let (cursor, mut acks) = (CursorId(value.try_get_u64().ok()?), Vec::new());
+                while !value.is_empty() {
+                    acks.push(take_ack(value, kind == b'u')?);
+                }
+                Self::Acks { txn, number: key.try_get_u64().ok()?, cursor, acks }
+            }
+            _ => return None,
+        })
+    }
+}
+
+/// Removes everything about an open transaction.
+pub(super) fn remove_txn(txn: TxnId) -> RecordChange {
+    remove(txn_key(txn, b""))
+}
+
+pub(super) fn remove_aborted(block: Position) -> RecordChange {
+    remove(with_position(ABORTED.to_vec(), block))
+}
+
+pub(super) fn remove(prefix: impl Into<Bytes>) -> RecordChange {
+    RecordChange::Remove { prefix: prefix.into() }
+}
+
+fn txn_key(txn: TxnId, kind: &[u8]) -> Vec<u8> {
+    [OPEN, &txn.coordinator.to_be_bytes(), &txn.sequence.to_be_bytes(), kind].concat()
+}
+
+fn with_position(mut out: Vec<u8>, position: Position) -> Vec<u8> {
+    out.put_u64(position.ledger.0);
+    out.put_i64(position.entry.0);
+    out
+}
+
+fn take_position(bytes: &mut &[u8]) -> Option<Position> {
+    Some(Position::new(LedgerId(bytes.try_get_u64().ok()?), bytes.try_get_i64().ok()?))
+}
+
+fn with_ack(out: Vec<u8>, ack: &TxnAck) -> Vec<u8> {
+    let (mut out, words) = (with_position(out, ack.position), ack.left.as_ref().map(AckSet::to_wire).unwrap_or_default());
+    out.put_u32(words.len() as u32);
+    words.into_iter().for_each(|word| out.put_i64(word));
+    out
+}
+
+fn take_ack(bytes: &mut &[u8], is_cumulative: bool) -> Option<TxnAck> {
+    let (position, count) = (take_position(bytes)?, bytes.try_get_u32().ok()?);
+    let words: Vec<i64> = (0..count).map(|_| bytes.try_get_i64().ok()).collect::<Option<_>>()?;
+    Some(TxnAck { position, left: (count > 0).then(|| AckSet::from_wire(&words)), is_cumulative })
+}
