@@ -32,7 +32,6 @@ pub mod backlog;
 pub mod call;
 pub mod checkpoint;
 pub mod clients;
-pub mod compacted_log;
 pub mod compaction;
 pub mod coordinator;
 pub mod data_path;

@@ -2,6 +2,7 @@
 //!
 //! It calls no component. Where it cannot continue, it returns the reason to its caller.
 
+mod compacted;
 pub(crate) mod completion;
 mod cursor_replies;
 pub mod dedup;
@@ -53,7 +54,7 @@ pub struct TopicLog {
     pub(crate) dedup_expiry: Option<Mono>,
     /// The cursor that hides superseded messages from consumers with `readCompacted`.
     pub compaction_cursor: Option<CursorId>,
-    pub compacted: LazyBox<compacted::CompactedLog>,
+    pub compacted: LazyBox<::compacted::CompactedLog>,
     pub delays: LazyBox<delay::DelayIndex>,
     pub txns: LazyBox<txn::participant::Participant>,
     pub(crate) requests: StorageRequests,

@@ -11,6 +11,7 @@
 
 mod admin_routing;
 mod close;
+mod compacted;
 mod encryption;
 mod features;
 mod inactivity;
@@ -38,7 +39,6 @@ pub struct Topic {
     pub subs: Subscriptions,
     pub compaction: Compaction,
     pub transactions: crate::transactions::Transactions,
-    pub compacted: crate::compacted_log::CompactedReads,
     pub delayed: crate::delayed::Delayed,
     pub coordinator: crate::coordinator::CoordinatorHost,
     pub account: Box<Account>,

@@ -6,8 +6,22 @@ use managed::{AttachmentError, AttachmentResponse, CursorError, Entry, ReadError
 /// Offered to each component in turn, until the one that waits for it takes it.
 #[derive(Debug)]
 pub(crate) enum Completion {
-    Read { read: ReadId, result: Result<Vec<Entry>, ReadError> },
-    Cursor { ctx: u64, result: Result<(), CursorError> },
-    Attachment { ctx: u64, result: Result<AttachmentResponse, AttachmentError> },
+    Read {
+        read: ReadId,
+        result: Result<Vec<Entry>, ReadError>,
+    },
+    Cursor {
+        ctx: u64,
+        result: Result<(), CursorError>,
+    },
+    Attachment {
+        ctx: u64,
+        result: Result<AttachmentResponse, AttachmentError>,
+    },
+    /// A read of the compacted log.
+    Compacted {
+        ticket: u64,
+        result: Result<Vec<compacted::LiveEntry>, compacted::ReadError>,
+    },
     Job(JobDone),
 }

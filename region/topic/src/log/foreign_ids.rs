@@ -129,8 +129,15 @@ impl TopicLog {
     }
 
     /// The mark-delete that makes `start` the next entry read. A time must be searched for instead.
+    ///
+    /// On a compacted topic it may lie before the first ledger; a cursor then starts at that ledger.
     pub(crate) fn mark_delete_for(&self, start: StartAt) -> Position {
+        let is_foreign =
+            matches!(start, StartAt::Position(id) | StartAt::After(id) if self.is_foreign(decode_id(id).1));
         let start = self.local_start(start);
+        if let Some(mark) = self.compacted_mark_for(start, is_foreign) {
+            return mark;
+        }
         let first = self.ledger.chain().previous(self.ledger.chain().first());
         let last = self.ledger.chain().last_confirmed();
         let wanted = match start {

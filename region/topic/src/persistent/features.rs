@@ -10,24 +10,24 @@ impl Topic {
     pub(super) fn open_features(&mut self, env: &mut TopicEnv<'_>) {
         let path = &mut data_path!(self);
         self.transactions.open(path, env);
-        self.compacted.open(path, env);
         self.delayed.open(path, env);
         self.coordinator.open(path, env);
     }
 
     pub(super) fn settle_features(&mut self, env: &mut TopicEnv<'_>) {
+        self.settle_compacted(env);
         let path = &mut data_path!(self);
         self.transactions.settle(path, env);
-        self.compacted.settle(path, env);
         self.delayed.settle(path, env);
         self.coordinator.settle(path, env);
     }
 
     /// Offers a completion to each component until one takes it.
     pub(super) fn complete_feature(&mut self, done: Completion, env: &mut TopicEnv<'_>) -> Option<Completion> {
-        let (path, mut done) = (&mut data_path!(self), Some(done));
+        let mut done = Some(done);
+        self.complete_compacted(&mut done, env);
+        let path = &mut data_path!(self);
         self.transactions.complete(&mut done, path, env);
-        self.compacted.complete(&mut done, path, env);
         self.delayed.complete(&mut done, path, env);
         self.coordinator.complete(&mut done, path, env);
         self.compaction.complete(&mut done, path.log, env);
@@ -42,7 +42,6 @@ impl Topic {
 
     pub(super) fn end_features(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
         self.transactions.end(reason, env);
-        self.compacted.end(reason, env);
         self.delayed.end(reason, env);
         self.coordinator.end(reason, env);
         self.compaction.end(reason, env);
@@ -50,13 +49,12 @@ impl Topic {
 
     pub(super) fn features_deadline(&self) -> Option<Mono> {
         let transactions = earliest(self.transactions.next_deadline(), self.coordinator.next_deadline());
-        earliest(transactions, earliest(self.compacted.next_deadline(), self.delayed.next_deadline()))
+        earliest(transactions, self.delayed.next_deadline())
     }
 
     pub(super) fn on_features_deadline(&mut self, env: &mut TopicEnv<'_>) {
         let path = &mut data_path!(self);
         self.transactions.on_deadline(path, env);
-        self.compacted.on_deadline(path, env);
         self.delayed.on_deadline(path, env);
         self.coordinator.on_deadline(path, env);
     }

@@ -46,7 +46,6 @@ impl Topic {
             subs: Subscriptions::default(),
             compaction: Compaction::default(),
             transactions: Default::default(),
-            compacted: Default::default(),
             delayed: Default::default(),
             coordinator: Default::default(),
             account: Box::default(),
@@ -118,6 +117,7 @@ impl Topic {
     pub(crate) fn handle_replay(&mut self, progress: ReplayProgress, env: &mut TopicEnv<'_>) {
         match progress {
             ReplayProgress::Waiting => (),
+            ReplayProgress::Done if self.end_if_compacted_is_unreadable(env) => (),
             ReplayProgress::Done => {
                 let remaining = self.log.ledger.cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
                 let options = self.log.settings.subscription_options();
@@ -157,6 +157,7 @@ impl Topic {
         self.account.open_account(&mut self.log, env);
         self.publishing.queue = PublishQueue::after(self.log.state.next_index, self.log.state.last);
         self.subs = load.subs;
+        self.log.adopt_compacted(env.now);
         let internal = self.log.ledger.cursors().iter().filter(|(_, cursor)| is_internal_cursor(cursor.name()));
         let cursors: Vec<(CursorId, String)> = internal.map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
         for (cursor, name) in cursors {

@@ -11,7 +11,7 @@ use crate::data_path::data_path;
 use crate::log::Phase;
 use crate::log::completion::Completion;
 use crate::log::replay::Opening;
-use crate::subscriptions::time_search::SearchPurpose;
+use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose};
 use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
 use api::io::BrokerEffect;
@@ -171,15 +171,7 @@ impl Topic {
             return self.handle_replay(progress, env);
         }
         if let Some((outcome, purpose)) = self.subs.handle_search_read(read, &mut result, &mut self.log, env) {
-            return match purpose {
-                SearchPurpose::Start(start) => {
-                    self.clients.handle_start_found(outcome, start, &mut data_path!(self), env)
-                }
-                SearchPurpose::Expire(expire) => {
-                    self.backlog.handle_expire_found(outcome, expire, &mut self.log, &mut self.subs, env)
-                }
-                SearchPurpose::Report(id) => respond_found(outcome, id, &self.log, env),
-            };
+            return self.handle_found(outcome, purpose, env);
         }
         if result.is_none() || self.backlog.handle_oldest_read(read, &mut result) {
             return;
@@ -204,6 +196,17 @@ impl Topic {
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_read_done(read, result, sub_env));
         } else {
             self.complete_feature(Completion::Read { read, result }, env);
+        }
+    }
+
+    /// Continues the request that has waited for a search by time.
+    pub(super) fn handle_found(&mut self, outcome: SearchOutcome, purpose: SearchPurpose, env: &mut TopicEnv<'_>) {
+        match purpose {
+            SearchPurpose::Start(start) => self.clients.handle_start_found(outcome, start, &mut data_path!(self), env),
+            SearchPurpose::Expire(expire) => {
+                self.backlog.handle_expire_found(outcome, expire, &mut self.log, &mut self.subs, env)
+            }
+            SearchPurpose::Report(id) => respond_found(outcome, id, &self.log, env),
         }
     }
 

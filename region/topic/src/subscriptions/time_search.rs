@@ -8,6 +8,8 @@
 //! publish time if that is later, by at most [`CLOCK_SKEW_MAX_MS`]. These times are not ordered: the binary search ends at the
 //! first possible match, and a linear scan continues from there.
 //!
+//! If the result is the log's first entry, a seek continues in the compacted log, whose index finds the block to scan.
+//!
 //! **Invariants**
 //! - I1  during the binary search, every entry below `low` is too early and the entry at `high`, if any, is not. Broker
 //!   timestamps are ordered (PublishQueue I4).
@@ -21,7 +23,8 @@ use crate::call::spec::SubscribeSpec;
 use crate::log::TopicLog;
 use crate::subscriptions::Subscriptions;
 use api::client::ConsumerKey;
-use base::Position;
+use base::{EntryData, Position};
+use compacted::{CompactedRead, LiveEntry};
 use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
 use subscription::MoveReply;
@@ -61,6 +64,8 @@ struct Search {
     /// Remaining reads of the linear scan; 0 for searches by broker timestamp only.
     scans: u32,
     reading: Option<ReadId>,
+    /// The ticket of the pending read of the compacted log.
+    ticket: Option<u64>,
     purpose: SearchPurpose,
 }
 
@@ -75,6 +80,10 @@ base::untouched!(TimeSearches);
 impl TimeSearches {
     pub(crate) fn is_empty(&self) -> bool {
         self.list.is_empty()
+    }
+
+    pub(crate) fn awaits_compacted(&self, ticket: u64) -> bool {
+        self.list.iter().any(|search| search.ticket == Some(ticket))
     }
 
     /// Cancels the search of a consumer that has closed.
@@ -111,7 +120,7 @@ impl Subscriptions {
             log.ledger.store().record(),
             target_ms.saturating_sub(skew_ms),
         );
-        let search = Search { target_ms, first, low, high, scans, reading: None, purpose };
+        let search = Search { target_ms, first, low, high, scans, reading: None, ticket: None, purpose };
         self.advance_search(search, log, env)
     }
 
@@ -135,8 +144,61 @@ impl Subscriptions {
                 }
             }
         }
+        if search.low == 0 && log.compacted.horizon().is_some() && matches!(search.purpose, SearchPurpose::Start(_)) {
+            search.scans = SCANS_MAX;
+            let earliest_ms = search.target_ms.saturating_sub(CLOCK_SKEW_MAX_MS);
+            let read =
+                log.start_compacted_read(env.now, |log, ticket, submit| log.read_at_time(earliest_ms, ticket, submit));
+            return self.scan_compacted(search, read, log, env);
+        }
         let position = log.ledger.chain().position_at(search.first, search.low);
         Some((Ok(position), search.purpose))
+    }
+
+    /// Looks for a match in the compacted log that precedes the log's first entry.
+    fn scan_compacted(
+        &mut self,
+        mut search: Search,
+        mut read: (u64, CompactedRead),
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Finished {
+        let found = loop {
+            let entries = match read {
+                (_, CompactedRead::Ready(entries)) => entries,
+                (_, CompactedRead::End) => break None,
+                (ticket, CompactedRead::Pending) => {
+                    self.searches.list.push(Search { ticket: Some(ticket), ..search });
+                    return None;
+                }
+            };
+            let is_match = |entry: &&LiveEntry| seek_time_ms(&entry.data).is_none_or(|ms| ms >= search.target_ms);
+            let found = entries.iter().find(is_match).map(|entry| entry.position);
+            let Some(last) = entries.last().filter(|_| found.is_none()) else { break found };
+            search.scans -= 1;
+            if search.scans == 0 {
+                break Some(last.position.next()); // I2
+            }
+            read = log.scan_compacted(env.now, last.position.next());
+        };
+        let in_log = log.ledger.chain().position_at(search.first, 0);
+        Some((Ok(found.into_iter().chain(in_log).min()), search.purpose))
+    }
+
+    /// Continues the search that waits for this read of the compacted log.
+    pub(crate) fn handle_compacted_search(
+        &mut self,
+        ticket: u64,
+        result: Result<Vec<LiveEntry>, compacted::ReadError>,
+        log: &mut TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Finished {
+        let index = self.searches.list.iter().position(|search| search.ticket == Some(ticket))?;
+        let search = self.searches.list.swap_remove(index);
+        match result {
+            Ok(entries) => self.scan_compacted(search, (ticket, CompactedRead::Ready(entries)), log, env),
+            Err(error) => Some((Err(error.to_string()), search.purpose)),
+        }
     }
 
     /// Takes the result of a completed read if a search started it.
@@ -166,9 +228,9 @@ pub fn broker_ms(entry: &Entry) -> Option<u64> {
 }
 
 /// The time of an entry for seeks.
-fn seek_time_ms(entry: &Entry) -> Option<u64> {
-    let taken_ms = broker_ms(entry)?;
-    let published_ms = EntryView::of(&entry.data).map_or(taken_ms, |hints| hints.publish_time_ms);
+fn seek_time_ms(data: &EntryData) -> Option<u64> {
+    let taken_ms = StoredHead::decode(&data.head).ok()?.broker_timestamp_ms;
+    let published_ms = EntryView::of(data).map_or(taken_ms, |hints| hints.publish_time_ms);
     Some(published_ms.clamp(taken_ms, taken_ms.saturating_add(CLOCK_SKEW_MAX_MS)))
 }
 
@@ -202,7 +264,7 @@ impl Search {
             }
             return;
         }
-        let older = |entry: &&Entry| seek_time_ms(entry).is_some_and(|seek_ms| seek_ms < self.target_ms);
+        let older = |entry: &&Entry| seek_time_ms(&entry.data).is_some_and(|seek_ms| seek_ms < self.target_ms);
         let skipped = entries.iter().take_while(older).count();
         self.scans = if skipped == entries.len() && skipped > 0 { self.scans - 1 } else { 0 };
         self.low += skipped as u64;

@@ -1,0 +1,66 @@
+//! Access to the topic's compacted log, and start positions in it.
+
+use crate::log::TopicLog;
+use api::admin_command::StartAt;
+use base::{Now, Position};
+use compacted::{CompactedLog, CompactedRead, Submit};
+use managed::SetName;
+use subscription::env::SubId;
+
+impl TopicLog {
+    /// Runs `act` on the compacted log, with a function that sends its requests.
+    pub(crate) fn with_compacted<R>(&mut self, now: Now, act: impl FnOnce(&mut CompactedLog, Submit<'_>) -> R) -> R {
+        act(&mut self.compacted, &mut |request| {
+            let ctx = self.requests.context(SubId(0));
+            self.ledger.attachment(now, ctx, request, &mut self.ledger_fx);
+            ctx
+        })
+    }
+
+    /// Switches to the compacted log that is committed, if it has changed.
+    pub(crate) fn adopt_compacted(&mut self, now: Now) {
+        let set = self.ledger.store().attached(SetName::Compacted).cloned();
+        if set.is_some() || self.compacted.as_used().is_some() {
+            let before = self.compacted.horizon();
+            self.with_compacted(now, |log, submit| log.adopt(set.as_ref(), submit));
+            self.has_grown |= self.compacted.horizon() != before; // Wakes the consumers.
+        }
+    }
+
+    /// Starts a read with a fresh ticket, and returns both. A pending read ends as `Completion::Compacted`.
+    pub(crate) fn start_compacted_read(
+        &mut self,
+        now: Now,
+        read: impl FnOnce(&mut CompactedLog, u64, Submit<'_>) -> CompactedRead,
+    ) -> (u64, CompactedRead) {
+        let ticket = self.requests.context(SubId(0));
+        (ticket, self.with_compacted(now, |log, submit| read(log, ticket, submit)))
+    }
+
+    pub fn scan_compacted(&mut self, now: Now, from: Position) -> (u64, CompactedRead) {
+        self.start_compacted_read(now, |log, ticket, submit| log.scan(from, ticket, submit))
+    }
+
+    pub fn get_compacted(&mut self, now: Now, position: Position) -> (u64, CompactedRead) {
+        self.start_compacted_read(now, |log, ticket, submit| log.get(position, ticket, submit))
+    }
+
+    pub fn read_compacted(&mut self, now: Now, from: Position) -> (u64, CompactedRead) {
+        self.start_compacted_read(now, |log, ticket, submit| log.read(from, ticket, submit))
+    }
+
+    /// The mark-delete that makes a local `start` the next entry read, if that lies in the compacted log.
+    ///
+    /// The position that an id of another region has among freed entries is unknown, so such a start repeats all of them.
+    pub(super) fn compacted_mark_for(&self, start: StartAt, was_foreign: bool) -> Option<Position> {
+        let horizon = self.compacted.horizon()?;
+        let mark = match start {
+            StartAt::Earliest => Position::EARLIEST,
+            StartAt::Position(first) if was_foreign && first <= self.ledger.chain().first() => Position::EARLIEST,
+            StartAt::Position(first) => first.previous(),
+            StartAt::After(last) => last,
+            StartAt::Latest | StartAt::Time(_) => return None,
+        };
+        (mark < horizon).then_some(mark)
+    }
+}
