@@ -11,9 +11,12 @@
 //! if the message metadata disagrees with the SEND command, which no Pulsar client does; so binaries that know only version 1
 //! hardly ever see it, and then reject it by its version number.
 //!
+//! Versions 3 and 4 are versions 1 and 2 with the entry's transaction, as u64 coordinator and u64 sequence, before any
+//! deduplication key. They are never sent to another region.
+//!
 //! **Tests**  `tests/conformance.rs`, `tests/properties.rs`.
 
-use base::{EntryId, ErrorClass, LedgerId, Position, RegionId};
+use base::{EntryId, ErrorClass, LedgerId, Position, RegionId, TxnId};
 use bytes::{Buf, BufMut, BytesMut};
 
 /// Which protocol's bytes the body holds.
@@ -49,7 +52,7 @@ impl EntryFormat {
     #[inline]
     pub fn of_head(head: &[u8]) -> Self {
         match head {
-            [VERSION | VERSION_DEDUP_KEY, number, ..] => Self::from_number(*number),
+            [VERSION..=VERSION_TXN_DEDUP_KEY, number, ..] => Self::from_number(*number),
             _ => Self::Pulsar,
         }
     }
@@ -89,6 +92,9 @@ pub struct DedupKey<'a> {
 const VERSION: u8 = 1;
 /// The version of a head with a [`DedupKey`].
 const VERSION_DEDUP_KEY: u8 = 2;
+/// The same two with a transaction.
+const VERSION_TXN: u8 = 3;
+const VERSION_TXN_DEDUP_KEY: u8 = 4;
 /// Number that stands for "published in this region".
 const NO_ORIGIN: u8 = 0;
 
@@ -135,9 +141,37 @@ impl StoredHead {
     /// # Panics
     /// As [`StoredHead::encode`].
     pub fn encode_with_dedup_key(&self, key: DedupKey<'_>, out: &mut BytesMut) {
-        self.write(VERSION_DEDUP_KEY, out);
-        out.put_u64(key.highest_sequence_id);
-        out.put_slice(key.producer.as_bytes());
+        self.encode_with(None, Some(key), out);
+    }
+
+    /// Appends the bytes of a head with its optional parts.
+    ///
+    /// # Panics
+    /// As [`StoredHead::encode`].
+    pub fn encode_with(&self, txn: Option<TxnId>, key: Option<DedupKey<'_>>, out: &mut BytesMut) {
+        let version = match (txn, key) {
+            (None, None) => VERSION,
+            (None, Some(_)) => VERSION_DEDUP_KEY,
+            (Some(_), None) => VERSION_TXN,
+            (Some(_), Some(_)) => VERSION_TXN_DEDUP_KEY,
+        };
+        self.write(version, out);
+        if let Some(txn) = txn {
+            out.put_u64(txn.coordinator);
+            out.put_u64(txn.sequence);
+        }
+        if let Some(key) = key {
+            out.put_u64(key.highest_sequence_id);
+            out.put_slice(key.producer.as_bytes());
+        }
+    }
+
+    /// The transaction that an encoded head names.
+    pub fn txn_of(head: &[u8]) -> Option<TxnId> {
+        let [VERSION_TXN | VERSION_TXN_DEDUP_KEY, rest @ ..] = head else { return None };
+        let mut rest = rest;
+        Self::read(&mut rest).ok()?;
+        read_txn(&mut rest).ok()
     }
 
     fn write(&self, version: u8, out: &mut BytesMut) {
@@ -172,11 +206,14 @@ impl StoredHead {
     pub fn decode_with_dedup_key(mut bytes: &[u8]) -> Result<(Self, Option<DedupKey<'_>>), StoredError> {
         let truncated = |_| StoredError::Truncated;
         let version = bytes.try_get_u8().map_err(truncated)?;
-        if ![VERSION, VERSION_DEDUP_KEY].contains(&version) {
+        if !(VERSION..=VERSION_TXN_DEDUP_KEY).contains(&version) {
             return Err(StoredError::UnknownVersion(version));
         }
         let head = Self::read(&mut bytes)?;
-        if version == VERSION_DEDUP_KEY {
+        if version >= VERSION_TXN {
+            read_txn(&mut bytes)?;
+        }
+        if matches!(version, VERSION_DEDUP_KEY | VERSION_TXN_DEDUP_KEY) {
             let highest_sequence_id = bytes.try_get_u64().map_err(truncated)?;
             let producer = std::str::from_utf8(bytes).map_err(|_| StoredError::InvalidProducerName)?;
             return Ok((head, Some(DedupKey { highest_sequence_id, producer })));
@@ -201,4 +238,9 @@ impl StoredHead {
         };
         Ok(Self { format, broker_timestamp_ms, index, messages, origin })
     }
+}
+
+fn read_txn(bytes: &mut &[u8]) -> Result<TxnId, StoredError> {
+    let mut number = || bytes.try_get_u64().map_err(|_| StoredError::Truncated);
+    Ok(TxnId { coordinator: number()?, sequence: number()? })
 }

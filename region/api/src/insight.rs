@@ -2,7 +2,8 @@
 //!
 //! **Out of scope**  Collecting them (`subscription::diagnostics`, `topic::admin::insight`), explaining them to the user (the CLI).
 
-use base::Position;
+use crate::txn::OpenTxn;
+use base::{Position, TxnId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -14,7 +15,12 @@ pub struct DispatchStatus {
     pub paused: bool,
     pub resetting: bool,
     pub terminated: bool,
+    /// Without `unstable`.
     pub unread: u64,
+    /// Entries from the first one of `open_transaction` on, which no consumer gets until it ends.
+    pub unstable: u64,
+    /// The topic's oldest open transaction, if `unstable` is not 0.
+    pub open_transaction: Option<OpenTxn>,
     /// Sent and not acknowledged; Pulsar's stats report this for shared subscriptions only.
     pub in_flight: u64,
     /// A dispatch rate limit is currently throttling.
@@ -63,6 +69,9 @@ pub struct DeliveryStatus {
     pub redeliveries: u32,
     /// Set for a partly acknowledged batch.
     pub unacked_in_batch: Option<u32>,
+    /// An open transaction that has acknowledged it, or a part of it; that is not redelivered unless it aborts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub acknowledged_in: Option<TxnId>,
 }
 
 /// Whether another region has an entry, as far as this one knows.

@@ -150,7 +150,7 @@ impl Acknowledger {
 }
 
 /// The unacknowledged rest of a batch; `None` if there is none.
-fn ack_set(id: &AckedId) -> Result<Option<AckSet>, BrokerError> {
+pub(crate) fn ack_set(id: &AckedId) -> Result<Option<AckSet>, BrokerError> {
     if id.ack_set.len() > ACK_WORDS_MAX {
         let text =
             format!("an ack set of {} words is longer than any batch: at most {ACK_WORDS_MAX}", id.ack_set.len());
@@ -159,7 +159,7 @@ fn ack_set(id: &AckedId) -> Result<Option<AckSet>, BrokerError> {
     Ok(Some(AckSet::from_wire(&id.ack_set)).filter(|left| !left.is_empty()))
 }
 
-fn unknown_entry(position: Position, env: &Env<'_>) -> BrokerError {
+pub(crate) fn unknown_entry(position: Position, env: &Env<'_>) -> BrokerError {
     let (first, last) = (env.ledger.chain().first(), env.ledger.chain().last_confirmed());
     let text = format!(
         "entry {position} does not exist in this topic, which holds {first} to {last}; it was not acknowledged"

@@ -5,6 +5,8 @@
 //!
 //! **Out of scope**  Validating and queueing acknowledgements (`acknowledger`).
 
+mod transactional;
+
 use super::cursor_ops::{AckReply, Op};
 use super::{Dispatcher, MoveReply, Subscription};
 use crate::acknowledger::AckOutcome;
@@ -35,6 +37,11 @@ impl Subscription {
         let Some(consumer) = self.consumers.get_mut(key) else { return };
         consumer.meters.last_acked_ms = env.now.wall_ms;
         self.apply_ack(key, ack, env);
+    }
+
+    /// The acknowledgements of transactions.
+    pub fn txn_acks(&mut self) -> transactional::TxnAcks<'_> {
+        transactional::TxnAcks(self)
     }
 
     /// Handles an acknowledgement from a consumer that has just been removed.
@@ -168,6 +175,7 @@ impl Subscription {
         if let Some(now_at) = self.acks.take_moved_mark_delete(env) {
             self.meters.last_mark_delete_ms = env.now.wall_ms;
             self.redeliveries.forget_up_to(now_at);
+            self.acks.ops.forget_skipped(now_at);
         }
     }
 
@@ -184,11 +192,14 @@ impl Subscription {
         }
     }
 
-    /// Ends a call: charges the filter's work and submits the acks of dropped entries.
+    /// Ends a call: charges the filter's work and submits the acks of dropped and aborted entries.
     pub(super) fn acknowledge_dropped(&mut self, env: &mut Env<'_>) {
         self.filter.charge(&mut env.out.work);
         if self.filter.take_dropped() {
             self.acks.submit(env);
+        }
+        if env.txns.as_used().is_some() {
+            transactional::drop_aborted(self, env);
         }
     }
 }

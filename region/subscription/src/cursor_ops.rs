@@ -12,6 +12,10 @@
 //!
 //! **Out of scope**  The effect of a completed operation on consumers (`acks`, `moves`).
 
+mod transactional;
+
+pub(crate) use transactional::Slots;
+
 use crate::env::{Env, SubId, cursor, mark_delete};
 use crate::outflow::LogAccess;
 use crate::reply::MoveReply;
@@ -22,6 +26,7 @@ use base::{ErrorClass, Mono, Position, SubscriptionName};
 use managed::{AckSet, CursorError, CursorId};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use txn::participant::intersect;
 
 /// Maximum acknowledgement operations in flight.
 pub(crate) const ACK_OPS_MAX: usize = 8;
@@ -126,6 +131,7 @@ pub(crate) struct CursorOps {
     retry_at: Option<Mono>,
     /// Queued entries that no consumer received; they do not count as usage.
     dropped: Vec<Position>,
+    txn: Option<Box<transactional::TxnState>>,
 }
 
 /// Too many acknowledgements wait for storage (I2).
@@ -152,12 +158,6 @@ impl Op {
 /// What remains of an entry after a cumulative ack up to `last` that leaves `left`; `None` if it is not covered.
 fn left_up_to(position: Position, last: Position, left: Option<&AckSet>) -> Option<Option<AckSet>> {
     (position <= last).then(|| left.filter(|_| position == last).cloned())
-}
-
-/// What remains unacknowledged after both.
-fn intersect(one: Option<AckSet>, other: Option<AckSet>) -> Option<AckSet> {
-    let both = one?.intersect(&other?);
-    (!both.is_empty()).then_some(both)
 }
 
 impl CursorOps {
@@ -400,6 +400,7 @@ impl CursorOps {
 
     /// Rejects queued acknowledgements before a reset, so that they cannot affect the cursor's new state.
     pub(super) fn reject_queued(&mut self, env: &mut Env<'_>) {
+        self.txn = None;
         let queued = std::mem::take(&mut self.queued);
         self.cost -= queued.each.values().map(|left| cost(left.as_ref())).sum::<usize>();
         for waiter in queued.each_waiters.into_iter().chain(queued.up_to_waiters) {
@@ -427,7 +428,7 @@ impl CursorOps {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        self.retry_at
+        base::earliest(self.retry_at, self.txn.as_ref().and_then(|txn| txn.sweep_at))
     }
 
     /// Frees the node that an emptied `BTreeMap` retains.

@@ -7,6 +7,7 @@
 //! - I3  an acknowledged entry is not redelivered even before the ack is durable. Otherwise another consumer
 //!   would process a message of a key whose next messages are released once the ack is durable.
 //! - I4  a filtered entry is acknowledged before a consumer is chosen for it.
+//! - I5  an aborted entry is never sent, nor a message that an open transaction has acknowledged.
 
 use super::SubscriptionOptions;
 use super::consumer::Consumers;
@@ -23,8 +24,9 @@ use base::EntryData;
 use base::lazy_box::LazyBox;
 use base::{Now, Position, RegionName};
 use cursors::IdMapping;
-use entry::EntryFormat;
-use managed::{AckSet, CursorId, Entry};
+use entry::{EntryFormat, EntryView};
+use managed::{AckSet, CursorId, CursorKind, Entry};
+use txn::participant::{Participant, intersect};
 use wire::stored::StoredHead;
 
 /// The parts of a subscription that its dispatcher borrows.
@@ -89,12 +91,16 @@ impl DispatchCtx<'_> {
     /// Whether filtering must stop for now: dispatch is paused, the call's work budget is spent, or too many acks of filtered
     /// entries await storage.
     pub(super) fn is_filter_busy(&self) -> bool {
-        self.filter.is_on() && (self.paused || self.filter.is_exhausted() || self.ops.is_congested())
+        let is_busy = self.filter.is_on() && (self.paused || self.filter.is_exhausted() || self.ops.is_congested());
+        is_busy || self.ops.is_dropping_too_fast()
     }
 
     /// The part of `entry` to send; `None` if it is fully acknowledged (I3), filtered out (I4), or outside the key ranges of an
     /// Exclusive consumer.
     pub(super) fn unacked(&mut self, env: &Env<'_>, entry: &Entry) -> Option<Unacked> {
+        if env.txns.as_used().is_some_and(|txns| self.is_withheld(txns, env, entry)) {
+            return None; // I5
+        }
         let messages = messages_of(entry);
         let unacked = match self.left(env, entry.position) {
             Remaining::Nothing => return None,
@@ -113,24 +119,36 @@ impl DispatchCtx<'_> {
         is_wanted.then_some(unacked)
     }
 
+    /// Whether the entry is aborted, or acknowledged only thanks to open transactions.
+    fn is_withheld(&mut self, txns: &Participant, env: &Env<'_>, entry: &Entry) -> bool {
+        let (position, Some(cursor)) = (entry.position, cursor(env, self.cursor)) else { return false };
+        if txns.is_aborted(entry) {
+            if cursor.kind() == CursorKind::Durable && self.ops.left(cursor, position) != Some(None) {
+                self.ops.drop_entry(position);
+                self.filter.record_dropped(0);
+            }
+            return true;
+        }
+        let is_held = txns.acks().left(self.cursor, position).is_some() && self.is_acked(env, position);
+        let is_shared = |kind| matches!(kind, SubType::Shared | SubType::KeyShared);
+        if is_held && self.consumers.iter().next().is_some_and(|one| is_shared(one.spec.sub_type)) {
+            self.ops.record_skipped(position, &EntryView::of(&entry.data).unwrap_or_default());
+        }
+        is_held
+    }
+
     /// Whether the entry is fully acknowledged, counting pending acknowledgements.
     pub(super) fn is_acked(&self, env: &Env<'_>, position: Position) -> bool {
         self.left(env, position) == Remaining::Nothing
     }
 
     fn left(&self, env: &Env<'_>, position: Position) -> Remaining {
-        let Some(cursor) = cursor(env, self.cursor).filter(|cursor| !cursor.is_acked(position)) else {
-            return Remaining::Nothing;
-        };
-        match (cursor.batch_ack(position), self.ops.pending_ack(position)) {
-            (None, None) => Remaining::All,
-            (_, Some(None)) => Remaining::Nothing,
-            (Some(stored), None) => Remaining::Some(stored.clone()),
-            (None, Some(Some(pending))) => Remaining::Some(pending),
-            (Some(stored), Some(Some(pending))) => match stored.intersect(&pending) {
-                both if both.is_empty() => Remaining::Nothing,
-                both => Remaining::Some(both),
-            },
+        let Some(cursor) = cursor(env, self.cursor) else { return Remaining::Nothing };
+        let in_txns = env.txns.as_used().and_then(|txns| txns.acks().left(self.cursor, position));
+        match self.ops.left(cursor, position).into_iter().chain(in_txns).reduce(intersect) {
+            None => Remaining::All,
+            Some(None) => Remaining::Nothing,
+            Some(Some(left)) => Remaining::Some(left),
         }
     }
 

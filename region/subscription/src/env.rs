@@ -69,8 +69,15 @@ pub struct Env<'a> {
 }
 
 impl Env<'_> {
-    /// Reads from the topic's log; a pending read is routed back to `sub`.
-    pub fn read(&mut self, sub: SubId, from: Position, entries_max: u32, bytes_max: u64) -> Read {
+    /// Reads from the topic's log, up to the stable position; a pending read is routed back to `sub`.
+    pub fn read(&mut self, sub: SubId, from: Position, mut entries_max: u32, bytes_max: u64) -> Read {
+        if let Some(first) = self.txns.as_used().and_then(txn::participant::Participant::first_unstable) {
+            let after = |position: Position| self.ledger.chain().entries_after(position.previous());
+            entries_max = entries_max.min(u32::try_from(after(from).saturating_sub(after(first))).unwrap_or(u32::MAX));
+            if entries_max == 0 {
+                return Read::AtTail;
+            }
+        }
         let read = self.ledger.read(self.now, from, entries_max, bytes_max, self.ledger_fx);
         if let Read::Pending(id) = &read {
             self.requests.expect_read(*id, sub);

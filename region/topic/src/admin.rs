@@ -122,6 +122,9 @@ impl Admin {
             let reason = format!("Message not found: topic {} holds no entry {position}", log.name);
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
+        if let Some(reason) = log.hidden_reason(position) {
+            return fail(env.out, id, FailureKind::NotFound, reason);
+        }
         match log.ledger.read(env.now, position, 1, 1, &mut log.ledger_fx) {
             Read::Ready(entries) => respond_entry(id, entries.into_iter().next(), env.out),
             Read::Pending(read) => {

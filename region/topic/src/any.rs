@@ -200,6 +200,27 @@ impl AnyTopic<'_> {
         }
     }
 
+    /// Handles an acknowledgement by `role` within a transaction.
+    pub fn handle_txn_ack(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        ack: AckRequest,
+        role: Option<&str>,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let request_id = ack.request_id;
+        let outcome = match self {
+            Self::Persistent(topic) => topic.subs.handle_txn_ack(name, key, ack, role, &mut topic.log, env),
+            Self::NonPersistent(_) => {
+                Err((ErrorCode::NotAllowed, "a non-persistent topic takes no part in transactions".to_owned()))
+            }
+        };
+        if let (Err(_), Some(request_id)) = (&outcome, request_id) {
+            env.out.emit(key.conn, ClientEvent::Acked { consumer_id: key.consumer_id, request_id, outcome });
+        }
+    }
+
     /// A non-persistent topic has nothing to redeliver.
     pub fn handle_redeliver(
         &mut self,

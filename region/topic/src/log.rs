@@ -13,6 +13,7 @@ pub mod record;
 pub mod replay;
 pub mod state;
 mod tombstones;
+mod visibility;
 
 use crate::TopicEnv;
 use crate::log::cursor_replies::CursorReplies;
@@ -113,11 +114,8 @@ impl TopicLog {
     }
 
     pub(crate) fn last_message_id(&self) -> MessageIdView {
-        let partition = self.partition();
-        match self.state.last {
-            Some(last) => MessageIdView { position: last.position, partition, batch_index: last.batch_index },
-            None => MessageIdView { position: Position::EARLIEST, partition, batch_index: -1 },
-        }
+        let (position, batch_index) = self.last_visible().unwrap_or((Position::EARLIEST, None));
+        MessageIdView { position, partition: self.partition(), batch_index: batch_index.unwrap_or(-1) }
     }
 
     /// The last entry that may be read: no transaction is open at or before it.

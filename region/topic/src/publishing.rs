@@ -20,13 +20,16 @@ use crate::publishing::queue::NewEntry;
 use crate::publishing::queue::{OwnedSequence, PublishQueue, REPLICATOR_PREFIX, Source, check};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
-use api::event::{BrokerError, ErrorCode};
+use api::client_library::ClientLibrary;
+use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::request::PublishRequest;
+use api::txn::Access;
 use base::EntryData;
 use base::lazy_box::LazyBox;
 use context::BrokerContext;
 use context::broker_context::LOG_FULL;
 use context::limits::{Charge, Throttle};
+use context::outbox::TopicEvent;
 use entry::EntryView;
 use wire::stored::Origin;
 
@@ -110,12 +113,18 @@ impl Publishing {
                 return Ok(None);
             }
         };
+        if let Some(txn) = request.txn
+            && let Err(error) = log.txns.check(txn, Access::Publish, self.role_of(key))
+        {
+            self.reject_transactional(key, request, error, log, links, env);
+            return Ok(None);
+        }
         let bytes = request.body.len() as u64;
         self.admit_publish(key, hints.num_messages, bytes, charge, log, env)?;
         self.count_publish(key, &hints, bytes, log, env);
         let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);
-        let source =
-            Source::Client { key, sequence_id, highest_sequence_id, only: self.queue.named_regions(&hints, log) };
+        let (only, is_transactional) = (self.queue.named_regions(&hints, log), request.txn.is_some());
+        let source = Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional };
         let producer = self.producers.get(key).filter(|_| log.settings.policies.deduplication_enabled);
         let has_reconnected = producer.as_ref().is_some_and(|producer| producer.spec.epoch > 0);
         let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, request, &hints));
@@ -126,12 +135,49 @@ impl Publishing {
         if let Some(sequence) = sequence
             && log.state.dedup.push(sequence) == DedupResult::Duplicate
         {
-            self.queue.respond_in_order(source, bytes, log, links, env);
+            match request.txn.filter(|txn| !log.txns.has_entries(*txn)) {
+                None => self.queue.respond_in_order(source, bytes, log, links, env),
+                // This is no resend, and the first message with the id may be aborted: a receipt would lose this one.
+                Some(txn) => {
+                    queue::release(&source, bytes, env);
+                    let text = format!("sequence id {sequence_id} was already used outside transaction {txn}; use a higher one");
+                    self.reject_transactional(key, request, (ErrorCode::NotAllowed, text), log, links, env);
+                }
+            }
             return Ok(None);
         }
         let sequence = sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints));
-        let entry = NewEntry::new(request.body.clone(), &hints, sequence, env.core);
+        let entry = NewEntry::new(request.body.clone(), &hints, sequence, request.txn, env.core);
         Ok(Some(AcceptedPublish { source, entry, is_conflict }))
+    }
+
+    fn role_of(&mut self, key: ProducerKey) -> Option<&str> {
+        self.producers.get(key)?.spec.role.as_deref()
+    }
+
+    /// Rejects a message that its transaction cannot take.
+    ///
+    /// Go's client has no error that fails one message: `NotAllowed` disables its producer for good, and any other closes the
+    /// whole connection. So its producer is closed instead; it reconnects and resends until the message times out.
+    fn reject_transactional(
+        &mut self,
+        key: ProducerKey,
+        request: &PublishRequest,
+        error: BrokerError,
+        log: &mut TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let ProducerKey { conn, producer_id } = key;
+        if env.out.library(conn) != ClientLibrary::Go {
+            return self.queue.reject_in_order(key, request, error, log, links, env);
+        }
+        env.out.emit(conn, ClientEvent::ConnectionError { code: error.0, text: error.1 }); // The client logs it.
+        self.drop_producer(key, log, env);
+        env.out.notify(TopicEvent::ProducerGone { conn, producer_id });
+        if let Err(closed) = self.queue.close_after(key, ClientEvent::ProducerClosed { producer_id }) {
+            env.out.emit(conn, closed);
+        }
     }
 
     /// Appends an entry from another region, already verified to be the exact successor; false if it is unreadable or its
@@ -148,7 +194,7 @@ impl Publishing {
             return Ok(false);
         }
         let sequence = self.track_replicated(&hints, &data.body, log);
-        let entry = NewEntry::new(data.body.clone(), &hints, sequence, env.core);
+        let entry = NewEntry::new(data.body.clone(), &hints, sequence, None, env.core);
         self.queue.append(Source::Link, Some(origin), entry, log, env).map(|()| true)
     }
 

@@ -1,50 +1,226 @@
-//! The topic as a participant in transactions.
+//! The topic as a participant in transactions: passes the coordinator's messages to `txn::participant`, applies outcomes to
+//! subscriptions, and sends the replies.
+//!
+//! **Invariants**
+//! - I1  nothing after the stable position is trimmed.
+//! - I2  with synchronous geo durability, a commit is confirmed once other regions have the log up to the stable position. It
+//!   cannot wait for more, because other open transactions may wait for this one.
+//!
+//! **Tests**  `region/broker/src/topic_tests/txn_isolation.rs`, `region/broker/src/topic_tests/txn_acks.rs`.
+
+mod last_message;
+mod stats;
 
 use crate::TopicEnv;
-use crate::call::reply::fail;
+use crate::call::TopicCall;
 use crate::data_path::DataPath;
+use crate::log::TopicLog;
 use crate::log::completion::Completion;
-use api::admin_command::FailureKind;
+use api::client::ConsumerKey;
+use api::event::{ClientEvent, ErrorCode};
 use api::io::AdminId;
-use base::Mono;
+use api::txn::{Outcome, Signal, TxnMessage};
+use base::lazy_box::LazyBox;
+use base::{Mono, Position, TxnId, earliest};
+use context::outbox::TopicEvent;
+use last_message::LastMessageCalls;
+use managed::{CursorId, TrimHolder};
+use std::collections::BTreeMap;
+use subscription::Subscription;
+use subscription::env::{Env, SubId};
+use txn::participant::{EndStep, Notice};
+
+/// The work of one step of [`txn::participant::Participant::continue_ending`] on entries.
+const HIDE_UNITS: u64 = 64;
 
 #[derive(Debug, Default)]
-pub struct Transactions {}
+pub struct Transactions {
+    state: LazyBox<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    due: Option<Mono>,
+    last_message: LastMessageCalls,
+    /// Commits that wait for other regions (I2), with the position that those must have.
+    replicating: BTreeMap<TxnId, Position>,
+    /// The position of the trim hold (I1).
+    held: Option<Position>,
+    /// The aborted transactions, the stable position if aborted entries follow it, and the subscriptions at the last sweep.
+    swept_for: Option<(u64, Option<Position>, usize)>,
+    /// Subscriptions that are still to be woken, so that they acknowledge aborted entries.
+    to_wake: Vec<SubId>,
+}
+
+base::untouched!(State);
 
 impl Transactions {
-    /// Called once, when the topic has become ready and before any waiting call is handled.
-    pub(crate) fn open(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
+    pub(crate) fn handle_message(&mut self, message: TxnMessage, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let (log, txn) = (&mut *path.log, message.txn);
+        match message.signal {
+            Signal::Register(wanted) => {
+                let (access, last) = (wanted.access, log.ledger.chain().last_confirmed());
+                if let Err(reason) = log.txns.register(txn, wanted, last, env.now) {
+                    send(txn, Signal::Registered { access, refusal: Some(reason) }, log, env);
+                }
+            }
+            Signal::End(outcome) => log.txns.end(txn, outcome),
+            Signal::Registered { .. } | Signal::Ended | Signal::Resolve => (),
+        }
+    }
 
     /// Called whenever the log has no effects left.
-    pub(crate) fn settle(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
+    pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        if path.log.txns.as_used().is_some() && path.log.is_ready() {
+            self.state.settle(path, env);
+        }
+    }
 
     /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(
-        &mut self,
-        _done: &mut Option<Completion>,
-        _path: &mut DataPath<'_>,
-        _env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let (Some(state), Some(txns)) = (self.state.if_used(), path.log.txns.if_used()) else { return };
+        match done {
+            // After an error the log has stopped, and the topic ends.
+            Some(Completion::Cursor { ctx, result: Ok(()) }) if txns.handle_durable(*ctx) => state.report(path, env),
+            Some(Completion::Read { read, result }) if state.last_message.awaits(*read) => {
+                state.last_message.handle_read(result.as_deref(), path.log, env);
+            }
+            _ => return,
+        }
+        *done = None;
+    }
+
+    /// Returns `call`, unless it asks for the last message id and that needs a read first.
+    pub(crate) fn admit(&mut self, call: TopicCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Option<TopicCall> {
+        if log.txns.as_used().is_none() { Some(call) } else { self.state.last_message.admit(call, log, env) }
+    }
+
+    /// The calls that [`Self::admit`] held back and that can be handled now.
+    pub(crate) fn take_resumed(&mut self) -> Vec<TopicCall> {
+        self.state.if_used().map(|state| state.last_message.take_resumed()).unwrap_or_default()
     }
 
     /// The topic is gone: fails the requests that wait.
-    pub(crate) fn end(&mut self, _reason: &str, _env: &mut TopicEnv<'_>) {}
-
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        None
+    pub(crate) fn end(&mut self, reason: &str, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        self.state.if_used().into_iter().for_each(|state| state.last_message.reject_all(reason, env));
+        for notice in log.txns.if_used().into_iter().flat_map(|txns| txns.take_waiting()) {
+            if let Notice::Acked { consumer: ConsumerKey { conn, consumer_id }, request_id } = notice {
+                let outcome = Err((ErrorCode::NotReady, reason.to_owned()));
+                env.out.emit(conn, ClientEvent::Acked { consumer_id, request_id, outcome });
+            }
+        }
     }
 
-    pub(crate) fn on_deadline(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
-
-    pub(crate) fn handle_message(
-        &mut self,
-        _message: api::txn::TxnMessage,
-        _path: &mut DataPath<'_>,
-        _env: &mut TopicEnv<'_>,
-    ) {
+    /// When the topic must settle again.
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.state.as_used()?.due
     }
 
     pub(crate) fn admin_stats(&mut self, id: AdminId, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        fail(env.out, id, FailureKind::NotAllowed, format!("topic {} does not support this", path.log.name));
+        stats::respond(id, path.log, path.subs, env);
     }
+}
+
+impl State {
+    fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let has_ended = continue_ending(path, env);
+        let log = &mut *path.log;
+        while let Some(txn) = log.txns.pop_resolve(env.now) {
+            send(txn, Signal::Resolve, log, env);
+        }
+        log.txns.write(env.now, &mut log.ledger, || log.requests.context(SubId(0)), &mut log.ledger_fx);
+        self.report(path, env);
+        let log = &mut *path.log;
+        let queue = &path.publishing.queue;
+        for (txn, _) in self.replicating.extract_if(.., |_, position| queue.is_replicated(*position, env.now)) {
+            send(txn, Signal::Ended, log, env);
+        }
+        let hold = log.txns.oldest_entry().map(Position::previous);
+        if std::mem::replace(&mut self.held, hold) != hold {
+            let position = hold.unwrap_or(Position::LATEST);
+            log.ledger.hold_trim(env.now, TrimHolder::Transactions, position, &mut log.ledger_fx); // I1
+        }
+        self.wake_for_aborted(path, env);
+        let is_unfinished = !has_ended || !self.to_wake.is_empty();
+        self.due = earliest(path.log.txns.next_deadline(), is_unfinished.then_some(env.now.mono));
+    }
+
+    /// Sends the replies whose changes are durable.
+    fn report(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let log = &mut *path.log;
+        while let Some(notice) = log.txns.pop_notice() {
+            match notice {
+                Notice::Registered { txn, access } => send(txn, Signal::Registered { access, refusal: None }, log, env),
+                Notice::Ended { txn, outcome, first } => {
+                    log.has_grown |= first.is_some();
+                    let position = log.last_stable_entry();
+                    if outcome == Outcome::Abort || path.publishing.queue.is_replicated(position, env.now) {
+                        send(txn, Signal::Ended, log, env);
+                    } else {
+                        self.replicating.entry(txn).or_insert(position); // I2
+                    }
+                }
+                Notice::Acked { consumer: ConsumerKey { conn, consumer_id }, request_id } => {
+                    env.out.emit(conn, ClientEvent::Acked { consumer_id, request_id, outcome: Ok(()) });
+                }
+            }
+        }
+    }
+
+    /// Wakes the subscriptions without consumers when there may be aborted entries that they have not acknowledged.
+    fn wake_for_aborted(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let DataPath { log, subs, .. } = path;
+        let Some(last) = log.txns.aborted().last() else { return };
+        let stable = log.txns.oldest_entry().filter(|first| *first <= last);
+        let state = Some((log.txns.totals().aborted, stable, subs.by_id.len()));
+        if self.to_wake.is_empty() && std::mem::replace(&mut self.swept_for, state) != state {
+            self.to_wake = subs.by_id.values().filter(|sub| !sub.is_active()).map(|sub| sub.id()).collect();
+        }
+        while let Some(id) = self.to_wake.pop_if(|_| !env.out.work.is_spent()) {
+            subs.with_sub(id, log, env, |sub, sub_env| sub.wake(sub_env));
+        }
+    }
+}
+
+/// Works on the transactions that have their decision; false if the step's budget ended first.
+fn continue_ending(path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
+    let mut previous = None;
+    while let Some(txn) = path.log.txns.next_ending(previous) {
+        if env.out.work.is_spent() {
+            return false;
+        }
+        match path.log.txns.continue_ending(txn) {
+            EndStep::Wait | EndStep::Done => previous = Some(txn),
+            EndStep::Hidden => env.out.work.add(HIDE_UNITS),
+            EndStep::Commit(cursor, acks) => {
+                if with_acks(cursor, path, env, |sub, sub_env| sub.txn_acks().commit(&acks, sub_env)) == Some(false) {
+                    previous = Some(txn);
+                } else {
+                    env.out.work.add(acks.len() as u64);
+                    path.log.txns.release_acks(txn, cursor);
+                }
+            }
+            EndStep::Redeliver(cursor, acks) => {
+                with_acks(cursor, path, env, |sub, sub_env| sub.txn_acks().abort(&acks, sub_env));
+                env.out.work.add(acks.len() as u64);
+                path.log.has_grown = true;
+            }
+        }
+    }
+    true
+}
+
+/// Runs `act` on the subscription of a cursor; `None` if it was deleted.
+fn with_acks<R>(
+    cursor: CursorId,
+    path: &mut DataPath<'_>,
+    env: &mut TopicEnv<'_>,
+    act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
+) -> Option<R> {
+    let id = path.subs.of_cursor(&path.log.ledger, cursor)?.id();
+    path.subs.with_sub(id, path.log, env, act)
+}
+
+fn send(txn: TxnId, signal: Signal, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    env.out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic: log.name.clone(), signal })));
 }

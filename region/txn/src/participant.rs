@@ -93,6 +93,8 @@ pub struct Participant {
     last_finished: Option<Position>,
     has_records: bool,
     totals: Totals,
+    /// A cache for the topic: the batch index of the last message of an entry that was [`Self::last_visible`].
+    pub last_batch_index: Option<(Position, i32)>,
 }
 
 base::untouched!(Participant);
@@ -104,7 +106,7 @@ impl Participant {
     pub fn first_unstable(&self) -> Option<Position> {
         // The log confirms entries before the topic learns whose they are.
         let appending = self.appending.map(|(_, known)| known.next());
-        self.unstable.keys().next().copied().into_iter().chain(appending).min()
+        self.oldest_entry().into_iter().chain(appending).min()
     }
 
     /// Whether an entry before [`Self::first_unstable`] belongs to an aborted transaction.
@@ -141,6 +143,11 @@ impl Participant {
     }
 
     // ---- state ----
+
+    /// The first entry of the oldest transaction whose outcome is not durable.
+    pub fn oldest_entry(&self) -> Option<Position> {
+        self.unstable.keys().next().copied()
+    }
 
     /// The transaction at the stable position, and since when it has had an entry, in Unix milliseconds.
     pub fn oldest(&self) -> Option<(OpenTxn, u64)> {

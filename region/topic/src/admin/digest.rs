@@ -85,6 +85,8 @@ impl Admin {
 fn respond_digest(id: AdminId, request: DigestRequest, entries: &[Entry], log: &TopicLog, env: &mut TopicEnv<'_>) {
     let bytes: u64 = entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES).sum();
     env.limits.correct_digest(PAGE_BYTES, bytes);
+    let stable = log.stable_position();
+    let entries = &entries[..entries.partition_point(|entry| entry.position <= stable)];
     let mut page = empty_page(&request, log, env);
     let rules = DigestRules {
         own: page.region,
@@ -93,11 +95,12 @@ fn respond_digest(id: AdminId, request: DigestRequest, entries: &[Entry], log: &
         only: request.only,
     };
     let mut digest = Digest::resume(request.open);
-    entries.iter().for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
+    let committed = entries.iter().filter(|entry| !log.is_aborted(entry.position));
+    committed.for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
     digest.finish(&mut page);
     let last = entries.last().map(|entry| entry.position);
     page.next = last.map(Position::next).or(request.from);
-    page.is_end = last.is_none_or(|last| log.ledger.chain().entries_after(last) == 0);
+    page.is_end = last.is_none_or(|last| last >= stable);
     reply(env.out, id, AdminReply::Digest(Box::new(page)));
 }
 
@@ -111,6 +114,6 @@ fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> Di
     let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
     let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
     let trimmed = Some(log.ledger.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
-    let end = Some(log.ledger.chain().last_confirmed()).filter(|end| end.entry > EntryId::NONE);
+    let end = Some(log.stable_position()).filter(|end| end.entry > EntryId::NONE);
     DigestPage { numbers, region: env.core.options.region, trimmed, end, ..DigestPage::default() }
 }

@@ -26,6 +26,8 @@ pub struct ProducerSpec {
     pub connected_since_ms: u64,
     pub initial_subscription: Option<String>,
     pub encrypted: bool,
+    /// The role that owns its transactions; `None` without authorization.
+    pub role: Option<String>,
 }
 
 /// The parameters of a subscribe request.

@@ -10,6 +10,7 @@ use crate::log::{Phase, TopicLog};
 use base::{Mono, Position};
 use entry::EntryView;
 use managed::{Checkpoint, Entry, Read, ReadError, ReadId};
+use txn::participant::Participant;
 use wire::stored::StoredHead;
 
 /// How far the replay got.
@@ -71,6 +72,8 @@ enum ReplayMode {
     All,
     /// Only the message index is derived, so the last entry is enough.
     LastOnly,
+    /// The last pass: finds the newest entries of open transactions.
+    Transactions,
 }
 
 impl TopicLog {
@@ -116,11 +119,21 @@ impl TopicLog {
         loop {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return ReplayProgress::Waiting };
             if replay.next > replay.until || replay.until.entry == base::EntryId::NONE {
-                return ReplayProgress::Done;
+                if replay.mode == ReplayMode::Transactions {
+                    return ReplayProgress::Done;
+                }
+                match Participant::recover(&self.ledger, env.now) {
+                    Ok(None) => return ReplayProgress::Done,
+                    Ok(Some(txns)) => *self.txns = txns,
+                    Err(key) => return ReplayProgress::Corrupt(format!("transaction record {key} is damaged")),
+                }
+                let first = self.txns.scan_from().map(|from| self.ledger.chain().next(from.previous()));
+                (replay.next, replay.mode) = (first.unwrap_or(Position::LATEST), ReplayMode::Transactions);
+                continue;
             }
             match self.ledger.read(env.now, replay.next, REPLAY_ENTRIES, REPLAY_BYTES, &mut self.ledger_fx) {
                 Read::Ready(entries) => {
-                    if let Err(reason) = self.observe_replayed(entries) {
+                    if let Err(reason) = self.observe_replayed(entries, env) {
                         return ReplayProgress::Corrupt(reason);
                     }
                 }
@@ -129,7 +142,7 @@ impl TopicLog {
                     return ReplayProgress::Waiting;
                 }
                 // The last confirmed entry may be trimmed: then there is nothing left to observe.
-                Read::AtTail => return ReplayProgress::Done,
+                Read::AtTail => replay.next = Position::LATEST,
                 Read::Busy => return ReplayProgress::Unreadable("the log is not readable after opening".to_owned()),
             }
         }
@@ -144,14 +157,14 @@ impl TopicLog {
     ) -> Option<ReplayProgress> {
         let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return None };
         replay.reading.take_if(|reading| *reading == id)?;
-        Some(match result.take()?.map(|entries| self.observe_replayed(entries)) {
+        Some(match result.take()?.map(|entries| self.observe_replayed(entries, env)) {
             Ok(Ok(())) => self.continue_replay(env),
             Ok(Err(reason)) => ReplayProgress::Corrupt(reason),
             Err(error) => ReplayProgress::Unreadable(format!("the log cannot be replayed: {error}")),
         })
     }
 
-    fn observe_replayed(&mut self, entries: Vec<Entry>) -> Result<(), String> {
+    fn observe_replayed(&mut self, entries: Vec<Entry>, env: &TopicEnv<'_>) -> Result<(), String> {
         for entry in entries {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { break };
             if entry.position > replay.until {
@@ -175,6 +188,7 @@ impl TopicLog {
                     self.state.observe(&entry, &head, &hints, track);
                 }
                 ReplayMode::LastOnly => self.state.skip_to(&entry, &head, &hints),
+                ReplayMode::Transactions => self.txns.scan(&entry, env.now.wall_ms),
             }
         }
         Ok(())

@@ -86,6 +86,9 @@ impl NonPersistentTopic {
         if request.format != EntryFormat::Pulsar {
             return Err((ErrorCode::NotAllowed, "a non-persistent topic takes only Pulsar's entry format".to_owned()));
         }
+        if request.txn.is_some() {
+            return Err((ErrorCode::NotAllowed, "a non-persistent topic takes no part in transactions".to_owned()));
+        }
         let hints = check(request, self.settings.policies.limits.message_bytes)?;
         if self.settings.policies.encryption_required && !hints.has_encryption_keys {
             let text = format!("namespace {} requires encrypted messages", self.name.namespace());

@@ -9,12 +9,14 @@ use base::{Mono, earliest};
 impl Topic {
     pub(super) fn open_features(&mut self, env: &mut TopicEnv<'_>) {
         let path = &mut data_path!(self);
-        self.transactions.open(path, env);
         self.delayed.open(path, env);
         self.coordinator.open(path, env);
     }
 
     pub(super) fn settle_features(&mut self, env: &mut TopicEnv<'_>) {
+        for call in self.transactions.take_resumed() {
+            self.handle_call(call, env);
+        }
         self.settle_compacted(env);
         let path = &mut data_path!(self);
         self.transactions.settle(path, env);
@@ -41,7 +43,7 @@ impl Topic {
     }
 
     pub(super) fn end_features(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        self.transactions.end(reason, env);
+        self.transactions.end(reason, &mut self.log, env);
         self.delayed.end(reason, env);
         self.coordinator.end(reason, env);
         self.compaction.end(reason, env);
@@ -54,7 +56,6 @@ impl Topic {
 
     pub(super) fn on_features_deadline(&mut self, env: &mut TopicEnv<'_>) {
         let path = &mut data_path!(self);
-        self.transactions.on_deadline(path, env);
         self.delayed.on_deadline(path, env);
         self.coordinator.on_deadline(path, env);
     }

@@ -193,6 +193,7 @@ impl Topic {
         }
         let Some(result) = result else { return };
         if let Some(id) = self.log.requests.take_read(read) {
+            let result = result.map(|entries| self.log.cut_unstable(entries));
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_read_done(read, result, sub_env));
         } else {
             self.complete_feature(Completion::Read { read, result }, env);

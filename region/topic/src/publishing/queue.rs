@@ -30,7 +30,7 @@ use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::request::PublishRequest;
-use base::{EntryData, Mono, Position, RegionName};
+use base::{EntryData, Mono, Position, RegionName, TxnId};
 use bytes::{Bytes, BytesMut};
 use context::BrokerContext;
 use entry::EntryView;
@@ -57,6 +57,7 @@ pub enum Source {
         highest_sequence_id: Option<u64>,
         /// The target regions, if the message names them and receipts wait for regions.
         only: Option<Box<[RegionName]>>,
+        is_transactional: bool,
     },
     /// A client whose message is rejected. The error follows the responses to its earlier messages.
     Rejected {
@@ -86,12 +87,13 @@ pub(crate) struct NewEntry {
     batch_index: i32,
     sequence: Option<OwnedSequence>,
     traced: Option<Box<Traced>>,
+    txn: Option<TxnId>,
 }
 
 impl NewEntry {
-    pub(super) fn new(body: Bytes, hints: &EntryView, sequence: Option<OwnedSequence>, core: &BrokerContext) -> Self {
+    pub(super) fn new(body: Bytes, hints: &EntryView, sequence: Option<OwnedSequence>, txn: Option<TxnId>, core: &BrokerContext) -> Self {
         let (batch_index, traced) = (batch_index(hints), Traced::find(core, hints, &body));
-        Self { format: hints.format, messages: hints.num_messages, body, batch_index, sequence, traced }
+        Self { format: hints.format, messages: hints.num_messages, body, batch_index, sequence, traced, txn }
     }
 }
 
@@ -114,6 +116,7 @@ pub struct PendingEntry {
     batch_index: i32,
     sequence: Option<OwnedSequence>,
     traced: Option<Box<Traced>>,
+    txn: Option<TxnId>,
 }
 
 #[derive(Debug)]
@@ -214,16 +217,14 @@ impl PublishQueue {
         (format, messages): (EntryFormat, u32),
         origin: Option<Origin>,
         sent: Option<DedupKey<'_>>,
+        txn: Option<TxnId>,
     ) -> (StoredHead, Bytes) {
         let index = self.next_index + u64::from(messages) - 1;
         let broker_ms = self.broker_ms.max(wall_ms); // I4
         let head = StoredHead { format, broker_timestamp_ms: broker_ms, index, messages, origin };
         // It lives as long as the entry, so it gets a small allocation of its own.
         let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
-        match sent {
-            Some(sent) => head.encode_with_dedup_key(sent, &mut encoded),
-            None => head.encode(&mut encoded),
-        }
+        head.encode_with(txn, sent, &mut encoded);
         (head, encoded.freeze())
     }
 
@@ -236,10 +237,10 @@ impl PublishQueue {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
-        let NewEntry { format, messages, body, batch_index, sequence, traced } = entry;
+        let NewEntry { format, messages, body, batch_index, sequence, traced, txn } = entry;
         let bytes = body.len() as u64;
         let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
-        let (head, encoded) = self.head(env.now.wall_ms, (format, messages), origin, sent);
+        let (head, encoded) = self.head(env.now.wall_ms, (format, messages), origin, sent, txn);
         self.next_ctx += 1;
         let ctx = self.next_ctx;
 
@@ -247,6 +248,9 @@ impl PublishQueue {
             Source::Client { .. } if format == EntryFormat::Pulsar => payload::verified_entry(encoded, body),
             _ => EntryData::new(encoded, body),
         };
+        if let Some(txn) = txn {
+            log.txns.begin_append(txn, log.ledger.chain().last_confirmed());
+        }
         if let Err(refused) = log.ledger.add(env.now, ctx, data, &mut log.ledger_fx) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.
@@ -254,7 +258,7 @@ impl PublishQueue {
             return Err(format!("the log rejected an entry: {refused}"));
         }
         (self.next_index, self.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
-        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, traced });
+        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, traced, txn });
         self.pending.push_back(PendingPublish { source, bytes, stored, since: env.now.mono, on_close: None });
         Ok(())
     }
@@ -310,8 +314,8 @@ impl PublishQueue {
     ) {
         release(&pending.source, pending.bytes, env);
         match pending.source {
-            Source::Client { key, sequence_id, highest_sequence_id, only } => {
-                let kind = ResponseKind::Stored { sequence_id, highest_sequence_id, position };
+            Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional } => {
+                let kind = ResponseKind::Stored { sequence_id, highest_sequence_id, position, is_transactional };
                 let response = ProducerResponse { key, kind, on_close: pending.on_close };
                 self.respond_to_client(response, only, pending.since, log, env);
             }
@@ -384,6 +388,9 @@ impl Publishing {
                 sequence: stored.sequence.as_ref().filter(|_| is_dedup_on).map(OwnedSequence::as_ref),
             };
             log.state.observe_stored(position, &now);
+            if let Some(txns) = log.txns.if_used() {
+                txns.observe(position, pending.bytes, stored.txn, env.now.wall_ms);
+            }
             account.count_stored(position, &stored.head, pending.bytes);
             if let Some(traced) = &stored.traced {
                 traced.stored(&log.name, position, &stored.head, env.now.mono.since(pending.since), env);

@@ -4,7 +4,7 @@
 //! other regions have confirmed enough, and reports when publishing is blocked and by which regions.
 //!
 //! **Invariants**
-//! - I1  receipts are sent in arrival order.
+//! - I1  receipts are sent in arrival order, except where [`Receipts::insert`] is told otherwise.
 //! - I2  bounded: when a receipt is sent, each non-exempt region has that message and all before it, or lacks none that was
 //!   accepted longer ago than the bound.
 //! - I3  sync: when a receipt is sent, as many regions as the policy requires have the message, or all that its producer named if
@@ -168,9 +168,11 @@ impl<T> Receipts<T> {
         }
     }
 
-    /// Queues the receipt of a locally durable message.
-    pub(crate) fn push(&mut self, now: Mono, receipt: Receipt<T>) {
-        self.waiting.push_back((now, receipt));
+    /// Queues the receipt of a locally durable message. It passes those for later positions, unless it `follows` them.
+    pub(crate) fn insert(&mut self, now: Mono, receipt: Receipt<T>, follows: impl Fn(&T) -> bool) {
+        let is_before = |(_, own): &(Mono, Receipt<T>)| own.position <= receipt.position || follows(&own.response);
+        let index = self.waiting.iter().rposition(is_before).map_or(0, |last| last + 1);
+        self.waiting.insert(index, (now, receipt));
     }
 
     /// The next receipt, if it may be sent.
@@ -184,7 +186,7 @@ impl<T> Receipts<T> {
         Some(receipt.response)
     }
 
-    fn may_send(&self, receipt: &Receipt<T>, now: Now) -> bool {
+    pub(crate) fn may_send<R>(&self, receipt: &Receipt<R>, now: Now) -> bool {
         match self.policy {
             GeoDurability::Async => true,
             // I2
@@ -203,7 +205,7 @@ impl<T> Receipts<T> {
     }
 
     /// The regions that get the message.
-    fn targets<'a>(&'a self, receipt: &'a Receipt<T>) -> impl Iterator<Item = (&'a RegionName, &'a Confirmed)> {
+    fn targets<'a, R>(&'a self, receipt: &'a Receipt<R>) -> impl Iterator<Item = (&'a RegionName, &'a Confirmed)> {
         self.regions.iter().filter(|(region, _)| receipt.only.as_ref().is_none_or(|only| only.contains(region)))
     }
 

@@ -8,6 +8,7 @@
 //! - I2  these links never forward an entry from another region, so loops cannot form. Entries of an unreachable region use
 //!   separate links (`backfill`).
 //! - I3  a region's cursor does not pass an entry that it should get from a third region until it is known to have it.
+//! - I4  a sender sees the log only up to the stable position, skips aborted entries, and sends no transaction id.
 
 mod backfill;
 mod declined;
@@ -231,9 +232,10 @@ pub fn send_all(out: &mut Outbox, to: &RegionName, mut fx: Effects<ReceiverEffec
     }
 }
 
+/// The log as a sender sees it (I4).
 pub(crate) fn log_view(log: &TopicLog) -> LogView {
     let trimmed_up_to = log.ledger.store().trimmed_up_to();
-    LogView { trimmed_up_to, last_confirmed: log.ledger.chain().last_confirmed(), messages_end: log.state.next_index }
+    LogView { trimmed_up_to, last_confirmed: log.stable_position(), messages_end: log.state.next_index }
 }
 
 /// Whether a region is connected.

@@ -198,7 +198,7 @@ impl Replication {
         let read = log.ledger.read(env.now, from, entries_max, bytes_max, &mut log.ledger_fx);
         let Some(link) = self.links.out.get_mut(region) else { return };
         let result = match read {
-            Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited)),
+            Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited, log)),
             Read::AtTail => Ok(Vec::new()),
             Read::Busy => Err(ReadFailed),
             Read::Pending(read) => {
@@ -229,7 +229,7 @@ impl Replication {
         let Some(link) = self.links.out.get_mut(&region) else { return false };
         let Some((_, id)) = link.reading.take() else { return false };
         let result = match result.take() {
-            Some(Ok(entries)) => Ok(to_link_entries(entries, &region, &mut link.awaited)),
+            Some(Ok(entries)) => Ok(to_link_entries(entries, &region, &mut link.awaited, log)),
             Some(Err(_)) | None => Err(ReadFailed),
         };
         log.outflow.record_link_read(link.cursor, result.as_deref().unwrap_or_default());

@@ -22,13 +22,15 @@ pub(crate) fn drain_status(
     env: &TopicEnv<'_>,
 ) -> TopicDrain {
     let replicated = subs.by_id.values().filter(|sub| sub.merger.is_replicated());
+    let is_replicated = |cursor| subs.of_cursor(&log.ledger, cursor).is_some_and(|sub| sub.merger.is_replicated());
+    let in_txns = log.txns.open().filter(|txn| log.txns.acks().of(*txn).any(|(cursor, ..)| is_replicated(cursor)));
     let behind = lags(env.now, log, &replication.links, &publishing.queue)
         .into_iter()
         .map(|link| (link.region, (link.lag.messages, link.lag.bytes)));
     TopicDrain {
         producers: (publishing.producers.len() + publishing.producers.waiting()) as u64,
         publishing: publishing.queue.unanswered(),
-        unacked: replicated.map(|sub| sub.unacked(&log.ledger)).sum(),
+        unacked: replicated.map(|sub| sub.unacked(&log.ledger)).sum::<u64>() + in_txns.count() as u64,
         behind: behind.collect(),
         untold: unsynced_subscriptions(log, subs, &replication.replicated, env),
         blockers: switchover_blockers(env.now, env.core, log, subs, replication, &publishing.queue),

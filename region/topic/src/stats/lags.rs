@@ -32,7 +32,13 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
             blocks_publishing,
         };
     };
-    let (behind, done) = (sender.lag(now), sender.resume().mark_delete);
+    let (mut behind, done) = (sender.lag(now), sender.resume().mark_delete);
+    // The sender does not see what an open transaction holds back, but the region lacks that too.
+    if let Some(txns) = log.txns.as_used().filter(|txns| txns.oldest_entry().is_some()) {
+        behind.messages = log.state.next_index.saturating_sub(sender.resume().messages_done);
+        let age_ms = txns.oldest().map_or(0, |(_, since_ms)| now.wall_ms.saturating_sub(since_ms));
+        behind.oldest_ms = behind.oldest_ms.max(age_ms);
+    }
     let bytes = if behind.messages > 0 { log.ledger.chain().bytes_after(done) } else { 0 };
     let error = match sender.health(now) {
         LinkHealth::Unhealthy(error) => Some(error),

@@ -45,6 +45,24 @@ impl Subscriptions {
         }
     }
 
+    /// Handles an acknowledgement within a transaction; its response follows once it is durable.
+    pub(crate) fn handle_txn_ack(
+        &mut self,
+        name: &SubscriptionName,
+        key: ConsumerKey,
+        ack: AckRequest,
+        role: Option<&str>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        let found = self.named(name).filter(|_| log.is_ready()).map(|sub| (sub.id(), sub.cursor()));
+        let done = found.and_then(|(id, cursor)| {
+            let ack = AckRequest { acked: log.local_ack(ack.acked, cursor), ..ack };
+            self.with_sub(id, log, env, |sub, sub_env| sub.txn_acks().acknowledge(key, &ack, role, sub_env))
+        });
+        done.unwrap_or_else(|| Err((ErrorCode::NotReady, "the subscription is closing or was deleted".to_owned())))
+    }
+
     /// Handles an acknowledgement without a consumer; responds once it is durable.
     pub(crate) fn handle_ack_for(
         &mut self,

@@ -338,6 +338,13 @@ impl Consumers {
 
     pub(crate) fn ack(&self, conn: ConnId, request: AckRequest, env: &mut SessionEnv<'_>) {
         match self.by_conn.get(&conn).and_then(|own| own.redirected.get(&request.consumer_id)) {
+            gone if request.txn.is_some() => {
+                let (role, key) = (env.txn_role(conn), ConsumerKey { conn, consumer_id: request.consumer_id });
+                let Some(handle) = gone.or_else(|| self.get(conn, key.consumer_id)) else { return };
+                env.router.with_topic(handle.slot, |topic, env| {
+                    topic.handle_txn_ack(&handle.subscription, key, request, role.as_deref(), env);
+                });
+            }
             Some(gone) => {
                 env.router.with_persistent(gone.slot, |topic, env| {
                     topic.subs.handle_late_ack(&gone.subscription, conn, request, &mut topic.log, env)

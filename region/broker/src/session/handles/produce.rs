@@ -216,6 +216,7 @@ impl Producers {
             connected_since_ms: session.since_ms,
             initial_subscription: request.initial_subscription,
             encrypted: request.encrypted,
+            role: env.txn_role(conn),
         })
     }
 

@@ -8,6 +8,8 @@
 //!   that
 //!   is gone, or moves to another node, sends no receipt for an unconfirmed message.
 //! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
+//! - R3  other regions get an entry only after its transaction has ended, so a response that a transaction may wait for waits only
+//!   for the stable position. It passes the waiting receipts of other producers.
 //!
 //! **Tests**  `region/broker/src/topic_tests/receipts.rs`.
 
@@ -40,7 +42,7 @@ pub(crate) struct ProducerResponse {
 #[derive(Debug)]
 pub(crate) enum ResponseKind {
     /// A receipt. `position` is `None` for a duplicate.
-    Stored { sequence_id: u64, highest_sequence_id: Option<u64>, position: Option<Position> },
+    Stored { sequence_id: u64, highest_sequence_id: Option<u64>, position: Option<Position>, is_transactional: bool },
     /// A send error.
     Rejected(Box<ClientEvent>),
     /// The response to producer creation, with the last sequence id stored under its name.
@@ -53,7 +55,7 @@ impl ProducerResponse {
         env.out.emit(
             conn,
             match kind {
-                ResponseKind::Stored { sequence_id, highest_sequence_id, position } => {
+                ResponseKind::Stored { sequence_id, highest_sequence_id, position, .. } => {
                     ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position }
                 }
                 ResponseKind::Rejected(error) => *error,
@@ -117,7 +119,7 @@ impl PublishQueue {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        if let ResponseKind::Stored { position: Some(position), .. } = response.kind {
+        if let ResponseKind::Stored { position: Some(position), is_transactional: false, .. } = response.kind {
             self.receipts.record_stored(accepted, position);
         }
         self.respond_when_confirmed(response, only, log, env);
@@ -154,14 +156,22 @@ impl PublishQueue {
             return response.send(env);
         }
         let position = match response.kind {
-            ResponseKind::Stored { position: Some(position), .. } => position,
             // A previously stored message is at or before the last entry.
-            ResponseKind::Stored { position: None, .. } | ResponseKind::Rejected(_) | ResponseKind::Ready(_) => {
-                log.last_position()
+            ResponseKind::Stored { position, is_transactional: false, .. } => position.unwrap_or(log.last_position()),
+            ResponseKind::Stored { .. } | ResponseKind::Rejected(_) | ResponseKind::Ready(_) => {
+                log.last_position().min(log.last_stable_entry()) // R3
             }
         };
-        env.ingress.hold_receipt(response.key.conn, env.out);
-        self.receipts.push(env.now.mono, Receipt { response, position, only });
+        let key = response.key;
+        env.ingress.hold_receipt(key.conn, env.out);
+        let follows = |earlier: &ProducerResponse| earlier.key == key || log.txns.as_used().is_none();
+        self.receipts.insert(env.now.mono, Receipt { response, position, only }, follows);
+    }
+
+    /// Whether other regions have the log up to `position`, as far as a synchronous policy requires it.
+    pub(crate) fn is_replicated(&self, position: Position, now: Now) -> bool {
+        let receipt = Receipt { response: (), position, only: None };
+        !matches!(self.receipts.policy(), GeoDurability::Sync { .. }) || self.receipts.may_send(&receipt, now)
     }
 
     /// Sends the receipts that are confirmed; true if the topic waited for them and must close its log now.

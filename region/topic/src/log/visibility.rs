@@ -1,0 +1,42 @@
+//! Which entries of the log may be shown, given its open and aborted transactions.
+
+use crate::log::TopicLog;
+use base::{EntryId, Position};
+use managed::Entry;
+
+impl TopicLog {
+    /// The last entry at or before the stable position; [`Position::EARLIEST`] if there is none.
+    pub(crate) fn last_stable_entry(&self) -> Position {
+        Some(self.stable_position()).filter(|stable| stable.entry > EntryId::NONE).unwrap_or(Position::EARLIEST)
+    }
+
+    pub fn is_aborted(&self, position: Position) -> bool {
+        self.txns.as_used().is_some_and(|txns| txns.is_aborted_at(position))
+    }
+
+    /// The last entry that is neither open nor aborted, with its batch index if that is known.
+    pub(crate) fn last_visible(&self) -> Option<(Position, Option<i32>)> {
+        let newest = self.state.last.map(|last| (last.position, last.batch_index));
+        let Some(txns) = self.txns.as_used() else { return newest.map(|(position, index)| (position, Some(index))) };
+        let position = txns.last_visible(self.ledger.chain())?;
+        let known = newest.into_iter().chain(txns.last_batch_index).find(|(own, _)| *own == position);
+        Some((position, known.map(|(_, index)| index)))
+    }
+
+    /// Removes the entries after the stable position from the result of a read.
+    pub(crate) fn cut_unstable(&self, mut entries: Vec<Entry>) -> Vec<Entry> {
+        self.txns.as_used().into_iter().for_each(|txns| txns.cut_unstable(&mut entries));
+        entries
+    }
+
+    /// Why the entry at `position` may not be shown, if so.
+    pub(crate) fn hidden_reason(&self, position: Position) -> Option<String> {
+        let txns = self.txns.as_used()?;
+        if txns.is_aborted_at(position) {
+            return Some(format!("Message not found: entry {position} belongs to an aborted transaction"));
+        }
+        txns.first_unstable().filter(|first| *first <= position)?;
+        let name = txns.oldest().map_or_else(|| "a transaction".to_owned(), |(open, _)| format!("transaction {}", open.txn));
+        Some(format!("Message not found: entry {position} cannot be read until {name} ends"))
+    }
+}

@@ -1,0 +1,70 @@
+//! Requests for the last message id while the newest entries are open or aborted.
+//!
+//! The id includes the size of the batch, which the topic knows only of its newest entry. For an earlier one it reads the entry.
+
+use crate::call::TopicCall;
+use crate::log::TopicLog;
+use crate::log::state::batch_index;
+use crate::{TopicEnv, WAITERS_MAX};
+use api::admin_command::TopicOp;
+use api::event::ErrorCode;
+use base::Position;
+use entry::EntryView;
+use managed::{Entry, Read, ReadError, ReadId};
+
+#[derive(Debug, Default)]
+pub(super) struct LastMessageCalls {
+    reading: Option<(ReadId, Position)>,
+    waiting: Vec<TopicCall>,
+}
+
+impl LastMessageCalls {
+    pub(super) fn admit(&mut self, call: TopicCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Option<TopicCall> {
+        if !matches!(call, TopicCall::LastMessage { .. } | TopicCall::Admin { op: TopicOp::LastMessageId, .. }) {
+            return Some(call);
+        }
+        let Some((position, None)) = log.last_visible() else { return Some(call) };
+        if self.reading.is_none() {
+            match log.ledger.read(env.now, position, 1, 1, &mut log.ledger_fx) {
+                Read::Ready(entries) => {
+                    remember(position, &entries, log);
+                    return Some(call);
+                }
+                Read::AtTail => return Some(call),
+                Read::Pending(read) => self.reading = Some((read, position)),
+                Read::Busy => (),
+            }
+        }
+        if self.reading.is_some() && self.waiting.len() < WAITERS_MAX {
+            self.waiting.push(call);
+        } else {
+            call.reject(ErrorCode::NotReady, "the log is busy; try again", env.out);
+        }
+        None
+    }
+
+    pub(super) fn awaits(&self, read: ReadId) -> bool {
+        self.reading.is_some_and(|(own, _)| own == read)
+    }
+
+    pub(super) fn handle_read(&mut self, result: Result<&[Entry], &ReadError>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        match (self.reading.take(), result) {
+            (Some((_, position)), Ok(entries)) => remember(position, entries, log),
+            (_, Err(error)) => self.reject_all(&error.to_string(), env),
+            (None, Ok(_)) => (),
+        }
+    }
+
+    pub(super) fn take_resumed(&mut self) -> Vec<TopicCall> {
+        if self.reading.is_none() { std::mem::take(&mut self.waiting) } else { Vec::new() }
+    }
+
+    pub(super) fn reject_all(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        self.waiting.drain(..).for_each(|call| call.reject(ErrorCode::NotReady, reason, env.out));
+    }
+}
+
+fn remember(position: Position, entries: &[Entry], log: &mut TopicLog) {
+    let view = entries.first().filter(|entry| entry.position == position).and_then(|entry| EntryView::of(&entry.data).ok());
+    log.txns.last_batch_index = Some((position, view.map_or(-1, |view| batch_index(&view))));
+}
