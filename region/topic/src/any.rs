@@ -7,7 +7,7 @@ use crate::non_persistent::NonPersistentTopic;
 use crate::{Topic, TopicEnv};
 use api::admin_command::{Force, StartAt};
 use api::client::{ConsumerKey, ProducerKey};
-use api::event::ClientEvent;
+use api::event::{ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::{AckRequest, PublishRequest, RedeliverRequest};
 use base::{Now, RequestId, SubscriptionName, TopicName};

@@ -140,7 +140,9 @@ impl Publishing {
                 // This is no resend, and the first message with the id may be aborted: a receipt would lose this one.
                 Some(txn) => {
                     queue::release(&source, bytes, env);
-                    let text = format!("sequence id {sequence_id} was already used outside transaction {txn}; use a higher one");
+                    let text = format!(
+                        "sequence id {sequence_id} was already used outside transaction {txn}; use a higher one"
+                    );
                     self.reject_transactional(key, request, (ErrorCode::NotAllowed, text), log, links, env);
                 }
             }

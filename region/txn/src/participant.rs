@@ -327,7 +327,9 @@ impl Participant {
 
     /// Does one short step towards the end of a transaction.
     pub fn continue_ending(&mut self, txn: TxnId) -> EndStep {
-        let (Some(&outcome), Some(open)) = (self.ending.get(&txn), self.open.get_mut(&txn)) else { return EndStep::Done };
+        let (Some(&outcome), Some(open)) = (self.ending.get(&txn), self.open.get_mut(&txn)) else {
+            return EndStep::Done;
+        };
         if open.appending > 0 || self.journal.is_blocked() {
             return EndStep::Wait;
         }

@@ -8,6 +8,7 @@ use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::{BrokerEffect, ClientEffect, ConnId};
 use base::{Now, TopicName};
 use std::collections::BTreeMap;
+use tenancy::Authorization;
 use topic::call::ClientHandle;
 use topic::log::replay::CreateTopic;
 
@@ -20,6 +21,13 @@ pub(crate) struct SessionEnv<'a> {
 }
 
 impl SessionEnv<'_> {
+    /// The role that owns the transactions of a connection; `None` without authorization.
+    pub(crate) fn txn_role(&self, conn: ConnId) -> Option<String> {
+        let caller =
+            self.sessions.get(&conn)?.caller().filter(|_| self.router.core.authorization != Authorization::Off)?;
+        Some(caller.original.unwrap_or(caller.principal).role.to_string())
+    }
+
     /// Cancels producers and consumers that closed before they reached their topics.
     pub(crate) fn cancel_pending(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
         self.schemas.cancel_pending(&has_ended);

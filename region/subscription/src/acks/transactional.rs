@@ -29,7 +29,13 @@ impl TxnAcks<'_> {
     ///
     /// # Errors
     /// The response to send; nothing changed.
-    pub fn acknowledge(self, key: ConsumerKey, ack: &AckRequest, role: Option<&str>, env: &mut Env<'_>) -> Result<(), BrokerError> {
+    pub fn acknowledge(
+        self,
+        key: ConsumerKey,
+        ack: &AckRequest,
+        role: Option<&str>,
+        env: &mut Env<'_>,
+    ) -> Result<(), BrokerError> {
         let Self(sub) = self;
         let entries = hold(sub, key, ack.txn.unwrap_or_default(), ack, role, env)?;
         sub.meters.traffic.last_acked_ms = env.now.wall_ms;

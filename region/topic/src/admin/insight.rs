@@ -39,7 +39,10 @@ impl Admin {
     ) {
         let (first, last) = (log.ledger.chain().first(), log.ledger.chain().last_confirmed());
         let hint = match log.find_by_id(message_id) {
-            OriginLookup::At(position) if let Some(reason) = log.hidden_reason(position) && position <= last => {
+            OriginLookup::At(position)
+                if let Some(reason) = log.hidden_reason(position)
+                    && position <= last =>
+            {
                 return fail(env.out, id, FailureKind::NotFound, reason);
             }
             OriginLookup::At(position) if log.ledger.chain().contains(position) => {

@@ -58,7 +58,10 @@ impl Admin {
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
         if let Some((open, _)) = log.txns.oldest() {
-            let reason = format!("topic {} is not truncated: transaction {} is open on it; wait for it or abort it", log.name, open.txn);
+            let reason = format!(
+                "topic {} is not truncated: transaction {} is open on it; wait for it or abort it",
+                log.name, open.txn
+            );
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
         if let Some(region) = regions_behind(last, log).find(|region| !env.core.is_region_up(region)) {

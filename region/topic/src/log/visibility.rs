@@ -36,7 +36,8 @@ impl TopicLog {
             return Some(format!("Message not found: entry {position} belongs to an aborted transaction"));
         }
         txns.first_unstable().filter(|first| *first <= position)?;
-        let name = txns.oldest().map_or_else(|| "a transaction".to_owned(), |(open, _)| format!("transaction {}", open.txn));
+        let name =
+            txns.oldest().map_or_else(|| "a transaction".to_owned(), |(open, _)| format!("transaction {}", open.txn));
         Some(format!("Message not found: entry {position} cannot be read until {name} ends"))
     }
 }

@@ -91,7 +91,13 @@ pub(crate) struct NewEntry {
 }
 
 impl NewEntry {
-    pub(super) fn new(body: Bytes, hints: &EntryView, sequence: Option<OwnedSequence>, txn: Option<TxnId>, core: &BrokerContext) -> Self {
+    pub(super) fn new(
+        body: Bytes,
+        hints: &EntryView,
+        sequence: Option<OwnedSequence>,
+        txn: Option<TxnId>,
+        core: &BrokerContext,
+    ) -> Self {
         let (batch_index, traced) = (batch_index(hints), Traced::find(core, hints, &body));
         Self { format: hints.format, messages: hints.num_messages, body, batch_index, sequence, traced, txn }
     }

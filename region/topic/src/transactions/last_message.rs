@@ -47,7 +47,12 @@ impl LastMessageCalls {
         self.reading.is_some_and(|(own, _)| own == read)
     }
 
-    pub(super) fn handle_read(&mut self, result: Result<&[Entry], &ReadError>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+    pub(super) fn handle_read(
+        &mut self,
+        result: Result<&[Entry], &ReadError>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
         match (self.reading.take(), result) {
             (Some((_, position)), Ok(entries)) => remember(position, entries, log),
             (_, Err(error)) => self.reject_all(&error.to_string(), env),
@@ -65,6 +70,7 @@ impl LastMessageCalls {
 }
 
 fn remember(position: Position, entries: &[Entry], log: &mut TopicLog) {
-    let view = entries.first().filter(|entry| entry.position == position).and_then(|entry| EntryView::of(&entry.data).ok());
+    let view =
+        entries.first().filter(|entry| entry.position == position).and_then(|entry| EntryView::of(&entry.data).ok());
     log.txns.last_batch_index = Some((position, view.map_or(-1, |view| batch_index(&view))));
 }

@@ -19,10 +19,20 @@ const BUSY_WAIT: Duration = Duration::from_millis(100);
 /// Something that has become durable, for the topic to report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Notice {
-    Registered { txn: TxnId, access: Access },
+    Registered {
+        txn: TxnId,
+        access: Access,
+    },
     /// With `first`, the transaction's first entry, the stable position may have advanced.
-    Ended { txn: TxnId, outcome: Outcome, first: Option<Position> },
-    Acked { consumer: ConsumerKey, request_id: u64 },
+    Ended {
+        txn: TxnId,
+        outcome: Outcome,
+        first: Option<Position>,
+    },
+    Acked {
+        consumer: ConsumerKey,
+        request_id: u64,
+    },
 }
 
 /// Pushes are numbered from 1.

@@ -29,10 +29,22 @@ pub(super) enum Record {
     Aborted(Block),
     Last(Position),
     Progress(Position),
-    Registered { txn: TxnId, registration: Registration, after: Position },
-    Entries { txn: TxnId, block: Block },
+    Registered {
+        txn: TxnId,
+        registration: Registration,
+        after: Position,
+    },
+    Entries {
+        txn: TxnId,
+        block: Block,
+    },
     /// `number` distinguishes the records of individual acks.
-    Acks { txn: TxnId, number: u64, cursor: CursorId, acks: Vec<TxnAck> },
+    Acks {
+        txn: TxnId,
+        number: u64,
+        cursor: CursorId,
+        acks: Vec<TxnAck>,
+    },
 }
 
 impl Record {
@@ -117,7 +129,8 @@ fn take_position(bytes: &mut &[u8]) -> Option<Position> {
 }
 
 fn with_ack(out: Vec<u8>, ack: &TxnAck) -> Vec<u8> {
-    let (mut out, words) = (with_position(out, ack.position), ack.left.as_ref().map(AckSet::to_wire).unwrap_or_default());
+    let (mut out, words) =
+        (with_position(out, ack.position), ack.left.as_ref().map(AckSet::to_wire).unwrap_or_default());
     out.put_u32(words.len() as u32);
     words.into_iter().for_each(|word| out.put_i64(word));
     out

@@ -1,8 +1,8 @@
 //! Rebuilds a participant when its topic opens: from the owner records, and from the entries that they do not list yet.
 
+use super::Participant;
 use super::open::Open;
 use super::records::{self, Record};
-use super::Participant;
 use base::{Now, Position};
 use managed::{Entry, ManagedLedger};
 use std::time::Duration;

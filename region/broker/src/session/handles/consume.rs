@@ -340,10 +340,10 @@ impl Consumers {
         match self.by_conn.get(&conn).and_then(|own| own.redirected.get(&request.consumer_id)) {
             gone if request.txn.is_some() => {
                 let (role, key) = (env.txn_role(conn), ConsumerKey { conn, consumer_id: request.consumer_id });
-                let Some(handle) = gone.or_else(|| self.get(conn, key.consumer_id)) else { return };
-                env.router.with_topic(handle.slot, |topic, env| {
-                    topic.handle_txn_ack(&handle.subscription, key, request, role.as_deref(), env);
-                });
+                let open = || self.get(conn, key.consumer_id).map(|open| (open.slot, &open.subscription));
+                let Some((slot, name)) = gone.map(|gone| (gone.slot, &gone.subscription)).or_else(open) else { return };
+                env.router
+                    .with_topic(slot, |topic, env| topic.handle_txn_ack(name, key, request, role.as_deref(), env));
             }
             Some(gone) => {
                 env.router.with_persistent(gone.slot, |topic, env| {

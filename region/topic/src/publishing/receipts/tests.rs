@@ -72,7 +72,7 @@ impl Model {
         let entry = self.accepted.len();
         self.receipts.record_stored(self.now.mono, at(entry));
         let only = only.map(|only| only.iter().map(|index| region(*index)).collect());
-        self.receipts.push(self.now.mono, Receipt { response: entry, position: at(entry), only });
+        self.receipts.insert(self.now.mono, Receipt { response: entry, position: at(entry), only }, |_| true);
         self.poll();
     }
 
