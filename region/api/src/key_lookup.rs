@@ -1,7 +1,9 @@
 //! The result of looking up the latest value of a key.
 
 use crate::position::MessageIdView;
-use serde::{Deserialize, Serialize};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
 
 /// The longest key that can be looked up, in bytes.
@@ -17,5 +19,15 @@ pub struct KeyValue {
     pub properties: BTreeMap<String, String>,
     pub schema_version: Option<u64>,
     /// Decompressed; `None` for a tombstone.
+    #[serde(serialize_with = "serialize_base64", deserialize_with = "deserialize_base64")]
     pub payload: Option<Vec<u8>>,
+}
+
+fn serialize_base64<S: Serializer>(bytes: &Option<Vec<u8>>, serializer: S) -> Result<S::Ok, S::Error> {
+    bytes.as_ref().map(|bytes| STANDARD.encode(bytes)).serialize(serializer)
+}
+
+fn deserialize_base64<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<u8>>, D::Error> {
+    let text = Option::<String>::deserialize(deserializer)?;
+    text.map(|text| STANDARD.decode(text)).transpose().map_err(serde::de::Error::custom)
 }

@@ -1,6 +1,7 @@
 //! Rate limits of loaded topics (publish, dispatch, replication), composed with those of their namespace and tenant, and the
 //! tenants' fair shares where no rate applies.
 
+pub mod key_indexes;
 pub mod pools;
 pub mod publish;
 pub mod shares;
@@ -28,6 +29,7 @@ pub struct Limits {
     links: FixedMap<OwnerId, BTreeMap<RegionName, LimitId>>,
     topics: FixedMap<OwnerId, (LimitId, LimitId)>,
     pub pools: pools::Pools,
+    pub key_indexes: key_indexes::KeyIndexLimits,
     pub subscribes: subscribes::SubscribeLimiter,
     lookups: RequestRates,
     connections: RequestRates,
@@ -68,6 +70,7 @@ impl Limits {
             links: FixedMap::default(),
             topics: FixedMap::default(),
             pools: pools::Pools::default(),
+            key_indexes: key_indexes::KeyIndexLimits::default(),
             subscribes: subscribes::SubscribeLimiter::default(),
             lookups: RequestRates::new(|tenant| tenant.lookup_rate),
             connections: RequestRates::new(|tenant| tenant.connection_rate),
@@ -118,6 +121,7 @@ impl Limits {
 
     pub fn detach(&mut self, slot: OwnerId) {
         self.pools.leave(slot);
+        self.key_indexes.remove(slot);
         self.classes.detach(slot);
         if let Some((publish, dispatch)) = self.topics.remove(&slot) {
             self.publish.close(publish);

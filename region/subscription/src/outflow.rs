@@ -130,6 +130,12 @@ impl Outflow {
         self.remember(cursor, entry.position, Amount::of_entry(&entry.data), max);
     }
 
+    /// Counts a value that a lookup by key has returned, as a delivery to a reader.
+    pub fn count_lookup(&mut self, sent: Amount) {
+        self.egress += sent;
+        self.reader_out += sent;
+    }
+
     pub fn count_egress(&mut self, sent: Amount) {
         self.egress += sent;
     }

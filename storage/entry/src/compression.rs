@@ -1,19 +1,33 @@
-//! Payload decompression for Pulsar's four codecs, for readers other than Pulsar clients.
+//! Pulsar's four codecs, for compaction and for readers other than Pulsar clients.
 //!
 //! **Invariants**
 //! - I1  the output never exceeds [`DECOMPRESSED_BYTES_MAX`] or the caller's lower limit, whatever size is declared.
 
 use bytes::Bytes;
+use miniz_oxide::deflate::compress_to_vec_zlib;
 use miniz_oxide::inflate::core::inflate_flags::{
     TINFL_FLAG_PARSE_ZLIB_HEADER, TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF,
 };
 use miniz_oxide::inflate::{self, TINFLStatus, decompress_to_vec_zlib_with_limit};
 use ruzstd::decoding::StreamingDecoder;
+use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 use std::io::Read;
 use wire::pulsar::CompressionType;
 
 /// Largest payload that is decompressed.
 pub const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;
+
+/// Compresses a payload as a Pulsar client does; `None` if it is too large for the codec.
+pub fn compress(kind: CompressionType, plain: Bytes) -> Option<Bytes> {
+    let output = match kind {
+        CompressionType::None => return Some(plain),
+        CompressionType::Lz4 => lz4_flex::block::compress(&plain),
+        CompressionType::Zlib => compress_to_vec_zlib(&plain, 6),
+        CompressionType::Zstd => compress_to_vec(&plain[..], CompressionLevel::Fastest),
+        CompressionType::Snappy => snap::raw::Encoder::new().compress_vec(&plain).ok()?,
+    };
+    Some(output.into())
+}
 
 /// Decompresses a payload; `size` is the uncompressed size declared by the producer.
 ///
@@ -77,18 +91,9 @@ fn unzstd(payload: &[u8], limit: usize) -> Result<Vec<u8>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use miniz_oxide::deflate::compress_to_vec_zlib;
-    use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
     fn compressed(kind: CompressionType, data: &[u8]) -> Bytes {
-        match kind {
-            CompressionType::None => data.to_vec(),
-            CompressionType::Lz4 => lz4_flex::block::compress(data),
-            CompressionType::Zlib => compress_to_vec_zlib(data, 6),
-            CompressionType::Zstd => compress_to_vec(data, CompressionLevel::Fastest),
-            CompressionType::Snappy => snap::raw::Encoder::new().compress_vec(data).unwrap(),
-        }
-        .into()
+        compress(kind, Bytes::copy_from_slice(data)).unwrap()
     }
 
     const KINDS: [CompressionType; 4] =

@@ -38,6 +38,11 @@ pub fn try_to_pulsar(data: &EntryData) -> Option<Cow<'_, Bytes>> {
     }
 }
 
+/// A copy of an encoded head that names another format, for a converted body. Every version has the format in its second byte.
+pub fn with_format(head: &[u8], format: EntryFormat) -> Bytes {
+    head.iter().enumerate().map(|(offset, byte)| if offset == 1 { format.number() } else { *byte }).collect()
+}
+
 /// The size of a body after conversion for a Pulsar reader; `None` if it needs none or cannot be converted.
 #[inline]
 pub fn converted_len(format: EntryFormat, body: &[u8]) -> Option<usize> {

@@ -18,7 +18,7 @@ pub mod tagged;
 mod tests;
 mod view;
 
-pub use convert::{UNREADABLE_FORMAT, converted_len, to_pulsar, try_to_pulsar};
+pub use convert::{UNREADABLE_FORMAT, converted_len, to_pulsar, try_to_pulsar, with_format};
 pub use formats::{DATA_FORMAT_DEFAULT, DATA_FORMAT_MAX, DATA_FORMAT_NEWEST, FormatSet};
 pub use view::{EntryError, EntryView, verify_checksum};
 pub use wire::stored::EntryFormat;

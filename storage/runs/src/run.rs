@@ -10,6 +10,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 const INDEX_BLOCK_ROWS: usize = 8_192;
+/// A block grows by up to this many rows to keep rows with the same first word together.
+pub(crate) const GROUP_ROWS_MAX: usize = 768;
 
 /// What the owner of a run stores in order to open it again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,10 +103,14 @@ impl<const N: usize> Run<N> {
         (self.last()? >= *from).then(|| below.saturating_sub(1) as u32)
     }
 
-    /// The block with all rows whose first word is `word`, provided that there are at most 768; `None` if there can be none.
-    pub fn block_of(&self, word: u64) -> Option<u32> {
-        let block = self.block_fences().partition_point(|(first, _)| first[0] <= word).checked_sub(1)?;
-        (self.last()?[0] >= word).then_some(block as u32)
+    /// The blocks that may hold rows whose first word is `word`: at most one, unless the writer had to split such a group.
+    pub fn blocks_of(&self, word: u64) -> Range<u32> {
+        let fences = self.block_fences();
+        let start = fences.partition_point(|(first, _)| first[0] < word) as u32;
+        let end = fences.partition_point(|(first, _)| first[0] <= word) as u32;
+        let Some(before) = start.checked_sub(1) else { return 0..end };
+        let was_split = self.rows_before(start) - self.rows_before(before) > GROUP_ROWS_MAX as u64;
+        if start == end || was_split { before..end } else { start..end }
     }
 
     /// The number of rows in the blocks before `block`.

@@ -67,13 +67,21 @@ fn a_point_lookup_finds_a_whole_group_in_one_block() {
     let rows = random_rows(&mut Rng::new(1), 5_000, 90);
     let (run, blocks) = write(&rows);
     for word in 0..90 {
-        let number = run.block_of(word).unwrap();
+        let number = run.blocks_of(word).start;
+        assert_eq!(run.blocks_of(word).len(), 1);
         let block = Block::<3>::parse(blocks[number as usize].clone()).unwrap();
         let found: Vec<_> = block.rows_from(&[word, 0, 0]).take_while(|row| row[0] == word).collect();
         assert_eq!(found, rows.iter().copied().filter(|row| row[0] == word).collect::<Vec<_>>(), "I1");
         assert_eq!(rows[run.rows_before(number) as usize], block.row(0));
     }
-    assert_eq!((run.block_of(90), run.first(), run.last()), (None, rows.first().copied(), rows.last().copied()));
+    assert_eq!((run.first(), run.last()), (rows.first().copied(), rows.last().copied()));
+}
+
+#[test]
+fn a_point_lookup_finds_all_blocks_of_a_group_that_was_split() {
+    let rows: Vec<_> = (0..3_000).map(|number| [u64::from(number >= 10) + u64::from(number >= 2_900), 0, number]).collect();
+    let (run, _) = write(&rows);
+    assert_eq!([run.blocks_of(0), run.blocks_of(1)], [0..1, 0..3]);
 }
 
 #[test]

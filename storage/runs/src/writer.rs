@@ -6,14 +6,13 @@
 //! **Tests**  `tests.rs`.
 
 use crate::block::{Block, Row};
-use crate::run::Run;
+use crate::run::{GROUP_ROWS_MAX, Run};
 use bytes::Bytes;
 
 const BLOCK_ROWS_MIN: u64 = 256;
 const BLOCK_ROWS_MAX: u64 = 16_384;
 /// Blocks grow so that the sparse index has at most this many rows.
 const BLOCKS_TARGET: u64 = 65_536;
-const GROUP_ROWS_MAX: usize = 768;
 
 /// Builds the blocks of one run.
 #[derive(Debug)]
