@@ -79,7 +79,8 @@ fn a_point_lookup_finds_a_whole_group_in_one_block() {
 
 #[test]
 fn a_point_lookup_finds_all_blocks_of_a_group_that_was_split() {
-    let rows: Vec<_> = (0..3_000).map(|number| [u64::from(number >= 10) + u64::from(number >= 2_900), 0, number]).collect();
+    let rows: Vec<_> =
+        (0..3_000).map(|number| [u64::from(number >= 10) + u64::from(number >= 2_900), 0, number]).collect();
     let (run, _) = write(&rows);
     assert_eq!([run.blocks_of(0), run.blocks_of(1)], [0..1, 0..3]);
 }

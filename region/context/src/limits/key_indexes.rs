@@ -59,7 +59,8 @@ impl KeyIndexLimits {
 
     /// Counts work that was done, and returns when the topic may do more.
     pub fn charge(&mut self, now: Mono, bytes: u64) -> Mono {
-        self.paid_at = self.paid_at.max(now) + Duration::from_micros(bytes.saturating_mul(1_000_000) / BYTES_PER_SECOND);
+        self.paid_at =
+            self.paid_at.max(now) + Duration::from_micros(bytes.saturating_mul(1_000_000) / BYTES_PER_SECOND);
         now + self.paid_at.since(now).saturating_sub(BURST)
     }
 
