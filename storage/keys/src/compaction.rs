@@ -1,0 +1,70 @@
+//! One compaction run.
+//!
+//! **States**  Queued → RollingOver → Selecting (scan, full merge, commit of the index) → Copying (commit of the compacted log).
+//!
+//! **Invariants**
+//! - I1  the two commits are independent. A winner at or before the old horizon was also a winner at that horizon, so an index that
+//!   is ahead of the compacted log finds all of its values, and a crash between the commits loses only work.
+//!
+//! **Tests**  `tests/model.rs`.
+
+use crate::copy::Copying;
+use crate::host::{Error, Io};
+use crate::index::Index;
+use crate::sort::Sorter;
+use base::{Mono, Position};
+use std::time::Duration;
+
+/// An open ledger of this size is rolled over, so that it ends before the horizon and can be trimmed. The trimmer rolls a
+/// smaller one over when it is no longer needed.
+const ROLLOVER_BYTES_MIN: u64 = 256 << 10;
+const ROLLOVER_POLL: Duration = Duration::from_millis(10);
+const ROLLOVER_WAIT: Duration = Duration::from_secs(2);
+
+#[derive(Debug)]
+pub(crate) enum Run {
+    Queued,
+    RollingOver { last: Position, until: Mono },
+    Selecting,
+    Copying { copying: Box<Copying>, messages: u64 },
+}
+
+impl Run {
+    /// Advances what precedes the index's work.
+    pub(crate) fn prepare(&mut self, index: &mut Index, sort_rows: usize, io: &mut Io<'_>) {
+        if matches!(self, Self::Queued) {
+            if let Err(retry_at) = io.host.admit_run() {
+                return io.wake_at(retry_at);
+            }
+            let (chain, mut until) = (io.host.log().chain(), io.now());
+            let last = chain.last_confirmed();
+            if chain.end_of_closed(last.ledger).is_none() && chain.bytes_of(last.ledger) >= ROLLOVER_BYTES_MIN {
+                io.host.roll_over();
+                until = until + ROLLOVER_WAIT;
+            }
+            *self = Self::RollingOver { last, until };
+        }
+        if let Self::RollingOver { last, until } = *self {
+            if io.now() < until && io.host.log().chain().end_of_closed(last.ledger).is_none() {
+                return io.wake_at(io.now() + ROLLOVER_POLL);
+            }
+            let target = io.host.stable().max(io.horizon().unwrap_or(Position::EARLIEST));
+            index.select_winners(target, Sorter::new(sort_rows));
+            *self = Self::Selecting;
+        }
+    }
+
+    /// At the end, returns the number of messages that the run has removed.
+    pub(crate) fn poll(&mut self, index: &mut Index, io: &mut Io<'_>) -> Result<Option<u64>, Error> {
+        if let Some(winners) = index.take_winners().transpose()? {
+            let messages = winners.messages + io.host.compacted().map_or(0, |summary| summary.messages);
+            *self = Self::Copying { copying: Box::new(Copying::new(winners)), messages }; // I1
+        }
+        let Self::Copying { copying, messages } = self else { return Ok(None) };
+        if !copying.poll(io)? {
+            return Ok(None);
+        }
+        io.host.adopt_compacted();
+        Ok(Some(messages.saturating_sub(io.host.compacted().map_or(0, |summary| summary.messages))))
+    }
+}

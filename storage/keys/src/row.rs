@@ -1,0 +1,122 @@
+//! The rows of the key index, and the hash that identifies a key.
+//!
+//! A row is `[hash, hash, info, ledger, entry, time]`. The info word of a message has its kind in bits 0–1, its batch index plus
+//! one in bits 2–15 and its origin region in bits 16–23. That of a chunk has bit 63 set, so the chunks of a key follow its
+//! messages; bit 0 marks a last chunk, and bits 24–62 identify the chunked message.
+
+use base::{LedgerId, Position, RegionId};
+use sha2::{Digest, Sha256};
+
+pub(crate) const WORDS: usize = 6;
+pub(crate) type Row = runs::Row<WORDS>;
+pub(crate) const ROW_BYTES: usize = size_of::<Row>();
+pub(crate) type KeyHash = [u64; 2];
+
+const CHUNK: u64 = 1 << 63;
+
+/// The random seed of a topic's hash function. Tenants choose keys, so they must not be able to predict hashes.
+pub type Seed = [u64; 2];
+
+/// What a hash is computed from. Hashes of different domains are unrelated.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Domain {
+    Key,
+    ChunkedMessage,
+    Position,
+}
+
+pub(crate) fn hash(seed: Seed, domain: Domain, bytes: &[u8]) -> KeyHash {
+    let seeded = Sha256::new().chain_update(seed[0].to_le_bytes()).chain_update(seed[1].to_le_bytes());
+    let digest = seeded.chain_update([domain as u8]).chain_update(bytes).finalize();
+    let (words, _) = digest[..].as_chunks::<8>();
+    [u64::from_le_bytes(words[0]), u64::from_le_bytes(words[1])]
+}
+
+/// What a message row stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Value,
+    Tombstone,
+    /// A value whose last chunk is at the row's position.
+    Chunked,
+    /// An entry whose keys cannot be read. Its hash is that of its position, so nothing supersedes it.
+    Opaque,
+}
+
+/// A decoded view of a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct KeyRow(pub Row);
+
+impl KeyRow {
+    /// `index` is below `BATCH_MESSAGES_MAX`.
+    pub(crate) fn message(hash: KeyHash, kind: Kind, index: Option<u32>, entry: EntryInfo) -> Self {
+        Self::new(hash, index.map_or(0, |index| u64::from(index) + 1) << 2 | kind as u64, entry)
+    }
+
+    pub(crate) fn chunk(hash: KeyHash, message: u64, is_last: bool, entry: EntryInfo) -> Self {
+        Self::new(hash, CHUNK | message << 24 | u64::from(is_last), entry)
+    }
+
+    fn new([high, low]: KeyHash, info: u64, EntryInfo { position, origin, time_ms }: EntryInfo) -> Self {
+        let info = info | u64::from(origin.0) << 16;
+        Self([high, low, info, position.ledger.0, position.entry.0.cast_unsigned(), time_ms])
+    }
+
+    pub(crate) fn hash(self) -> KeyHash {
+        [self.0[0], self.0[1]]
+    }
+
+    /// `None` for a chunk.
+    pub(crate) fn kind(self) -> Option<Kind> {
+        let kinds = [Kind::Value, Kind::Tombstone, Kind::Chunked, Kind::Opaque];
+        (self.0[2] & CHUNK == 0).then(|| kinds[(self.0[2] & 3) as usize])
+    }
+
+    /// The batch index; `None` for a whole entry.
+    pub(crate) fn index(self) -> Option<u32> {
+        self.kind()?;
+        ((self.0[2] >> 2 & 0x3fff) as u32).checked_sub(1)
+    }
+
+    pub(crate) fn origin(self) -> RegionId {
+        RegionId((self.0[2] >> 16) as u8)
+    }
+
+    /// Equal for the chunks of one message.
+    pub(crate) fn chunked_message(self) -> u64 {
+        self.0[2] >> 1
+    }
+
+    pub(crate) fn is_last_chunk(self) -> bool {
+        self.0[2] & (CHUNK | 1) == CHUNK | 1
+    }
+
+    pub(crate) fn position(self) -> Position {
+        Position::new(LedgerId(self.0[3]), self.0[4].cast_signed())
+    }
+
+    /// Of a message: the highest publish time of its key and origin so far. Of a chunk: when the broker stored it.
+    pub(crate) fn time_ms(self) -> u64 {
+        self.0[5]
+    }
+
+    pub(crate) fn with_time(mut self, time_ms: u64) -> Self {
+        self.0[5] = time_ms;
+        self
+    }
+
+    /// Ledger, entry and batch index plus one: sorts in log order.
+    pub(crate) fn location(self) -> Location {
+        [self.0[3], self.0[4], self.index().map_or(0, |index| u64::from(index) + 1)]
+    }
+}
+
+pub(crate) type Location = runs::Row<3>;
+
+/// The fields that all rows of an entry share.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct EntryInfo {
+    pub position: Position,
+    pub origin: RegionId,
+    pub time_ms: u64,
+}

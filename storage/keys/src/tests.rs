@@ -1,0 +1,6 @@
+//! Tests of the engine on a real managed ledger and compacted log.
+
+mod bounds;
+mod formats;
+mod model;
+mod world;

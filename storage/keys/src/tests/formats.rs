@@ -1,0 +1,131 @@
+//! Batches, codecs, chunks, encryption and unusual keys.
+
+use super::world::{World, batch, compressed, message, single, stored, text_of};
+use crate::{GRACE_MS, LookupError, Unreadable};
+use base::EntryData;
+use bytes::Bytes;
+use entry::{EntryFormat, plain};
+use std::time::Duration;
+use wire::payload::{BatchBuilder, build_body};
+use wire::pulsar::{CompressionType, EncryptionKeys, KeyValue, MessageMetadata, SingleMessageMetadata};
+
+fn world_of(entries: impl IntoIterator<Item = EntryData>) -> World {
+    let mut world = World::new(1, 1 << 20);
+    entries.into_iter().for_each(|entry| _ = world.append(entry));
+    world
+}
+
+fn encrypted() -> MessageMetadata {
+    MessageMetadata { encryption_keys: vec![EncryptionKeys::default()], ..Default::default() }
+}
+
+fn chunk(uuid: &str, id: i32, pair: &str) -> EntryData {
+    let uuid = Some(uuid.to_owned());
+    single(1, MessageMetadata { uuid, chunk_id: Some(id), num_chunks_from_msg: Some(2), ..Default::default() }, pair)
+}
+
+#[test]
+fn batches_of_every_codec_are_reduced_to_their_live_messages() {
+    use CompressionType::{Lz4, Snappy, Zlib, Zstd};
+    for codec in [CompressionType::None, Lz4, Zlib, Zstd, Snappy] {
+        let entries =
+            [batch(1, compressed(codec), &["a=1", "b=1", "=x", "c=1", "a=2"]), single(1, compressed(codec), "c=")];
+        let mut world = world_of(entries);
+        assert_eq!(world.compact(), Ok(4));
+        assert_eq!(world.compacted_messages(), ["b=1", "a=2"], "{codec:?}");
+        world.append(single(1, compressed(codec), "b=2"));
+        assert_eq!(world.compact(), Ok(1));
+        assert_eq!(world.compacted_messages(), ["a=2", "b=2"]);
+        assert_eq!(["a", "b", "c"].map(|key| world.get(key)), [Some("2".into()), Some("2".into()), None]);
+        assert_eq!(world.lookup(b"a").unwrap().unwrap().batch_index, Some(4));
+    }
+}
+
+#[test]
+fn a_value_has_the_properties_and_times_of_its_message() {
+    let (mut builder, properties) = (BatchBuilder::default(), vec![KeyValue { key: "p".into(), value: "q".into() }]);
+    let partition_key = Some("k".to_owned());
+    builder.push(SingleMessageMetadata { partition_key, properties, event_time: Some(5), ..Default::default() }, b"v");
+    let schema_version = Some(Bytes::copy_from_slice(&3_u64.to_be_bytes()));
+    let metadata =
+        MessageMetadata { num_messages_in_batch: Some(1), publish_time: 9, schema_version, ..Default::default() };
+    let mut world = world_of([]);
+    let position = world.append(stored(EntryFormat::Pulsar, 1, 1, build_body(&metadata, &builder.finish())));
+    let value = world.lookup(b"k").unwrap().unwrap();
+    assert_eq!((value.position, value.batch_index, value.schema_version), (position, Some(0), Some(3)));
+    assert_eq!((value.publish_time_ms, value.event_time_ms, value.properties["p"].as_str()), (9, Some(5), "q"));
+}
+
+#[test]
+fn plain_entries_and_binary_keys() {
+    let record = |key: &'static [u8], value: Option<&'static [u8]>| plain::Record { key: Some(key), value };
+    let records = [record(b"a", Some(b"1")), record(b"\xff", Some(b"2")), record(b"a", None)];
+    let body = plain::encode(plain::Header { producer: "p", sequence_id: 0, publish_time_ms: 0 }, &records);
+    let binary = |key: &str| {
+        let metadata = MessageMetadata { partition_key_b64_encoded: Some(true), ..Default::default() };
+        single(1, metadata, &format!("{key}=3"))
+    };
+    // "YWJj" and "eHl6" are the Base64 texts of "abc" and "xyz".
+    let mut world = world_of([stored(EntryFormat::Plain, 1, 3, body), binary("YWJj"), message("eHl6=4")]);
+    world.compact().unwrap();
+    assert_eq!(world.compacted_messages(), ["/w===2", "YWJj=3", "eHl6=4"]);
+    assert_eq!(text_of(world.lookup(b"\xff").unwrap()).as_deref(), Some("2"));
+    assert_eq!(["a", "abc", "YWJj", "xyz"].map(|key| world.get(key)), [None, Some("3".into()), Some("3".into()), None]);
+}
+
+#[test]
+fn a_key_of_one_mebibyte_is_compacted_like_any_other() {
+    let key = "k".repeat(1 << 20);
+    let mut world = world_of([message(&format!("{key}=1")), message(&format!("{key}=2"))]);
+    assert_eq!(world.compact(), Ok(1));
+    assert!(world.compacted_messages() == [format!("{key}=2")]);
+}
+
+#[test]
+fn a_chunked_value_is_kept_whole_until_it_is_superseded() {
+    let mut world = world_of([chunk("x", 0, "k=ol"), chunk("y", 0, "k=ne"), chunk("x", 1, "k=d")]);
+    world.compact().unwrap();
+    assert_eq!(world.compacted_messages(), ["k=ol", "k=ne", "k=d"], "resolve I3");
+    assert_eq!(world.get("k").as_deref(), Some("old"));
+    world.append(chunk("y", 1, "k=w"));
+    assert_eq!(world.get("k").as_deref(), Some("new"));
+    world.append(chunk("z", 0, "k=abandoned"));
+    world.advance(Duration::from_millis(GRACE_MS));
+    world.compact().unwrap();
+    assert_eq!(world.compacted_messages(), ["k=ne", "k=w"]);
+    world.append(message("k="));
+    world.compact().unwrap();
+    assert_eq!((world.get("k"), world.compacted_messages()), (None, Vec::new()));
+}
+
+#[test]
+fn encrypted_messages_are_compacted_by_their_key_but_not_returned() {
+    let mut world = world_of(["a=1", "a=2", "b=1", "b="].map(|pair| single(1, encrypted(), pair)));
+    assert_eq!(world.compact(), Ok(3));
+    assert_eq!(world.compacted_messages(), ["a=sealed"]);
+    assert_eq!(world.lookup(b"a"), Err(LookupError::Unreadable(Unreadable::Encrypted)));
+}
+
+#[test]
+fn an_encrypted_batch_stays_and_so_do_later_tombstones() {
+    let mut world = world_of([message("gone="), message("old=1")]);
+    let sealed = world.append(batch(1, encrypted(), &["a=1", "old=2"]));
+    world.append(message("a="));
+    world.append(message("b=1"));
+    for _ in 0..2 {
+        world.compact().unwrap();
+        assert_eq!(world.compacted_messages(), ["old=1", "=sealed", "a=", "b=1"]);
+    }
+    assert_eq!(world.lookup(b"old"), Err(LookupError::Sealed(sealed)));
+    assert_eq!([world.get("a"), world.get("b")], [None, Some("1".into())]);
+}
+
+#[test]
+fn a_malformed_entry_stays_and_does_not_disturb_lookups() {
+    let metadata = MessageMetadata { num_messages_in_batch: Some(2), ..Default::default() };
+    let garbage = stored(EntryFormat::Pulsar, 1, 2, build_body(&metadata, b"garbage"));
+    let mut world = world_of([message("a=1"), garbage.clone()]);
+    world.compact().unwrap();
+    assert_eq!(world.compacted_entries()[1].data, garbage);
+    assert_eq!(world.get("a").as_deref(), Some("1"));
+}
