@@ -3,7 +3,8 @@
 use crate::block::{Block, CorruptRun, Row};
 use crate::run::Run;
 use bytes::Bytes;
-use std::collections::VecDeque;
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
 use std::ops::Range;
 
 /// The next item of a reader or a merge.
@@ -77,6 +78,10 @@ impl<const N: usize> RunReader<N> {
         next
     }
 
+    fn is_starved(&self) -> bool {
+        self.rows.is_empty() && !self.wanted.is_empty()
+    }
+
     fn refill(&mut self) {
         while self.rows.is_empty()
             && let Some(block) = self.blocks.pop_front()
@@ -86,15 +91,17 @@ impl<const N: usize> RunReader<N> {
     }
 }
 
-/// Merges a few readers: each row costs one comparison per source. Equal rows are all returned, the lowest source first.
+/// Merges readers. Equal rows are all returned, the lowest source first.
 #[derive(Clone, Debug)]
 pub struct Merge<const N: usize> {
     sources: Vec<RunReader<N>>,
+    /// The first row of every source that has not ended. Empty if a source is starved or may have changed.
+    heads: BinaryHeap<Reverse<(Row<N>, usize)>>,
 }
 
 impl<const N: usize> Merge<N> {
     pub fn new(sources: Vec<RunReader<N>>) -> Self {
-        Self { sources }
+        Self { sources, heads: BinaryHeap::new() }
     }
 
     pub fn sources(&self) -> &[RunReader<N>] {
@@ -104,27 +111,38 @@ impl<const N: usize> Merge<N> {
     /// # Panics
     /// If there is no such source.
     pub fn source_mut(&mut self, source: usize) -> &mut RunReader<N> {
+        self.heads.clear();
         &mut self.sources[source]
     }
 
     /// The lowest row and its source.
     pub fn peek(&self) -> Next<(usize, Row<N>)> {
-        let mut lowest: Option<(usize, &Row<N>)> = None;
-        for (source, reader) in self.sources.iter().enumerate() {
-            match reader.rows.front() {
-                Some(row) if lowest.is_none_or(|(_, lowest)| row < lowest) => lowest = Some((source, row)),
-                None if !reader.wanted.is_empty() => return Next::Starved { source },
-                Some(_) | None => (),
-            }
+        if let Some(Reverse((row, source))) = self.heads.peek() {
+            return Next::Row((*source, *row));
         }
-        lowest.map_or(Next::End, |(source, row)| Next::Row((source, *row)))
+        if let Some(source) = self.sources.iter().position(RunReader::is_starved) {
+            return Next::Starved { source };
+        }
+        first_rows(&self.sources).min().map_or(Next::End, |(row, source)| Next::Row((source, row)))
     }
 
     pub fn pop(&mut self) -> Next<(usize, Row<N>)> {
         let next = self.peek();
-        if let Next::Row((source, _)) = next {
-            self.sources[source].pop();
+        let Next::Row((source, _)) = next else { return next };
+        if self.heads.is_empty() {
+            self.heads.extend(first_rows(&self.sources).map(Reverse));
+        }
+        self.heads.pop();
+        self.sources[source].pop();
+        match self.sources[source].peek() {
+            Next::Row(row) => self.heads.push(Reverse((row, source))),
+            Next::Starved { .. } => self.heads.clear(),
+            Next::End => (),
         }
         next
     }
+}
+
+fn first_rows<const N: usize>(sources: &[RunReader<N>]) -> impl Iterator<Item = (Row<N>, usize)> {
+    sources.iter().enumerate().filter_map(|(source, reader)| Some((*reader.rows.front()?, source)))
 }
