@@ -11,7 +11,7 @@ use managed::{AckSet, ManagedLedger};
 impl Subscription {
     pub fn dispatch_status(&self, env: &Env<'_>) -> DispatchStatus {
         let ledger = &*env.ledger;
-        let delayed = self.dispatcher.shared().map(|shared| &shared.delayed);
+        let delayed = self.delayed(ledger, env.delays);
         let backlog = self.backlog(ledger);
         let unread = self.read_position().map(|next| ledger.chain().entries_after(ledger.chain().previous(next)));
         let full = self.consumers.iter().filter(|consumer| !env.out.writable(consumer.spec.key.conn));
@@ -19,11 +19,11 @@ impl Subscription {
             paused: self.paused,
             resetting: self.reset.is_running(),
             terminated: self.terminated,
-            unread: unread.map_or(backlog, |unread| unread.min(backlog)),
+            unread: unread.unwrap_or(backlog).min(backlog - delayed),
             in_flight: self.unacked(ledger),
             rate_used_up: env.limit.blocked_until(env.now.mono).is_some(),
-            next_due: delayed.and_then(|delayed| delayed.next_due_ms()),
-            delayed_full: delayed.is_some_and(|delayed| delayed.is_full()),
+            next_due: env.delays.next_due_ms().filter(|_| delayed > 0),
+            delayed_full: false,
             some_keys_only: self.is_active() && self.filter.has_key_ranges(),
             unacked_max_per_consumer: self.options.unacked_max_per_consumer,
             unacked_max_per_subscription: self.options.unacked_max_per_subscription,

@@ -40,6 +40,7 @@ mod diagnostics;
 mod disconnect;
 mod dispatcher;
 mod draining;
+mod due;
 mod elect;
 pub mod env;
 mod filter;
@@ -69,6 +70,8 @@ mod stats;
 
 #[cfg(test)]
 mod tests_acks;
+#[cfg(test)]
+mod tests_delayed;
 #[cfg(test)]
 mod tests_deliver;
 #[cfg(test)]
@@ -320,7 +323,7 @@ impl Subscription {
         self.acknowledge_dropped(env);
     }
 
-    /// New entries are confirmed, a connection became writable, or dispatch limits changed.
+    /// New entries are confirmed or due, a connection became writable, or dispatch limits changed.
     pub fn wake(&mut self, env: &mut Env<'_>) {
         match self.split() {
             (Dispatcher::Idle, _) => {}
@@ -342,7 +345,7 @@ impl Subscription {
         earliest(earliest(self.acks.ops.next_deadline(), own), dispatch)
     }
 
-    /// A dispatch limit allows more, delayed messages are due, or the log may be less busy.
+    /// A dispatch limit allows more, or the log may be less busy.
     pub fn on_deadline(&mut self, env: &mut Env<'_>) {
         self.acks.submit(env);
         self.acks.ops.respond_finished(env);

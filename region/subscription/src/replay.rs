@@ -1,8 +1,7 @@
-//! The replay queue and the delayed delivery tracker: entries that were read and wait to be sent.
+//! The replay queue: entries that were read and wait to be sent.
 //!
-//! Both store positions only; the data is read again, mostly from the cache. [`Replay`] holds redeliveries and entries blocked on
-//! a key's owner, indexed by position and by slot. [`Delayed`] is ordered by delivery time. An entry is in at most one of them
-//! (`shared`).
+//! It stores positions only; the data is read again, mostly from the cache. It holds redeliveries and entries blocked on a key's
+//! owner, indexed by position and by slot.
 //!
 //! **Invariants**
 //! - I1  both indexes of [`Replay`] hold the same positions.
@@ -65,49 +64,5 @@ impl Replay {
 
     pub(super) fn len(&self) -> usize {
         self.slots.len()
-    }
-}
-
-/// Delayed messages that are not due yet.
-#[derive(Debug, Default)]
-pub(crate) struct Delayed {
-    /// Due time in Unix milliseconds, position → slot.
-    waiting: BTreeMap<(u64, Position), u16>,
-}
-
-/// Delayed entries that one subscription keeps track of. Beyond them it stops reading ahead until the earliest is due.
-pub(super) const DELAYED_MAX: usize = 50_000;
-/// Memory of one delayed entry, for stats.
-pub(crate) const DELAYED_BYTES: u64 = 32;
-
-impl Delayed {
-    pub(super) fn is_full(&self) -> bool {
-        self.waiting.len() >= DELAYED_MAX
-    }
-
-    pub(super) fn insert(&mut self, due_ms: u64, position: Position, slot: u16) {
-        assert!(!self.is_full(), "Delayed: at most {DELAYED_MAX} entries");
-        self.waiting.insert((due_ms, position), slot);
-    }
-
-    /// Takes one entry that is due.
-    pub(super) fn take_due(&mut self, wall_ms: u64) -> Option<(Position, u16)> {
-        let due = self.waiting.first_entry().filter(|first| first.key().0 <= wall_ms)?;
-        let ((_, position), slot) = due.remove_entry();
-        Some((position, slot))
-    }
-
-    /// When the next entry is due, Unix milliseconds.
-    pub(super) fn next_due_ms(&self) -> Option<u64> {
-        self.waiting.first_key_value().map(|((due_ms, _), _)| *due_ms)
-    }
-
-    pub(super) fn len(&self) -> usize {
-        self.waiting.len()
-    }
-
-    /// Keeps only entries after `position`.
-    pub(super) fn forget_up_to(&mut self, position: Position) {
-        self.waiting.retain(|(_, waiting), _| *waiting > position);
     }
 }

@@ -1,22 +1,24 @@
 //! The multi-consumer dispatcher for Shared and Key_Shared subscriptions.
 //!
-//! The log is read once, ahead of acknowledgements, and `route` chooses each entry's consumer. An entry that is blocked,
-//! redelivered or delayed waits as a position in [`Replay`] or [`Delayed`] and is read again later. Waiting entries go before new
-//! ones.
+//! The log is read once, ahead of acknowledgements, and `route` chooses each entry's consumer. An entry that is blocked or
+//! redelivered waits as a position in [`Replay`] and is read again later. A delayed entry waits in the topic's index and returns
+//! through the [`DueQueue`]. Waiting entries go before due ones, and those before new ones.
 //!
 //! **Invariants**
 //! - I1  every entry between the mark-delete and `read_from` is acknowledged (perhaps not yet durably) or in exactly
-//!   one of: pending with a consumer, replay, delayed.
+//!   one of: pending with a consumer, replay, delayed (`due` I1).
 //! - I2  an entry is pending from the moment it is sent until its acknowledgement is durable, or its consumer returns
 //!   it or leaves.
 //! - I3  nothing is sent to a consumer at `unacked_max_per_consumer` messages, nor to any while the total is at
 //!   `unacked_max_per_subscription`.
-//! - I4  at most one read is in flight.
+//! - I4  at most one read is in flight, besides those of the due queue.
 //! - I5  (Key_Shared) at most [`LOOK_AHEAD_MAX`] entries wait in replay before reading ahead stops.
 //!
 //! **Out of scope**  Consumer selection (`route`), acknowledgement (`acks`).
 //!
-//! **Tests**  `tests_shared.rs`, `tests_key_shared.rs`, `tests_model.rs`.
+//! **Tests**  `tests_shared.rs`, `tests_key_shared.rs`, `tests_delayed.rs`, `tests_model.rs`.
+
+mod waiting;
 
 use super::SubscriptionOptions;
 use super::capacity::{Capacity, ReadBudget};
@@ -24,23 +26,21 @@ use super::deliver::{DispatchCtx, Unacked, skip_acked};
 use super::key_shared::RangeError;
 use super::pace::{CALL_ENTRIES_MAX, Pace, READ_ENTRIES_MAX};
 use super::pending::{ENTRIES_MAX, Pending, PendingEntry};
-use super::replay::{Delayed, Replay};
+use super::replay::Replay;
+use super::due::{self, DueQueue};
 use super::round_robin::{Readiness, RoundRobin};
 use super::route::Route;
 use crate::chunks::Source;
 use crate::env::{Env, cursor, mark_delete};
 use api::client::{ConsumerKey, ConsumerSpec};
-use base::{Mono, Position, earliest};
+use base::{Mono, Position};
 use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
-use std::time::Duration;
 
 /// Key_Shared entries that may wait for their consumers before reading ahead stops.
 pub(super) const LOOK_AHEAD_MAX: usize = 20_000;
 /// The same limit per consumer.
 pub(super) const LOOK_AHEAD_PER_CONSUMER_MAX: usize = 2_000;
-/// Waiting entries at most this far apart are fetched by one read.
-const GROUP_GAP_MAX: i64 = 4;
 
 /// The dispatcher.
 #[derive(Debug)]
@@ -48,12 +48,11 @@ pub(crate) struct Shared {
     pub(super) route: Route,
     rotation: RoundRobin,
     pub(super) replay: Replay,
-    pub(super) delayed: Delayed,
+    due: DueQueue,
     pub(super) pending: Pending,
     read_from: Position,
     pub reading: Option<ActiveRead>,
     pace: Pace,
-    delayed_due: Option<Mono>,
     /// No consumer has capacity, so new entries alone need no dispatch.
     starved: bool,
 }
@@ -75,18 +74,24 @@ enum Offer {
     Hold,
 }
 
+/// Where an entry that was never sent comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Lane {
+    Log,
+    Due,
+}
+
 impl Shared {
     pub(super) fn new(first: &ConsumerSpec, members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
         Self {
             route: Route::for_first(first),
             rotation: RoundRobin::default(),
             replay: Replay::default(),
-            delayed: Delayed::default(),
+            due: DueQueue::new(members, env),
             pending: Pending::default(),
             read_from: mark_delete(env, members.cursor).next(),
             reading: None,
             pace: Pace::new(),
-            delayed_due: None,
             starved: false,
         }
     }
@@ -127,7 +132,7 @@ impl Shared {
     /// The cursor was moved before anything was sent: starts after the mark-delete.
     pub(super) fn restart(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
         assert!(self.pending.len() + self.replay.len() == 0, "Shared I1: restarted with pending or queued entries");
-        self.reading = None;
+        (self.reading, self.due) = (None, DueQueue::new(members, env));
         self.read_from = mark_delete(env, members.cursor).next();
     }
 
@@ -136,7 +141,7 @@ impl Shared {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.pace.next_deadline(), self.delayed_due)
+        self.pace.next_deadline()
     }
 
     /// Releases the acknowledged part of an entry, or a trimmed entry. Returns the consumer to credit and its message count.
@@ -171,7 +176,6 @@ impl Shared {
             self.dequeue(position);
         }
         self.route.resolve_up_to(mark_delete, &self.replay);
-        self.delayed.forget_up_to(mark_delete);
     }
 
     /// Dispatches after new entries or another wake-up, unless no consumer has capacity.
@@ -189,9 +193,6 @@ impl Shared {
         self.pace.begin(env.now.mono);
         self.starved = false;
         self.rotation.unblock(|conn| env.out.writable(conn)).into_iter().for_each(|key| self.route.resume(key));
-        while let Some((position, slot)) = self.delayed.take_due(env.now.wall_ms) {
-            self.enqueue(position, slot);
-        }
         let mut left = CALL_ENTRIES_MAX;
         while self.step(members, env, &mut left) {
             if left == 0 {
@@ -203,8 +204,6 @@ impl Shared {
             self.pace.yield_now(env.now.mono);
         }
         self.rotation.end_turn();
-        let wait_ms = |due_ms: u64| Duration::from_millis(due_ms.saturating_sub(env.now.wall_ms));
-        self.delayed_due = self.delayed.next_due_ms().map(|due_ms| env.now.mono + wait_ms(due_ms));
     }
 
     /// The outcome of a read.
@@ -215,8 +214,13 @@ impl Shared {
         members: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
+        if self.due.awaits(read) {
+            self.due.handle_read(read, result.as_deref().ok());
+            result.err().into_iter().for_each(|error| self.pace.wait_after(&error, env.now.mono));
+            return self.dispatch(members, env);
+        }
         match (self.reading.take(), result) {
-            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => self.offer_new(&entries, members, env),
+            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => drop(self.offer_new(&entries, members, env)),
             (Some(ActiveRead::Replay(id, group)), Ok(entries)) if id == read => {
                 self.offer_group(&group, &entries, members, env)
             }
@@ -249,18 +253,34 @@ impl Shared {
         if !waiting.is_empty() {
             return self.send_waiting(waiting, budget, members, env, left);
         }
-        if self.delayed.is_full() || self.replay.len() >= look_ahead(members) {
+        if self.replay.len() >= look_ahead(members) || env.delays.is_loading() {
             return false;
         }
-        self.read_from = skip_acked(self.read_from, members.cursor, env);
+        if env.delays.as_used().is_none() {
+            self.read_from = skip_acked(self.read_from, members.cursor, env);
+        } else if self.send_due(budget, members, env, left) {
+            return true;
+        } else {
+            self.read_from = due::skip_held(self.read_from, members, env, left);
+        }
+        *left == 0 || self.send_new(budget, members, env, left)
+    }
+
+    /// Reads and offers the next entries of the log; false if nothing more can be done now.
+    fn send_new(&mut self, budget: ReadBudget, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
         if members.waits_for_holes(env, self.read_from) {
             return false;
         }
-        match env.read(members.id, self.read_from, self.pace.entries(budget.permits), budget.bytes) {
+        let read = match due::sparse_run(self.read_from, members, env) {
+            Some(entries) => due::read_sparse(self.read_from, entries, members, env),
+            None => env.read(members.id, self.read_from, self.pace.entries(budget.permits), budget.bytes),
+        };
+        match read {
             Read::Ready(entries) => {
                 *left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
-                self.offer_new(&entries, members, env);
-                !entries.is_empty()
+                let used = self.offer_new(&entries, members, env);
+                // An entry that waits for the due queue is offered again when that has read its own.
+                !entries.is_empty() && (used > 0 || self.due.is_caught_up(env))
             }
             Read::Pending(read) => {
                 self.reading = Some(ActiveRead::Log(read));
@@ -274,99 +294,58 @@ impl Shared {
         }
     }
 
-    /// Reads and offers waiting entries group by group; false if a read is in flight or the log is busy.
-    fn send_waiting(
-        &mut self,
-        waiting: Vec<Position>,
-        budget: ReadBudget,
-        members: &mut DispatchCtx<'_>,
-        env: &mut Env<'_>,
-        left: &mut u32,
-    ) -> bool {
-        for group in read_groups(&waiting) {
-            if *left == 0 || self.is_full(members.options) || !self.pace.may_continue(env) {
-                return true; // The next step, or the end of the call, handles the cause.
-            }
-            *left = left.saturating_sub(u32::try_from(group.len()).unwrap_or(u32::MAX));
-            let (Some(first), Some(last)) = (group.first(), group.last()) else { continue };
-            let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX);
-            let entries_max = span.min(READ_ENTRIES_MAX);
-            match env.read(members.id, *first, entries_max, budget.bytes) {
-                Read::Ready(entries) => self.offer_group(group, &entries, members, env),
-                Read::Pending(read) => {
-                    self.reading = Some(ActiveRead::Replay(read, group.to_vec()));
-                    return false;
-                }
-                Read::AtTail => self.offer_group(group, &[], members, env),
-                Read::Busy => {
-                    self.pace.wait_for_log(env.now.mono);
-                    return false;
-                }
+    /// Offers the delayed entries that are due and read; false if there are none. New entries do not wait for their reads.
+    fn send_due(&mut self, budget: ReadBudget, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
+        let (before, is_taken) = (*left, |position| is_taken(&self.pending, &self.replay, position));
+        self.due.fill((self.read_from, budget.permits), is_taken, members, env, left);
+        if !self.due.read(members, env) {
+            self.pace.wait_for_log(env.now.mono);
+            return true;
+        }
+        while let Some(entry) = self.due.pop() {
+            *left = left.saturating_sub(1);
+            let is_new = !self::is_taken(&self.pending, &self.replay, entry.position);
+            if is_new && self.offer(&entry, Lane::Due, members, env) == Offer::Hold {
+                self.due.put_back(entry);
+                break;
             }
         }
-        true
+        *left < before
     }
 
-    /// Offers the entries read for the positions in `group`. Positions that the read skipped are no longer in the log.
-    fn offer_group(&mut self, group: &[Position], entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
-        let end = entries.last().map_or(Position::LATEST, |entry| entry.position);
-        let mut found = entries.iter().peekable();
-        for position in group.iter().filter(|position| **position <= end) {
-            while found.peek().is_some_and(|entry| entry.position < *position) {
-                found.next();
-            }
-            match found.peek() {
-                Some(entry) if entry.position == *position => self.offer_waiting(entry, members, env),
-                _ => {
-                    self.dequeue(*position);
-                    self.route.resolve(*position, &self.replay);
-                }
-            }
-        }
-    }
-
-    /// Sends one waiting entry if it may go now.
-    fn offer_waiting(&mut self, entry: &Entry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
-        let Some(slot) = self.replay.slot(entry.position).filter(|_| !members.is_filter_busy()) else { return };
-        let Some(unacked) = members.unacked(env, entry) else {
-            self.dequeue(entry.position);
-            return;
-        };
-        if let Some(key) = self.choose(slot, Source::Replay(entry.position), members, env) {
-            self.dequeue(entry.position);
-            self.send_to(key, slot, entry, unacked, members, env);
-        }
-    }
-
-    /// Offers entries that come next in the log; what cannot be used is read again later.
-    fn offer_new(&mut self, entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+    /// Offers entries that come next in the log and returns how many were used; the rest is read again later.
+    fn offer_new(&mut self, entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> usize {
         let mut used = 0;
         for entry in entries {
             assert!(entry.position >= self.read_from, "Shared I1: {} read before {}", entry.position, self.read_from);
-            if self.offer_next(entry, members, env) == Offer::Hold {
+            if self.offer(entry, Lane::Log, members, env) == Offer::Hold {
                 break;
             }
             self.read_from = entry.position.next();
             used += 1;
         }
         self.pace.adapt(entries.len(), used);
+        used
     }
 
-    fn offer_next(&mut self, entry: &Entry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Offer {
-        if members.is_filter_busy() || members.waits_for_holes(env, entry.position) {
+    fn offer(&mut self, entry: &Entry, lane: Lane, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Offer {
+        if due::is_held(entry.position, members, env) {
+            return Offer::Done;
+        }
+        if members.is_filter_busy() || (lane == Lane::Log && members.waits_for_holes(env, entry.position)) {
             return Offer::Hold;
         }
         let Some(unacked) = members.unacked(env, entry) else { return Offer::Done };
         let hints = EntryView::of(&entry.data).unwrap_or_default();
         let slot = self.route.slot_of(&hints);
-        let due_ms = hints.deliver_at_ms.filter(|_| members.options.delayed_delivery);
-        let due_ms = due_ms.and_then(|at| u64::try_from(at).ok()).unwrap_or(0);
-        if due_ms > env.now.wall_ms {
-            if self.delayed.is_full() {
+        if hints.deliver_at_ms.is_some() {
+            if due::withhold(entry.position, hints.deliver_at_ms, members, env) {
+                return Offer::Done;
+            }
+            // Related messages with the same delivery time keep their order.
+            if lane == Lane::Log && self.route.may_wait(slot) && !self.due.is_caught_up(env) {
                 return Offer::Hold;
             }
-            self.delayed.insert(due_ms, entry.position, slot);
-            return Offer::Done;
         }
         if let Some(key) = self.choose(slot, Source::Log(entry.position), members, env) {
             self.send_to(key, slot, entry, unacked, members, env);
@@ -446,12 +425,11 @@ impl Shared {
     }
 }
 
+fn is_taken(pending: &Pending, replay: &Replay, position: Position) -> bool {
+    pending.holder(position).is_some() || replay.slot(position).is_some()
+}
+
 /// I5: how many entries may wait before reading ahead stops.
 fn look_ahead(members: &DispatchCtx<'_>) -> usize {
     (members.consumers.len() * LOOK_AHEAD_PER_CONSUMER_MAX).min(LOOK_AHEAD_MAX)
-}
-
-/// Splits ascending positions into groups that one read each can fetch.
-fn read_groups(positions: &[Position]) -> impl Iterator<Item = &[Position]> + '_ {
-    positions.chunk_by(|a, b| a.ledger == b.ledger && b.entry.0 - a.entry.0 <= GROUP_GAP_MAX)
 }

@@ -2,11 +2,10 @@
 
 use super::consumer::Consumer;
 use super::key_shared::SlotRange;
-use super::replay::DELAYED_BYTES;
 use super::route::{ByKey, Split};
 use super::shared::ActiveRead;
 use super::{Dispatcher, Subscription, SubscriptionOptions};
-use api::client::{ConsumerKey, Durability, KeyOrder};
+use api::client::{ConsumerKey, Durability, KeyOrder, SubType};
 pub use api::event::ConsumerReport;
 use api::properties::is_own_property;
 use api::stats::{
@@ -14,6 +13,7 @@ use api::stats::{
     SubscriptionMetrics, SubscriptionStats, iso_time,
 };
 use base::{Mono, Now};
+use delay::DelayIndex;
 use managed::{Cursor, CursorId, ManagedLedger};
 use std::collections::BTreeMap;
 
@@ -32,6 +32,20 @@ impl Subscription {
     /// Entries not acknowledged.
     pub fn backlog(&self, ledger: &ManagedLedger) -> u64 {
         ledger.cursor(self.cursor()).map_or(0, |cursor| cursor.backlog_entries(ledger))
+    }
+
+    /// Entries of the backlog that are not due yet. Exclusive and Failover subscriptions wait for none.
+    pub fn delayed(&self, ledger: &ManagedLedger, delays: &DelayIndex) -> u64 {
+        let waits = self.options.delayed_delivery && !matches!(self.kind, Some(SubType::Exclusive | SubType::Failover));
+        let Some(cursor) = ledger.cursor(self.cursor()).filter(|_| waits && !delays.held().is_empty()) else { return 0 };
+        delays.held().count_after(cursor.mark_delete()).min(cursor.backlog_entries(ledger))
+    }
+
+    /// Adds the delayed entries to the backlog of [`Self::stats`] or [`Self::metrics`].
+    pub fn count_delayed(&self, ledger: &ManagedLedger, delays: &DelayIndex, backlog: &mut SubscriptionBacklog) {
+        backlog.msg_delayed = self.delayed(ledger, delays);
+        backlog.msg_backlog_no_delayed = backlog.msg_backlog.saturating_sub(backlog.msg_delayed);
+        backlog.delayed_message_index_size_in_bytes = if backlog.msg_delayed > 0 { delays.bytes() } else { 0 };
     }
 
     /// The subscription's admin stats.
@@ -128,22 +142,19 @@ impl Subscription {
     fn backlog_stats(&self, ledger: &ManagedLedger) -> SubscriptionBacklog {
         let cursor = ledger.cursor(self.cursor());
         let entries = self.backlog(ledger);
-        let delayed = self.dispatcher.shared().map_or(0, |shared| shared.delayed.len() as u64);
         let is_paused = super::holes::is_paused(ledger, self.cursor());
         SubscriptionBacklog {
             msg_backlog: entries,
             backlog_size: cursor.map_or(0, |cursor| cursor.backlog_bytes(ledger)),
-            msg_backlog_no_delayed: entries.saturating_sub(delayed),
+            msg_backlog_no_delayed: entries,
             blocked_subscription_on_unacked_msgs: is_paused
                 || self.dispatcher.shared().is_some_and(|shared| shared.is_full(self.options)),
             blocked_subscription_on_ack_holes: is_paused,
             ack_holes: cursor.map_or(0, |cursor| cursor.holes() as u64),
             rejected_ack_count: self.acks.rejected_total(),
-            msg_delayed: delayed,
             msg_in_replay: self.dispatcher.shared().map_or(0, |shared| shared.replay.len() as u64),
             unacked_messages: self.dispatcher.shared().map_or(0, |shared| shared.pending.unacked_total()),
             non_contiguous_deleted_messages_ranges: cursor.map_or(0, |cursor| cursor.range_count() as u64),
-            delayed_message_index_size_in_bytes: delayed * DELAYED_BYTES,
             ..SubscriptionBacklog::default()
         }
     }

@@ -72,7 +72,7 @@ fn a_delayed_message_from_another_region_waits_for_its_time_even_when_the_topic_
         fixture.consumer(2, sub_type, 10);
         fixture.advance(399);
         assert_eq!(fixture.got(2), []);
-        let waiting = fixture.sub.stats(&fixture.log, fixture.now).backlog;
+        let waiting = fixture.backlog_stats();
         assert_eq!((waiting.msg_delayed, waiting.msg_backlog), (1, 1));
         fixture.advance(1);
         assert_eq!(fixture.got(2), [delayed]);

@@ -1,6 +1,7 @@
 //! Test fixture: a subscription on a managed ledger over in-memory storage, with simulated clients.
 
 mod limit;
+mod timers;
 
 pub(super) use super::tests_draft::{Draft, pair};
 use super::{MoveReply, Subscription, SubscriptionOptions};
@@ -10,6 +11,8 @@ use api::admin_command::AdminReply;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, KeySharedSpec, SubType};
 use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use base::{Effects, EntryData, Mono, Now, OwnerId, Position, RegionId, RegionName, SubscriptionName, TopicName};
+use base::lazy_box::LazyBox;
+use delay::DelayIndex;
 use bytes::{Bytes, BytesMut};
 use context::outbox::{Outbox, Protocol, TopicEvent, WINDOW_BYTES};
 use ledger::ReplicationConfig;
@@ -57,6 +60,7 @@ pub(super) struct Fixture {
     pub topic: TopicName,
     pub partition: i32,
     pub sub: Subscription,
+    pub delays: LazyBox<DelayIndex>,
     /// Storage events not yet delivered to the subscription.
     pub events: VecDeque<ManagedEvent>,
     pub published: Vec<Position>,
@@ -133,6 +137,7 @@ impl Fixture {
             topic: TopicName::parse("t").unwrap(),
             partition: -1,
             sub,
+            delays: LazyBox::default(),
             events: VecDeque::new(),
             published: Vec::new(),
             delivered: Vec::new(),
@@ -156,7 +161,7 @@ impl Fixture {
         let (cursor, _) = self.log.cursors().iter().next().expect("the cursor is durable");
         let name = SubscriptionName::parse("sub").unwrap();
         self.sub = Subscription::new(SUB, name, cursor, Durability::Durable, OPTIONS);
-        self.requests = StorageRequests::default();
+        (self.requests, self.delays) = Default::default();
     }
 
     /// Runs `act` on the subscription with its `Env`, then collects its output.
@@ -172,7 +177,7 @@ impl Fixture {
             regions: &self.regions,
             compaction_cursor: None,
             compacted: &mut Default::default(),
-            delays: &mut Default::default(),
+            delays: &mut self.delays,
             txns: &mut Default::default(),
             partition: self.partition,
             traced: None,
@@ -221,9 +226,9 @@ impl Fixture {
         for _ in 0..100_000 {
             self.drive();
             let handled = self.next_event();
-            let due = self.sub.next_deadline().is_some_and(|at| at <= self.now.mono);
+            let due = self.next_deadline().is_some_and(|at| at <= self.now.mono);
             if due {
-                self.act(|sub, env| sub.on_deadline(env));
+                self.on_deadline();
             }
             if !handled && !due {
                 self.drive();

@@ -124,8 +124,8 @@ impl World {
             _ => self.bed.limit.budget = self.rng.one_in(2).then_some(3),
         }
         self.check();
-        if self.bed.sub.next_deadline().is_some_and(|at| at <= self.bed.now.mono) {
-            self.bed.act(|sub, env| sub.on_deadline(env));
+        if self.bed.next_deadline().is_some_and(|at| at <= self.bed.now.mono) {
+            self.bed.on_deadline();
             self.check();
         }
     }
@@ -406,7 +406,7 @@ impl World {
         );
         let stats = self.bed.sub.stats(&self.bed.log, self.bed.now);
         assert_eq!((stats.backlog.msg_backlog, stats.backlog.unacked_messages), (0, 0));
-        assert_eq!((stats.backlog.msg_in_replay, stats.backlog.msg_delayed), (0, 0));
+        assert_eq!((stats.backlog.msg_in_replay, self.bed.backlog_stats().msg_delayed), (0, 0));
         assert!(self.acks.is_empty(), "every acknowledgement is answered: {:?}", self.acks);
     }
 
@@ -416,9 +416,9 @@ impl World {
             let handled = !self.bed.events.is_empty();
             self.next_event();
             self.check();
-            let due = self.bed.sub.next_deadline();
+            let due = self.bed.next_deadline();
             if due.is_some_and(|at| at <= self.bed.now.mono) {
-                self.bed.act(|sub, env| sub.on_deadline(env));
+                self.bed.on_deadline();
                 self.check();
             } else if !handled {
                 self.bed.drive();

@@ -3,7 +3,7 @@
 use super::key_shared::{KeyRanges, RangeError, SlotRange};
 use super::pending::{Pending, PendingEntry, RedeliveryCounts};
 use super::rebalance::RANGES_MAX;
-use super::replay::{Delayed, Replay};
+use super::replay::Replay;
 use super::round_robin::Readiness::{Exhausted, Ready};
 use super::round_robin::{RoundRobin, TURN_ENTRIES_MAX};
 use super::tests_fixture::key;
@@ -274,21 +274,6 @@ fn round_robin_continues_after_removals() {
     assert_eq!(rotation.pick(|_| Ready), Some(key(2)));
     rotation.remove(key(2));
     assert_eq!(rotation.pick(|_| Ready), None);
-}
-
-#[test]
-fn delayed_entries_come_in_the_order_in_which_they_are_due() {
-    let mut delayed = Delayed::default();
-    delayed.insert(300, at(1), 0);
-    delayed.insert(100, at(2), 7);
-    delayed.insert(100, at(3), 0);
-    assert_eq!(delayed.take_due(99), None);
-    assert_eq!(delayed.next_due_ms(), Some(100));
-    assert_eq!(delayed.take_due(200), Some((at(2), 7)));
-    assert_eq!(delayed.take_due(200), Some((at(3), 0)));
-    assert_eq!(delayed.take_due(200), None);
-    delayed.forget_up_to(at(1));
-    assert_eq!(delayed.len(), 0);
 }
 
 #[test]

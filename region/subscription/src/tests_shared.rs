@@ -254,8 +254,8 @@ fn delayed_messages_wait_for_their_time_and_let_others_pass() {
     fixture.publish(1);
     fixture.consumer(1, SubType::Shared, 100);
     assert_eq!(fixture.got(1), vec![past, fixture.published[3]]);
-    let stats = fixture.sub.stats(&fixture.log, fixture.now);
-    assert_eq!((stats.backlog.msg_delayed, stats.backlog.msg_backlog, stats.backlog.msg_backlog_no_delayed), (2, 4, 2));
+    let stats = fixture.backlog_stats();
+    assert_eq!((stats.msg_delayed, stats.msg_backlog, stats.msg_backlog_no_delayed), (2, 4, 2));
     fixture.advance(499);
     assert_eq!(fixture.got(1).len(), 2);
     fixture.advance(1);

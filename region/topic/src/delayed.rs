@@ -1,48 +1,182 @@
-//! Keeps the index of delayed messages current.
+//! Runs the topic's index of delayed messages: feeds it from the log, stores it, and wakes the subscriptions when entries are due.
+//!
+//! The index comes into being when a delayed message is published, read by a dispatcher or asked for, or when the log has a stored
+//! one. Until then the component costs one branch.
+//!
+//! **Out of scope**  The index itself (`delay`), dispatch from it (`subscription`).
+//!
+//! **Tests**  `region/broker/src/topic_tests/delayed.rs`.
+
+mod admin;
+mod scan;
 
 use crate::TopicEnv;
-use crate::call::reply::fail;
 use crate::data_path::DataPath;
+use crate::delayed::admin::AdminRequests;
+use crate::delayed::scan::Scanner;
+use crate::log::TopicLog;
 use crate::log::completion::Completion;
-use api::admin_command::FailureKind;
-use api::io::AdminId;
-use base::Mono;
+use api::delayed::DelayedOp;
+use api::io::{AdminId, BrokerEffect};
+use base::{Mono, earliest};
+use delay::{DelayStore, StoreEvent, Token};
+use managed::SetName;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use subscription::env::SubId;
 
+const LOAD_RETRY: Duration = Duration::from_secs(5);
+/// The shortest time between two warnings of one topic.
+const WARN_EVERY: Duration = Duration::from_secs(60);
+
+/// The delayed-delivery component of a topic.
 #[derive(Debug, Default)]
-pub struct Delayed {}
+pub struct Delayed(Option<Box<Active>>);
+
+#[derive(Debug)]
+struct Active {
+    store: DelayStore,
+    scanner: Scanner,
+    admin: AdminRequests,
+    /// The store's requests, by context.
+    tokens: BTreeMap<u64, Token>,
+    /// The index's count of changes at the last poll; `None` if a poll is needed anyway.
+    polled: Option<u64>,
+    /// When to try again to load the stored index.
+    reload_at: Option<Mono>,
+    quiet_until: Mono,
+}
 
 impl Delayed {
     /// Called once, when the topic has become ready and before any waiting call is handled.
-    pub(crate) fn open(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
+    pub(crate) fn open(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        if path.log.ledger.store().attached(SetName::Delay).is_some() {
+            self.activate(path.log, env);
+        }
+    }
+
+    fn activate(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) -> &mut Active {
+        self.0.get_or_insert_with(|| {
+            Box::new(Active {
+                store: open_store(log, env),
+                scanner: Scanner::default(),
+                admin: AdminRequests::default(),
+                tokens: BTreeMap::new(),
+                polled: None,
+                reload_at: None,
+                quiet_until: env.now.mono,
+            })
+        })
+    }
 
     /// Called whenever the log has no effects left.
-    pub(crate) fn settle(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
+    pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        if path.log.delays.as_used().is_some() && path.log.is_ready() {
+            self.activate(path.log, env).settle(path, env);
+        }
+    }
 
     /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(
-        &mut self,
-        _done: &mut Option<Completion>,
-        _path: &mut DataPath<'_>,
-        _env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let (Some(active), log) = (&mut self.0, &mut *path.log) else { return };
+        match done.take() {
+            Some(Completion::Read { read, result }) if active.scanner.awaits(read) => {
+                active.scanner.handle_read(result, &mut active.store, log, env);
+            }
+            Some(Completion::Read { read, result }) if active.admin.awaits(read) => {
+                active.admin.handle_read(read, result, &mut active.store, log, env);
+            }
+            Some(Completion::Attachment { ctx, result }) if active.tokens.contains_key(&ctx) => {
+                let was_loading = log.delays.is_loading();
+                if let Some(token) = active.tokens.remove(&ctx) {
+                    active.store.handle(token, result, &mut log.delays, &log.ledger, env.now.mono);
+                }
+                log.has_grown |= was_loading && !log.delays.is_loading();
+            }
+            other => return *done = other,
+        }
+        active.polled = None;
     }
 
     /// The topic is gone: fails the requests that wait.
-    pub(crate) fn end(&mut self, _reason: &str, _env: &mut TopicEnv<'_>) {}
-
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        None
+    pub(crate) fn end(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        if let Some(mut active) = self.0.take() {
+            active.admin.fail_all(reason, env);
+        }
     }
 
-    pub(crate) fn on_deadline(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        let active = self.0.as_ref()?;
+        earliest(earliest(active.store.next_deadline(), active.scanner.next_deadline()), active.reload_at)
+    }
 
-    pub(crate) fn handle_admin(
-        &mut self,
-        id: AdminId,
-        _op: api::delayed::DelayedOp,
-        path: &mut DataPath<'_>,
-        env: &mut TopicEnv<'_>,
-    ) {
-        fail(env.out, id, FailureKind::NotAllowed, format!("topic {} does not support this", path.log.name));
+    pub(crate) fn on_deadline(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let is_due = self.next_deadline().is_some_and(|at| at <= env.now.mono);
+        let Some(active) = self.0.as_mut().filter(|_| is_due) else { return };
+        if active.reload_at.take_if(|at| *at <= env.now.mono).is_some() {
+            active.store = open_store(path.log, env);
+        }
+        active.scanner.on_deadline(env.now.mono);
+        active.polled = None;
+    }
+
+    pub(crate) fn handle_admin(&mut self, id: AdminId, op: DelayedOp, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let active = self.activate(path.log, env);
+        active.admin.accept(id, op, path.log, env);
+        active.polled = None;
+    }
+}
+
+fn open_store(log: &mut TopicLog, env: &TopicEnv<'_>) -> DelayStore {
+    DelayStore::open(&mut log.delays, &log.ledger, &env.settings.delay_budget, env.now.mono)
+}
+
+impl Active {
+    fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let has_scanned = self.scanner.advance(&mut self.store, path, env);
+        if !has_scanned && self.polled == Some(path.log.delays.changes()) {
+            return;
+        }
+        let log = &mut *path.log;
+        let releases = log.delays.releases();
+        self.admin.start(&mut self.store, log, env);
+        let records = self.store.poll(&mut log.delays, &log.ledger, env.now, || env.core.is_format_6_enabled());
+        env.out.work.add(records / 4);
+        self.polled = Some(log.delays.changes());
+        log.has_grown |= log.delays.releases() != releases;
+        for (token, request) in self.store.take_requests() {
+            let ctx = log.requests.context(SubId(0));
+            self.tokens.insert(ctx, token);
+            log.ledger.attachment(env.now, ctx, request, &mut log.ledger_fx);
+        }
+        for event in self.store.take_events() {
+            self.handle_event(event, path, env);
+        }
+    }
+
+    fn handle_event(&mut self, event: StoreEvent, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let problem = match event {
+            StoreEvent::Listed { id, result } => return self.admin.handle_listed(id, result, path.log, env),
+            StoreEvent::Saved { changes, result } => {
+                self.admin.handle_saved(changes, &result, path, env);
+                let Err(reason) = result else { return };
+                format!("cannot be saved, so a restart would read more of the log: {reason}")
+            }
+            StoreEvent::WriteFailed { reason } => format!("cannot be written, and stays in memory meanwhile: {reason}"),
+            StoreEvent::Lost { reason } => {
+                (self.scanner, path.log.has_grown) = (Scanner::default(), true);
+                format!("cannot be read, and is rebuilt from the log: {reason}")
+            }
+            StoreEvent::Unavailable { reason } => {
+                self.reload_at = Some(env.now.mono + LOAD_RETRY);
+                self.admin.fail_all(&format!("its index of delayed messages cannot be read: {reason}"), env);
+                format!("cannot be read, and Shared and Key_Shared subscriptions wait until it can: {reason}")
+            }
+        };
+        if env.now.mono >= self.quiet_until {
+            self.quiet_until = env.now.mono + WARN_EVERY;
+            let text = format!("the index of delayed messages of topic {} {problem}", path.log.name);
+            env.out.effect(BrokerEffect::Alarm { text });
+        }
     }
 }

@@ -113,6 +113,7 @@ impl Publishing {
         let bytes = request.body.len() as u64;
         self.admit_publish(key, hints.num_messages, bytes, charge, log, env)?;
         self.count_publish(key, &hints, bytes, log, env);
+        notice_delay(&hints, log, env);
         let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);
         let source =
             Source::Client { key, sequence_id, highest_sequence_id, only: self.queue.named_regions(&hints, log) };
@@ -147,6 +148,7 @@ impl Publishing {
         if env.core.check_format(hints.format).is_err() {
             return Ok(false);
         }
+        notice_delay(&hints, log, env);
         let sequence = self.track_replicated(&hints, &data.body, log);
         let entry = NewEntry::new(data.body.clone(), &hints, sequence, env.core);
         self.queue.append(Source::Link, Some(origin), entry, log, env).map(|()| true)
@@ -171,6 +173,13 @@ impl Publishing {
                 producer.chunked.get_or_insert_default().record(env.now.mono, u64::from(chunk.id == 0));
             }
         }
+    }
+}
+
+/// The first message that is not due creates the topic's index of delayed messages, which then follows the log.
+fn notice_delay(hints: &EntryView, log: &mut TopicLog, env: &TopicEnv<'_>) {
+    if hints.deliver_at_ms.is_some_and(|at| at > env.now.wall_ms.cast_signed()) {
+        let _created: &mut delay::DelayIndex = &mut log.delays;
     }
 }
 

@@ -28,6 +28,8 @@ pub struct SharedSettings {
     by_namespace: BTreeMap<NamespaceName, Arc<TopicSettings>>,
     /// Recently used log options, newest first.
     log_options: Vec<Arc<ManagedOptions>>,
+    /// The memory of all indexes of delayed messages.
+    pub(crate) delay_budget: delay::MemoryBudget,
 }
 
 impl SharedSettings {

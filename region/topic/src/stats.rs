@@ -22,6 +22,7 @@ use api::stats::{
 use base::Now;
 use managed::Cursor;
 use std::collections::BTreeMap;
+use crate::stats::job::sub_stats;
 
 /// Acknowledged ranges of one cursor that internal stats list; their count is always complete.
 const RANGES_LISTED_MAX: usize = 100_000;
@@ -35,7 +36,7 @@ pub(crate) fn stats(
     publishing: &Publishing,
     env: &TopicEnv<'_>,
 ) -> TopicStats {
-    let ids = subs.by_id.values().map(|sub| (sub.name().to_string(), sub.stats(&log.ledger, env.now)));
+    let ids = subs.by_id.values().map(|sub| (sub.name().to_string(), sub_stats(sub, log, env.now)));
     stats_with(ids.collect(), log, subs, compaction, links, publishing, env)
 }
 
@@ -56,7 +57,6 @@ pub(crate) fn stats_with(
         sum.non_contiguous_deleted_messages_ranges += one.backlog.non_contiguous_deleted_messages_ranges;
         sum.non_contiguous_deleted_messages_ranges_serialized_size +=
             one.backlog.non_contiguous_deleted_messages_ranges_serialized_size;
-        sum.delayed_message_index_size_in_bytes += one.backlog.delayed_message_index_size_in_bytes;
     }
     stats.traffic = log.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
     stats.traffic.waiting_publishers = publishing.producers.waiting() as u64;
@@ -85,7 +85,11 @@ pub(crate) fn metrics(
 ) -> TopicMetrics {
     let now = env.now.mono;
     let mut subscriptions = Vec::with_capacity(subs.by_id.len());
-    subscriptions.extend(subs.by_id.values().map(|sub| sub.metrics(&log.ledger, now)));
+    subscriptions.extend(subs.by_id.values().map(|sub| {
+        let mut metrics = sub.metrics(&log.ledger, now);
+        sub.count_delayed(&log.ledger, &log.delays, &mut metrics.backlog);
+        metrics
+    }));
     let traffic = log.meters.traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
     TopicMetrics {
         storage: storage_stats(log, subs),
@@ -121,6 +125,7 @@ fn storage_stats(log: &TopicLog, subs: &Subscriptions) -> TopicStorage {
         backlog_quota_limit_size: limit(log.settings.policies.backlog_by_bytes.limit_bytes),
         backlog_quota_limit_time: limit(log.settings.policies.backlog_by_age.limit_s),
         oldest_backlog_message_age_seconds: -1,
+        delayed_message_index_size_in_bytes: log.delays.bytes(),
         ..TopicStorage::default()
     }
 }

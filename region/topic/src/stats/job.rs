@@ -7,6 +7,8 @@
 //!
 //! **Tests**  `region/broker/src/topic_tests/scale.rs`.
 
+use crate::log::TopicLog;
+use subscription::Subscription;
 use crate::subscriptions::Subscriptions;
 use api::io::AdminId;
 use api::stats::{BacklogAgeScope, CursorInternals, SubscriptionStats};
@@ -34,6 +36,12 @@ pub(crate) struct StatsJob {
     left: Option<Vec<CursorId>>,
 }
 
+pub(super) fn sub_stats(sub: &Subscription, log: &TopicLog, now: Now) -> SubscriptionStats {
+    let mut stats = sub.stats(&log.ledger, now);
+    sub.count_delayed(&log.ledger, &log.delays, &mut stats.backlog);
+    stats
+}
+
 impl StatsJob {
     pub(crate) fn new(id: AdminId, collected: Collected) -> Self {
         Self { id, collected, left: None }
@@ -42,17 +50,18 @@ impl StatsJob {
     /// Collects one cursor, and more while the budget lasts; true when none is left.
     pub(crate) fn advance(
         &mut self,
-        (subs, ledger): (&Subscriptions, &ManagedLedger),
+        (subs, log): (&Subscriptions, &TopicLog),
         internals: impl Fn(&managed::Cursor) -> CursorInternals,
         now: Now,
         work: &mut WorkMeter,
     ) -> bool {
+        let ledger = &log.ledger;
         let left = self.left.get_or_insert_with(|| ledger.cursors().iter().map(|(id, _)| id).collect());
         while let Some(id) = left.pop() {
             let Some(cursor) = ledger.cursor(id) else { continue };
             let sub = subs.of_cursor(ledger, id);
             match &mut self.collected {
-                Collected::Stats(_, all) => all.extend(sub.map(|sub| (sub.name().to_string(), sub.stats(ledger, now)))),
+                Collected::Stats(_, all) => all.extend(sub.map(|sub| (sub.name().to_string(), sub_stats(sub, log, now)))),
                 Collected::Internal(all) => {
                     let mut one = internals(cursor);
                     sub.into_iter().for_each(|sub| sub.fill_read_state(ledger, &mut one));

@@ -121,7 +121,7 @@ impl StatsRequests {
 
     fn collect(&mut self, mut job: StatsJob, path: &mut DataPath<'_>, compaction: &Compaction, env: &mut TopicEnv<'_>) {
         if !job.advance(
-            (path.subs, &path.log.ledger),
+            (path.subs, path.log),
             |cursor| cursor_internals(cursor, path.log),
             env.now,
             &mut env.out.work,

@@ -1,0 +1,254 @@
+//! The delayed entries that a Shared or Key_Shared dispatcher has passed and that are due now.
+//!
+//! The dispatcher's log reader skips the entries that the topic's index holds. [`DueQueue`] follows the index's releases, and reads
+//! the released entries that lie behind the reader, several at once because they are scattered over the log. The reader itself
+//! finds the others, so a delayed entry never overtakes an earlier entry without a delay. A subscription that has missed releases
+//! searches its unacknowledged positions instead, which needs no read.
+//!
+//! **Invariants**
+//! - I1  an entry that the reader skipped is held, or is in the queue, in a release not yet taken, or in the range to search.
+//! - I2  entries leave the queue in the order in which they entered it.
+//! - I3  the queue buffers about [`READ_BYTES_MAX`] at most, judged by the sizes of recent entries.
+//!
+//! **Tests**  `tests_delayed.rs`, `tests_model.rs`.
+
+use super::deliver::{DispatchCtx, skip_acked};
+use super::pace::{READ_BYTES_MAX, READ_ENTRIES_MAX};
+use crate::env::{Env, mark_delete};
+use base::Position;
+use delay::Released;
+use managed::{Entry, Read, ReadId};
+use std::collections::VecDeque;
+use std::ops::Range;
+
+/// Entries at most this far apart are fetched by one read.
+const GROUP_GAP_MAX: i64 = 4;
+/// A read of fewer entries fetches nothing around them.
+const DENSE_ENTRIES_MIN: u32 = 32;
+/// Reads in flight.
+const READS_MAX: usize = 32;
+
+#[derive(Debug)]
+enum Fetch {
+    Unread,
+    Reading(ReadId),
+    Read(Entry),
+}
+
+/// The due entries of one dispatcher.
+#[derive(Debug)]
+pub(crate) struct DueQueue {
+    next_release: u64,
+    search: Option<Range<Position>>,
+    queue: VecDeque<(Position, Fetch)>,
+    reads: Vec<ReadId>,
+    /// The size of the largest recent entry; it decays.
+    entry_bytes: u64,
+    /// Whether delayed delivery was enabled at the last call.
+    was_enabled: bool,
+}
+
+/// Whether one read should fetch both entries.
+pub(super) fn is_near(first: Position, second: Position) -> bool {
+    first.ledger == second.ledger && (1..=GROUP_GAP_MAX).contains(&(second.entry.0 - first.entry.0))
+}
+
+/// Whether the dispatcher passes this entry without looking at it.
+pub(super) fn is_held(position: Position, members: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
+    members.options.delayed_delivery && env.delays.as_used().is_some_and(|index| index.held().contains(position))
+}
+
+/// Acknowledges an entry that is cancelled, or holds one that is not due; false if it is to be sent.
+pub(super) fn withhold(
+    position: Position,
+    deliver_at_ms: Option<i64>,
+    members: &mut DispatchCtx<'_>,
+    env: &mut Env<'_>,
+) -> bool {
+    if env.delays.is_cancelled(position) {
+        members.ops.drop_entry(position);
+        members.filter.record_dropped(0);
+        return true;
+    }
+    let due_ms = env.delays.due_ms(position, deliver_at_ms);
+    let is_early = members.options.delayed_delivery && due_ms > env.now.wall_ms;
+    if is_early {
+        env.delays.hold(position, due_ms, env.now.wall_ms);
+    }
+    is_early
+}
+
+/// The first position at or after `from` that is neither acknowledged nor held, as far as the budget `left` reaches.
+pub(super) fn skip_held(mut from: Position, members: &DispatchCtx<'_>, env: &Env<'_>, left: &mut u32) -> Position {
+    while *left > 0 {
+        let first = env.ledger.chain().next(from.previous()).max(from);
+        from = skip_acked(first, members.cursor, env);
+        if members.options.delayed_delivery {
+            from = env.delays.held().next_absent(from);
+        }
+        if from == first {
+            break;
+        }
+        *left -= 1;
+    }
+    from
+}
+
+/// The number of entries from `from` to the next held one, if so many are held there that reading ahead would be wasted.
+pub(super) fn sparse_run(from: Position, members: &DispatchCtx<'_>, env: &Env<'_>) -> Option<u32> {
+    let held = env.delays.as_used().filter(|_| members.options.delayed_delivery)?.held();
+    let run = held.next_member(from).filter(|next| next.ledger == from.ledger && *next > from)?;
+    let (entries, skipped) = (run.entry.0 - from.entry.0, held.next_absent(run).entry.0 - run.entry.0);
+    let is_sparse = entries < i64::from(DENSE_ENTRIES_MIN) && skipped >= i64::from(READ_ENTRIES_MAX);
+    u32::try_from(entries).ok().filter(|_| is_sparse)
+}
+
+/// Reads entries that precede a held or delivered one, and so are stable, without reading ahead.
+pub(super) fn read_sparse(from: Position, entries: u32, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Read {
+    let read = env.ledger.read_sparse(env.now, from, entries, READ_BYTES_MAX, env.ledger_fx);
+    if let Read::Pending(id) = &read {
+        env.requests.expect_read(*id, members.id);
+    }
+    read
+}
+
+impl DueQueue {
+    /// For a reader that starts at the mark-delete, and so has skipped nothing.
+    pub(super) fn new(members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
+        Self {
+            next_release: env.delays.releases(),
+            search: None,
+            queue: VecDeque::new(),
+            reads: Vec::new(),
+            entry_bytes: READ_BYTES_MAX / 16,
+            was_enabled: members.options.delayed_delivery,
+        }
+    }
+
+    /// Whether it has handed out everything that was released.
+    pub(super) fn is_caught_up(&self, env: &Env<'_>) -> bool {
+        self.queue.is_empty() && self.search.is_none() && self.next_release == env.delays.releases()
+    }
+
+    /// Queues due entries before `read_from`, for about `permits` messages. `is_taken`: the dispatcher has the entry already.
+    pub(super) fn fill(
+        &mut self,
+        (read_from, permits): (Position, i64),
+        is_taken: impl Fn(Position) -> bool,
+        members: &DispatchCtx<'_>,
+        env: &Env<'_>,
+        left: &mut u32,
+    ) {
+        let is_enabled = members.options.delayed_delivery;
+        if std::mem::replace(&mut self.was_enabled, is_enabled) && !is_enabled {
+            self.start_search(read_from, members, env);
+        }
+        let room = (READ_BYTES_MAX / self.entry_bytes.max(1)).min(permits.unsigned_abs()); // I3
+        while (self.queue.len() as u64) < room.clamp(1, READ_ENTRIES_MAX.into()) && *left > 0 {
+            let position = match (self.search.take(), env.delays.released(self.next_release)) {
+                (Some(range), _) => {
+                    let found = skip_held(range.start, members, env, left);
+                    let is_candidate = *left > 0 && found < range.end;
+                    self.search = Some(if is_candidate { found.next() } else { found }..range.end);
+                    self.search.take_if(|rest| rest.is_empty());
+                    if !is_candidate {
+                        continue;
+                    }
+                    found
+                }
+                (None, Released::Entry(position)) => {
+                    self.next_release += 1;
+                    position
+                }
+                (None, Released::Gap) => {
+                    self.start_search(read_from, members, env);
+                    continue;
+                }
+                (None, Released::NotYet) => return,
+            };
+            *left -= 1;
+            if position < read_from && !is_taken(position) && !members.is_acked(env, position) {
+                self.queue.push_back((position, Fetch::Unread));
+            }
+        }
+    }
+
+    /// The search covers all releases so far (I1).
+    fn start_search(&mut self, read_from: Position, members: &DispatchCtx<'_>, env: &Env<'_>) {
+        self.next_release = env.delays.releases();
+        self.search = Some(mark_delete(env, members.cursor).next()..read_from);
+    }
+
+    /// Reads the queued entries; false if the log is too busy.
+    pub(super) fn read(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
+        let mut start = 0;
+        while self.reads.len() < READS_MAX {
+            let is_unread = |(_, fetch): &(Position, Fetch)| matches!(fetch, Fetch::Unread);
+            let Some(skipped) = self.queue.range(start..).position(is_unread) else { break };
+            start += skipped;
+            let pairs = self.queue.range(start..).zip(self.queue.range(start + 1..));
+            let end = start + 1 + pairs.take_while(|(one, next)| is_unread(next) && is_near(one.0, next.0)).count();
+            let (first, last) = (self.queue[start].0, self.queue[end - 1].0);
+            let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX).min(READ_ENTRIES_MAX);
+            let read = match span < DENSE_ENTRIES_MIN {
+                true => read_sparse(first, span, members, env),
+                false => env.read(members.id, first, span, READ_BYTES_MAX),
+            };
+            match read {
+                Read::Ready(entries) => self.store(start..end, &entries),
+                Read::AtTail => self.store(start..end, &[]),
+                Read::Pending(id) => {
+                    self.queue.range_mut(start..end).for_each(|(_, fetch)| *fetch = Fetch::Reading(id));
+                    self.reads.push(id);
+                }
+                Read::Busy => return false,
+            }
+        }
+        true
+    }
+
+    pub(super) fn awaits(&self, read: ReadId) -> bool {
+        self.reads.contains(&read)
+    }
+
+    /// Handles the outcome of a read that it awaits; `None` if it failed.
+    pub(super) fn handle_read(&mut self, read: ReadId, entries: Option<&[Entry]>) {
+        self.reads.retain(|id| *id != read);
+        let is_its = |(_, fetch): &(Position, Fetch)| matches!(fetch, Fetch::Reading(id) if *id == read);
+        let (Some(first), Some(last)) = (self.queue.iter().position(is_its), self.queue.iter().rposition(is_its)) else {
+            return;
+        };
+        self.queue.range_mut(first..=last).for_each(|(_, fetch)| *fetch = Fetch::Unread);
+        entries.into_iter().for_each(|entries| self.store(first..last + 1, entries));
+    }
+
+    /// Keeps the entries read for a part of the queue. Positions that the read skipped are no longer in the log.
+    fn store(&mut self, part: Range<usize>, entries: &[Entry]) {
+        for index in part.rev() {
+            match entries.binary_search_by_key(&self.queue[index].0, |entry| entry.position) {
+                Ok(found) => {
+                    self.entry_bytes = (self.entry_bytes / 8 * 7).max(entries[found].data.len() as u64);
+                    self.queue[index].1 = Fetch::Read(entries[found].clone());
+                }
+                Err(after) if after == entries.len() && !entries.is_empty() => (),
+                Err(_) => drop(self.queue.remove(index)),
+            }
+        }
+    }
+
+    /// The first entry, once it is read (I2).
+    pub(super) fn pop(&mut self) -> Option<Entry> {
+        match self.queue.pop_front()? {
+            (_, Fetch::Read(entry)) => Some(entry),
+            waiting => {
+                self.queue.push_front(waiting);
+                None
+            }
+        }
+    }
+
+    /// Returns the entry that [`Self::pop`] gave.
+    pub(super) fn put_back(&mut self, entry: Entry) {
+        self.queue.push_front((entry.position, Fetch::Read(entry)));
+    }
+}

@@ -1,0 +1,130 @@
+//! Decides when to save the index, writes the snapshot and commits it with the runs.
+//!
+//! A save costs several metadata writes, so it is frequent only if a restart would otherwise repeat much work.
+//!
+//! **Invariants**
+//! - I1  at most one save is in progress, and it records the index as it was when it began.
+
+use crate::index::DelayIndex;
+use crate::io::{Requests, Token, Upload};
+use crate::run_set::RunSet;
+use crate::snapshot::{self, SetState};
+use base::{LedgerId, Mono, Now, Position};
+use managed::{AttachmentError, AttachmentRequest, AttachmentResponse, ManagedLedger, SetCommit, SetName};
+use std::time::Duration;
+
+/// The time from the first unsaved change to the save, if much is unsaved.
+const SAVE_SOON: Duration = Duration::from_secs(5);
+const SAVE_LATE: Duration = Duration::from_secs(300);
+/// Unsaved changes or scanned entries, or bytes of those, that count as much.
+const UNSAVED_MANY: u64 = 1_000;
+const UNSAVED_BYTES_MANY: u64 = 16 << 20;
+/// An index with a message that is due later than this is worth its first save.
+const LASTING_MS: u64 = 60_000;
+
+#[derive(Debug)]
+struct Save {
+    token: Token,
+    /// `None` once the commit is requested.
+    upload: Option<Upload>,
+    /// The snapshot that this save wrote.
+    snapshot: Option<LedgerId>,
+    commit: SetCommit,
+    changes: u64,
+    scanned: Position,
+}
+
+/// The saves of one index.
+#[derive(Debug)]
+pub(crate) struct Saver {
+    /// The index's count of changes and the scanned position at the last save.
+    saved: (u64, Position),
+    unsaved_since: Option<Mono>,
+    running: Option<Save>,
+    /// A client waits for the next save.
+    pub(crate) is_requested: bool,
+}
+
+impl Saver {
+    pub(crate) fn new(scanned: Position) -> Self {
+        Self { saved: (0, scanned), unsaved_since: None, running: None, is_requested: false }
+    }
+
+    pub(crate) fn token(&self) -> Option<Token> {
+        self.running.as_ref().map(|save| save.token)
+    }
+
+    /// Starts a save if one is due; otherwise returns when it will be.
+    pub(crate) fn poll(
+        &mut self,
+        (index, runs, scanned): (&DelayIndex, &RunSet, Position),
+        log: &ManagedLedger,
+        now: Now,
+        requests: &mut Requests,
+    ) -> Option<Mono> {
+        if self.running.is_some() {
+            return None; // I1
+        }
+        let (stored, chain) = (log.store().attached(SetName::Delay), log.chain());
+        let is_empty = index.held.is_empty() && !index.has_edits();
+        let is_saved = if is_empty { stored.is_none() } else { self.saved == (index.changes, scanned) };
+        if is_saved && !self.is_requested {
+            self.unsaved_since = None;
+            return None;
+        }
+        let entries = chain.entries_after(self.saved.1).saturating_sub(chain.entries_after(scanned));
+        let bytes = chain.bytes_after(self.saved.1).saturating_sub(chain.bytes_after(scanned));
+        let is_much = entries.max(index.changes - self.saved.0) >= UNSAVED_MANY || bytes >= UNSAVED_BYTES_MANY;
+        // Without any stored index, the next owner would not know that the topic has delayed messages.
+        let lasts = index.recent.last().is_some_and(|last| last.due_ms > now.wall_ms + LASTING_MS);
+        let is_urgent = is_much || (stored.is_none() && lasts);
+        let due = *self.unsaved_since.get_or_insert(now.mono) + if is_urgent { SAVE_SOON } else { SAVE_LATE };
+        if now.mono < due && !self.is_requested {
+            return Some(due);
+        }
+        (self.unsaved_since, self.is_requested) = (None, false);
+        let state = SetState { scanned, has_edits: index.has_edits() }.encode();
+        let commit = SetCommit { set: SetName::Delay, ledgers: Vec::new(), state };
+        let (token, changes) = (requests.token(), index.changes);
+        let mut save = Save { token, upload: None, snapshot: None, commit, changes, scanned };
+        match stored {
+            _ if is_empty => save.commit.state.clear(),
+            Some(set) if changes == self.saved.0 => save.commit.ledgers.extend(set.ledgers.iter().map(|one| one.id)),
+            Some(_) | None => {
+                let (unwritten, saved_runs) = runs.describe();
+                let mut upload = Upload::start(requests);
+                upload.append(snapshot::encode(index, &unwritten, &saved_runs), true, requests);
+                save.commit.ledgers.extend(saved_runs.iter().map(|run| run.ledger));
+                (save.token, save.upload) = (upload.token, Some(upload));
+            }
+        }
+        if save.upload.is_none() {
+            requests.push(token, AttachmentRequest::Commit { sets: vec![save.commit.clone()] });
+        }
+        self.running = Some(save);
+        None
+    }
+
+    /// Once the save has ended, returns the count of changes that it covers, and its outcome.
+    pub(crate) fn handle(
+        &mut self,
+        result: Result<AttachmentResponse, AttachmentError>,
+        requests: &mut Requests,
+    ) -> Option<(u64, Result<(), AttachmentError>)> {
+        if let (Some(save @ Save { upload: Some(_), .. }), Ok(response)) = (&mut self.running, &result) {
+            let snapshot = save.upload.as_mut()?.handle(response, requests)?;
+            (save.upload, save.snapshot) = (None, Some(snapshot));
+            save.commit.ledgers.insert(0, snapshot);
+            requests.push(save.token, AttachmentRequest::Commit { sets: vec![save.commit.clone()] });
+            return None;
+        }
+        let save = self.running.take()?;
+        if result.is_ok() {
+            self.saved = (save.changes, save.scanned);
+        } else {
+            save.upload.into_iter().for_each(|upload| upload.abandon(requests));
+            save.snapshot.into_iter().for_each(|ledger| requests.discard(ledger));
+        }
+        Some((save.changes, result.map(drop)))
+    }
+}
