@@ -105,7 +105,7 @@ pub(super) fn sparse_run(from: Position, members: &DispatchCtx<'_>, env: &Env<'_
 
 /// Reads entries that precede a held or delivered one, and so are stable, without reading ahead.
 pub(super) fn read_sparse(from: Position, entries: u32, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Read {
-    let read = env.ledger.read_sparse(env.now, from, entries, READ_BYTES_MAX, env.ledger_fx);
+    let read = env.ledger.read(env.now, from, entries, READ_BYTES_MAX, env.ledger_fx);
     if let Read::Pending(id) = &read {
         env.requests.expect_read(*id, members.id);
     }
@@ -215,7 +215,8 @@ impl DueQueue {
     pub(super) fn handle_read(&mut self, read: ReadId, entries: Option<&[Entry]>) {
         self.reads.retain(|id| *id != read);
         let is_its = |(_, fetch): &(Position, Fetch)| matches!(fetch, Fetch::Reading(id) if *id == read);
-        let (Some(first), Some(last)) = (self.queue.iter().position(is_its), self.queue.iter().rposition(is_its)) else {
+        let (Some(first), Some(last)) = (self.queue.iter().position(is_its), self.queue.iter().rposition(is_its))
+        else {
             return;
         };
         self.queue.range_mut(first..=last).for_each(|(_, fetch)| *fetch = Fetch::Unread);

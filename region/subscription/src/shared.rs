@@ -23,11 +23,11 @@ mod waiting;
 use super::SubscriptionOptions;
 use super::capacity::{Capacity, ReadBudget};
 use super::deliver::{DispatchCtx, Unacked, skip_acked};
+use super::due::{self, DueQueue};
 use super::key_shared::RangeError;
 use super::pace::{CALL_ENTRIES_MAX, Pace, READ_ENTRIES_MAX};
 use super::pending::{ENTRIES_MAX, Pending, PendingEntry};
 use super::replay::Replay;
-use super::due::{self, DueQueue};
 use super::round_robin::{Readiness, RoundRobin};
 use super::route::Route;
 use crate::chunks::Source;
@@ -220,7 +220,7 @@ impl Shared {
             return self.dispatch(members, env);
         }
         match (self.reading.take(), result) {
-            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => drop(self.offer_new(&entries, members, env)),
+            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => _ = self.offer_new(&entries, members, env),
             (Some(ActiveRead::Replay(id, group)), Ok(entries)) if id == read => {
                 self.offer_group(&group, &entries, members, env)
             }
@@ -267,7 +267,13 @@ impl Shared {
     }
 
     /// Reads and offers the next entries of the log; false if nothing more can be done now.
-    fn send_new(&mut self, budget: ReadBudget, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
+    fn send_new(
+        &mut self,
+        budget: ReadBudget,
+        members: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+        left: &mut u32,
+    ) -> bool {
         if members.waits_for_holes(env, self.read_from) {
             return false;
         }
@@ -295,7 +301,13 @@ impl Shared {
     }
 
     /// Offers the delayed entries that are due and read; false if there are none. New entries do not wait for their reads.
-    fn send_due(&mut self, budget: ReadBudget, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
+    fn send_due(
+        &mut self,
+        budget: ReadBudget,
+        members: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+        left: &mut u32,
+    ) -> bool {
         let (before, is_taken) = (*left, |position| is_taken(&self.pending, &self.replay, position));
         self.due.fill((self.read_from, budget.permits), is_taken, members, env, left);
         if !self.due.read(members, env) {

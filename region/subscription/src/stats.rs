@@ -37,7 +37,9 @@ impl Subscription {
     /// Entries of the backlog that are not due yet. Exclusive and Failover subscriptions wait for none.
     pub fn delayed(&self, ledger: &ManagedLedger, delays: &DelayIndex) -> u64 {
         let waits = self.options.delayed_delivery && !matches!(self.kind, Some(SubType::Exclusive | SubType::Failover));
-        let Some(cursor) = ledger.cursor(self.cursor()).filter(|_| waits && !delays.held().is_empty()) else { return 0 };
+        let Some(cursor) = ledger.cursor(self.cursor()).filter(|_| waits && !delays.held().is_empty()) else {
+            return 0;
+        };
         delays.held().count_after(cursor.mark_delete()).min(cursor.backlog_entries(ledger))
     }
 

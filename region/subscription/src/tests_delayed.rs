@@ -29,9 +29,9 @@ fn scattered_entries_come_in_the_order_in_which_they_are_due() {
 fn a_new_dispatcher_skips_held_entries_without_reading_them() {
     let mut fixture = Fixture::with(OPTIONS, Cache::Large);
     fixture.consumer(1, SubType::Shared, 10);
-    (0..300).for_each(|_| drop(publish_after(&mut fixture, 60_000)));
+    (0..300).for_each(|_| _ = publish_after(&mut fixture, 60_000));
     let prompt = fixture.publish_one(&Draft::default());
-    (0..300).for_each(|_| drop(publish_after(&mut fixture, 60_000)));
+    (0..300).for_each(|_| _ = publish_after(&mut fixture, 60_000));
     fixture.leave(1);
     fixture.log.read_path_mut().evict_to(0);
     fixture.log.read_path_mut().take_counts();

@@ -12,6 +12,7 @@ use crate::log::TopicLog;
 use crate::publishing::Publishing;
 use crate::publishing::producers::Producer;
 use crate::replication::links::Links;
+use crate::stats::job::sub_stats;
 use crate::stats::lags::replicator;
 use crate::subscriptions::Subscriptions;
 use api::request::AccessMode;
@@ -22,7 +23,6 @@ use api::stats::{
 use base::Now;
 use managed::Cursor;
 use std::collections::BTreeMap;
-use crate::stats::job::sub_stats;
 
 /// Acknowledged ranges of one cursor that internal stats list; their count is always complete.
 const RANGES_LISTED_MAX: usize = 100_000;

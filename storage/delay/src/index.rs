@@ -85,7 +85,7 @@ impl DelayIndex {
     /// The delivery time of an entry, given the one in its metadata; 0 without any.
     pub fn due_ms(&self, position: Position, deliver_at_ms: Option<i64>) -> u64 {
         let Some(original) = deliver_at_ms else { return 0 };
-        self.rescheduled.get(&position).map_or(u64::try_from(original).unwrap_or(0), |moved| moved.due_ms)
+        self.rescheduled.get(&position).map_or_else(|| original.max(0).cast_unsigned(), |moved| moved.due_ms)
     }
 
     /// No held entry is due before this time.

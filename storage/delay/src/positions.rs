@@ -182,7 +182,9 @@ mod tests {
             for _ in 0..seed * 3 {
                 let first = at(LedgerId(rng.range(1, 4)), rng.range(0, 400) as usize);
                 let inserts = !rng.one_in(3);
-                for position in std::iter::successors(Some(first), |at| Some(at.next())).take(rng.range(1, 140) as usize) {
+                for position in
+                    std::iter::successors(Some(first), |at| Some(at.next())).take(rng.range(1, 140) as usize)
+                {
                     match inserts {
                         true => assert_eq!(set.insert(position), model.insert(position)),
                         false => assert_eq!(set.remove(position), model.remove(&position)),
@@ -190,7 +192,8 @@ mod tests {
                 }
             }
             assert_eq!(set.len(), model.len() as u64, "I1");
-            for from in (0..6).flat_map(|ledger| (-1..600).step_by(13).map(move |n| Position::new(LedgerId(ledger), n))) {
+            for from in (0..6).flat_map(|ledger| (-1..600).step_by(13).map(move |n| Position::new(LedgerId(ledger), n)))
+            {
                 assert_eq!(set.contains(from), model.contains(&from));
                 assert_eq!(set.next_member(from), model.range(from..).next().copied());
                 assert_eq!(set.count_after(from), model.range(from.next()..).count() as u64);

@@ -121,7 +121,13 @@ impl RunSet {
     }
 
     /// Releases up to `records_max` due records, the index's recent ones included, and returns how many.
-    pub(crate) fn release(&mut self, index: &mut DelayIndex, now: Now, records_max: u64, requests: &mut Requests) -> u64 {
+    pub(crate) fn release(
+        &mut self,
+        index: &mut DelayIndex,
+        now: Now,
+        records_max: u64,
+        requests: &mut Requests,
+    ) -> u64 {
         let mut released = 0;
         while released < records_max && self.release_next(index, now.wall_ms) {
             released += 1;
@@ -153,7 +159,13 @@ impl RunSet {
     }
 
     /// Starts a flush if the index has `buffer_max` recent records, and a merge if there are many runs.
-    pub(crate) fn start_rewrites(&mut self, index: &mut DelayIndex, buffer_max: usize, now: Mono, requests: &mut Requests) {
+    pub(crate) fn start_rewrites(
+        &mut self,
+        index: &mut DelayIndex,
+        buffer_max: usize,
+        now: Mono,
+        requests: &mut Requests,
+    ) {
         if self.write_retry_at.is_some_and(|at| now < at) {
             return;
         }
@@ -204,7 +216,11 @@ impl RunSet {
             if let Some(error) = result.as_ref().err().filter(|_| member.failures >= READ_FAILURES_MAX) {
                 return Err(RunError::Lost(error.to_string()));
             }
-            return member.source.handle(result.ok()).map(|()| false).map_err(|error| RunError::Lost(error.to_string()));
+            return member
+                .source
+                .handle(result.ok())
+                .map(|()| false)
+                .map_err(|error| RunError::Lost(error.to_string()));
         }
         let is_flush = self.flush.as_ref().is_some_and(|flush| flush.expects(token));
         let slot = if is_flush { &mut self.flush } else { &mut self.merge };

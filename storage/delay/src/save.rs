@@ -10,6 +10,7 @@ use crate::io::{Requests, Token, Upload};
 use crate::run_set::RunSet;
 use crate::snapshot::{self, SetState};
 use base::{LedgerId, Mono, Now, Position};
+use bytes::Bytes;
 use managed::{AttachmentError, AttachmentRequest, AttachmentResponse, ManagedLedger, SetCommit, SetName};
 use std::time::Duration;
 
@@ -32,6 +33,16 @@ struct Save {
     commit: SetCommit,
     changes: u64,
     scanned: Position,
+    has_edits: bool,
+}
+
+impl Save {
+    /// A second set marks an index with edits, so that older versions refuse the topic instead of dropping them.
+    fn request(&self) -> AttachmentRequest {
+        let state = Bytes::from_static(if self.has_edits { &[1] } else { &[] });
+        let marker = SetCommit { set: SetName::DelayEdits, ledgers: Vec::new(), state };
+        AttachmentRequest::Commit { sets: vec![self.commit.clone(), marker] }
+    }
 }
 
 /// The saves of one index.
@@ -86,7 +97,7 @@ impl Saver {
         let state = SetState { scanned, has_edits: index.has_edits() }.encode();
         let commit = SetCommit { set: SetName::Delay, ledgers: Vec::new(), state };
         let (token, changes) = (requests.token(), index.changes);
-        let mut save = Save { token, upload: None, snapshot: None, commit, changes, scanned };
+        let mut save = Save { token, upload: None, snapshot: None, commit, changes, scanned, has_edits: index.has_edits() };
         match stored {
             _ if is_empty => save.commit.state.clear(),
             Some(set) if changes == self.saved.0 => save.commit.ledgers.extend(set.ledgers.iter().map(|one| one.id)),
@@ -99,7 +110,7 @@ impl Saver {
             }
         }
         if save.upload.is_none() {
-            requests.push(token, AttachmentRequest::Commit { sets: vec![save.commit.clone()] });
+            requests.push(token, save.request());
         }
         self.running = Some(save);
         None
@@ -115,7 +126,7 @@ impl Saver {
             let snapshot = save.upload.as_mut()?.handle(response, requests)?;
             (save.upload, save.snapshot) = (None, Some(snapshot));
             save.commit.ledgers.insert(0, snapshot);
-            requests.push(save.token, AttachmentRequest::Commit { sets: vec![save.commit.clone()] });
+            requests.push(save.token, save.request());
             return None;
         }
         let save = self.running.take()?;

@@ -77,7 +77,10 @@ pub(crate) fn restore(entries: &[Bytes], index: &mut DelayIndex) -> Option<Vec<S
     let (held, cancelled) = (PositionSet::decode(input)?, PositionSet::decode(input)?);
     let rescheduled = list(input, |input| {
         let Record { due_ms, position } = record(input)?;
-        Some((position, Reschedule { due_ms, original_ms: input.try_get_u64().ok()?, changed_ms: input.try_get_u64().ok()? }))
+        Some((
+            position,
+            Reschedule { due_ms, original_ms: input.try_get_u64().ok()?, changed_ms: input.try_get_u64().ok()? },
+        ))
     })?;
     let recent = list(input, record)?;
     let runs = list(input, |input| {

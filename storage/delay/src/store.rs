@@ -35,14 +35,26 @@ const LOAD_ATTEMPTS_MAX: u32 = 3;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoreEvent {
     /// A save of the index as of this count of [changes](DelayIndex::changes) has ended.
-    Saved { changes: u64, result: Result<(), String> },
-    Listed { id: u64, result: Result<Page, String> },
+    Saved {
+        changes: u64,
+        result: Result<(), String>,
+    },
+    Listed {
+        id: u64,
+        result: Result<Page, String>,
+    },
     /// A run could not be written; its records stay where they were.
-    WriteFailed { reason: String },
+    WriteFailed {
+        reason: String,
+    },
     /// Nothing is held any longer, and the log must be scanned again.
-    Lost { reason: String },
+    Lost {
+        reason: String,
+    },
     /// The index cannot be loaded and must not be rebuilt (I3). Terminal.
-    Unavailable { reason: String },
+    Unavailable {
+        reason: String,
+    },
 }
 
 /// The storage and the timer of one [`DelayIndex`].
@@ -169,7 +181,7 @@ impl DelayStore {
         // A record that is due and not released waits for a read, whose response causes a poll.
         let ahead = self.runs.due_times().chain(recent).filter(|due_ms| *due_ms > now.wall_ms);
         match ahead.min().map(|due_ms| Duration::from_millis(due_ms - now.wall_ms)) {
-            _ if index.held.is_empty() => (index.buffered() > 0).then(|| self.upkeep.0 + UPKEEP_EVERY),
+            _ if index.held.is_empty() => (index.buffered() > 0 || index.has_edits()).then(|| self.upkeep.0 + UPKEEP_EVERY),
             wait => Some(now.mono + wait.unwrap_or(TICK).min(TICK)), // I2
         }
     }
@@ -222,7 +234,8 @@ impl DelayStore {
         let reason = match result.map(|response| load.handle(response, index, &mut self.requests)) {
             Ok(Loaded::NotYet) => return self.load = Some(load),
             Ok(Loaded::Runs(runs)) => {
-                runs.into_iter().for_each(|(saved, run)| self.runs.add(saved.ledger, run, saved.from, &mut self.requests));
+                runs.into_iter()
+                    .for_each(|(saved, run)| self.runs.add(saved.ledger, run, saved.from, &mut self.requests));
                 index.is_loading = false;
                 return Self::prune(index, log, 0);
             }

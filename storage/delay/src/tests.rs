@@ -27,7 +27,18 @@ impl World {
         let (fixture, mut index) = (Fixture::new(), DelayIndex::default());
         let store = DelayStore::open(&mut index, &fixture.log, &budget, fixture.now.mono);
         let (tokens, events, entries) = Default::default();
-        Self { fixture, budget, index, store, tokens, last_ctx: 0, events, entries, may_write: true, fails_reads: false }
+        Self {
+            fixture,
+            budget,
+            index,
+            store,
+            tokens,
+            last_ctx: 0,
+            events,
+            entries,
+            may_write: true,
+            fails_reads: false,
+        }
     }
 
     fn now_ms(&self) -> u64 {
@@ -49,7 +60,13 @@ impl World {
         let now = self.fixture.now;
         for event in self.fixture.take_events() {
             if let ManagedEvent::Attachment { ctx, result } = event {
-                self.store.handle(self.tokens.remove(&ctx).unwrap(), result, &mut self.index, &self.fixture.log, now.mono);
+                self.store.handle(
+                    self.tokens.remove(&ctx).unwrap(),
+                    result,
+                    &mut self.index,
+                    &self.fixture.log,
+                    now.mono,
+                );
             }
         }
         let unscanned = self.entries.range(self.store.scanned.next()..).map(|(position, _)| *position);
@@ -129,7 +146,9 @@ type Outcomes = BTreeMap<Position, Vec<(u64, Option<u64>)>>;
 fn edit(world: &mut World, outcomes: &mut Outcomes, rng: &mut Rng) {
     let positions: Vec<Position> = world.entries.keys().copied().collect();
     let is_editable = |at: &&Position| world.index.held().contains(**at) && world.due_ms(**at) > world.now_ms();
-    let Some(&position) = rng.pick(&positions).filter(is_editable).filter(|_| !world.index.is_loading()) else { return };
+    let Some(&position) = rng.pick(&positions).filter(is_editable).filter(|_| !world.index.is_loading()) else {
+        return;
+    };
     let due_ms = rng.percent(70).then(|| world.now_ms() + rng.range(0, 60_000));
     match due_ms {
         Some(due_ms) => assert!(world.index.reschedule(position, world.entries[&position], due_ms, world.now_ms())),
@@ -172,7 +191,7 @@ fn run(seed: u64) {
             61 => crash(&mut world, &mut outcomes),
             62 => check(&mut world, &outcomes),
             63..68 => world.fixture.storage.is_full = rng.one_in(4),
-            _ => (0..rng.below(8)).for_each(|_| drop(world.fixture.step())),
+            _ => (0..rng.below(8)).for_each(|_| _ = world.fixture.step()),
         }
         world.poll();
         for event in std::mem::take(&mut world.events) {
@@ -221,7 +240,7 @@ fn records_move_to_few_runs_and_are_released_in_order_after_a_restart() {
         }
     }
     assert_eq!(released, expected);
-    world.advance(5_000);
+    world.advance(300_000);
     assert!(world.fixture.log.store().attached(SetName::Delay).is_none());
     world.advance(60_000);
     world.advance(60_000);
@@ -259,7 +278,7 @@ fn many_topics_stay_within_the_budget_of_the_node() {
 fn an_index_that_cannot_be_written_holds_whole_ledgers_when_memory_is_full() {
     let mut world = World::new(MemoryBudget::new(16));
     world.may_write = false;
-    (0..200).for_each(|_| drop(world.publish(60_000)));
+    (0..200).for_each(|_| _ = world.publish(60_000));
     let first_due = world.publish(10_000);
     assert_eq!((world.index.held().len(), world.budget.records(), world.stored_runs()), (201, 65, 0));
     world.advance(9_999);

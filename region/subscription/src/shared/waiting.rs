@@ -45,7 +45,13 @@ impl Shared {
     }
 
     /// Offers the entries read for the positions in `group`. Positions that the read skipped are no longer in the log.
-    pub(super) fn offer_group(&mut self, group: &[Position], entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+    pub(super) fn offer_group(
+        &mut self,
+        group: &[Position],
+        entries: &[Entry],
+        members: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+    ) {
         let end = entries.last().map_or(Position::LATEST, |entry| entry.position);
         let mut found = entries.iter().peekable();
         for position in group.iter().filter(|position| **position <= end) {

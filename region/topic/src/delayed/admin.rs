@@ -53,7 +53,8 @@ pub(super) struct AdminRequests {
 impl AdminRequests {
     pub(super) fn accept(&mut self, id: AdminId, op: DelayedOp, log: &TopicLog, env: &mut TopicEnv<'_>) {
         if self.waiting.len() + self.reading.len() + self.saving.len() >= REQUESTS_MAX {
-            let text = format!("topic {} has {REQUESTS_MAX} requests for delayed messages in progress; retry", log.name);
+            let text =
+                format!("topic {} has {REQUESTS_MAX} requests for delayed messages in progress; retry", log.name);
             return fail(env.out, id, FailureKind::TooMany, text);
         }
         self.waiting.push((id, op, scan_end(log)));
@@ -96,7 +97,7 @@ impl AdminRequests {
                 return self.await_save(edit, store, log);
             }
             Ok(()) if !log.ledger.chain().contains(edit.position) => Ok(Vec::new()),
-            Ok(()) => match log.ledger.read_sparse(env.now, edit.position, 1, 1, &mut log.ledger_fx) {
+            Ok(()) => match log.ledger.read(env.now, edit.position, 1, 1, &mut log.ledger_fx) {
                 Read::Ready(entries) => Ok(entries),
                 Read::Pending(read) => return drop(self.reading.insert(read, edit)),
                 Read::AtTail => Ok(Vec::new()),
@@ -135,7 +136,8 @@ impl AdminRequests {
         let original_ms = entries.and_then(|entries| check_entry(edit, &entries, log, now_ms));
         let applied = original_ms.and_then(|original_ms| match edit.due_ms {
             Some(due_ms) if !log.delays.reschedule(position, original_ms, due_ms, now_ms) => {
-                let text = format!("the limit is {RESCHEDULED_MAX} rescheduled messages; cancel it and publish it again");
+                let text =
+                    format!("the limit is {RESCHEDULED_MAX} rescheduled messages; cancel it and publish it again");
                 Err((FailureKind::TooMany, text))
             }
             Some(_) => Ok(()),
@@ -239,9 +241,13 @@ fn check_request(edit: Edit, log: &TopicLog, env: &TopicEnv<'_>) -> Result<(), F
 /// The delivery time in the metadata of an entry that may be changed (I1).
 fn check_entry(edit: Edit, entries: &[Entry], log: &TopicLog, now_ms: u64) -> Result<u64, Failure> {
     let position = edit.position;
-    let is_visible = |entry: &&Entry| entry.position == position && position <= scan_end(log) && !log.is_aborted(position);
+    let is_visible =
+        |entry: &&Entry| entry.position == position && position <= scan_end(log) && !log.txns.is_aborted(entry);
     let Some(entry) = entries.first().filter(is_visible) else {
-        return Err((FailureKind::NotFound, "the topic has no such message, or an open transaction hides it".to_owned()));
+        return Err((
+            FailureKind::NotFound,
+            "the topic has no such message, or an open transaction hides it".to_owned(),
+        ));
     };
     let view = EntryView::of(&entry.data).unwrap_or_default();
     let due_ms = log.delays.due_ms(position, view.deliver_at_ms);

@@ -46,7 +46,7 @@ impl Scanner {
 
     /// Scans one slice of the log; false if it could not or need not.
     pub(super) fn advance(&mut self, store: &mut DelayStore, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
-        let (log, end) = (&mut *path.log, scan_end(path.log));
+        let (end, log) = (scan_end(path.log), &mut *path.log);
         let is_waiting = self.reading.is_some() || self.resume_at.is_some() || log.delays.is_loading();
         if store.scanned >= end || is_waiting {
             return false;
@@ -88,7 +88,7 @@ impl Scanner {
             }
             let deliver_at_ms = EntryView::of(&entry.data).ok().and_then(|view| view.deliver_at_ms);
             let due_ms = log.delays.due_ms(entry.position, deliver_at_ms);
-            if due_ms > now_ms && !log.is_aborted(entry.position) {
+            if due_ms > now_ms && !log.txns.is_aborted(entry) {
                 log.delays.hold(entry.position, due_ms, now_ms);
             }
         }

@@ -8,14 +8,14 @@
 //! **Tests**  `region/broker/src/topic_tests/scale.rs`.
 
 use crate::log::TopicLog;
-use subscription::Subscription;
 use crate::subscriptions::Subscriptions;
 use api::io::AdminId;
 use api::stats::{BacklogAgeScope, CursorInternals, SubscriptionStats};
 use base::Now;
 use context::work::WorkMeter;
-use managed::{CursorId, ManagedLedger};
+use managed::CursorId;
 use std::collections::BTreeMap;
+use subscription::Subscription;
 
 /// Work units for the stats of one subscription or consumer.
 const ITEM_UNITS: u64 = 4;
@@ -61,7 +61,9 @@ impl StatsJob {
             let Some(cursor) = ledger.cursor(id) else { continue };
             let sub = subs.of_cursor(ledger, id);
             match &mut self.collected {
-                Collected::Stats(_, all) => all.extend(sub.map(|sub| (sub.name().to_string(), sub_stats(sub, log, now)))),
+                Collected::Stats(_, all) => {
+                    all.extend(sub.map(|sub| (sub.name().to_string(), sub_stats(sub, log, now))))
+                }
                 Collected::Internal(all) => {
                     let mut one = internals(cursor);
                     sub.into_iter().for_each(|sub| sub.fill_read_state(ledger, &mut one));
