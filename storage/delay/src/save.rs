@@ -97,7 +97,8 @@ impl Saver {
         let state = SetState { scanned, has_edits: index.has_edits() }.encode();
         let commit = SetCommit { set: SetName::Delay, ledgers: Vec::new(), state };
         let (token, changes) = (requests.token(), index.changes);
-        let mut save = Save { token, upload: None, snapshot: None, commit, changes, scanned, has_edits: index.has_edits() };
+        let mut save =
+            Save { token, upload: None, snapshot: None, commit, changes, scanned, has_edits: index.has_edits() };
         match stored {
             _ if is_empty => save.commit.state.clear(),
             Some(set) if changes == self.saved.0 => save.commit.ledgers.extend(set.ledgers.iter().map(|one| one.id)),

@@ -181,7 +181,9 @@ impl DelayStore {
         // A record that is due and not released waits for a read, whose response causes a poll.
         let ahead = self.runs.due_times().chain(recent).filter(|due_ms| *due_ms > now.wall_ms);
         match ahead.min().map(|due_ms| Duration::from_millis(due_ms - now.wall_ms)) {
-            _ if index.held.is_empty() => (index.buffered() > 0 || index.has_edits()).then(|| self.upkeep.0 + UPKEEP_EVERY),
+            _ if index.held.is_empty() => {
+                (index.buffered() > 0 || index.has_edits()).then(|| self.upkeep.0 + UPKEEP_EVERY)
+            }
             wait => Some(now.mono + wait.unwrap_or(TICK).min(TICK)), // I2
         }
     }
