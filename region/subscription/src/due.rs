@@ -105,7 +105,7 @@ pub(super) fn sparse_run(from: Position, members: &DispatchCtx<'_>, env: &Env<'_
 
 /// Reads entries that precede a held or delivered one, and so are stable, without reading ahead.
 pub(super) fn read_sparse(from: Position, entries: u32, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Read {
-    let read = env.ledger.read(env.now, from, entries, READ_BYTES_MAX, env.ledger_fx);
+    let read = env.ledger.read_sparse(env.now, from, entries, READ_BYTES_MAX, env.ledger_fx);
     if let Read::Pending(id) = &read {
         env.requests.expect_read(*id, members.id);
     }

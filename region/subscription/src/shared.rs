@@ -152,7 +152,7 @@ impl Shared {
         env: &Env<'_>,
     ) -> Option<(ConsumerKey, u64)> {
         let cursor = cursor(env, members.cursor)?;
-        if cursor.is_acked(position) || position < env.ledger.chain().first() {
+        if cursor.is_acked(position) || env.ledger.chain().is_dropped(position) {
             members.redeliveries.forget(position);
             self.dequeue(position);
             self.route.resolve(position, &self.replay);

@@ -97,7 +97,7 @@ impl AdminRequests {
                 return self.await_save(edit, store, log);
             }
             Ok(()) if !log.ledger.chain().contains(edit.position) => Ok(Vec::new()),
-            Ok(()) => match log.ledger.read(env.now, edit.position, 1, 1, &mut log.ledger_fx) {
+            Ok(()) => match log.ledger.read_sparse(env.now, edit.position, 1, 1, &mut log.ledger_fx) {
                 Read::Ready(entries) => Ok(entries),
                 Read::Pending(read) => return _ = self.reading.insert(read, edit),
                 Read::AtTail => Ok(Vec::new()),
