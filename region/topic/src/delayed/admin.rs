@@ -99,7 +99,10 @@ impl AdminRequests {
             Ok(()) if !log.ledger.chain().contains(edit.position) => Ok(Vec::new()),
             Ok(()) => match log.ledger.read_sparse(env.now, edit.position, 1, 1, &mut log.ledger_fx) {
                 Read::Ready(entries) => Ok(entries),
-                Read::Pending(read) => return _ = self.reading.insert(read, edit),
+                Read::Pending(read) => {
+                    self.reading.insert(read, edit);
+                    return;
+                }
                 Read::AtTail => Ok(Vec::new()),
                 Read::Busy => Err((FailureKind::Unavailable, "the topic is busy; retry".to_owned())),
             },
