@@ -50,8 +50,17 @@ fn stored_heads_have_fixed_bytes() {
         out[1] = 9;
         let unknown = StoredHead { format: EntryFormat::Unknown(9), ..head };
         assert_eq!(StoredHead::decode(&out[..bytes.len()]), Ok(unknown));
-        out[0] = 3;
-        assert_eq!(StoredHead::decode(&out), Err(StoredError::UnknownVersion(3)));
+        out[0] = 5;
+        assert_eq!(StoredHead::decode(&out), Err(StoredError::UnknownVersion(5)));
+    }
+    let txn = base::TxnId { coordinator: 2, sequence: 7 };
+    for key in [None, Some(DedupKey { highest_sequence_id: 9, producer: "p" })] {
+        let (mut plain, mut out) = (BytesMut::new(), BytesMut::new());
+        here.encode_with(None, key, &mut plain);
+        here.encode_with(Some(txn), key, &mut out);
+        assert_eq!((StoredHead::txn_of(&plain), StoredHead::txn_of(&out)), (None, Some(txn)));
+        assert_eq!((out[0], out.len()), (plain[0] + 2, plain.len() + 16));
+        assert_eq!(StoredHead::decode_with_dedup_key(&out), Ok((here, key)));
     }
     let bytes = take(&mut table, "sent as 9 of producer p");
     let (sent, mut out) = (DedupKey { highest_sequence_id: 9, producer: "p" }, BytesMut::new());

@@ -65,6 +65,8 @@ pub enum Source {
         error: Box<ClientEvent>,
     },
     Link,
+    /// The broker itself, which needs no response.
+    Internal,
     /// A client that already got an error for an overdue add; the entry may still be stored.
     TimedOut,
 }
@@ -74,7 +76,7 @@ impl Source {
     fn producer(&self) -> Option<ProducerKey> {
         match self {
             Self::Client { key, .. } | Self::Rejected { key, .. } => Some(*key),
-            Self::Link | Self::TimedOut => None,
+            Self::Link | Self::Internal | Self::TimedOut => None,
         }
     }
 }
@@ -198,7 +200,8 @@ impl PublishQueue {
 
     /// Whether any producer waits for a response. Timed-out publishes precede all others.
     fn is_awaited(&self) -> bool {
-        let mut from_clients = self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link));
+        let mut from_clients =
+            self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link | Source::Internal));
         from_clients.next().is_some_and(|last| last.source.producer().is_some())
     }
 
@@ -334,7 +337,7 @@ impl PublishQueue {
                 );
             }
             Source::Link => links.handle_link_stored(log, env),
-            Source::TimedOut => (),
+            Source::Internal | Source::TimedOut => (),
         }
     }
 }
@@ -371,6 +374,14 @@ pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<EntryVi
 }
 
 impl Publishing {
+    /// Appends an entry of the broker's own in Pulsar's format, without a response or quota. Returns the message index after it.
+    /// After an error the caller must abort the topic.
+    pub fn append_internal(&mut self, body: Bytes, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Result<u64, String> {
+        let hints = EntryView::validate(EntryFormat::Pulsar, &body).map_err(|error| error.to_string())?;
+        self.queue.append(Source::Internal, None, NewEntry::new(body, &hints, None, None, env.core), log, env)?;
+        Ok(self.queue.next_index)
+    }
+
     /// The log confirmed the oldest add.
     pub(crate) fn handle_persisted(
         &mut self,

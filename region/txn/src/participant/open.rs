@@ -56,7 +56,7 @@ impl Open {
 
     pub(super) fn register(&mut self, access: Access, after: Position, push: u64) {
         self.registered[access as usize] = Some(push);
-        self.after = self.after.or((access == Access::Publish).then_some(after));
+        self.after = self.after.or_else(|| (access == Access::Publish).then_some(after));
     }
 
     /// Schedules the next question to the coordinator: after a longer pause, or just after the deadline.

@@ -61,7 +61,7 @@ impl PublishQueue {
                     (key, ClientEvent::SendError { producer_id, sequence_id, code, text })
                 }
                 Source::Rejected { key, error } => (key, *error),
-                Source::Link | Source::TimedOut => continue,
+                Source::Link | Source::Internal | Source::TimedOut => continue,
             };
             env.out.emit(key.conn, error);
             if let Some(on_close) = on_close {
