@@ -1,0 +1,439 @@
+//! The transaction coordinator: two-phase commit over topics, with its state in a [`Table`].
+//!
+//! A topic votes by storing a registration, messages and acknowledgements before their receipts, so ending a transaction needs
+//! only the decision and its delivery.
+//!
+//! **States**  of a transaction: Open → Committing | Aborting → finished, of which only the outcome is kept.
+//!
+//! **Invariants**
+//! - I1  a decision is durable before any topic or client learns it, and never changes.
+//! - I2  a request to end a transaction succeeds only once every topic has applied the decision.
+//! - I3  "unknown or aborted" is reported only after a later write is durable. A coordinator that was replaced without noticing
+//!   does not know the transactions of its successor, and cannot write.
+//! - I4  an id is used once: also in other regions, and after the table was lost or restored from an old disk.
+//!
+//! **Out of scope**  Permissions on topics (`broker`), carrying messages (`broker::txn_routing`), the log (`topic::coordinator`).
+//!
+//! **Tests**  `coordinator/tests.rs`; `chaos/sim` checks atomicity and isolation in whole regions.
+
+mod outcomes;
+mod quotas;
+mod rows;
+#[cfg(test)]
+mod tests;
+mod transaction;
+
+use api::event::{BrokerError, ErrorCode};
+use api::io::{AdminId, ConnId};
+use api::txn::{CoordinatorStats, Outcome, Signal, TxnActionKind, TxnInfo, TxnMessage, TxnStatus};
+use base::{Mono, Now, RegionId, TxnId};
+use outcomes::Outcomes;
+use quotas::Quotas;
+pub use rows::Member;
+use rows::{Header, member_key, txn_key};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use table::{Change, CorruptEntry, Table, Version};
+use transaction::Transaction;
+
+/// The time-out of a transaction whose client names none, and the longest one.
+const TIMEOUT_DEFAULT_MS: u64 = 60_000;
+const TIMEOUT_MAX_MS: u64 = 7 * 24 * 3_600_000;
+/// Responses and messages that may wait for the log.
+const DEFERRED_MAX: usize = 100_000;
+/// Timers handled in one step.
+const DUE_AT_ONCE_MAX: usize = 256;
+
+/// Who waits for the result of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Requester {
+    Client { conn: ConnId, request_id: u64, kind: TxnActionKind },
+    Admin(AdminId),
+}
+
+/// A request, with the identity behind it.
+#[derive(Clone, Debug)]
+pub struct Call {
+    pub requester: Requester,
+    /// `None` where authorization is off.
+    pub role: Option<String>,
+    /// It may act on the transactions of other roles.
+    pub is_super_user: bool,
+}
+
+/// What the coordinator's host must do.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Effect {
+    Respond { to: Requester, txn: TxnId, result: Result<(), BrokerError> },
+    Send(TxnMessage),
+    Alarm(String),
+}
+
+/// One of a region's coordinators.
+#[derive(Debug)]
+pub struct Coordinator {
+    id: u64,
+    region: RegionId,
+    table: Table,
+    unfinished: BTreeMap<u64, Transaction>,
+    timers: BTreeSet<(Mono, u64)>,
+    outcomes: Outcomes,
+    quotas: Quotas,
+    /// Effects that wait until this version of the table is durable.
+    deferred: BTreeMap<Version, Vec<Effect>>,
+    deferred_count: usize,
+    /// Transactions whose decision is in this version of the table.
+    deciding: BTreeSet<(Version, u64)>,
+    stats: CoordinatorStats,
+    effects: Vec<Effect>,
+}
+
+impl Coordinator {
+    /// Resumes from a replayed table.
+    ///
+    /// # Errors
+    /// A row cannot be read.
+    pub fn open(id: u64, region: RegionId, table: Table, now: Now) -> Result<Self, CorruptEntry> {
+        let last_sequence = rows::last_sequence(&table)?.max(rows::sequence_floor(region, now.wall_ms)); // I4
+        let stored = rows::transactions(&table)?;
+        let mut coordinator = Self {
+            id,
+            region,
+            outcomes: Outcomes::open(&table),
+            table,
+            unfinished: BTreeMap::new(),
+            timers: BTreeSet::new(),
+            quotas: Quotas::default(),
+            deferred: BTreeMap::new(),
+            deferred_count: 0,
+            deciding: BTreeSet::new(),
+            stats: CoordinatorStats { last_sequence, ..CoordinatorStats::default() },
+            effects: Vec::new(),
+        };
+        for (sequence, header, members) in stored {
+            let mut txn = Transaction::new(coordinator.id_of(sequence), header, Version::default(), now);
+            members.into_iter().for_each(|member| txn.add_member(member));
+            coordinator.quotas.charge(txn.header.owner.as_ref(), 1, txn.member_bytes);
+            if txn.header.outcome.is_some() {
+                coordinator.deciding.insert((Version::default(), sequence));
+            }
+            coordinator.keep(txn);
+        }
+        coordinator.handle_durable(now);
+        Ok(coordinator)
+    }
+
+    /// The table, whose entries the host appends and confirms; [`Self::handle_durable`] must follow a confirmation.
+    pub fn table_mut(&mut self) -> &mut Table {
+        &mut self.table
+    }
+
+    pub fn take_effects(&mut self) -> Vec<Effect> {
+        std::mem::take(&mut self.effects)
+    }
+
+    fn id_of(&self, sequence: u64) -> TxnId {
+        TxnId { coordinator: self.id, sequence }
+    }
+
+    // ---- requests ----
+
+    pub fn begin(&mut self, call: Call, timeout_ms: u64, now: Now) {
+        let allowed = check_timeout(timeout_ms)
+            .and_then(|()| self.check_backlog())
+            .and_then(|()| self.quotas.check(call.role.as_ref(), 1, 0));
+        if let Err(error) = allowed {
+            return self.reject(call.requester, self.id_of(0), error);
+        }
+        self.stats.last_sequence += 1;
+        self.stats.created_total += 1;
+        let txn = self.id_of(self.stats.last_sequence);
+        let deadline_ms = now.wall_ms + if timeout_ms == 0 { TIMEOUT_DEFAULT_MS } else { timeout_ms };
+        let header = Header { owner: call.role, opened_ms: now.wall_ms, deadline_ms, outcome: None };
+        let version = self.table.write(&[
+            Change::Put(rows::LAST_SEQUENCE, &txn.sequence.to_be_bytes()),
+            Change::Put(&txn_key(txn.sequence), &header.encode()),
+        ]);
+        self.quotas.charge(header.owner.as_ref(), 1, 0);
+        self.keep(Transaction::new(txn, header, version, now));
+        self.defer(version, Effect::Respond { to: call.requester, txn, result: Ok(()) });
+    }
+
+    /// Adds topics or subscriptions, on which the caller has the permission, and responds once each has registered.
+    pub fn add(&mut self, call: &Call, id: TxnId, members: Vec<Member>, now: Now) {
+        let Some(mut txn) = self.take_for(call, id, None) else { return };
+        let new: BTreeSet<&Member> = members.iter().filter(|member| !txn.has_member(member)).collect();
+        let bytes = new.iter().map(|member| member.bytes()).sum();
+        let allowed = txn.check_room(bytes).and_then(|()| self.quotas.check(txn.header.owner.as_ref(), 0, bytes));
+        if txn.header.outcome.is_some() {
+            self.defer_rejection(txn.version, call.requester, id, txn.not_open());
+        } else if let Err(error) = allowed {
+            self.reject(call.requester, id, error);
+        } else {
+            if !new.is_empty() {
+                let keys: Vec<Vec<u8>> = new.iter().map(|member| member_key(id.sequence, member)).collect();
+                txn.version = self.table.write(&keys.iter().map(|key| Change::Put(key, b"")).collect::<Vec<_>>());
+                self.quotas.charge(txn.header.owner.as_ref(), 0, bytes);
+            }
+            members.iter().for_each(|member| txn.add_member(member.clone()));
+            let responses = txn.register(call.requester, &members, now, &mut self.effects);
+            self.defer_all(txn.version, responses);
+        }
+        self.keep(txn);
+    }
+
+    /// Commits or aborts. Repeating the request gives the same result.
+    pub fn end(&mut self, call: &Call, id: TxnId, outcome: Outcome, now: Now) {
+        let Some(mut txn) = self.take_for(call, id, Some(outcome)) else { return };
+        if txn.header.outcome.is_none() && now.mono >= txn.expires {
+            self.time_out(&mut txn);
+        } else if txn.header.outcome.is_none() {
+            self.decide(&mut txn, outcome);
+        }
+        if txn.header.outcome != Some(outcome) {
+            let error = wrong_outcome(id, outcome);
+            self.defer_rejection(txn.version, call.requester, id, error);
+        } else if let Err(error) = txn.await_end(call.requester) {
+            self.reject(call.requester, id, error);
+        }
+        self.keep(txn);
+    }
+
+    /// Takes an unfinished transaction that the caller may act on; otherwise responds. `wanted` is the outcome that it asks for.
+    fn take_for(&mut self, call: &Call, id: TxnId, wanted: Option<Outcome>) -> Option<Transaction> {
+        let to = call.requester;
+        let owner = self.unfinished.get(&id.sequence).map(|txn| &txn.header.owner);
+        let error = match (owner, Outcomes::get(&self.table, id.sequence)) {
+            _ if self.deferred_count >= DEFERRED_MAX => self.check_backlog().err()?,
+            (Some(owner), _) if call.is_super_user || owner.is_none() || call.role.is_none() || *owner == call.role => {
+                return self.take(id.sequence);
+            }
+            (Some(_), _) => (ErrorCode::TxnNotFound, format!("transaction {id} belongs to another role")),
+            (None, Some(Outcome::Commit)) if wanted == Some(Outcome::Commit) => {
+                self.effects.push(Effect::Respond { to, txn: id, result: Ok(()) });
+                return None;
+            }
+            (None, Some(Outcome::Commit)) => wrong_outcome(id, Outcome::Abort),
+            (None, known) => {
+                let result = match known {
+                    Some(_) if wanted == Some(Outcome::Abort) => Ok(()),
+                    Some(_) => Err(wrong_outcome(id, Outcome::Commit)),
+                    None => Err(self.unknown(id)),
+                };
+                let version = self.table.write(&[]); // I3
+                self.defer(version, Effect::Respond { to, txn: id, result });
+                return None;
+            }
+        };
+        self.reject(to, id, error);
+        None
+    }
+
+    fn unknown(&self, id: TxnId) -> BrokerError {
+        let cause = match rows::region_of(id.sequence) == Some(self.region) {
+            true => "it never began, or ended too long ago",
+            false => "it did not begin in this region, and a transaction cannot move to another one",
+        };
+        (ErrorCode::TxnNotFound, format!("transaction {id} is unknown: {cause}"))
+    }
+
+    fn check_backlog(&self) -> Result<(), BrokerError> {
+        if self.deferred_count < DEFERRED_MAX {
+            return Ok(());
+        }
+        let text = format!("{DEFERRED_MAX} requests wait for the log of transaction coordinator {}: try again", self.id);
+        Err((ErrorCode::TooMany, text))
+    }
+
+    // ---- decisions ----
+
+    fn decide(&mut self, txn: &mut Transaction, outcome: Outcome) {
+        txn.header.outcome = Some(outcome);
+        txn.version = self.table.write(&[Change::Put(&txn_key(txn.id.sequence), &txn.header.encode())]);
+        self.deciding.insert((txn.version, txn.id.sequence)); // I1
+        let responses = txn.stop_registering();
+        self.defer_all(txn.version, responses);
+    }
+
+    fn time_out(&mut self, txn: &mut Transaction) {
+        self.stats.timed_out_total += 1;
+        // The first, second, fourth and so on, so that a client cannot flood the log.
+        if self.stats.timed_out_total.is_power_of_two() {
+            let Header { owner, opened_ms, deadline_ms, .. } = &txn.header;
+            let role = owner.as_ref().map(|role| format!(" of role {role:?}")).unwrap_or_default();
+            self.effects.push(Effect::Alarm(format!(
+                "transaction {}{role} was aborted after its time-out of {} ms; {} have timed out on this coordinator",
+                txn.id,
+                deadline_ms - opened_ms,
+                self.stats.timed_out_total
+            )));
+        }
+        self.decide(txn, Outcome::Abort);
+    }
+
+    /// Releases what waited for the entries that the host has confirmed.
+    pub fn handle_durable(&mut self, now: Now) {
+        while let Some(first) = self.deferred.first_entry().filter(|first| self.table.is_durable(*first.key())) {
+            self.deferred_count -= first.get().len();
+            self.effects.extend(first.remove());
+        }
+        while let Some(&(_, sequence)) = self.deciding.first().filter(|(version, _)| self.table.is_durable(*version)) {
+            self.deciding.pop_first();
+            if let Some(mut txn) = self.take(sequence) {
+                txn.start_ending(now, &mut self.effects);
+                self.keep(txn);
+            }
+        }
+    }
+
+    /// Handles a topic's message.
+    pub fn handle_message(&mut self, message: TxnMessage) {
+        let TxnMessage { txn: id, topic, signal } = message;
+        let Some(mut txn) = self.take(id.sequence) else {
+            if signal == Signal::Resolve && self.check_backlog().is_ok() {
+                // A topic that took part has applied the outcome already, so this is a registration that arrived late.
+                let version = self.table.write(&[]); // I3
+                self.defer(version, Effect::Send(TxnMessage { txn: id, topic, signal: Signal::End(Outcome::Abort) }));
+            }
+            return;
+        };
+        match signal {
+            Signal::Registered { access, refusal } => {
+                let responses = txn.handle_registered(&topic, access, refusal);
+                self.defer_all(txn.version, responses);
+            }
+            Signal::Ended => txn.handle_ended(&topic),
+            Signal::Resolve => txn.handle_resolve(topic, &mut self.effects),
+            Signal::Register(_) | Signal::End(_) => (),
+        }
+        self.keep(txn);
+    }
+
+    fn finish(&mut self, txn: Transaction, outcome: Outcome) {
+        self.outcomes.record(&mut self.table, txn.id.sequence, outcome, Change::RemovePrefix(&txn_key(txn.id.sequence)));
+        self.quotas.release(txn.header.owner.as_ref(), txn.member_bytes);
+        match outcome {
+            Outcome::Commit => self.stats.committed_total += 1,
+            Outcome::Abort => self.stats.aborted_total += 1,
+        }
+        // I2. If this write is lost, the next owner delivers the same decision again.
+        self.effects.extend(txn.requesters().map(|to| Effect::Respond { to, txn: txn.id, result: Ok(()) }));
+    }
+
+    // ---- bookkeeping ----
+
+    /// Removes a transaction for a change; [`Self::keep`] puts it back.
+    fn take(&mut self, sequence: u64) -> Option<Transaction> {
+        let txn = self.unfinished.remove(&sequence)?;
+        txn.next_deadline().map(|due| self.timers.remove(&(due, sequence)));
+        Some(txn)
+    }
+
+    fn keep(&mut self, txn: Transaction) {
+        if let Some(outcome) = txn.finished() {
+            return self.finish(txn, outcome);
+        }
+        self.timers.extend(txn.next_deadline().map(|due| (due, txn.id.sequence)));
+        self.unfinished.insert(txn.id.sequence, txn);
+    }
+
+    fn reject(&mut self, to: Requester, txn: TxnId, error: BrokerError) {
+        self.effects.push(Effect::Respond { to, txn, result: Err(error) });
+    }
+
+    fn defer_rejection(&mut self, version: Version, to: Requester, txn: TxnId, error: BrokerError) {
+        self.defer(version, Effect::Respond { to, txn, result: Err(error) });
+    }
+
+    fn defer_all(&mut self, version: Version, effects: Vec<Effect>) {
+        effects.into_iter().for_each(|effect| self.defer(version, effect));
+    }
+
+    fn defer(&mut self, version: Version, effect: Effect) {
+        if self.table.is_durable(version) {
+            return self.effects.push(effect);
+        }
+        self.deferred_count += 1;
+        self.deferred.entry(version).or_default().push(effect);
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        self.timers.first().map(|(due, _)| *due)
+    }
+
+    /// Aborts transactions that have timed out, and repeats messages without a reply.
+    pub fn on_deadline(&mut self, now: Now) {
+        let due = self.timers.iter().take_while(|(due, _)| *due <= now.mono).take(DUE_AT_ONCE_MAX);
+        for sequence in due.map(|(_, sequence)| *sequence).collect::<Vec<_>>() {
+            let Some(mut txn) = self.take(sequence) else { continue };
+            if txn.header.outcome.is_none() && txn.expires <= now.mono {
+                self.time_out(&mut txn);
+            } else {
+                txn.retry(now, &mut self.effects);
+            }
+            self.keep(txn);
+        }
+    }
+
+    /// Ends the coordinator, and returns the requests that have no response yet.
+    pub fn close(self) -> Vec<(Requester, TxnId)> {
+        let effects = self.effects.into_iter().chain(self.deferred.into_values().flatten());
+        let deferred = effects.filter_map(|effect| match effect {
+            Effect::Respond { to, txn, .. } => Some((to, txn)),
+            Effect::Send(_) | Effect::Alarm(_) => None,
+        });
+        deferred.chain(self.unfinished.values().flat_map(|txn| txn.requesters().map(|to| (to, txn.id)))).collect()
+    }
+
+    // ---- reports ----
+
+    pub fn stats(&self, now: Now) -> CoordinatorStats {
+        let oldest = self.unfinished.values().next();
+        CoordinatorStats {
+            low_watermark: oldest.map_or(self.stats.last_sequence, |txn| txn.id.sequence - 1),
+            unfinished: self.unfinished.len() as u64,
+            oldest_age_ms: oldest.map_or(0, |txn| now.wall_ms.saturating_sub(txn.header.opened_ms)),
+            ..self.stats
+        }
+    }
+
+    /// The unfinished transactions of at least this age, oldest first.
+    pub fn list(&self, age: Duration, now: Now) -> impl Iterator<Item = TxnInfo> + '_ {
+        let is_old = move |txn: &&Transaction| Duration::from_millis(now.wall_ms.saturating_sub(txn.header.opened_ms)) >= age;
+        self.unfinished.values().take_while(is_old).map(Transaction::info)
+    }
+
+    /// # Errors
+    /// The transaction is unknown.
+    pub fn describe(&self, id: TxnId) -> Result<TxnInfo, BrokerError> {
+        if let Some(txn) = self.unfinished.get(&id.sequence) {
+            return Ok(txn.info());
+        }
+        let status = match Outcomes::get(&self.table, id.sequence).ok_or_else(|| self.unknown(id))? {
+            Outcome::Commit => TxnStatus::Committed,
+            Outcome::Abort => TxnStatus::Aborted,
+        };
+        let (produced, acked) = Default::default();
+        Ok(TxnInfo { txn: id, status, owner: None, opened_ms: 0, deadline_ms: 0, produced, acked })
+    }
+}
+
+fn check_timeout(timeout_ms: u64) -> Result<(), BrokerError> {
+    if timeout_ms <= TIMEOUT_MAX_MS {
+        return Ok(());
+    }
+    let text = format!("a transaction's time-out is at most {TIMEOUT_MAX_MS} ms (7 days), not {timeout_ms}: shorten it");
+    Err((ErrorCode::NotAllowed, text))
+}
+
+/// The error for a request that wants the other outcome.
+fn wrong_outcome(id: TxnId, wanted: Outcome) -> BrokerError {
+    match wanted {
+        // Not `InvalidTxnStatus`, which Flink takes for "committed already".
+        Outcome::Commit => (
+            ErrorCode::TxnNotFound,
+            format!("transaction {id} was aborted, on request or by its time-out: repeat its work in a new one"),
+        ),
+        Outcome::Abort => (ErrorCode::InvalidTxnStatus, format!("transaction {id} is committed")),
+    }
+}

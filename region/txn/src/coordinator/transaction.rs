@@ -1,0 +1,225 @@
+//! One unfinished transaction: its topics, the replies that it waits for, and the requests that wait for those.
+
+use super::rows::{Header, Member};
+use super::{Effect, Requester};
+use api::event::{BrokerError, ErrorCode};
+use api::txn::{Access, Outcome, Registration, Signal, TxnInfo, TxnMessage, TxnStatus};
+use base::{Mono, Now, TopicName, TxnId, earliest};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use table::Version;
+
+/// The names of a transaction's topics and subscriptions, as [`Member::bytes`] counts them: about 15,000 partitions.
+const MEMBER_BYTES_MAX: u64 = 2 << 20;
+/// Requests that may wait for one registration, or for the end.
+const WAITERS_MAX: usize = 64;
+/// The first and the longest wait before a message is repeated.
+const RETRY_MIN: Duration = Duration::from_millis(100);
+const RETRY_MAX: Duration = Duration::from_secs(1);
+
+type Target = (TopicName, Access);
+
+/// A request to add members, with the registrations that it needs after the one it waits for.
+#[derive(Debug)]
+struct AddRequest {
+    to: Requester,
+    rest: Vec<Target>,
+}
+
+#[derive(Debug)]
+pub(super) struct Transaction {
+    pub id: TxnId,
+    pub header: Header,
+    /// The table's entry with its latest change.
+    pub version: Version,
+    pub expires: Mono,
+    pub member_bytes: u64,
+    members: BTreeSet<Member>,
+    /// Not stored: after a restart a topic is asked again when a client adds it again.
+    registered: BTreeSet<Target>,
+    registering: BTreeMap<Target, Vec<AddRequest>>,
+    /// The topics that have not applied the decision; `None` until the decision is durable.
+    ending: Option<BTreeSet<TopicName>>,
+    end_waiters: Vec<Requester>,
+    /// When messages without a reply are repeated, and the wait before that.
+    retry: Option<(Mono, Duration)>,
+}
+
+impl Transaction {
+    pub(super) fn new(id: TxnId, header: Header, version: Version, now: Now) -> Self {
+        // The next owner's clock may be behind, and must not lengthen the time-out.
+        let left_ms = header.deadline_ms.saturating_sub(now.wall_ms.max(header.opened_ms));
+        Self {
+            id,
+            header,
+            version,
+            expires: now.mono + Duration::from_millis(left_ms),
+            member_bytes: 0,
+            members: BTreeSet::new(),
+            registered: BTreeSet::new(),
+            registering: BTreeMap::new(),
+            ending: None,
+            end_waiters: Vec::new(),
+            retry: None,
+        }
+    }
+
+    pub(super) fn has_member(&self, member: &Member) -> bool {
+        self.members.contains(member)
+    }
+
+    pub(super) fn add_member(&mut self, member: Member) {
+        let bytes = member.bytes();
+        if self.members.insert(member) {
+            self.member_bytes += bytes;
+        }
+    }
+
+    pub(super) fn check_room(&self, bytes: u64) -> Result<(), BrokerError> {
+        if self.member_bytes + bytes <= MEMBER_BYTES_MAX {
+            return Ok(());
+        }
+        let (id, count) = (self.id, self.members.len());
+        let text = format!(
+            "transaction {id} has {count} topics and subscriptions, and their names may take {MEMBER_BYTES_MAX} bytes: use \
+             several transactions"
+        );
+        Err((ErrorCode::NotAllowed, text))
+    }
+
+    pub(super) fn not_open(&self) -> BrokerError {
+        let state = if self.header.outcome == Some(Outcome::Commit) { "committed" } else { "aborted" };
+        (ErrorCode::InvalidTxnStatus, format!("transaction {} is being {state}: begin a new one", self.id))
+    }
+
+    fn send(&self, topic: TopicName, signal: Signal) -> Effect {
+        Effect::Send(TxnMessage { txn: self.id, topic, signal })
+    }
+
+    fn registration(&self, (topic, access): &Target) -> Effect {
+        let wanted = Registration { access: *access, owner: self.header.owner.clone(), deadline_ms: self.header.deadline_ms };
+        self.send(topic.clone(), Signal::Register(wanted))
+    }
+
+    fn respond(&self, to: Requester, result: Result<(), BrokerError>) -> Effect {
+        Effect::Respond { to, txn: self.id, result }
+    }
+
+    // ---- registration: these return responses, which the caller sends once the members are durable ----
+
+    pub(super) fn register(&mut self, to: Requester, members: &[Member], now: Now, fx: &mut Vec<Effect>) -> Vec<Effect> {
+        let rest: Vec<Target> = members.iter().map(|member| (member.topic.clone(), member.access())).collect();
+        for target in &rest {
+            if !self.registered.contains(target) && !self.registering.contains_key(target) {
+                fx.push(self.registration(target));
+                self.registering.insert(target.clone(), Vec::new());
+                self.retry.get_or_insert((now.mono + RETRY_MIN, RETRY_MIN));
+            }
+        }
+        self.advance(AddRequest { to, rest }).into_iter().collect()
+    }
+
+    /// Lets the request wait for its next missing registration, or returns its response.
+    fn advance(&mut self, mut request: AddRequest) -> Option<Effect> {
+        while let Some(target) = request.rest.pop() {
+            let error = match self.registering.get_mut(&target) {
+                Some(waiters) if waiters.len() < WAITERS_MAX => {
+                    waiters.push(request);
+                    return None;
+                }
+                Some(_) => (ErrorCode::TooMany, format!("{WAITERS_MAX} requests already wait for topic {}", target.0)),
+                None if self.registered.contains(&target) => continue,
+                None => (ErrorCode::NotAllowed, format!("topic {} has refused transaction {}", target.0, self.id)),
+            };
+            return Some(self.respond(request.to, Err(error)));
+        }
+        Some(self.respond(request.to, Ok(())))
+    }
+
+    pub(super) fn handle_registered(&mut self, topic: &TopicName, access: Access, refusal: Option<String>) -> Vec<Effect> {
+        let Some((target, waiters)) = self.registering.remove_entry(&(topic.clone(), access)) else { return Vec::new() };
+        self.retry = self.retry.filter(|_| !self.registering.is_empty());
+        if let Some(reason) = refusal {
+            let error = || Err((ErrorCode::NotAllowed, reason.clone()));
+            return waiters.into_iter().map(|request| self.respond(request.to, error())).collect();
+        }
+        self.registered.insert(target);
+        waiters.into_iter().filter_map(|request| self.advance(request)).collect()
+    }
+
+    /// The transaction is decided: rejects the requests that still wait for a registration.
+    pub(super) fn stop_registering(&mut self) -> Vec<Effect> {
+        self.retry = None;
+        let waiters = std::mem::take(&mut self.registering).into_values().flatten();
+        waiters.map(|request| self.respond(request.to, Err(self.not_open()))).collect()
+    }
+
+    // ---- the end ----
+
+    pub(super) fn await_end(&mut self, to: Requester) -> Result<(), BrokerError> {
+        if self.end_waiters.len() >= WAITERS_MAX {
+            let text = format!("{WAITERS_MAX} requests already wait for the end of transaction {}: try again", self.id);
+            return Err((ErrorCode::TooMany, text));
+        }
+        self.end_waiters.push(to);
+        Ok(())
+    }
+
+    /// The decision is durable: sends it to every topic.
+    pub(super) fn start_ending(&mut self, now: Now, fx: &mut Vec<Effect>) {
+        self.ending = Some(self.members.iter().map(|member| member.topic.clone()).collect());
+        self.retry(now, fx);
+    }
+
+    pub(super) fn handle_ended(&mut self, topic: &TopicName) {
+        if let Some(ending) = &mut self.ending {
+            ending.remove(topic);
+        }
+    }
+
+    /// Repeats the decision for a topic that lacks it. Any other topic asks again, and is answered after the transaction has finished.
+    pub(super) fn handle_resolve(&self, topic: TopicName, fx: &mut Vec<Effect>) {
+        if let (Some(ending), Some(outcome)) = (&self.ending, self.header.outcome)
+            && ending.contains(&topic)
+        {
+            fx.push(self.send(topic, Signal::End(outcome)));
+        }
+    }
+
+    /// The outcome, once every topic has applied it.
+    pub(super) fn finished(&self) -> Option<Outcome> {
+        self.header.outcome.filter(|_| self.ending.as_ref().is_some_and(BTreeSet::is_empty))
+    }
+
+    /// Everyone who waits for a response.
+    pub(super) fn requesters(&self) -> impl Iterator<Item = Requester> + '_ {
+        self.registering.values().flatten().map(|request| request.to).chain(self.end_waiters.iter().copied())
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.retry.map(|(due, _)| due), self.header.outcome.is_none().then_some(self.expires))
+    }
+
+    /// Sends the messages that have no reply yet.
+    pub(super) fn retry(&mut self, now: Now, fx: &mut Vec<Effect>) {
+        fx.extend(self.registering.keys().map(|target| self.registration(target)));
+        if let (Some(ending), Some(outcome)) = (&self.ending, self.header.outcome) {
+            fx.extend(ending.iter().map(|topic| self.send(topic.clone(), Signal::End(outcome))));
+        }
+        let wait = self.retry.map_or(RETRY_MIN, |(_, wait)| RETRY_MAX.min(wait * 2));
+        self.retry = Some((now.mono + wait, wait));
+    }
+
+    pub(super) fn info(&self) -> TxnInfo {
+        let Header { owner, opened_ms, deadline_ms, outcome } = self.header.clone();
+        let status = match outcome {
+            None => TxnStatus::Open,
+            Some(Outcome::Commit) => TxnStatus::Committing,
+            Some(Outcome::Abort) => TxnStatus::Aborting,
+        };
+        let produced = self.members.iter().filter(|member| member.subscription.is_none());
+        let acked = self.members.iter().filter_map(|member| Some((member.topic.clone(), member.subscription.clone()?)));
+        let produced = produced.map(|member| member.topic.clone()).collect();
+        TxnInfo { txn: self.id, status, owner, opened_ms, deadline_ms, produced, acked: acked.collect() }
+    }
+}

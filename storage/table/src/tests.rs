@@ -1,0 +1,86 @@
+//! Random writes, snapshots and crashes against a plain map.
+
+use crate::{Change, CorruptEntry, LogEntry, Table};
+use base::Rng;
+use std::collections::BTreeMap;
+
+type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
+
+fn rows(table: &Table) -> Rows {
+    table.rows(b"").map(|(key, value)| (key.to_vec(), value.to_vec())).collect()
+}
+
+fn replayed(entries: &[(LogEntry, Rows)]) -> Table {
+    let mut table = Table::new(40);
+    entries.iter().for_each(|(entry, _)| table.replay(&entry.bytes).unwrap());
+    table
+}
+
+fn write_randomly(table: &mut Table, model: &mut Rows, rng: &mut Rng) {
+    let [group, member, other, value] = [0; 4].map(|_| u8::try_from(rng.range(0, 7)).unwrap());
+    let (key, second, value) = ([group, member], [other, member], [value; 5]);
+    match rng.range(0, 10) {
+        0 => {
+            table.write(&[Change::RemovePrefix(&[group])]);
+            model.retain(|key, _| key[0] != group);
+        }
+        1..4 => {
+            table.write(&[Change::Remove(&key), Change::Put(&second, &value)]);
+            model.remove(&key[..]);
+            model.insert(second.to_vec(), value.to_vec());
+        }
+        _ => {
+            table.write(&[Change::Put(&key, &value)]);
+            model.insert(key.to_vec(), value.to_vec());
+        }
+    }
+}
+
+#[test]
+fn i1_i2_a_replay_finds_the_rows_as_of_the_last_stored_entry() {
+    for seed in 0..20 {
+        let (mut rng, mut table, mut model) = (Rng::new(seed), Table::new(40), Rows::new());
+        // The log with the expected rows after each entry, its durable length, and where a replay must start.
+        let (mut log, mut durable, mut needed) = (Vec::<(LogEntry, Rows)>::new(), 0, 0);
+        for _ in 0..400 {
+            (0..rng.range(0, 3)).for_each(|_| write_randomly(&mut table, &mut model, &mut rng));
+            log.extend(std::iter::from_fn(|| table.take_entry()).map(|entry| (entry, model.clone())));
+            let stored = usize::try_from(rng.range(durable as u64, log.len() as u64 + 1)).unwrap().min(log.len());
+            for index in durable..stored {
+                table.confirm(log[index].0.version);
+                if log[index].0.ends_snapshot {
+                    needed = log[..=index].iter().rposition(|(entry, _)| entry.starts_snapshot).unwrap();
+                }
+            }
+            durable = stored;
+            if rng.range(0, 30) == 0 {
+                log.truncate(durable);
+                let start = needed.saturating_sub(usize::try_from(rng.range(0, 5)).unwrap());
+                table = replayed(&log[start..]);
+                model = log.last().map(|(_, rows)| rows.clone()).unwrap_or_default();
+            }
+            assert_eq!(rows(&table), model, "seed {seed}");
+        }
+        assert!(log.len() - needed < log.len() / 2, "seed {seed}: snapshots free the log");
+    }
+}
+
+#[test]
+fn i3_a_snapshot_has_one_entry_in_flight() {
+    let mut table = Table::new(40);
+    for key in 0..20 {
+table.write(&[Change::Put(&[key], &[0; 20])]);
+}
+    let (writes, first) = (table.take_entry().unwrap(), table.take_entry().unwrap());
+    assert!(!writes.starts_snapshot && first.starts_snapshot && !first.ends_snapshot);
+    assert!(table.take_entry().is_none());
+    table.confirm(first.version);
+    assert!(table.is_durable(writes.version) && table.take_entry().is_some());
+}
+
+#[test]
+fn a_damaged_entry_is_refused() {
+    for entry in [&[9][..], &[1, 0, 0, 0, 5, 1], &[2, 0]] {
+        assert_eq!(Table::new(40).replay(entry), Err(CorruptEntry));
+    }
+}
