@@ -320,6 +320,13 @@ impl TopicName {
         Self { local: format!("{}-partition-{index}", self.local).into(), ..self.clone() }
     }
 
+    /// Whether this is the topic of the transaction coordinators, or one of its partitions.
+    pub fn is_coordinator(&self) -> bool {
+        (self.tenant().as_str(), self.namespace.local()) == ("pulsar", "system")
+            && self.is_persistent()
+            && self.partitioned().local() == "transaction_coordinator_assign"
+    }
+
     /// Whether this is a system topic, used internally by Meridian or its clients and omitted from listings.
     pub fn is_system(&self) -> bool {
         let local = self.partitioned();

@@ -10,7 +10,8 @@
 //! - I1  default deny: anything that no rule allows is denied, including an operation on the wrong kind of object.
 //! - I2  a denial depends only on the request, never on what exists: an unknown tenant and a forbidden one get the same error, so
 //!   that names of other tenants cannot be probed.
-//! - I3  system topics and the namespace `pulsar/system` are open to super users only.
+//! - I3  system topics and the namespace `pulsar/system` are open to super users only, except for lookups of the
+//!   transaction coordinators.
 //! - I4  in a suspended tenant no client produces or consumes, and its own roles may only read its record. Only callers that
 //!   would otherwise be allowed learn of the suspension.
 //!
@@ -95,7 +96,8 @@ fn check_permissions(
 
 fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> bool {
     if is_system(on) {
-        return false; // I3
+        // I3. Every client must find the transaction coordinators.
+        return op == Operation::Lookup && on.topic().is_some_and(TopicName::is_coordinator);
     }
     match op.needs() {
         Needs::SuperUser => false,

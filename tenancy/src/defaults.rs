@@ -60,6 +60,7 @@ pub struct BrokerDefaults {
     pub compaction_threshold_bytes: u64,
     pub subscription_expiration_minutes: u32,
     pub delayed_delivery: DelayedDelivery,
+    pub transactions: bool,
     pub inactive_topics: InactiveTopics,
     /// The duration of `inactive_topics` as it was given; without it the frequency is the duration, as in Pulsar.
     pub inactive_after_s: Option<i32>,
@@ -180,6 +181,7 @@ impl BrokerDefaults {
             compaction_threshold_bytes: 0,
             subscription_expiration_minutes: 0,
             delayed_delivery: DelayedDelivery::default(),
+            transactions: true,
             inactive_topics: InactiveTopics { max_inactive_duration_seconds: 60, ..InactiveTopics::default() },
             inactive_after_s: None,
             inactive_frequency_s: 60,

@@ -171,6 +171,8 @@ const ROWS: &[RegionSetting] = rows! {
     AtStart "topics" "max_unacked_messages_per_subscription" "maxUnackedMessagesPerSubscription" (limit max_unacked_messages_per_subscription)
     /// Compact a topic after it has grown by this many bytes; 0 disables automatic compaction.
     AtStart "topics" "compaction_threshold" "brokerServiceCompactionThresholdInBytes" (limit compaction_threshold_bytes)
+    /// Let clients use transactions.
+    AtStart "topics" "transactions" "transactionCoordinatorEnabled" (flag transactions)
     /// Honor the delivery times of messages.
     AtStart "topics" "delayed_delivery" "delayedDeliveryEnabled" (flag delayed_delivery.active)
     /// Longest delay that a producer may request.

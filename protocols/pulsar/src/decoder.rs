@@ -117,7 +117,7 @@ pub fn publish(command: &CommandSend, payload: Option<Bytes>) -> PublishRequest 
         highest_sequence_id: command.highest_sequence_id,
         format,
         body,
-        txn: None,
+        txn: crate::transactions::named(command.txnid_most_bits, command.txnid_least_bits),
     }
 }
 
@@ -177,14 +177,8 @@ fn key_shared(command: &CommandSubscribe) -> Option<KeySharedSpec> {
     Some(KeySharedSpec { mode, order })
 }
 
-/// # Errors
-/// The acknowledgement is transactional. Contains the error response, if the client wants one.
-pub fn ack(command: CommandAck) -> Result<AckRequest, Option<ClientEvent>> {
-    if command.txnid_least_bits.is_some() || command.txnid_most_bits.is_some() {
-        let outcome = Err((ErrorCode::NotAllowed, "Transactions are not enabled.".to_owned()));
-        let consumer_id = command.consumer_id;
-        return Err(command.request_id.map(|request_id| ClientEvent::Acked { consumer_id, request_id, outcome }));
-    }
+pub fn ack(command: CommandAck) -> AckRequest {
+    let txn = crate::transactions::named(command.txnid_most_bits, command.txnid_least_bits);
     let kind = command.ack_type();
     let mut ids: Vec<AckedId> = command.message_id.into_iter().map(acked_id).collect();
     let acked = match (kind, ids.len()) {
@@ -193,7 +187,7 @@ pub fn ack(command: CommandAck) -> Result<AckRequest, Option<ClientEvent>> {
         // A cumulative ack of zero or several ids succeeds and changes nothing, as in Pulsar.
         (AckType::Cumulative, _) => AckedIds::Individual(Vec::new()),
     };
-    Ok(AckRequest { consumer_id: command.consumer_id, request_id: command.request_id, acked, txn: None })
+    AckRequest { consumer_id: command.consumer_id, request_id: command.request_id, acked, txn }
 }
 
 fn acked_id(id: MessageIdData) -> AckedId {

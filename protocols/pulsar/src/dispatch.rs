@@ -2,7 +2,7 @@
 //!
 //! `chaos/live/python/wrong_tokens.py` reads the match arms of this file to check that it tries every command.
 
-use crate::{decoder, scalable};
+use crate::{decoder, scalable, transactions};
 use api::event::{ClientEvent, ErrorCode};
 use api::protocol::Decoded;
 use api::request::ClientRequest;
@@ -14,10 +14,7 @@ pub(crate) fn decode(command: Command, payload: Option<Bytes>, wall_ms: u64) -> 
     let rejected = |event| Decoded::Answered(Some(event));
     Decoded::Request(match command {
         Command::Send(send) => ClientRequest::Publish(decoder::publish(&send, payload)),
-        Command::Ack(ack) => match decoder::ack(ack) {
-            Ok(request) => ClientRequest::Ack(request),
-            Err(rejection) => return Decoded::Answered(rejection),
-        },
+        Command::Ack(ack) => ClientRequest::Ack(decoder::ack(ack)),
         Command::Flow(flow) => ClientRequest::Flow { consumer_id: flow.consumer_id, messages: flow.message_permits },
         Command::Connect(connect) => decoder::connect(*connect),
         Command::AuthResponse(response) => decoder::auth_response(response),
@@ -62,6 +59,11 @@ pub(crate) fn decode(command: Command, payload: Option<Bytes>, wall_ms: u64) -> 
             topic: query.topic,
             schema: Box::new(query.schema),
         },
+        Command::TcClientConnectRequest(connect) => transactions::connect(&connect),
+        Command::NewTxn(begin) => transactions::begin(&begin),
+        Command::AddPartitionToTxn(add) => transactions::add_topics(add),
+        Command::AddSubscriptionToTxn(add) => transactions::add_subscriptions(add),
+        Command::EndTxn(end) => transactions::end(&end),
         other => return unsupported(&other),
     })
 }
@@ -69,13 +71,6 @@ pub(crate) fn decode(command: Command, payload: Option<Bytes>, wall_ms: u64) -> 
 /// Answers a command that Meridian does not implement, with its request id if it has one.
 fn unsupported(command: &Command) -> Decoded {
     let code = ErrorCode::NotAllowed;
-    let no_transactions = |request_id| {
-        Decoded::Answered(Some(ClientEvent::Rejected {
-            request_id,
-            code,
-            text: "Transactions are not enabled.".to_owned(),
-        }))
-    };
     match command {
         Command::ScalableTopicSubscribe(subscribe) => {
             Decoded::AnsweredWithFrame(encode_command(&scalable::reject_group(subscribe)))
@@ -88,11 +83,6 @@ fn unsupported(command: &Command) -> Decoded {
             Decoded::Answered(Some(ClientEvent::Success { request_id: leave.request_id }))
         }
         Command::WatchScalableTopicsClose(_) => Decoded::Answered(None),
-        Command::NewTxn(c) => no_transactions(c.request_id),
-        Command::TcClientConnectRequest(c) => no_transactions(c.request_id),
-        Command::AddPartitionToTxn(c) => no_transactions(c.request_id),
-        Command::AddSubscriptionToTxn(c) => no_transactions(c.request_id),
-        Command::EndTxn(c) => no_transactions(c.request_id),
         _ => {
             let text = "this command is not supported by Meridian, or only brokers send it".to_owned();
             Decoded::Answered(Some(ClientEvent::ConnectionError { code, text }))

@@ -133,6 +133,7 @@ pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mu
             Err((code, text)) => commands::partition_metadata_failed(request_id, lookup_error(code), &text),
         }),
         ClientEvent::Lookup { request_id, outcome } => send(&lookup_response(request_id, outcome)),
+        ClientEvent::Txn(response) => send(&crate::transactions::response(*response)),
         // Responses to requests that only API clients make.
         ClientEvent::Topics(_) | ClientEvent::Connected => (),
         // These have fast paths of their own.

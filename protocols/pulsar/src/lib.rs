@@ -11,6 +11,7 @@ pub mod decoder;
 mod dispatch;
 mod encoder;
 mod scalable;
+mod transactions;
 
 use api::event::{ClientEvent, Delivery};
 use api::io::Outgoing;

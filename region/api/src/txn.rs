@@ -19,7 +19,7 @@ pub fn coordinator_topic(coordinator: u64) -> Option<TopicName> {
 
 /// The coordinator that lives in this topic, if any.
 pub fn coordinator_of(topic: &TopicName) -> Option<u64> {
-    let index = u64::from(topic.partition().filter(|_| topic.tenant().as_str() == "pulsar")?);
+    let index = u64::from(topic.partition().filter(|_| topic.is_coordinator())?);
     (coordinator_topic(index)? == *topic).then_some(index)
 }
 

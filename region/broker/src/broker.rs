@@ -334,7 +334,10 @@ impl Broker {
                 ..self.primaries.stats(&self.core)
             },
             balance: self.bundles.counts,
-            coordinators: Default::default(),
+            coordinators: std::array::from_fn(|id| {
+                let slot = self.topics.slot_of(&api::txn::coordinator_topic(id as u64)?)?;
+                self.topics.by_slot.get(&slot)?.coordinator.stats(now)
+            }),
         }
     }
 

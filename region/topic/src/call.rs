@@ -3,6 +3,7 @@
 pub mod reply;
 pub mod spec;
 pub mod takeover;
+pub mod txn;
 
 use crate::call::spec::{ProducerSpec, SubscribeSpec};
 use api::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
@@ -54,6 +55,7 @@ pub enum TopicCall {
     },
     /// A message from a transaction's coordinator, or for it.
     Txn(Box<api::txn::TxnMessage>),
+    Coordinator(Box<txn::CoordinatorCall>),
     /// A remote region opens a replication link for this topic.
     LinkOpen {
         from: RegionName,
@@ -73,6 +75,7 @@ impl TopicCall {
             | Self::LastMessage { .. }
             | Self::Admin { .. }
             | Self::Txn(_)
+            | Self::Coordinator(_)
             | Self::LinkOpen { .. } => None,
         }
     }
@@ -98,6 +101,7 @@ impl TopicCall {
                 let reply = AdminReply::Failed(AdminFailure::new(failure_kind(code), reason));
                 out.effect(BrokerEffect::Admin { id, reply });
             }
+            Self::Coordinator(request) => txn::respond_moved(request.call.requester, request.txn, reason, out),
             // After any other error the sender repeats the message.
             Self::Txn(message) => {
                 if let Some(reply) = message.refused(reason).filter(|_| code == ErrorCode::TopicNotFound) {

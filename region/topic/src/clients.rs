@@ -169,6 +169,7 @@ impl Clients {
                 | TopicCall::LastMessage { .. }
                 | TopicCall::Admin { .. }
                 | TopicCall::Txn(_)
+                | TopicCall::Coordinator(_)
                 | TopicCall::LinkOpen { .. } => (),
             }
         }

@@ -1,56 +1,195 @@
-//! Runs a transaction coordinator on the log of its system topic.
+//! Runs a transaction coordinator in its system topic: loads its table, passes requests to it, and executes its effects.
+//!
+//! **States**  Loading (requests wait) → Running; or Corrupt (requests fail).
 
-use crate::TopicEnv;
-use crate::call::reply::fail;
+use crate::call::reply::{fail, reply};
+use crate::call::txn::{Action, CoordinatorCall, respond, respond_moved};
 use crate::data_path::DataPath;
 use crate::log::completion::Completion;
-use api::admin_command::FailureKind;
-use api::io::AdminId;
-use base::Mono;
+use crate::table_log::{TableLoad, TableWriter};
+use crate::{TopicEnv, WAITERS_MAX};
+use api::admin_command::{AdminReply, FailureKind};
+use api::event::ErrorCode;
+use api::io::{AdminId, BrokerEffect};
+use api::txn::{CoordinatorOp, CoordinatorStats, Outcome, TxnMessage};
+use base::{Mono, Now};
+use context::broker_context::LOG_FULL;
+use context::outbox::TopicEvent;
+use std::time::Duration;
+use table::CorruptEntry;
+use txn::coordinator::{Call, Coordinator, Effect, Requester};
 
+/// Transactions in one reply to an admin request.
+const LISTED_MAX: u32 = 1_000;
+
+/// A request or message for the coordinator.
+#[derive(Debug)]
+pub(crate) enum CoordinatorInput {
+    Call(Box<CoordinatorCall>),
+    Message(TxnMessage),
+    Admin(AdminId, CoordinatorOp),
+}
+
+#[derive(Debug)]
+enum State {
+    Loading { id: u64, load: TableLoad, waiting: Vec<CoordinatorInput> },
+    Running { coordinator: Box<Coordinator>, writer: TableWriter },
+    Corrupt(String),
+}
+
+/// Empty in every topic but a coordinator's.
 #[derive(Debug, Default)]
-pub struct CoordinatorHost {}
+pub struct CoordinatorHost(Option<Box<State>>);
 
 impl CoordinatorHost {
-    /// Called once, when the topic has become ready and before any waiting call is handled.
-    pub(crate) fn open(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
-
-    /// Called whenever the log has no effects left.
-    pub(crate) fn settle(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
-
-    /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(
-        &mut self,
-        _done: &mut Option<Completion>,
-        _path: &mut DataPath<'_>,
-        _env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn is_hosted(&self) -> bool {
+        self.0.is_some()
     }
 
-    /// The topic is gone: fails the requests that wait.
-    pub(crate) fn end(&mut self, _reason: &str, _env: &mut TopicEnv<'_>) {}
+    pub fn stats(&self, now: Now) -> Option<CoordinatorStats> {
+        match self.0.as_deref()? {
+            State::Running { coordinator, .. } => Some(coordinator.stats(now)),
+            State::Loading { .. } | State::Corrupt(_) => None,
+        }
+    }
+
+    pub(crate) fn open(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let loading = |id| Box::new(State::Loading { id, load: TableLoad::new(env), waiting: Vec::new() });
+        self.0 = api::txn::coordinator_of(&path.log.name).map(loading);
+    }
+
+    pub(crate) fn handle(&mut self, input: CoordinatorInput, env: &mut TopicEnv<'_>) {
+        match (self.0.as_deref_mut(), input) {
+            (Some(State::Running { coordinator, .. }), input) => match input {
+                CoordinatorInput::Call(call) => handle_call(coordinator, *call, env),
+                CoordinatorInput::Message(message) => coordinator.handle_message(message),
+                CoordinatorInput::Admin(id, op) => handle_admin(coordinator, id, &op, env),
+            },
+            (Some(State::Loading { waiting, .. }), input) if waiting.len() < WAITERS_MAX => waiting.push(input),
+            (Some(State::Corrupt(reason)), CoordinatorInput::Call(call)) => {
+                respond(call.call.requester, call.txn, Err((ErrorCode::Storage, reason.clone())), env.out);
+            }
+            (Some(State::Corrupt(reason)), input) => reject(input, reason, env),
+            (Some(State::Loading { .. }), input) => reject(input, "the coordinator is loading; try again", env),
+            (None, input) => reject(input, "this topic has no transaction coordinator", env),
+        }
+    }
+
+    /// Exchanges entries with the log, and executes the coordinator's effects.
+    pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let Some(State::Running { coordinator, writer }) = self.0.as_deref_mut() else { return };
+        writer.confirm(coordinator.table_mut(), path.log, env);
+        coordinator.handle_durable(env.now);
+        writer.append(coordinator.table_mut(), path, env);
+        for effect in coordinator.take_effects() {
+            match effect {
+                Effect::Respond { to, txn, result } => respond(to, txn, result, env.out),
+                Effect::Send(message) => env.out.notify(TopicEvent::Txn(Box::new(message))),
+                Effect::Alarm(text) => env.out.effect(BrokerEffect::Alarm { text }),
+            }
+        }
+    }
+
+    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, _: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        if let Some(State::Loading { id, load, .. }) = self.0.as_deref_mut()
+            && let Err(error) = load.complete(done, env.now.mono)
+        {
+            let state = corrupt(*id, error, env);
+            self.finish_loading(state, env);
+        }
+    }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        None
+        match self.0.as_deref()? {
+            State::Loading { load, .. } => load.next_deadline(),
+            State::Running { coordinator, .. } => coordinator.next_deadline(),
+            State::Corrupt(_) => None,
+        }
     }
 
-    pub(crate) fn on_deadline(&mut self, _path: &mut DataPath<'_>, _env: &mut TopicEnv<'_>) {}
-
-    pub(crate) fn handle_message(
-        &mut self,
-        _message: api::txn::TxnMessage,
-        _path: &mut DataPath<'_>,
-        _env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn on_deadline(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        match self.0.as_deref_mut() {
+            Some(State::Loading { id, load, .. }) => {
+                let Some(table) = load.advance(path.log, env).transpose() else { return };
+                let state =
+                    match table.and_then(|table| Coordinator::open(*id, env.core.options.region, table, env.now)) {
+                        Ok(coordinator) => {
+                            State::Running { coordinator: Box::new(coordinator), writer: TableWriter::default() }
+                        }
+                        Err(error) => corrupt(*id, error, env),
+                    };
+                self.finish_loading(state, env);
+            }
+            Some(State::Running { coordinator, .. }) => coordinator.on_deadline(env.now),
+            Some(State::Corrupt(_)) | None => (),
+        }
     }
 
-    pub(crate) fn handle_admin(
-        &mut self,
-        id: AdminId,
-        _op: api::txn::CoordinatorOp,
-        path: &mut DataPath<'_>,
-        env: &mut TopicEnv<'_>,
-    ) {
-        fail(env.out, id, FailureKind::NotAllowed, format!("topic {} does not support this", path.log.name));
+    fn finish_loading(&mut self, state: State, env: &mut TopicEnv<'_>) {
+        if let Some(State::Loading { waiting, .. }) = self.0.replace(Box::new(state)).map(|old| *old) {
+            waiting.into_iter().for_each(|input| self.handle(input, env));
+        }
+    }
+
+    /// The topic is gone: the requests that wait must go to the next owner.
+    pub(crate) fn end(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        match self.0.take().map(|state| *state) {
+            Some(State::Loading { waiting, .. }) => waiting.into_iter().for_each(|input| reject(input, reason, env)),
+            Some(State::Running { coordinator, .. }) => {
+                coordinator.close().into_iter().for_each(|(to, txn)| respond_moved(to, txn, reason, env.out));
+            }
+            Some(State::Corrupt(_)) | None => (),
+        }
+    }
+}
+
+fn corrupt(id: u64, error: CorruptEntry, env: &mut TopicEnv<'_>) -> State {
+    let text = format!("transaction coordinator {id} cannot start: {error}; run the newest version on every node");
+    env.out.effect(BrokerEffect::Alarm { text: text.clone() });
+    State::Corrupt(text)
+}
+
+fn reject(input: CoordinatorInput, reason: &str, env: &mut TopicEnv<'_>) {
+    match input {
+        CoordinatorInput::Call(call) => respond_moved(call.call.requester, call.txn, reason, env.out),
+        CoordinatorInput::Admin(id, _) => fail(env.out, id, FailureKind::Unavailable, reason),
+        CoordinatorInput::Message(_) => (), // Its sender repeats it.
+    }
+}
+
+fn handle_call(
+    coordinator: &mut Coordinator,
+    CoordinatorCall { call, txn, action }: CoordinatorCall,
+    env: &mut TopicEnv<'_>,
+) {
+    let result = match action {
+        Action::Connect => Ok(()),
+        Action::Begin { .. } if env.core.is_log_full() => Err((ErrorCode::Storage, LOG_FULL.to_owned())),
+        Action::Begin { .. } if !env.core.is_format_6_enabled() => {
+            let text = "transactions need a version that has them on every node of the region: finish the upgrade";
+            Err((ErrorCode::NotAllowed, text.to_owned()))
+        }
+        Action::Begin { timeout_ms } => return coordinator.begin(call, timeout_ms, env.now),
+        Action::Add(members) => return coordinator.add(&call, txn, members, env.now),
+        Action::End(outcome) => return coordinator.end(&call, txn, outcome, env.now),
+    };
+    respond(call.requester, txn, result, env.out);
+}
+
+fn handle_admin(coordinator: &mut Coordinator, id: AdminId, op: &CoordinatorOp, env: &mut TopicEnv<'_>) {
+    let requester = Requester::Admin(id);
+    match *op {
+        CoordinatorOp::Stats => reply(env.out, id, AdminReply::Coordinator(Box::new(coordinator.stats(env.now)))),
+        CoordinatorOp::List { older_than_ms, limit } => {
+            let found = coordinator.list(Duration::from_millis(older_than_ms), env.now);
+            reply(env.out, id, AdminReply::Transactions(found.take(limit.min(LISTED_MAX) as usize).collect()));
+        }
+        CoordinatorOp::Describe(txn) => match coordinator.describe(txn) {
+            Ok(info) => reply(env.out, id, AdminReply::Transactions(vec![info])),
+            Err(error) => respond(requester, txn, Err(error), env.out),
+        },
+        CoordinatorOp::Abort(txn) => {
+            coordinator.end(&Call { requester, role: None, is_super_user: true }, txn, Outcome::Abort, env.now);
+        }
     }
 }

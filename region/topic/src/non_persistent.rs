@@ -155,7 +155,7 @@ impl NonPersistentTopic {
                 env.out.emit(conn, api::event::ClientEvent::Success { request_id });
             }
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
-            TopicCall::Txn(_) => {
+            TopicCall::Txn(_) | TopicCall::Coordinator(_) => {
                 let reason = format!("topic {} is non-persistent, and transactions need a persistent one", self.name);
                 call.reject(ErrorCode::TopicNotFound, &reason, env.out);
             }

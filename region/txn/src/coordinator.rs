@@ -241,7 +241,8 @@ impl Coordinator {
         if self.deferred_count < DEFERRED_MAX {
             return Ok(());
         }
-        let text = format!("{DEFERRED_MAX} requests wait for the log of transaction coordinator {}: try again", self.id);
+        let text =
+            format!("{DEFERRED_MAX} requests wait for the log of transaction coordinator {}: try again", self.id);
         Err((ErrorCode::TooMany, text))
     }
 
@@ -310,7 +311,12 @@ impl Coordinator {
     }
 
     fn finish(&mut self, txn: Transaction, outcome: Outcome) {
-        self.outcomes.record(&mut self.table, txn.id.sequence, outcome, Change::RemovePrefix(&txn_key(txn.id.sequence)));
+        self.outcomes.record(
+            &mut self.table,
+            txn.id.sequence,
+            outcome,
+            Change::RemovePrefix(&txn_key(txn.id.sequence)),
+        );
         self.quotas.release(txn.header.owner.as_ref(), txn.member_bytes);
         match outcome {
             Outcome::Commit => self.stats.committed_total += 1,
@@ -399,7 +405,8 @@ impl Coordinator {
 
     /// The unfinished transactions of at least this age, oldest first.
     pub fn list(&self, age: Duration, now: Now) -> impl Iterator<Item = TxnInfo> + '_ {
-        let is_old = move |txn: &&Transaction| Duration::from_millis(now.wall_ms.saturating_sub(txn.header.opened_ms)) >= age;
+        let is_old =
+            move |txn: &&Transaction| Duration::from_millis(now.wall_ms.saturating_sub(txn.header.opened_ms)) >= age;
         self.unfinished.values().take_while(is_old).map(Transaction::info)
     }
 
@@ -422,7 +429,8 @@ fn check_timeout(timeout_ms: u64) -> Result<(), BrokerError> {
     if timeout_ms <= TIMEOUT_MAX_MS {
         return Ok(());
     }
-    let text = format!("a transaction's time-out is at most {TIMEOUT_MAX_MS} ms (7 days), not {timeout_ms}: shorten it");
+    let text =
+        format!("a transaction's time-out is at most {TIMEOUT_MAX_MS} ms (7 days), not {timeout_ms}: shorten it");
     Err((ErrorCode::NotAllowed, text))
 }
 

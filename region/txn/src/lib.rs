@@ -1,3 +1,4 @@
 //! Transactions: the coordinator and the participant.
 
+pub mod coordinator;
 pub mod participant;

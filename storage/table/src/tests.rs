@@ -69,8 +69,8 @@ fn i1_i2_a_replay_finds_the_rows_as_of_the_last_stored_entry() {
 fn i3_a_snapshot_has_one_entry_in_flight() {
     let mut table = Table::new(40);
     for key in 0..20 {
-table.write(&[Change::Put(&[key], &[0; 20])]);
-}
+        table.write(&[Change::Put(&[key], &[0; 20])]);
+    }
     let (writes, first) = (table.take_entry().unwrap(), table.take_entry().unwrap());
     assert!(!writes.starts_snapshot && first.starts_snapshot && !first.ends_snapshot);
     assert!(table.take_entry().is_none());

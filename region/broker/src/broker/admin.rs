@@ -108,6 +108,9 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
         }
         (TopicOp::Create { properties }, false) => CreateTopic::IfAbsent { properties: properties.clone() },
         (_, true) => CreateTopic::Never,
+        (TopicOp::Coordinator(_), false) if topic.is_coordinator() => {
+            CreateTopic::IfAbsent { properties: BTreeMap::new() }
+        }
         (_, false) if router.core.is_existing_partition(topic) && router.core.deletion_reason(topic).is_none() => {
             CreateTopic::IfAbsent { properties: BTreeMap::new() }
         }

@@ -86,7 +86,9 @@ impl SessionEnv<'_> {
         let name = parse_topic(text)?;
         // Also for a missing tenant, so that clients cannot discover which tenants exist.
         self.authorize(conn, operation, Object::Topic(&name))?;
-        self.set_class(conn, name.tenant());
+        if !name.is_coordinator() {
+            self.set_class(conn, name.tenant());
+        }
         Ok(name)
     }
 

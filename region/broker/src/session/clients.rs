@@ -16,6 +16,7 @@ use crate::session::lookup::Lookups;
 use crate::session::lookup::layouts::LayoutSessions;
 use crate::session::schema::queries::SchemaQueries;
 use crate::session::table::{Phase, Session, Sessions};
+use crate::session::transactions::TxnRequests;
 use api::client::ConnInfo;
 use api::event::{ClientEvent, ErrorCode};
 use api::io::{ConnId, Outgoing};
@@ -37,6 +38,7 @@ pub(crate) struct Clients {
     pub(crate) layouts: LayoutSessions,
     pub(crate) listings: Listings,
     pub(crate) schema_queries: SchemaQueries,
+    transactions: TxnRequests,
 }
 
 impl Clients {
@@ -51,6 +53,7 @@ impl Clients {
             layouts: LayoutSessions::default(),
             listings: Listings::default(),
             schema_queries: SchemaQueries::default(),
+            transactions: TxnRequests::default(),
         }
     }
 
@@ -210,9 +213,7 @@ impl Clients {
                 env.on_register_schema(conn, request_id, &topic, *schema)
             }
 
-            Request::Txn(request) => {
-                env.router.out.reject(conn, request.request_id, (ErrorCode::NotAllowed, String::new()))
-            }
+            Request::Txn(request) => self.transactions.handle(conn, *request, env),
             Request::RenewCredentials(credentials) => auth.on_auth_response(conn, credentials, rechecks, env),
             Request::Ping => env.router.out.emit(conn, ClientEvent::Pong),
             Request::Pong => (),
@@ -257,6 +258,7 @@ impl Clients {
     /// Called after a batch of metadata changes.
     pub(crate) fn handle_metadata_applied(&mut self, revoked: &RevocationScope, env: &mut SessionEnv<'_>) {
         self.rechecks.recheck_affected(revoked, &self.handles, env);
+        self.transactions.retry(env);
         self.release_closing(env.sessions);
         self.listings.notify_watchers(env);
     }
@@ -267,6 +269,7 @@ impl Clients {
         let checks = earliest(self.rechecks.next_deadline(), self.liveness.next_deadline());
         let lookups = earliest(self.lookups.parked.next_deadline(), self.layouts.next_deadline());
         let queries = earliest(self.listings.next_deadline(), self.schema_queries.next_deadline());
+        let queries = earliest(queries, self.transactions.next_deadline());
         earliest(earliest(checks, self.handles.next_deadline()), earliest(lookups, queries))
     }
 
@@ -282,6 +285,7 @@ impl Clients {
             self.resume_after_schema(Some(registered), env);
         }
         self.schema_queries.finish_schema_queries(None, env);
+        self.transactions.retry(env);
         self.rechecks.run_rechecks(&self.handles, env);
         self.liveness.close_unresponsive(&mut self.handles, env);
         self.release_closing(env.sessions);

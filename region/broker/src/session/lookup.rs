@@ -111,6 +111,9 @@ impl Lookups {
         let directory = &env.router.core.directory;
         match (name.partition(), directory.partitions(name)) {
             (Some(_), _) => return Ok(Partitions::Known(0)),
+            _ if name.is_coordinator() && directory.defaults().transactions => {
+                return Ok(Partitions::Known(u32::try_from(api::txn::COORDINATORS).unwrap_or(0)));
+            }
             (None, Some(count)) => return Ok(Partitions::Known(count)),
             (None, None) if directory.has_topic(name) || env.router.topics.by_name.contains_key(name) => {
                 return Ok(Partitions::Known(0));

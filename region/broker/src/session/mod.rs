@@ -37,3 +37,4 @@ pub(crate) mod table;
 mod tests;
 #[cfg(test)]
 mod tests_matrix;
+mod transactions;

@@ -65,6 +65,7 @@ impl PendingTakeovers {
             | TopicCall::LastMessage { .. }
             | TopicCall::Admin { .. }
             | TopicCall::Txn(_)
+            | TopicCall::Coordinator(_)
             | TopicCall::LinkOpen { .. } => None,
         })
     }

@@ -6,6 +6,7 @@ use crate::admin::{
     set_properties,
 };
 use crate::call::reply::{fail, reply};
+use crate::coordinator::CoordinatorInput;
 use crate::data_path::{DataPath, data_path};
 use crate::log::COMPACTION_CURSOR;
 use crate::stats::drain_status::{drain_status, origin_watermarks};
@@ -80,7 +81,7 @@ impl Topic {
             TopicOp::GetKey { key } => compaction.get_key(id, key, path.log, env),
             TopicOp::Delayed(op) => self.delayed.handle_admin(id, op, path, env),
             TopicOp::Transactions => self.transactions.admin_stats(id, path, env),
-            TopicOp::Coordinator(op) => self.coordinator.handle_admin(id, op, path, env),
+            TopicOp::Coordinator(op) => self.coordinator.handle(CoordinatorInput::Admin(id, op), env),
             TopicOp::Compact => compaction.admin_compact(id, path.log, env),
             TopicOp::Compaction => reply(env.out, id, AdminReply::Compaction(compaction.status())),
         }

@@ -23,6 +23,7 @@ impl Topic {
                     .all(|(mark, _)| self.log.ledger.chain().entries_after(mark) == 0)
         };
         policy.delete_while_inactive
+            && !self.coordinator.is_hosted()
             && self.publishing.producers.is_empty()
             && self.publishing.producers.waiting() == 0
             && self.publishing.awaiting_epoch.is_empty()

@@ -5,6 +5,7 @@ use crate::call::TopicCall;
 use crate::call::takeover::ConnSet;
 use crate::clients::seek::seek;
 use crate::clients::unsubscribe::{expire_subscription, unsubscribe};
+use crate::coordinator::CoordinatorInput;
 use crate::data_path::data_path;
 use crate::log::Phase;
 use crate::replication::links::{RegionState, send_all};
@@ -162,9 +163,10 @@ impl Topic {
                 self.compaction.send_last_message(key, request_id, &subscription, &self.log, &self.subs, env);
             }
             TopicCall::Txn(message) if message.is_for_coordinator() => {
-                self.coordinator.handle_message(*message, &mut data_path!(self), env)
+                self.coordinator.handle(CoordinatorInput::Message(*message), env)
             }
             TopicCall::Txn(message) => self.transactions.handle_message(*message, &mut data_path!(self), env),
+            TopicCall::Coordinator(call) => self.coordinator.handle(CoordinatorInput::Call(call), env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => {
                 self.replication.handle_link_open(from, link, origin, &mut self.log, &mut self.subs, env)

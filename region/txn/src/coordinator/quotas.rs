@@ -24,8 +24,13 @@ impl Quotas {
     pub(super) fn check(&self, role: Option<&String>, transactions: u64, bytes: u64) -> Result<(), BrokerError> {
         let own = role.and_then(|role| self.by_role.get(role)).copied().unwrap_or_default();
         for (used, most, role) in [(own, ROLE_MAX, role), (self.total, TOTAL_MAX, None)] {
-            let limit = if used.transactions + transactions > most.transactions { format!("{} transactions", most.transactions) }
-                else if used.bytes + bytes > most.bytes { format!("{} bytes of topic names in transactions", most.bytes) } else { continue; };
+            let limit = if used.transactions + transactions > most.transactions {
+                format!("{} transactions", most.transactions)
+            } else if used.bytes + bytes > most.bytes {
+                format!("{} bytes of topic names in transactions", most.bytes)
+            } else {
+                continue;
+            };
             let who = role.map_or_else(|| "all clients together".to_owned(), |role| format!("role '{role}'"));
             let text = format!("{who} may have {limit} open on one coordinator: commit or abort some first");
             return Err((ErrorCode::NotAllowed, text));
@@ -34,7 +39,8 @@ impl Quotas {
     }
 
     pub(super) fn charge(&mut self, role: Option<&String>, transactions: u64, bytes: u64) {
-        for used in [&mut self.total].into_iter().chain(role.map(|role| self.by_role.entry(role.clone()).or_default())) {
+        for used in [&mut self.total].into_iter().chain(role.map(|role| self.by_role.entry(role.clone()).or_default()))
+        {
             used.transactions += transactions;
             used.bytes += bytes;
         }

@@ -53,7 +53,8 @@ impl Member {
     /// Its size for limits: the names, and 100 bytes.
     pub(super) fn bytes(&self) -> u64 {
         let subscription = self.subscription.as_ref().map_or(0, |name| name.as_str().len());
-        let topic = self.topic.tenant().as_str().len() + self.topic.namespace().local().len() + self.topic.local().len();
+        let topic =
+            self.topic.tenant().as_str().len() + self.topic.namespace().local().len() + self.topic.local().len();
         (100 + topic + subscription) as u64
     }
 }

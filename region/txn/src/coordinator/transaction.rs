@@ -97,7 +97,8 @@ impl Transaction {
     }
 
     fn registration(&self, (topic, access): &Target) -> Effect {
-        let wanted = Registration { access: *access, owner: self.header.owner.clone(), deadline_ms: self.header.deadline_ms };
+        let wanted =
+            Registration { access: *access, owner: self.header.owner.clone(), deadline_ms: self.header.deadline_ms };
         self.send(topic.clone(), Signal::Register(wanted))
     }
 
@@ -107,7 +108,13 @@ impl Transaction {
 
     // ---- registration: these return responses, which the caller sends once the members are durable ----
 
-    pub(super) fn register(&mut self, to: Requester, members: &[Member], now: Now, fx: &mut Vec<Effect>) -> Vec<Effect> {
+    pub(super) fn register(
+        &mut self,
+        to: Requester,
+        members: &[Member],
+        now: Now,
+        fx: &mut Vec<Effect>,
+    ) -> Vec<Effect> {
         let rest: Vec<Target> = members.iter().map(|member| (member.topic.clone(), member.access())).collect();
         for target in &rest {
             if !self.registered.contains(target) && !self.registering.contains_key(target) {
@@ -136,8 +143,15 @@ impl Transaction {
         Some(self.respond(request.to, Ok(())))
     }
 
-    pub(super) fn handle_registered(&mut self, topic: &TopicName, access: Access, refusal: Option<String>) -> Vec<Effect> {
-        let Some((target, waiters)) = self.registering.remove_entry(&(topic.clone(), access)) else { return Vec::new() };
+    pub(super) fn handle_registered(
+        &mut self,
+        topic: &TopicName,
+        access: Access,
+        refusal: Option<String>,
+    ) -> Vec<Effect> {
+        let Some((target, waiters)) = self.registering.remove_entry(&(topic.clone(), access)) else {
+            return Vec::new();
+        };
         self.retry = self.retry.filter(|_| !self.registering.is_empty());
         if let Some(reason) = refusal {
             let error = || Err((ErrorCode::NotAllowed, reason.clone()));

@@ -1,0 +1,174 @@
+//! Keeps a [`Table`] in a system topic's log, so that it is owned through a bundle and fenced like any topic.
+//!
+//! Each entry of the table is one local message. The cursor [`CURSOR`] stays before the last complete snapshot: a replay starts
+//! there, and the log is trimmed up to there. Messages of other producers are skipped.
+//!
+//! **States**  [`TableLoad`] creates the cursor at the first use and replays the log; then [`TableWriter`] appends.
+
+use crate::TopicEnv;
+use crate::data_path::DataPath;
+use crate::log::TopicLog;
+use crate::log::completion::Completion;
+use base::{Mono, Position, TopicName};
+use bytes::Bytes;
+use managed::{CursorId, Entry, Read, ReadId};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+use subscription::env::SubId;
+use table::{CorruptEntry, LogEntry, Table, Version};
+use wire::payload::{PayloadView, build_body};
+use wire::pulsar::MessageMetadata;
+
+const CURSOR: &str = "__table";
+const PRODUCER: &str = "meridian.table";
+const READ_ENTRIES: u32 = 1_000;
+const READ_BYTES: u64 = 1 << 20;
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// In simulations, so that snapshots are frequent.
+const SIMULATED_SNAPSHOT_BYTES: u64 = 2_000;
+
+/// Whether this cursor of this topic belongs to a table, and is no subscription.
+pub(crate) fn is_table_cursor(topic: &TopicName, cursor: &str) -> bool {
+    cursor == CURSOR && api::txn::coordinator_of(topic).is_some()
+}
+
+fn find_cursor(log: &TopicLog) -> Option<(CursorId, Position)> {
+    let found = log.ledger.cursors().iter().find(|(_, cursor)| cursor.name() == CURSOR);
+    found.map(|(id, cursor)| (id, cursor.mark_delete()))
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Wait {
+    Cursor(u64),
+    Read(ReadId),
+    Until(Mono),
+}
+
+/// Replays a table.
+#[derive(Debug)]
+pub(crate) struct TableLoad {
+    table: Table,
+    /// Everything up to here is replayed.
+    replayed: Position,
+    wait: Wait,
+}
+
+impl TableLoad {
+    pub(crate) fn new(env: &TopicEnv<'_>) -> Self {
+        let snapshot_bytes = env.core.options.sim_overrides.map_or(table::SNAPSHOT_BYTES_MIN, |_| SIMULATED_SNAPSHOT_BYTES);
+        Self { table: Table::new(snapshot_bytes), replayed: Position::EARLIEST, wait: Wait::Until(env.now.mono) }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        if let Wait::Until(due) = self.wait { Some(due) } else { None }
+    }
+
+    /// Takes the next step if it is due. Returns the table once it is complete.
+    pub(crate) fn advance(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) -> Result<Option<Table>, CorruptEntry> {
+        if self.next_deadline().is_none_or(|due| due > env.now.mono) {
+            return Ok(None);
+        }
+        let Some((_, start)) = find_cursor(log) else {
+            let ctx = log.requests.context(SubId(0));
+            log.ledger.create_cursor(env.now, CURSOR, Position::EARLIEST, BTreeMap::new(), ctx, &mut log.ledger_fx);
+            self.wait = Wait::Cursor(ctx);
+            return Ok(None);
+        };
+        let from = log.ledger.chain().next(self.replayed.max(start));
+        match log.ledger.read(env.now, from, READ_ENTRIES, READ_BYTES, &mut log.ledger_fx) {
+            Read::Ready(entries) => self.replay(&entries)?,
+            Read::Pending(read) => self.wait = Wait::Read(read),
+            Read::Busy => self.wait = Wait::Until(env.now.mono + RETRY_AFTER),
+            Read::AtTail => return Ok(Some(std::mem::replace(&mut self.table, Table::new(0)))),
+        }
+        Ok(None)
+    }
+
+    /// Takes the completion if the load waits for it.
+    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, now: Mono) -> Result<(), CorruptEntry> {
+        let is_awaited = |done: &mut Completion| match done {
+            Completion::Cursor { ctx, .. } => self.wait == Wait::Cursor(*ctx),
+            Completion::Read { read, .. } => self.wait == Wait::Read(*read),
+            _ => false,
+        };
+        let Some(done) = done.take_if(is_awaited) else { return Ok(()) };
+        self.wait = Wait::Until(now);
+        match done {
+            Completion::Read { result: Ok(entries), .. } => self.replay(&entries)?,
+            Completion::Cursor { result: Ok(()), .. } => (),
+            _ => self.wait = Wait::Until(now + RETRY_AFTER),
+        }
+        Ok(())
+    }
+
+    fn replay(&mut self, entries: &[Entry]) -> Result<(), CorruptEntry> {
+        for entry in entries {
+            self.replayed = entry.position;
+            if let Ok(message) = PayloadView::parse(&entry.data.body)
+                && message.metadata.producer_name == PRODUCER
+            {
+                self.table.replay(&message.payload)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+#[derive(Debug)]
+struct InFlight {
+    /// The message index after the entry.
+    end_index: u64,
+    version: Version,
+    /// It completes a snapshot that started after this position.
+    frees: Option<Position>,
+}
+
+/// Appends a table's entries, and confirms them.
+#[derive(Debug, Default)]
+pub(crate) struct TableWriter {
+    in_flight: VecDeque<InFlight>,
+    /// A position before the start of the newest snapshot.
+    before_snapshot: Option<Position>,
+    /// The log has refused an entry, so no later one may be written.
+    has_failed: bool,
+}
+
+impl TableWriter {
+    /// Confirms the entries that have become durable.
+    pub(crate) fn confirm(&mut self, table: &mut Table, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        while let Some(done) = self.in_flight.pop_front_if(|first| first.end_index <= log.state.next_index) {
+            table.confirm(done.version);
+            if let Some(position) = done.frees.filter(|position| log.ledger.chain().contains(*position))
+                && let Some((cursor, _)) = find_cursor(log)
+            {
+                // If this fails, the next snapshot moves the cursor.
+                let ctx = log.requests.context(SubId(0));
+                log.ledger.ack_up_to(env.now, cursor, position, None, ctx, &mut log.ledger_fx);
+            }
+        }
+    }
+
+    /// Appends the new entries.
+    pub(crate) fn append(&mut self, table: &mut Table, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        while !self.has_failed
+            && let Some(LogEntry { version, bytes, starts_snapshot, ends_snapshot }) = table.take_entry()
+        {
+            if starts_snapshot {
+                self.before_snapshot = Some(path.log.ledger.chain().last_confirmed());
+            }
+            match path.publishing.append_internal(message(&bytes, env.now.wall_ms), path.log, env) {
+                Ok(end_index) => {
+                    let frees = self.before_snapshot.filter(|_| ends_snapshot);
+                    self.in_flight.push_back(InFlight { end_index, version, frees });
+                }
+                // The log has stopped, which ends the topic.
+                Err(_) => self.has_failed = true,
+            }
+        }
+    }
+}
+
+fn message(payload: &[u8], publish_time: u64) -> Bytes {
+    let (producer_name, replicate_to) = (PRODUCER.to_owned(), vec!["__local__".to_owned()]);
+    build_body(&MessageMetadata { producer_name, publish_time, replicate_to, ..MessageMetadata::default() }, payload)
+}
